@@ -20,6 +20,7 @@ nav:
       - docs/kubernetes.md
       - docs/automation.md
       - docs/migrate.md
+      - docs/own-service.md
       - docs/keepalived.md
       - docs/checklist.md
   - Operate:

@@ -69,6 +69,13 @@ def with_package(package: str = "buoy", bird: bool = False) -> Path:
                  *packages().glob(f"{package}_*.deb"))
 
 
+def with_nginx() -> Path:
+    """A layer with Debian's nginx, which is not enabled. The first call must be outside a sandbox."""
+    return layer(CACHE / "nginx", """printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d
+        chmod +x /usr/sbin/policy-rc.d; apt-get install -y --no-install-recommends nginx-light libnginx-mod-stream
+        rm /usr/sbin/policy-rc.d /etc/ld.so.cache; systemctl --root=/ disable nginx""")
+
+
 class Container(Machine):
     """`power_on` returns before the machine is up. It can also power itself off, or reboot."""
 

@@ -7,6 +7,7 @@ import sys
 from collections.abc import Sequence
 
 from . import gate
+from .container import with_nginx
 from .manual.images import plain
 from .qemu import images
 from .stack import RELEASES, release
@@ -36,6 +37,7 @@ def _prepare() -> None:
     install_rivals()
     sh(f"'{BARE_ROOT}' true", seconds=3600)
     plain()
+    with_nginx()
     images.prepare([next(iter(images.SUITES))])
     release(RELEASES[-1])
 

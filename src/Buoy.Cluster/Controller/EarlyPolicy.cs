@@ -35,10 +35,12 @@ public static class EarlyPolicy
             var tied = together.Key.Select(resources.Find).ToList();
             var balancers = tied.FindAll(static p => p is { IsBalancer: true });
             bool isAlone = tied.TrueForAll(static p => p is { IsBuiltInFloatingIp: true } or { IsCloudAgent: true });
+            string? mayWrite = Refusal(cib, resources, together.Key, out _);
             var common = new AddressPlan(
                 balancers is [{ } one] && IsBuiltInBalancer(one) ? one.Id : null,
-                balancers.Count > 0 || (isAlone && resources.Primitives.Any(static p => p.IsBalancer)),
-                Refusal(cib, resources, together.Key, out _), null)
+                balancers.Count > 0 || (tied.Exists(IsStateless) && mayWrite is null)
+                    || (isAlone && resources.Primitives.Any(static p => p.IsBalancer)),
+                mayWrite, null)
             {
                 HasCloudAgent = tied.Exists(static p => p is { IsCloudAgent: true }),
             };
@@ -97,6 +99,8 @@ public static class EarlyPolicy
             found.Add(new EarlyChoice(address, balancer, holder is null ? "it runs nowhere"
                 : !starts.TryGetValue(holder, out var here) ? "it runs here"
                 : here is null ? "the scheduler failed to plan the failover"
+                : here.Contains(address) && tied.FirstOrDefault(id => IsStateless(resources.Find(id))
+                    && !Runs(cib, node, id)) is { } missing ? $"{missing} does not run on this node"
                 : here.Contains(address)
                     && (balancer.Length == 0 || here.Contains(balancer) || Runs(cib, node, balancer)) ? null
                 : $"{Control.TakeoverReport.NoTarget} (standby, a ban, or another node is preferred)"));
@@ -131,6 +135,14 @@ public static class EarlyPolicy
     internal static bool IsOn(CibPrimitive p, string parameter) =>
         p.Value(parameter)?.ToLowerInvariant() is null or "yes" or "true" or "1" or "ja" or "on" or "y";
 
+    /// <summary>
+    /// It is part of a plain clone that the user has declared to have no data. Being a clone is not enough: two
+    /// primaries of a database are one too.
+    /// </summary>
+    private static bool IsStateless(CibPrimitive? p) => p is { IsBuiltInFloatingIp: false, IsCloudAgent: false }
+        && !IsBuiltInBalancer(p) && p.Element.Ancestors("clone").Any(static clone => !IsSpecial(clone))
+        && p.Meta("stateless")?.ToLowerInvariant() is "true" or "yes" or "on" or "y" or "1";
+
     private static bool IsBuiltInBalancer(CibPrimitive p) => p.IsBalancer && p.Value("binpath") is null;
 
     internal static string? Refusal(
@@ -151,7 +163,7 @@ public static class EarlyPolicy
         foreach (string id in tied)
         {
             var primitive = resources.Find(id);
-            if (primitive is { Class: "ocf", Provider: "buoy", Type: "Check" })
+            if (primitive is { Class: "ocf", Provider: "buoy", Type: "Check" } || IsStateless(primitive))
             {
                 continue;
             }

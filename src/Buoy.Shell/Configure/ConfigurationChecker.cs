@@ -23,7 +23,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
     private static readonly HashSet<string> CloneAttributes =
     [
         "clone-max", "clone-node-max", "clone-min", "globally-unique", "interleave", "notify", "ordered", "promotable",
-        "promoted-max", "promoted-node-max",
+        "promoted-max", "promoted-node-max", "stateless",
     ];
 
     private static readonly HashSet<string> Roles = ["Started", "Stopped", "Master", "Slave", "Promoted", "Unpromoted"];

@@ -101,6 +101,8 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         string absent = string.Join(" and ", o.View.Nodes.Where(static n => !n.Online).Select(static n => n.Name));
         bool isUnknown = ips.Count > 0 && absent != "" && (!o.Clients.AreServed || Lacks(o, active).Any())
             && (!isServed || !o.Facts.Membership.Quorate);
+        string unwatched = configured.Primitives.All(static p => p.IsFloatingIp || p.Type == "Notify")
+            ? ", and no check watches the service, so Buoy cannot know whether it responds" : "";
         string summary = ips.Count == 0 ? "no floating IP is configured"
             : (active.Count == 0 ? "clients are not served"
                 : !isServed ? $"some or all clients are not served; active: {string.Join(" and ", active)}"
@@ -111,7 +113,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
                         : o.Files?.Health == Health.Warning || StandbysLack(o, active)
                             ? "but a failover would change the service"
                         : "and a failover would work")
-                    + (o.Clients.Unmeasured is { } why ? $" (not checked: {why})" : ""))
+                    + (o.Clients.Unmeasured is { } why ? $" (not checked: {why}{unwatched})" : ""))
                 + (isUnknown ? $"; unknown here: whether they reach {absent}" : "");
         return new ServiceSummary(state, summary)
         {
@@ -120,7 +122,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
                 p.At.Node, ClientFindings.Name(p.Counts.State),
                 p.Counts.Arrived, p.Counts.Accepted, p.Counts.Answered))],
             NotChecked = [.. active.Count > 0 && o.Clients.Unmeasured is { } reason
-                    ? [$"real clients: {reason}"] : (string[])[],
+                    ? [$"real clients: {reason}{unwatched}"] : (string[])[],
                 .. isReady ? ["real clients on the standby: buoy drill tries it"] : (string[])[]],
             Failover = [.. o.Takeover.Select(static t => t.Health == Health.Good ? $"{t.Title} {t.Text}" : t.Title)],
             Nodes = o.View.Nodes.DistinctBy(static n => n.Name).ToDictionary(static n => n.Name, static n =>

@@ -19,20 +19,11 @@ internal static class Budget
     /// <summary>The kernel's lease of an address, and the questions about it.</summary>
     private const int LeaseMs = AddressTimes.LeaseMs, AskMs = 200;
 
-    /// <summary>Silence of a balancer after which it counts as hanging.</summary>
-    private const int HangMs = 1000;
-
-    /// <summary>A stop and a start of HAProxy as a system service; the promise matrix measures 0.6 to 1.2 s.</summary>
-    private const int UnitMs = 1500;
-
     public static IEnumerable<(string What, string Text)> Of(CheckedFiles f)
     {
-        var unit = f.Resources?.Primitives.FirstOrDefault(static p =>
-            p is { Class: "systemd" or "service" or "lsb", Type: "haproxy" or "haproxy.service" });
-        int start = unit is null ? 0 : UnitMs;
-        yield return ("planned move, cluster stop", unit is null
-            ? "nothing: open connections continue, new ones are never refused"
-            : $"about {Seconds(start)}: the service haproxy is stopped and started, and its connections end");
+        var service = new ServiceBudget(f);
+        int start = service.StartMs;
+        yield return ("planned move, cluster stop", service.PlannedMove());
         if (f.Ring is { } ring)
         {
             int token = ring.Totem.Token;
@@ -40,7 +31,7 @@ internal static class Budget
             int after = start + (fencing ?? 0);
             string agent = fencing is null ? "" : " and the time of the fence agent";
             string parts = (fencing > 0 ? $", fence delays {fencing} ms" : "")
-                + (unit is null ? "" : ", and the start of haproxy");
+                + (start == 0 ? "" : ", and the start of haproxy");
             yield return ("a node dies", $"{Seconds(token + TakeoverMs + after)}{agent} (token {token} ms{parts})");
             foreach (var early in Early(f, token))
             {
@@ -58,12 +49,11 @@ internal static class Budget
                     + ")");
         }
 
-        yield return ("the balancer dies", unit is null ? "its restart, up to 0.3 s: its death is seen at once"
-            : MonitorMs(unit) is { } every ? $"{Seconds(every + start)}: its next monitor, and its restart"
-            : "until systemd restarts it: the resource has no monitor");
-        yield return ("the balancer hangs", unit is null
-            ? $"{Seconds(HangMs)} and its restart; up to 10 s on a machine without free CPU time"
-            : "for ever: a monitor only sees whether the service runs");
+        foreach (var failure in service.Failures())
+        {
+            yield return failure;
+        }
+
         foreach (var proxy in f.Balancer?.Proxies.Where(p => p.HasBackend && !p.Disabled) ?? [])
         {
             foreach (var kind in proxy.Servers.Where(static s => s.Track is null)
@@ -146,9 +136,5 @@ internal static class Budget
         static int Ms(string? time) => (int)Math.Clamp(Interval.Parse(time ?? "0", 1000) ?? 0, 0, int.MaxValue / 8);
     }
 
-    private static int? MonitorMs(CibPrimitive primitive) => (int?)primitive.MonitorIntervals
-        .Select(static text => Interval.Parse(text, 1000))
-        .Where(static ms => ms is > 0 and < int.MaxValue - UnitMs).Min();
-
-    private static string Seconds(int ms) => string.Create(CultureInfo.InvariantCulture, $"{ms / 1000.0:0.0#} s");
+    public static string Seconds(int ms) => string.Create(CultureInfo.InvariantCulture, $"{ms / 1000.0:0.0#} s");
 }

@@ -90,6 +90,13 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                 BalancerSetup.ArgumentsOf(r.Value("conffile") ?? Setup.NodeFiles.Balancer, r.Value("extraconf")))
             .Select(static words => words.Skip(1).Where((_, i) => words[i] == "-f").ToList())
             .DefaultIfEmpty(Migrate.InstalledStack.BalancerFiles());
+        if (!resources.Any(static r => r.IsBalancer || r.IsBalancerService)
+            && ServicePorts.Find(resources, own) is [_, ..] found && !found.TrueForAll(static f => f.Name == "haproxy"))
+        {
+            // A haproxy.cfg on this node is not that service's.
+            return found;
+        }
+
         return from files in sets
                where Path.Exists(files[0])
                let config = Load(files).Config

@@ -78,4 +78,11 @@ internal static class MachineSetup
         Console.Error.WriteLine($"buoy {word}: {string.Join(' ', command)}: {problem}");
         return false;
     }
+
+    /// <summary>Buoy is installed without its balancer, as by the package buoy-cluster.</summary>
+    public static bool HasOnlyCluster => HasUnit("buoy.service") && !HasUnit("buoy-balancer.service");
+
+    private static bool HasUnit(string name) => Array.Exists(
+        ["/usr", "/usr/local", $"{Path.GetDirectoryName(Environment.ProcessPath)}/.."],
+        prefix => File.Exists($"{prefix}/lib/systemd/system/{name}"));
 }

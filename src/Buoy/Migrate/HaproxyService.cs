@@ -6,6 +6,12 @@ namespace Buoy.Migrate;
 /// <param name="ExtraOptions">EXTRAOPTS of that file.</param>
 internal readonly record struct HaproxyService(bool HasListener, string? Config = null, string? ExtraOptions = null)
 {
+    /// <summary>The user's own service stays with systemd, and the cluster only checks it.</summary>
+    public bool IsKept { get; init; }
+
+    /// <summary>The user says that no service behind the floating IPs has data.</summary>
+    public bool IsStateless { get; init; }
+
     /// <summary>What ocf:heartbeat:haproxy needs to run the same files. It has no master, so -S is left out.</summary>
     public string CrmParameters()
     {

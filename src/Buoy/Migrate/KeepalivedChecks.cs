@@ -9,7 +9,8 @@ namespace Buoy.Migrate;
 internal sealed record TrackedCheck(string Id, int Weight, bool IsReversed);
 
 /// <summary>Makes clones of ocf:buoy:Check from tracked scripts, processes, interfaces and files.</summary>
-internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText crm)
+/// <param name="keepsHaproxy">The cluster does not run it, so a check of its process stays a check.</param>
+internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText crm, bool keepsHaproxy)
 {
     private readonly Dictionary<string, string> _ids = [];
 
@@ -17,6 +18,9 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     public bool TracksHaproxy => HaproxyChecks > 0;
 
     public int HaproxyChecks { get; private set; }
+
+    /// <summary>The command or process of each check so far, with its name.</summary>
+    public List<string> Subjects { get; } = [];
 
     /// <summary>The file names a check. The links that keepalived watches unasked do not count.</summary>
     public bool Any { get; private set; }
@@ -144,7 +148,8 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
             return null;
         }
 
-        if (kind == "track_script" ? HaproxyRuns().IsMatch(what.Value) : what.Value == "haproxy")
+        Subjects.Add($"{what.Value} {entry.Name}");
+        if (!keepsHaproxy && (kind == "track_script" ? HaproxyRuns().IsMatch(what.Value) : what.Value == "haproxy"))
         {
             HaproxyChecks++;
             definition.Remark = "the cluster watches the balancer and restarts it. The floating IP moves if that fails";

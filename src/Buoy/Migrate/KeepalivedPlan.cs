@@ -21,24 +21,28 @@ internal sealed class KeepalivedPlan : IMigrationPlan
     {
         var file = files[0].Content;
         var nodes = KeepalivedNodes.Find([.. files.Select(static f => f.Content)], given);
-        CorosyncConf = KeepalivedNodes.CorosyncConf(nodes);
+        string ring = KeepalivedNodes.CorosyncConf(nodes), directory = Path.GetDirectoryName(files[0].Name) ?? "";
         HaproxyCfg = KeepalivedServices.HaproxyCfg(file, nodes);
-        var resources = new KeepalivedResources(file, nodes, HaproxyCfg.Length > 0, haproxy);
-        ClusterCrm = resources.Text;
+        var resources = new KeepalivedResources(file, nodes, HaproxyCfg.Length > 0, haproxy, directory);
+        (CorosyncConf, ClusterCrm) = (resources.Timers.WithToken(ring), resources.Text);
         foreach (var script in file.All().Where(static s => s.IsTaken
             && (s.Name == "script" || s.Name.StartsWith("notify", StringComparison.Ordinal))))
         {
-            KeepalivedScripts.Inspect(script, Path.GetDirectoryName(files[0].Name) ?? "");
+            KeepalivedScripts.Inspect(script, directory);
         }
 
         var notes = from s in file.All()
                     let remark = s.Remark ?? KeepalivedSettings.Remark(s)
                     where remark is not null
                     select $"{s.IncludedFile ?? files[0].Name}:{s.Line}: note: {s.Name}: {remark}\n";
-        Advice = string.Concat(notes)
+        Advice = string.Concat(notes) + resources.Timers.Decisions
             + "Start Buoy on the active node after keepalived has stopped on the others, then stop it there too "
             + "(docs/keepalived.md)." + (resources.HasBalancer
-                ? "\nThe cluster runs the balancer. On the other nodes, first run: systemctl stop haproxy" : "")
+                ? "\nThe cluster runs the balancer. On the other nodes, first run: systemctl stop haproxy"
+                    + (HaproxyCfg.Length > 0 ? "" : "\nTo keep your own HAProxy instead, add --keep-service.")
+                : "\nYour service stays with systemd on every node, and the cluster runs no balancer. So that a "
+                    + "shutdown moves the floating IP first, start Buoy with: buoy init --service UNIT "
+                    + "(docs/own-service.md).")
             + (nodes.Count > 2 ? $"\nUnlike keepalived, {nodes.Count} nodes serve only while most of them run Buoy. "
                 + "Run corosync-quorumtool -e 1 on the first one, and load cluster.crm once it has quorum." : "");
 

@@ -17,16 +17,21 @@ internal sealed class KeepalivedResources
     private readonly IReadOnlyList<KeepalivedNode> _nodes;
     private readonly CrmText _crm = new();
     private readonly KeepalivedChecks _checks;
+    private readonly HaproxyService _haproxy;
+    private readonly bool _balances;
+    private readonly string _directory;
 
     /// <summary>The units with a check of HAProxy.</summary>
     private readonly List<string> _tracking = [];
 
     /// <param name="balances">The file has virtual servers that the balancer takes over.</param>
     /// <param name="haproxy">This machine's.</param>
-    public KeepalivedResources(
-        KeepalivedStatement file, IReadOnlyList<KeepalivedNode> nodes, bool balances, HaproxyService haproxy)
+    /// <param name="directory">Of keepalived.conf, where its scripts may lie too.</param>
+    public KeepalivedResources(KeepalivedStatement file, IReadOnlyList<KeepalivedNode> nodes, bool balances,
+        HaproxyService haproxy, string directory)
     {
-        (_file, _nodes, _checks) = (file, nodes, new KeepalivedChecks(file, _crm));
+        (_file, _nodes, _checks) = (file, nodes, new KeepalivedChecks(file, _crm, haproxy.IsKept));
+        (_haproxy, _balances, _directory) = (haproxy, balances, directory);
         string balancer = _crm.Id("haproxy");
 
         // keepalived needs no quorum either.
@@ -40,7 +45,8 @@ internal sealed class KeepalivedResources
         }
 
         // A script that we cannot read may ask systemd for HAProxy. Then HAProxy stays a service of each machine.
-        HasBalancer = balances || _checks.TracksHaproxy || (haproxy.HasListener && !_checks.Any);
+        HasBalancer = balances || _checks.TracksHaproxy
+            || (haproxy is { HasListener: true, IsKept: false } && !_checks.Any);
         if (HasBalancer)
         {
             Balancer(balancer, balances ? "" : haproxy.CrmParameters(), units,
@@ -51,6 +57,8 @@ internal sealed class KeepalivedResources
     public string Text => _crm.ToString();
 
     public bool HasBalancer { get; }
+
+    public KeepalivedTimers Timers { get; } = new();
 
     /// <summary>What identifies an instance in every machine's file.</summary>
     public static string? FirstAddress(KeepalivedStatement instance) =>
@@ -110,7 +118,7 @@ internal sealed class KeepalivedResources
 
         // The address agent watches the interface of its address.
         var others = nics.Except(addresses.Select(static a => Interface(a.Instance, a.Entry) ?? ""));
-        int before = _checks.HaproxyChecks;
+        int before = _checks.HaproxyChecks, known = _checks.Subjects.Count;
         var checks = trackers.SelectMany(_checks.Of).Concat(others.Select(_checks.Link)).Distinct().ToList();
         if (instances.Count > 1 && group!.Take("sync_group_tracking_weight") is null)
         {
@@ -119,8 +127,13 @@ internal sealed class KeepalivedResources
         }
 
         var (priorities, preempts) = Priorities(lead, checks.Exists(static c => c.Weight != 0));
+        string routes = KeepalivedRoutes.Parameters(instances);
+        string? noData = WhyNoData(_checks.Subjects[known..]);
+        string timing = Timers.Parameters(lead, noData, routes.Length > 0 || trackers.Exists(static t =>
+                t.Find("notify", "notify_master", "notify_backup", "notify_fault", "notify_stop") is not null))
+            + (noData is null || _balances || _checks.HaproxyChecks > before ? "" : Setup.OwnService.Drain);
         List<string> ids = [.. addresses.Select((a, i) => Address(a.Instance, a.Entry,
-            i > 0 ? "" : $" meta resource-stickiness={(preempts ? 1 : NoPreemption)}"))];
+            timing + (i > 0 ? "" : $" meta resource-stickiness={(preempts ? 1 : NoPreemption)}")))];
         string id = ids.Count == 1 ? ids[0] : _crm.Id($"{(group ?? lead).Value}-addresses");
         _tracking.AddRange(_checks.HaproxyChecks > before ? [id] : []);
         if (ids.Count > 1)
@@ -135,13 +148,24 @@ internal sealed class KeepalivedResources
 
         checks.ForEach(check => Rule(id, check));
         Clamp(id, lead, priorities, checks.FindAll(static c => c.Weight != 0));
-        if (KeepalivedRoutes.Parameters(instances) is { Length: > 0 } routes)
+        if (routes.Length > 0)
         {
             Notify($"{(group ?? lead).Value}-routes", id, routes + AddressPair(lead));
         }
 
         trackers.ForEach(tracker => Hooks(id, tracker, lead, checks, nics));
         return id;
+    }
+
+    /// <summary>How it is known that the service behind these checks has no data; null: it is not.</summary>
+    private string? WhyNoData(List<string> subjects)
+    {
+        string text = string.Join('\n', subjects.Select(s => KeepalivedScripts.Text(s, _directory)));
+        bool hasChecks = _file.All().Any(static s => s.Name is "track_script" or "track_process");
+        return _haproxy.IsStateless ? "its service has no data (--stateless)"
+            : KnownServices.WithoutData(text) is { } name ? $"its service is {name}, which has no data"
+            : _balances && subjects is [] ? "its service is the balancer, which has no data"
+            : _haproxy.HasListener && !hasChecks ? "its service is this machine's HAProxy, which has no data" : null;
     }
 
     private static string? Interface(KeepalivedStatement instance, KeepalivedStatement address) =>

@@ -68,6 +68,10 @@ internal static partial class KeepalivedScripts
         }
     }
 
+    /// <summary>A command with the scripts that it names, without their comment lines.</summary>
+    public static string Text(string command, string directory) =>
+        string.Join('\n', Lines(command, "", directory, []).Select(static l => l.Text));
+
     /// <summary>A line, and the lines of the scripts that it names.</summary>
     private static IEnumerable<(string Text, string? Place)> Lines(
         string line, string place, string directory, HashSet<string> seen) => line.TrimStart().StartsWith('#') ? [] :

@@ -31,16 +31,29 @@ internal static class MigrateCommand
         {
             Description = "without a file: HAProxy goes on serving until the package that replaces it takes over",
         };
+        var keepService = new Option<bool>("--keep-service")
+        {
+            Description = "with keepalived.conf: your own HAProxy stays, and the cluster only checks it "
+                + "(the default with the package buoy-cluster)",
+        };
+        var stateless = new Option<bool>("--stateless")
+        {
+            Description = "with keepalived.conf: the service has no data, so it gets the early takeover and drains",
+        };
         var root = new Command("migrate",
             "Prints corosync.conf, haproxy.cfg and cluster.crm of a cluster that does what a keepalived.conf or "
                 + "kube-vip's manifest says, and names what is not in them. Without a file, it names what of this "
-                + "machine's HAProxy, Corosync and Pacemaker would not work.") { files, into, nodes, keep };
-        root.SetAction(p =>
-            Migrate(p.GetValue(files) ?? [], p.GetValue(into), p.GetValue(nodes) ?? [], p.GetValue(keep)));
+                + "machine's HAProxy, Corosync and Pacemaker would not work.")
+        {
+            files, into, nodes, keep, keepService, stateless,
+        };
+        root.SetAction(p => Migrate(p.GetValue(files) ?? [], p.GetValue(into), p.GetValue(nodes) ?? [],
+            p.GetValue(keep), p.GetValue(keepService), p.GetValue(stateless)));
         return root;
     }
 
-    private static int Migrate(string[] files, string? into, string[] nodes, bool keepsHaproxy)
+    private static int Migrate(
+        string[] files, string? into, string[] nodes, bool keepsHaproxy, bool keepsService, bool isStateless)
     {
         try
         {
@@ -52,7 +65,15 @@ internal static class MigrateCommand
                     + "--keep-haproxy takes no file");
             }
 
-            return writes ? Deliver(files[0], Plan(texts, nodes, InstalledStack.Haproxy()), into)
+            if ((keepsService || isStateless) && (!writes || KubeVipManifest.IsOne(texts[0].Text)))
+            {
+                throw new FormatException("--keep-service and --stateless need a keepalived.conf");
+            }
+
+            return writes ? Deliver(files[0], Plan(texts, nodes, InstalledStack.Haproxy() with
+                {
+                    IsKept = keepsService || Install.MachineSetup.HasOnlyCluster, IsStateless = isStateless,
+                }), into)
                 : files.Length == 0 ? InstalledStack.Check(keepsHaproxy)
                 : texts.Max(static t => InstalledStack.Report(t.Name, InstalledStack.CibProblems(t.Text)));
         }

@@ -52,6 +52,11 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
             _ => null,
         }).OfType<string>().Select(static text => $"{text}; crm configure edit changes resources").FirstOrDefault();
 
+    /// <summary>The built-in balancer would share its ports with the user's own service.</summary>
+    public string? ServiceConflict(string[] services) =>
+        services is [var first, ..] && _resources.FirstOrDefault(static r => r.IsBalancer) is { } balancer
+            ? $"--service is '{first}', but the cluster runs the balancer {balancer.Id}" : null;
+
     public bool Has(string resource) => _resources.Any(r => r.Id == resource);
 
     /// <summary>Whether a floating IP is configured already, and without a parameter.</summary>

@@ -50,22 +50,27 @@ internal static class InitCommand
             Description = "API servers: haproxy.cfg gets a section that balances port 6443 of the floating IP to them",
             HelpName = "IP[:PORT]...", AllowMultipleArgumentsPerToken = true,
         };
+        var service = new Option<string[]>("--service")
+        {
+            Description = "your own service without data, such as nginx, which systemd runs on every node in place of "
+                + "the built-in balancer; may be repeated", HelpName = "UNIT",
+        };
         var root = new Command("init",
             "Makes this machine the first node of a cluster: writes the files that are missing, starts the service, "
                 + "and prints the command with which the next node joins. Files that exist are left as they are. "
                 + "It can be repeated, and fails if its options contradict the existing cluster.")
         {
-            address, kubernetes, gateway, crm, cluster, node, alone, bgp, ownAs, peerAs,
+            address, service, kubernetes, gateway, crm, cluster, node, alone, bgp, ownAs, peerAs,
         };
         root.SetAction(p => Init(p.GetValue(address), p.GetValue(crm), p.GetValue(cluster), p.GetValue(node),
             p.GetValue(alone), new Bgp(p.GetValue(bgp) ?? [], p.GetValue(ownAs), p.GetValue(peerAs)),
-            p.GetValue(gateway), p.GetValue(kubernetes) ?? []));
+            p.GetValue(gateway), p.GetValue(kubernetes) ?? [], p.GetValue(service) ?? []));
         return root;
     }
 
     private static int Init(
         string? floating, string? crm, string? cluster, string? node, bool alone, Bgp bgp, string? gateway,
-        string[] kubernetes)
+        string[] kubernetes, string[] services)
     {
         if (ProcessControl.EffectiveUser != 0)
         {
@@ -95,7 +100,12 @@ internal static class InitCommand
                 : $"--node-address is '{own}', expected an IP address");
         }
 
-        if (bgp.Problem(vip) is { } problem)
+        if (services.Length > 0 && (kubernetes.Length > 0 || gateway is not null))
+        {
+            return Fail("--kubernetes and --server-gateway need the built-in balancer, so they exclude --service");
+        }
+
+        if ((bgp.Problem(vip) ?? services.Select(OwnService.Problem).OfType<string>().FirstOrDefault()) is { } problem)
         {
             return Fail(problem);
         }
@@ -103,7 +113,8 @@ internal static class InitCommand
         string[] wanted = [.. new[] { floating, gateway }.OfType<string>()];
         bool isRouted = floating is not null && bgp.Routers.Length > 0;
         var existing = ExistingCluster.Find();
-        if ((existing.RingConflict(cluster, node) ?? existing.AddressConflict(wanted, isRouted)) is { } conflict)
+        if ((existing.RingConflict(cluster, node) ?? existing.AddressConflict(wanted, isRouted)
+            ?? existing.ServiceConflict(services)) is { } conflict)
         {
             return Fail($"{conflict}. Nothing was changed");
         }
@@ -130,7 +141,7 @@ internal static class InitCommand
             || StarterFiles.HasOwnQuorum(File.ReadAllText(NodeFiles.Corosync));
         WriteMissing(NodeFiles.Corosync, () => Text(StarterFiles.CorosyncConf(cluster ?? "buoy", HostName.Full, own)));
         WriteMissing(NodeFiles.Key, NodeFiles.NewKey, NodeFiles.Secret);
-        if (api.Text.Length == 0 || !File.Exists(NodeFiles.Balancer))
+        if (services.Length == 0 && (api.Text.Length == 0 || !File.Exists(NodeFiles.Balancer)))
         {
             WriteMissing(NodeFiles.Balancer, static () => Text(StarterFiles.HaproxyCfg));
         }
@@ -138,15 +149,17 @@ internal static class InitCommand
         string? lines = crm is not null ? File.ReadAllText(crm)
             : floating is null ? null : StarterFiles.ClusterCrm(floating, servesAlone, isRouted,
                 api.Parameters + (gateway is null ? "" : " protection=auto"),
-                Migrate.InstalledStack.Haproxy().CrmParameters());
+                Migrate.InstalledStack.Haproxy().CrmParameters(), services);
         lines = gateway is null ? lines : lines + StarterFiles.ServerGateway(gateway);
-        if (!api.Add() || !ClusterStart.Service("init")
+        if (!api.Add() || (services.Length > 0 && !OwnService.Install("init", services))
+            || !ClusterStart.Service("init")
             || (lines is not null && !ClusterStart.Configure("init", lines)))
         {
             return 1;
         }
 
-        if (floating is not null && gateway is null && Check.SpliceTraps.ProtectsOnlyKubernetes())
+        if (floating is not null && gateway is null && services.Length == 0
+            && Check.SpliceTraps.ProtectsOnlyKubernetes())
         {
             Console.WriteLine("Connections to Kubernetes API servers survive the crash of a node. Others in mode tcp "
                 + $"can too,\nif their servers accept {vip} as a client: "

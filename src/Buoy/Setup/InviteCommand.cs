@@ -117,11 +117,15 @@ internal static class InviteCommand
             string? problem = request.Node == HostName.Full
                 ? $"both nodes are called {request.Node}: rename one (hostnamectl set-hostname NAME)"
                 : after == before ? OtherAddress(before, request) : Invalid(after, request.Node) ?? ThirdVote();
+
+            // The files of the user's own service are not the cluster's to replace.
+            string[] services = OwnService.Units;
             var answer = new JoinAnswer(problem, Encoding.UTF8.GetBytes(after), File.ReadAllBytes(NodeFiles.Key),
-                File.Exists(NodeFiles.Balancer) ? File.ReadAllBytes(NodeFiles.Balancer) : [])
+                services is [] && File.Exists(NodeFiles.Balancer) ? File.ReadAllBytes(NodeFiles.Balancer) : [])
             {
                 Environment = File.Exists(NodeFiles.Environment) ? File.ReadAllBytes(NodeFiles.Environment) : null,
-                BalancerVariables = UnitVariables.Read([NodeFiles.BalancerVariables]).Count > 0
+                Services = services,
+                BalancerVariables = services is [] && UnitVariables.Read([NodeFiles.BalancerVariables]).Count > 0
                     ? File.ReadAllBytes(NodeFiles.BalancerVariables) : null,
                 BirdConf = BirdFile.For(IPAddress.Parse(address)),
                 Modes = ((string[])[NodeFiles.Corosync, NodeFiles.Balancer, NodeFiles.Environment])

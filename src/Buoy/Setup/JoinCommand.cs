@@ -170,6 +170,7 @@ internal static class JoinCommand
             _ = BirdFile.Install("join", bird);
         }
 
+        _ = answer.Services is [_, ..] services && OwnService.Install("join", services);
         Write(NodeFiles.Corosync, answer.CorosyncConf);
         NodeFiles.Write(NodeFiles.Key, answer.Authkey, NodeFiles.Secret);
         Console.WriteLine($"wrote {NodeFiles.Corosync} and {NodeFiles.Key}");

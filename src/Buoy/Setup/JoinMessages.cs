@@ -19,6 +19,9 @@ internal sealed record JoinAnswer(string? Problem, byte[] CorosyncConf, byte[] A
     /// <summary>BIRD's configuration, where <c>buoy init --bgp</c> has written one.</summary>
     public string? BirdConf { get; init; }
 
+    /// <summary>The units of <c>buoy init --service</c>.</summary>
+    public string[]? Services { get; init; }
+
     /// <summary>The files' modes by path; null from an older release.</summary>
     public Dictionary<string, UnixFileMode>? Modes { get; init; }
 }

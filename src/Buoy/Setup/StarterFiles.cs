@@ -95,19 +95,23 @@ internal static class StarterFiles
     /// <param name="isRouted">It is announced by BGP.</param>
     /// <param name="more">Further parameters of the address, each with a blank before it.</param>
     /// <param name="files">The balancer's parameters, where it has other files than the usual one.</param>
-    public static string ClusterCrm(
-        string address, bool servesAlone, bool isRouted = false, string? more = null, string files = "")
+    /// <param name="services">The user's own, which take the place of the balancer.</param>
+    public static string ClusterCrm(string address, bool servesAlone, bool isRouted = false, string? more = null,
+        string files = "", string[]? services = null)
     {
         string[] parts = address.Split('/');
         more += (parts.Length > 1 ? $" cidr_netmask={parts[1]}" : "") + (isRouted ? " announce=route" : "");
+        more += services is [_, ..] ? $"{OwnService.Drain} meta resource-stickiness=10" : "";
         return $"""
             property stonith-enabled=no{(servesAlone ? " serve-alone=true" : "")}
             primitive address ocf:heartbeat:IPaddr2 params ip={parts[0]}{more} op monitor interval=20s timeout=20s
+
+            """ + (services is [_, ..] ? OwnService.Resources(services) : $"""
             primitive haproxy ocf:heartbeat:haproxy{files} op monitor interval=20s timeout=60s
             colocation address-with-haproxy inf: address haproxy
             order address-then-haproxy inf: address haproxy
 
-            """;
+            """);
     }
 
     /// <summary>A floating IP on the servers' segment, through which they reach that of <see cref="ClusterCrm"/>.

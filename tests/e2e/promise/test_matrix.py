@@ -6,12 +6,12 @@ from concurrent.futures import ThreadPoolExecutor, wait
 import pytest
 
 from lab import container, turns, verdicts
-from lab.booted.configurations import CONFIGURATIONS
+from lab.booted.configurations import CONFIGURATIONS, OWN_SERVICES
 from lab.booted.site import Site
 from lab.booted.verdict import EVENTS, HANG, LEASE, NODE_IS_DEAF, broken, failure, measure, miscounted, prediction
 from lab.system import LOGS, now, require, until
 
-pytestmark = pytest.mark.prepare(call=container.debian)
+pytestmark = pytest.mark.prepare(call=container.with_nginx)
 # Connections are protected after 200 ms, and a new witness grants nothing for a token's time.
 WARM_UP = 3.5
 # After an event the cluster may act once more, when the token (3 s) and the consensus (3.6 s) have run out.
@@ -77,12 +77,17 @@ def spare_cpu(name, worker_id, pytestconfig):
         yield
 
 
-@pytest.mark.parametrize("name", [f"{configuration}/{event}" for event in EVENTS for configuration in CONFIGURATIONS])
+@pytest.mark.parametrize("name", [
+    *(f"{configuration}/{event}" for event in EVENTS for configuration in CONFIGURATIONS),
+    *(f"{own}/{event}" for event in ("standby", "move", "restart", "poweroff", "powercut") for own in OWN_SERVICES)])
 def test_cell(name, pytestconfig, record_property):
-    c, event = CONFIGURATIONS[name.split("/")[0]], EVENTS[name.split("/")[1]]
+    c, event = (CONFIGURATIONS | OWN_SERVICES)[name.split("/")[0]], EVENTS[name.split("/")[1]]
     if name == "fencing/passive-in":
         # A passive node that receives nothing has lost the active one, and switches it off.
         event = dataclasses.replace(event, kind="crash", predicted_by=NODE_IS_DEAF)
+    if name == "nginx/kill-balancer":
+        c = dataclasses.replace(c, slow_because="its check runs once a second")
+        event = dataclasses.replace(event, predicted_by="the service dies")
     with turns.busy(), (site := Site(c)).journals():
         prepare(site)
         predicted = prediction(site.active.attempt("buoy check")[1], event)

@@ -21,6 +21,8 @@ class Configuration:
     nodes: int = 2
     interfaces: int = 1
     package: str = "buoy"
+    service: str = ""  # the unit of `buoy init --service`
+    nginx_conf: str = ""
     bpf: bool = True
     splice: bool = True
     arbiter: str = ""  # "witness" or "lease"
@@ -93,6 +95,19 @@ udp-lb dns
   server kube-mast01 192.168.4.21:{PORTS['tcp']} check
 """
 
+NGINX_CONF = """load_module modules/ngx_stream_module.so; pid /run/nginx.pid; events {}
+stream { server { listen 6443; listen [::]:6443; proxy_pass 192.168.4.21:6443; } }
+"""
+NGINX = replace(EXAMPLE, package="buoy-cluster", service="nginx", nginx_conf=NGINX_CONF, movable="address",
+                reload="systemctl reload nginx", crm="property no-quorum-policy=ignore\n")
+# These run only the events in which they could differ from the row nginx.
+OWN_SERVICES = {
+    "own-haproxy": replace(NGINX, service="haproxy"),
+    "nginx-bind-ip": replace(NGINX, nginx_conf=edited(NGINX_CONF, "listen 6443", f"listen {FLOATING_IP}:6443")),
+    "nginx-ipv6": replace(NGINX, addresses=(PREFIX6 + "20",)),
+    "nginx-witness": replace(NGINX, arbiter="witness"),
+}
+
 CONFIGURATIONS = {
     "example": EXAMPLE,
     "bind-ip": replace(EXAMPLE, haproxy_cfg=edited(CFG, r"bind \*:6443", f"bind {FLOATING_IP}:6443")),
@@ -102,6 +117,7 @@ CONFIGURATIONS = {
     "systemd": replace(EXAMPLE, package="buoy-cluster", reload="systemctl reload haproxy",
                        crm=edited(CRM, "ocf:heartbeat:haproxy", "systemd:haproxy"),
                        slow_because="systemd stops and starts HAProxy, which neither drains nor stands by"),
+    "nginx": NGINX,
     "fencing": replace(
         EXAMPLE, fences=True, slow_because="nothing is taken from a node before it is switched off",
         crm=edited(CRM, r"stonith-enabled=\w+", "stonith-enabled=true") + FENCING),

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from .. import traffic
-from ..container import with_package
+from ..container import with_nginx, with_package
 from ..faults import Cluster, Lasting, fault
 from ..machine import Machine
 from ..owners import History
@@ -28,7 +28,8 @@ class Site(Cluster):
     def __init__(self, configuration: Configuration) -> None:
         self.configuration = c = configuration
         self.network, layer = Network(c.interfaces, c.ipv6), with_package(c.package, c.routed)
-        self.machines = [self.network.machine(number, [layer], c.bpf) for number in range(1, c.nodes + 1)]
+        layers = [layer, with_nginx()] if c.service else [layer]
+        self.machines = [self.network.machine(number, layers, c.bpf) for number in range(1, c.nodes + 1)]
         super().__init__(Stack(), [*self.machines], self.network.switches, c.movable)
         self.stack.reload, self.program, key = c.reload, layer / "usr/bin/buoy", os.urandom(256)
         pem = sh(f"""cd {WORK}; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=lab \
@@ -41,6 +42,8 @@ class Site(Cluster):
             if "h3" in c.protocols:
                 library = next(Path("/usr/lib").glob("*/libngtcp2.so.16"))
                 node.write(str(library), library.read_bytes())
+            if c.service:
+                node.write("/etc/nginx/nginx.conf", c.nginx_conf)
             if not c.splice:
                 node.write("/etc/default/buoy", "BUOY_SPLICE=off\n")
             if c.fences:
@@ -82,12 +85,22 @@ class Site(Cluster):
         self.stack.await_members(self.nodes, 120)
         if c.routed:
             self._add_router()
+        if c.service:
+            self._add_service()
         self.nodes[0].shell("crm configure && crm_resource --wait", text=c.crm)
         if c.arbiter:
             {"witness": self._add_witness, "lease": self._add_lease}[c.arbiter](self.nodes[0])
             require(60, lambda: all("both nodes reach it" in node.attempt("crm status")[1] for node in self.nodes),
                     "both nodes reach the witness")
         self.owners = History([self.network.probe(address) for address in c.addresses])
+
+    def _add_service(self) -> None:
+        c = self.configuration
+        self.stack.balancer = rf"^\S*{c.service}"
+        for node in self.nodes:
+            node.sysctl(f"ipv4/ip_nonlocal_bind={int(c.addresses[0] in c.nginx_conf)}")
+            node.shell(f"systemctl enable --now {c.service} && "
+                       f"buoy init --no-invite --address {c.addresses[0]} --service {c.service}")
 
     def _add_router(self) -> None:
         (conf := WORK / "bird.conf").write_text(

@@ -29,6 +29,11 @@ def plain() -> Path:
         printf 'datasource_list: [NoCloud]\\nnetwork: {config: disabled}\\n' >cloud.cfg.d/99-lab.cfg""")
 
 
+def with_services() -> Path:
+    """apt can install keepalived, and services for a floating IP."""
+    return _offering("haproxy keepalived dnsmasq", "psmisc nginx-light libnginx-mod-stream", "systemctl disable nginx")
+
+
 def with_rivals() -> Path:
     """apt can install the programs that Buoy replaces, and pcs."""
     return _offering("haproxy corosync pacemaker pacemaker-cli-utils crmsh keepalived pcs",

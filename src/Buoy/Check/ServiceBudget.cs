@@ -1,0 +1,97 @@
+using Buoy.Agents;
+using Buoy.Catalog;
+using Buoy.Cib;
+using Buoy.Cluster.Controller;
+using static Buoy.Check.Budget;
+
+namespace Buoy.Check;
+
+/// <summary>The lines of the <see cref="Budget"/> that depend on who runs the service behind the floating IPs.
+/// </summary>
+internal sealed class ServiceBudget(CheckedFiles f)
+{
+    /// <summary>A stop and a start of HAProxy as a system service; the promise matrix measures 0.6 to 1.2 s.</summary>
+    private const int UnitMs = 1500;
+
+    /// <summary>From a check's result until the other node serves.</summary>
+    private const int MoveMs = 500;
+
+    private const string NoLoss = "nothing: open connections continue, new ones are never refused";
+    private readonly IReadOnlyList<CibPrimitive> _all = f.Resources?.Primitives ?? [];
+
+    /// <summary>What a failover waits for the start of HAProxy's unit. A clone runs already.</summary>
+    public int StartMs => Unit is { } unit && !IsCloned(unit) ? UnitMs : 0;
+
+    private CibPrimitive? Unit => _all.FirstOrDefault(static p =>
+        p is { Class: "systemd" or "service" or "lsb", Type: "haproxy" or "haproxy.service" });
+
+    /// <summary>The resources that go with a floating IP, and cannot serve on after their stop.</summary>
+    private List<CibPrimitive> Tied => field ??= f.Cib is { } cib && new ResourceTies(cib.Root) is var ties
+        ? [.. Addresses.SelectMany(ip => ties.Of(ip.Id)).Distinct().Select(f.Resources!.Find).OfType<CibPrimitive>()
+            .Where(static p => !p.IsFloatingIp && !p.IsBalancer && !p.IsCloudAgent && p.Provider != "buoy")] : [];
+
+    private IEnumerable<CibPrimitive> Addresses => _all.Where(static p => p.IsBuiltInFloatingIp);
+
+    public string PlannedMove()
+    {
+        if (StartMs > 0)
+        {
+            return $"about {Seconds(StartMs)}: the service haproxy is stopped and started, and its connections end";
+        }
+
+        if (Tied.FindAll(static p => !IsCloned(p)) is [_, ..] moved)
+        {
+            return $"the time to stop and start {Names(moved)}, whose connections end";
+        }
+
+        var plans = f.Cib is null ? [] : EarlyPolicy.Plans(f.Cib.Root, int.MaxValue, hasWitness: false);
+        var closing = Addresses.Where(ip => ip.Value("guard")?.ToLowerInvariant() is "false" or "no" or "off" or "0"
+            || (Ms(ip.Value("drain_limit")) is { } limit ? limit == 0 : !plans[ip.Id].Drains)).ToList();
+        return closing.Count > 0
+            ? $"open connections of {Names(closing)} end. For a service without data, drain_limit keeps them"
+            : NoLoss + (Tied is [] ? "" : $"; but standby or a cluster stop ends those of {Names(Tied)}");
+    }
+
+    public IEnumerable<(string What, string Text)> Failures()
+    {
+        const string hang = "hang_timeout";
+        if (Unit is { } unit)
+        {
+            yield return ("the balancer dies", MonitorMs(unit) is { } every
+                ? $"{Seconds(every + UnitMs)}: its next monitor, and its restart"
+                : "until systemd restarts it: the resource has no monitor");
+            yield return ("the balancer hangs", "for ever: a monitor only sees whether the service runs");
+        }
+        else if (_all.FirstOrDefault(static p => p.IsBalancer) is var balancer && (balancer != null || _all is []))
+        {
+            int ms = Ms(balancer?.Value(hang))
+                ?? Ms(BuiltInAgents.Haproxy.Parameters.First(static p => p.Name == hang).Default)!.Value;
+            yield return ("the balancer dies", "its restart, up to 0.3 s: its death is seen at once");
+            yield return ("the balancer hangs", balancer?.Value("binpath") is null
+                ? $"{Seconds(ms)} and its restart; up to 10 s on a machine without free CPU time"
+                : "for ever, unless statusurl names a page for the monitor");
+        }
+        else
+        {
+            var checks = _all.Where(static p => p is { Provider: "buoy", Type: "Check" }).ToList();
+            yield return ("the service dies", checks.Max(CheckMs) is { } ms
+                ? $"{Seconds(ms + MoveMs)}: the floating IP moves when {Names(checks)} has failed"
+                : Tied.Max(MonitorMs) is { } every ? $"{Seconds(every)} until its next monitor, and its restart"
+                : "for ever: no check watches it, so the floating IP stays");
+        }
+    }
+
+    private static bool IsCloned(CibPrimitive p) =>
+        p.Element.Ancestors().Any(static a => a.Name.LocalName is "clone" or "master");
+
+    private static string Names(List<CibPrimitive> all) => string.Join(", ", all.Select(static p => p.Id));
+
+    private static int? CheckMs(CibPrimitive check) => MonitorMs(check) is not { } every ? null
+        : (int)Math.Min(int.MaxValue / 2, (Ms(check.Value("dampen")) ?? 0)
+            + ((long)every * (int.TryParse(check.Value("fall"), out int fall) ? fall : 1)));
+
+    private static int? MonitorMs(CibPrimitive p) => p.MonitorIntervals.Select(Ms).Where(static ms => ms > 0).Min();
+
+    private static int? Ms(string? time) =>
+        Interval.Parse(time ?? "", 1000) is { } ms ? (int)Math.Clamp(ms, 0, int.MaxValue / 2) : null;
+}

@@ -1,0 +1,51 @@
+using Buoy.Network.Floating;
+using static Buoy.Migrate.KeepalivedChecks;
+
+namespace Buoy.Migrate;
+
+/// <summary>
+/// Decides how soon converted floating IPs are taken over. A backup of keepalived waits for three advertisements. Only
+/// a service without data gets a faster takeover, and no client gets its reset sooner.
+/// </summary>
+internal sealed class KeepalivedTimers
+{
+    private const int DefaultTokenMs = 3000;
+    private readonly List<(KeepalivedStatement Instance, string? NoData, bool HasScripts)> _units = [];
+
+    /// <summary>What was decided for each floating IP, in whole lines.</summary>
+    public string Decisions => string.Concat(_units.Select(u => $"{u.Instance.Value}: " + (u.NoData is { } why
+            ? $"{why}. Its connections outlast a planned move."
+            : "its service may have data, so it gets no faster takeover than with keepalived, and a move ends its "
+                + "connections. If it has none, add --stateless.")
+        + $" {Takeover(u.Instance, u.NoData, u.HasScripts)}\n"));
+
+    private int TokenMs => _units.Select(static u => WaitMs(u.Instance)).Append(DefaultTokenMs).Max();
+
+    /// <summary>Parameters of an instance's floating IPs, each with a blank before it.</summary>
+    /// <param name="noData">How it is known that its service has no data; null: it is not.</param>
+    /// <param name="hasScripts">Notify scripts or routes are tied to it, which only the cluster can move.</param>
+    public string Parameters(KeepalivedStatement instance, string? noData, bool hasScripts)
+    {
+        _units.Add((instance, noData, hasScripts));
+        return MayBeEarly(instance, noData) ? $" reset_delay={Time(WaitMs(instance))}" : " early_takeover=false";
+    }
+
+    public string WithToken(string corosyncConf) => TokenMs == DefaultTokenMs ? corosyncConf
+        : corosyncConf.Replace("  version: 2\n", $"  version: 2\n  token: {TokenMs}\n", StringComparison.Ordinal);
+
+    private static int WaitMs(KeepalivedStatement instance) =>
+        3 * (instance.Find("advert_int")?.Milliseconds() is > 0 and <= 255_000 and var ms ? ms : 1000);
+
+    private static bool MayBeEarly(KeepalivedStatement instance, string? noData) =>
+        noData is not null || WaitMs(instance) <= AddressTimes.TakeMs;
+
+    private string Takeover(KeepalivedStatement instance, string? noData, bool hasScripts)
+    {
+        bool isEarly = MayBeEarly(instance, noData) && !hasScripts;
+        int ms = isEarly ? AddressTimes.TakeMs : TokenMs;
+        return $"After a crash it is taken over in about {Time(ms)}"
+            + (hasScripts ? ", because its notify scripts or routes wait for the cluster." : ".")
+            + (ms <= WaitMs(instance) ? "" : $" That is slower than the {Time(WaitMs(instance))} of its advert_int"
+                + (isEarly ? "." : "; a lower token in corosync.conf shortens it."));
+    }
+}

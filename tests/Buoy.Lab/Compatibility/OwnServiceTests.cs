@@ -1,0 +1,86 @@
+using Buoy.Check;
+using Buoy.Cib;
+using Buoy.Cluster.Controller;
+using Buoy.Migrate;
+
+namespace Buoy.LabTests;
+
+/// <summary>What <c>migrate</c> and <c>check</c> decide for a service other than the built-in balancer.</summary>
+public sealed class OwnServiceTests
+{
+    private const string Nginx = "<primitive id='web' class='systemd' type='nginx'/>",
+        Stateless = "<meta_attributes id='m'><nvpair id='s' name='stateless' value='true'/></meta_attributes>",
+        Promotable = "<meta_attributes id='n'><nvpair id='p' name='promotable' value='true'/></meta_attributes>";
+
+    [Theory]
+    [InlineData("killall -0 nginx", "1", false, " reset_delay=3s drain_limit=30min meta")]
+    [InlineData("pgrep pihole-FTL", "2", false, " reset_delay=6s drain_limit=30min meta")]
+    [InlineData("pgrep mysqld", "1", false, " early_takeover=false meta")]
+    [InlineData("check nginx redis", "1", false, " early_takeover=false meta")]
+    [InlineData("pgrep renamed", "1", false, " early_takeover=false meta")]
+    [InlineData("pgrep mysqld", "0.1", false, " reset_delay=300ms meta")]
+    [InlineData("pgrep shop", "1", true, " reset_delay=3s drain_limit=30min meta")]
+    public void Conversion_IsEagerOnlyWithoutData(string check, string interval, bool isStateless, string expected) =>
+        Assert.Contains($"nic=eth0{expected}", Plan(check, interval, new() { IsStateless = isStateless }).ClusterCrm);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Haproxy_ThatIsKept_StaysACheck(bool isKept)
+    {
+        var plan = Plan("killall -0 haproxy", "1", new(HasListener: true) { IsKept = isKept });
+        Assert.Equal((isKept, !isKept, isKept), (plan.ClusterCrm.Contains("killall -0 haproxy"),
+            plan.ClusterCrm.Contains("ocf:heartbeat:haproxy"), plan.Advice.Contains("stays with systemd")));
+    }
+
+    [Theory]
+    [InlineData("pgrep nginx", "0.1", "notify_master /bin/true", true)]
+    [InlineData("pgrep nginx", "0.1", "", false)]
+    [InlineData("pgrep mysqld", "0.5", "", true)]
+    [InlineData("pgrep mysqld", "1", "", false)]
+    public void Conversion_ThatIsSlower_SaysSo(string check, string interval, string more, bool isSlower) =>
+        Assert.Equal(isSlower, Plan(check, interval, default, more).Advice.Contains("advert_int"));
+
+    [Fact]
+    public void Token_IsNoShorterThanThreeAdvertisements() =>
+        Assert.Contains("token: 15000\n", Plan("pgrep mysqld", "5", default).CorosyncConf);
+
+    [Theory]
+    [InlineData("", "", "open connections of vip end", true)]
+    [InlineData("30min", "", "nothing: open connections continue", true)]
+    [InlineData("", Nginx, "stop and start web", false)]
+    [InlineData("", $"<clone id='all'>{Nginx}</clone>", "open connections of vip end", false)]
+    [InlineData("", $"<clone id='all'>{Stateless}{Nginx}</clone>", "refused; but standby", true)]
+    [InlineData("", $"<clone id='all'>{Stateless}{Promotable}{Nginx}</clone>", "open connections of vip end", false)]
+    public void Check_SaysWhatAMoveDoes(string limit, string service, string expected, bool isEarly)
+    {
+        string tie = $"<rsc_colocation id='c' score='INFINITY' rsc='vip' with-rsc='{service.Split('\'').Skip(1)
+            .FirstOrDefault()}'/>";
+        var cib = CibDocument.Parse($"""
+            <cib epoch="1" num_updates="0" admin_epoch="0"><configuration><crm_config>
+            <cluster_property_set id="o"><nvpair id="f" name="stonith-enabled" value="false"/></cluster_property_set>
+            </crm_config><nodes/><resources><primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2">
+            <instance_attributes id="i"><nvpair id="d" name="drain_limit" value="{limit}"/></instance_attributes>
+            </primitive>{service}</resources><constraints>{(service == "" ? "" : tie)}</constraints></configuration>
+            <status/></cib>
+            """);
+        var lines = Budget.Of(new CheckedFiles(null, null, cib)).ToDictionary();
+        Assert.Contains(expected, lines["planned move, cluster stop"]);
+        Assert.StartsWith("for ever", lines["the service dies"]);
+        Assert.Equal(isEarly, EarlyPolicy.Refusal(cib.Root, "vip", out _) is null);
+    }
+
+    private static IMigrationPlan Plan(string check, string interval, HaproxyService service, string more = "") =>
+        MigrateCommand.Plan([("keepalived.conf", $$"""
+            vrrp_script check {
+              script "{{check}}"
+            }
+            vrrp_instance one {
+              interface eth0
+              advert_int {{interval}}
+              {{more}}
+              track_script { check }
+              virtual_ipaddress { 192.0.2.20/24 }
+            }
+            """)], ["lb1=192.0.2.11", "lb2=192.0.2.12"], service);
+}
