@@ -16,6 +16,7 @@ public sealed class ReleasedSharingTests
     [Theory]
     [InlineData("b901071d", Third, null)]
     [InlineData("44f5f870", Fourth, 1798717589992182374)]
+    [InlineData("33c0b20d", Fourth, 1798784574108053323)]
     public void Journal_OpensWhole(string release, string version, long? packed)
     {
         using var loop = new EventLoop();
@@ -36,6 +37,7 @@ public sealed class ReleasedSharingTests
     [Theory]
     [InlineData("b901071d", Third, false)]
     [InlineData("44f5f870", Fourth, true)]
+    [InlineData("33c0b20d", Fourth, true)]
     public void Files_OpenWhole(string release, string version, bool hasLayout)
     {
         var set = FileSet.Read(File.ReadAllBytes(Stored(release, $"files/{version}")));

@@ -179,4 +179,27 @@ public abstract class RecordedStateTests : IDisposable
                 new ControlPlane(["10.8.0.20"], ["cp1=10.8.0.1"], null, null, null).ClusterCrm);
         }
     }
+
+    /// <summary>Its journal, files and run directory are opened in the cluster's tests.</summary>
+    public sealed class FifthRelease() : RecordedStateTests(
+        new("33c0b20d", ["vip", "lb"], 69, "zsvICdTZG/DL/h+2jl3Ka+jTgX9EUOANIu4xVJ+W9oM=", 1_798_784_569))
+    {
+        [Fact]
+        public void Clients_OpenWhole() => AssertClientIsKnown();
+
+        [Fact]
+        public Task AcmeState_OfABalancerWithoutACluster_GivesItTheStoredCertificate() =>
+            AssertCertificateIsTaken("acme-alone.cfg", "account.key.state", null);
+
+        [Fact]
+        public void Pod_GoesOnWithTheStoredRotation()
+        {
+            File.WriteAllText(Copy("secret"), "1".PadLeft(64, '0'));
+            byte[] current = File.ReadAllBytes(Copy("authkey")), next = File.ReadAllBytes(Copy("authkey.next"));
+            var key = new RingKey(Copy(""));
+            key.Derive(Copy("secret"));
+            Assert.Equal(current, key.Current);
+            Assert.Equal(next, key.Next);
+        }
+    }
 }

@@ -15,7 +15,7 @@ public sealed class ReleasedTests
     private static readonly string Folder = Path.Combine(SharedData.Repository, "tests", "released");
 
     private static readonly string[] Later =
-        [Path.Combine(Folder, "6d3d760d"), Path.Combine(Folder, "b901071d"), Path.Combine(Folder, "44f5f870")];
+        [.. ((string[])["6d3d760d", "b901071d", "44f5f870", "33c0b20d"]).Select(static r => Path.Combine(Folder, r))];
 
     private static readonly string[] Releases = [Folder, .. Later];
 

@@ -1,9 +1,10 @@
+using Buoy.Cluster.Controller;
 using Buoy.Cluster.Host;
 using Buoy.Linux;
 
 namespace Buoy.Cluster.Tests;
 
-/// <summary>An upgrade restarts the daemon without a reboot, so it finds the run directory of 44f5f870.</summary>
+/// <summary>An upgrade restarts the daemon without a reboot, so it finds the run directory of a release.</summary>
 public sealed class ReleasedRunDirectoryTests : IDisposable
 {
     private static readonly string Run = Path.Combine(SharedData.Repository, "tests/released/44f5f870/state/run");
@@ -24,6 +25,13 @@ public sealed class ReleasedRunDirectoryTests : IDisposable
         Assert.Equal(["/run/work/lb/haproxy.cfg", "/run/work/lb/paths.map"], list.Paths);
         list.Write($"{_copy}/again");
         Assert.Equal(File.ReadAllText($"{Run}/balancer-lb.loaded"), File.ReadAllText($"{_copy}/again"));
+    }
+
+    [Fact]
+    public void Exits_OfADaemonThatDidNotStop_CountOne()
+    {
+        using var record = new Faults.ExitRecord(Run.Replace("44f5f870", "33c0b20d"), new ClusterScheduler());
+        Assert.Equal(1, record.UncleanExits);
     }
 
     [Fact]
