@@ -64,6 +64,7 @@ nav:
       - docs/design/address.md
       - docs/design/balancer.md
       - docs/design/cib.md
+      - docs/design/formats.md
       - docs/design/cluster.md
       - docs/design/fitness.md
       - docs/design/fallbacks.md

@@ -139,7 +139,8 @@ public sealed record ReportFailure(string Reason) : AddressEffect;
 public sealed record EndService(bool Closes) : AddressEffect;
 
 /// <summary>An early takeover begins, and the active node may only be paused.</summary>
-public sealed record SpareClients(AddressPeer Of) : AddressEffect;
+/// <param name="Since">From when on it could have been heard.</param>
+public sealed record SpareClients(AddressPeer Of, long Since) : AddressEffect;
 
 /// <summary>A line for the log.</summary>
 public sealed record AddressNote(AddressNotice Notice, string Text) : AddressEffect;

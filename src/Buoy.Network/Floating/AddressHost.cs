@@ -441,7 +441,7 @@ public sealed partial class AddressHost
                 Try("address", () => p.Kernel.SetAddress(true));
                 break;
             case SpareClients spare:
-                Clients.Spare(spare.Of);
+                Clients.Spare(spare.Of, spare.Since);
                 break;
             case AnswerStart a:
                 var started = _started;

@@ -31,7 +31,7 @@ public sealed partial class AddressMachine(
     private (uint Node, uint Request) _released;
     private long _requestedAt, _firstRequestAt, _activeAt, _stoppedAt;
     private long _releasedAt = PeerContact.Never, _retryAt = PeerContact.Never;
-    private long _replacedAt = PeerContact.Never;
+    private long _replacedAt = PeerContact.Never, _wokeAt = PeerContact.Never, _deniedAt = PeerContact.Never;
     private Purpose _purpose;
     private bool _startWaits, _isStopped, _hasServed, _mayTakeBack, _isInPlace;
     private int _emptyCounts;
@@ -96,7 +96,14 @@ public sealed partial class AddressMachine(
     public IReadOnlyList<AddressEffect> Handle(AddressEvent e, in AddressFacts facts, long now)
     {
         _effects.Clear();
-        (_facts, _now) = (facts, now);
+        if (IsStarted && _hasServed && now - _now >= LeaseMs)
+        {
+            // This daemon has stalled, perhaps before it has the address back from the last time.
+            _wokeAt = now;
+            StalledAgainAt = Role == AddressRole.Passive && facts.MovesToFittest ? now : StalledAgainAt;
+        }
+
+        (_facts, _now, _deniedAt) = (facts, now, facts.MayRenew ? _deniedAt : now);
         switch (e)
         {
             case StartAsked:
@@ -294,6 +301,12 @@ public sealed partial class AddressMachine(
                 EnterUnproven();
             }
 
+            // This node has lacked quorum too. If a switch has restarted, the active node is back in a moment.
+            if (_facts.AllowsEarly && _watch.Owner is { IsInView: false } lost && _now - _deniedAt < AnswerMs)
+            {
+                _effects.Add(new SpareClients(lost, _now + WindowMs));
+            }
+
             Tell(new TakeAsked(_epoch, _facts.WasReleased && _watch.Owner is null));
         }
         else
@@ -325,7 +338,8 @@ public sealed partial class AddressMachine(
 
     private void Request(AddressPeer giver, in Survey seen)
     {
-        if (LeavesItThere)
+        // The other node serves well. One that has stalled for a lease first runs for as long.
+        if (LeavesItThere || (_hasServed && Role == AddressRole.Passive && _now - _wokeAt < LeaseMs))
         {
             return;
         }
@@ -378,7 +392,7 @@ public sealed partial class AddressMachine(
             && (seen.Server is null || seen.Server == _watch.Owner) && seen.AgreeOnLossOf(_watch.Owner!, _now))
         {
             BeginTake(Purpose.Early, _watch.Owner, seen);
-            _effects.Add(new SpareClients(_watch.Owner!));
+            _effects.Add(new SpareClients(_watch.Owner!, _watch.Owner!.Contact.ContactAt));
             Tell(new TakeAsked(_epoch, Released: false));
         }
     }

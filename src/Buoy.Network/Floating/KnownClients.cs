@@ -43,9 +43,9 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     private long ResetDelayMs => node.PlanOf(host.Resource).ResetDelayMs ?? AddressTimes.ResetDelayMs;
 
     /// <summary>A reset cannot be undone, so the clients of a node that may return get none for a while.</summary>
-    public void Spare(AddressPeer peer)
+    public void Spare(AddressPeer peer, long since)
     {
-        long until = peer.Contact.ContactAt + ResetDelayMs, left = until - Now;
+        long until = since + ResetDelayMs, left = until - Now;
         if (left > 0 && _spared != (peer, until))
         {
             _spared = (peer, until);

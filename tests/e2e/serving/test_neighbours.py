@@ -15,7 +15,7 @@ from lab.stack import HAPROXY_CFG, Stack
 from lab.system import now, require
 from lab.traffic import PORTS, Client
 
-OWN_PORTS = "udp dport { 5404, 5405, 5415 } accept"
+OWN_PORTS = "meta l4proto { tcp, udp } th dport { 5404, 5405, 5415, 5416 } accept"
 
 
 def start(prepare=lambda site, node: None, protection="auto", **choices):
@@ -34,7 +34,10 @@ def resource(site):
 
 
 def await_standby(node):
-    require(30, lambda: re.search(r"(?m)^Failover .* 0\.\d+ s", node.attempt("buoy status")[1]), "a standby is ready", 1)
+    def is_ready():
+        return "is ready to take over" in node.attempt("buoy status")[1] and "Slow" not in node.shell("crm status")
+
+    require(30, is_ready, "a standby is ready", 1)
 
 
 def clients(site):
