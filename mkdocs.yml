@@ -55,6 +55,7 @@ nav:
       - docs/limits.md
       - docs/figures.md
       - SECURITY.md
+      - CHANGELOG.md
   - Development:
       - ARCHITECTURE.md
       - CONTRIBUTING.md

@@ -119,9 +119,10 @@ def test_go_back(site, revision):
         boot(fails_over(site))
         site.settle()
 
-    (leave, (drain,), install), (upgrade,) = blocks("Go back to 0.3.0"), blocks("Upgrade without downtime")
+    protect, leave, (drain,), install = blocks("Go back to 0.4.0")
+    upgrade, = blocks("Upgrade without downtime")
     first, second = open_shop(site)
-    current = on(first, "buoy --version")
+    current = on(first, *protect, "buoy --version")
     for node in site.nodes:
         copy_release(revision, node)
         # dpkg asks only about files that were edited.
@@ -131,10 +132,10 @@ def test_go_back(site, revision):
             follow(node, leave)
             assert node.attempt(drain)[0] == status
             follow(node, install)
-            assert not re.search(r"(?m) buoy$", on(node, "nft list tables"))
-    check("0.3.0")
+            assert "udp-asked" not in on(node, "nft list ruleset")
+    check("0.4.0")
     with site.load():
         for node in site.nodes:
-            follow(node, ["rm buoy_0.3.0*.deb", *upgrade])
+            follow(node, ["rm buoy_0.4.0*.deb", *upgrade])
             await_status(node)
     check(current)
