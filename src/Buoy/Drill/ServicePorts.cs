@@ -28,7 +28,8 @@ internal static class ServicePorts
                 .Select(l => new Frontend(p.Name, new IPEndPoint(floating, l.EndPoint.Port))))
             .DistinctBy(static f => f.At).OrderBy(static f => f.At.Port)];
 
-        bool IsReached(ListeningAt l) => l.EndPoint.Address.Equals(floating) || (floating.IsIPv4()
+        bool IsReached(ListeningAt l) => l.EndPoint.Address.Equals(floating)
+            || (floating.AddressFamily == IPAddress.Any.AddressFamily
             ? l.EndPoint.Address.Equals(IPAddress.Any) || (l.EndPoint.Address.Equals(IPAddress.IPv6Any) && !l.OnlyIPv6)
             : l.EndPoint.Address.Equals(IPAddress.IPv6Any));
     }

@@ -31,7 +31,7 @@ def test_own_parameters_change_without_a_restart():
         assert (site.owners(), bool(active.guards())) == ([active], setting != "guard false"), setting
     await_standby(active)
     move(site, active)
-    assert re.search(r"\b(1 ?min|9\d s|100 s)", require(5, lambda: active.shell("buoy drain"), "a drain"))
+    assert re.search(r" 1:\d\d left", require(5, lambda: active.shell("buoy drain"), "a drain"))
     assert_kept(client)
 
 
