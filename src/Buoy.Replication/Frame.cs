@@ -58,6 +58,9 @@ public sealed record Frame(FrameKind Kind, string Key = "", long Stamp = 0, Read
     /// <summary>The largest frame, in bytes.</summary>
     public const int MaxLength = 80 << 20;
 
+    /// <summary>Releases up to 0.4.0 take any of these bits for the first.</summary>
+    private const int SecretBit = 1, LocalBit = 2;
+
     /// <summary>Whose journal: a balancer resource's, or with an empty name the cluster's.</summary>
     public string Scope { get; init; } = "";
 
@@ -70,6 +73,9 @@ public sealed record Frame(FrameKind Kind, string Key = "", long Stamp = 0, Read
     /// <summary>It holds a private key, and passes only an encrypted ring.</summary>
     public bool IsSecret { get; init; }
 
+    /// <summary>It reaches the daemon and the next processes of its own node, but no other node.</summary>
+    public bool IsLocal { get; init; }
+
     /// <summary>About what it takes in memory.</summary>
     public int Size => Body.Length + (2 * Key.Length) + 128;
 
@@ -80,7 +86,7 @@ public sealed record Frame(FrameKind Kind, string Key = "", long Stamp = 0, Read
         using var w = new BinaryWriter(bytes, Encoding.UTF8);
         w.Write(0);
         w.Write((byte)Kind);
-        w.Write(IsSecret);
+        w.Write((byte)((IsSecret ? SecretBit : 0) | (IsLocal ? LocalBit : 0)));
         w.Write(Stamp);
         w.Write(Scope);
         w.Write(Key);
@@ -96,11 +102,11 @@ public sealed record Frame(FrameKind Kind, string Key = "", long Stamp = 0, Read
         using var r = new BinaryReader(new MemoryStream(bytes), Encoding.UTF8);
         try
         {
-            var (kind, secret, stamp) = ((FrameKind)r.ReadByte(), r.ReadBoolean(), r.ReadInt64());
+            var (kind, bits, stamp) = ((FrameKind)r.ReadByte(), r.ReadByte(), r.ReadInt64());
             var (scope, key, until) = (r.ReadString(), r.ReadString(), r.ReadString());
             return new Frame(kind, key, stamp, bytes.AsMemory((int)r.BaseStream.Position))
             {
-                Scope = scope, Until = until, IsSecret = secret,
+                Scope = scope, Until = until, IsSecret = (bits & SecretBit) != 0, IsLocal = (bits & LocalBit) != 0,
             };
         }
         catch (Exception e) when (e is IOException or FormatException)

@@ -192,7 +192,7 @@ public sealed class ReplicaHub(int salt)
 
     private void Send(Frame frame)
     {
-        if (IsEncrypted || !frame.IsSecret)
+        if (!frame.IsLocal && (IsEncrypted || !frame.IsSecret))
         {
             _writer.Add(frame);
             HasOutput();

@@ -28,4 +28,7 @@ public enum Roles
 
     /// <summary>The ring is not encrypted, so no certificate comes from another node.</summary>
     NoSecrets = 128,
+
+    /// <summary>share_runtime_state is off.</summary>
+    Unshared = 256,
 }

@@ -35,6 +35,17 @@ public sealed class Roster
     /// <summary>Roles or digests may have changed: <see cref="Compare"/> is due.</summary>
     public event Action? Changed;
 
+    /// <summary>The parameter share_runtime_state.</summary>
+    public bool Shares
+    {
+        get;
+        set
+        {
+            field = value;
+            Changed?.Invoke();
+        }
+    } = true;
+
     /// <summary>Null: no node is active.</summary>
     public uint? Coordinator => Members.Where(static m => m.Value.Ticket > 0)
         .OrderBy(static m => (m.Value.Ticket, m.Key)).Select(static m => (uint?)m.Key).FirstOrDefault();
@@ -62,7 +73,8 @@ public sealed class Roster
         return If(isCurrent, Roles.Current | If(_own.Ticket > 0, Roles.Active)
                 | If(_isConfirmed && Coordinator == _hub.Self, Roles.Coordinator))
             | If(_others.Values.Any(static m => m.Ticket > 0), Roles.OtherIsActive)
-            | If(_others.Values.Any(static m => m.Parts is not null), Roles.HasTeacher)
+            | If(Shares && _others.Values.Any(static m => m.Parts is not null), Roles.HasTeacher)
+            | If(!Shares, Roles.Unshared)
             | If(_hub.IsCatchingUp, Roles.CatchingUp)
             | If(_hub.Peers.Any(n => _others.GetValueOrDefault(n) is null or { Ticket: > 0, Parts: null }),
                 Roles.MixedVersions)

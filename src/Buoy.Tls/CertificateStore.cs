@@ -116,6 +116,7 @@ public sealed class CertificateStore
             return null;
         }
 
+        NamedFiles.Name(name, path);
         byte[]? pem = ReadFile(path);
         string key = others.TryGetValue(".key", out string? given) ? given : NameBeside(path, ".key");
         if (others.Values.FirstOrDefault(static f => !NamedFiles.Exists(f)) is { } missing)

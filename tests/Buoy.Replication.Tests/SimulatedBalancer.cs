@@ -28,10 +28,14 @@ internal sealed partial class SimulatedBalancer : IDataPlane
     public SimulatedBalancer(
         string file, ReplicaHub? hub, Roster? roster = null, bool sums = false, bool isReload = false)
     {
-        var config = ConfigurationLoader.Load([file]).Config!;
+        var files = new FileList();
+        var config = NamedFiles.Record(files, null, () => ConfigurationLoader.Load([file])).Config! with
+        {
+            Files = new LoadedFiles(files, [file]),
+        };
         var addresses = InitialAddresses.Resolve(config);
         var state = BalancerStates.Create(config, addresses);
-        _plane = new ControlPlane(state, [.. config.Servers.Select(static s => s.Address)],
+        _plane = new ControlPlane(state, [.. addresses.Addresses],
             new ControlOptions { SumsCounters = sums });
         state.Console = (_, text) => Said.Add(text);
         _plane.Start(this);

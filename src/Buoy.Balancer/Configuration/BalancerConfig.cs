@@ -52,6 +52,9 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
     /// <summary>The socket that a cluster gave this balancer; null = no cluster started it.</summary>
     public string? ClusterSocket { get; init; }
 
+    /// <summary>What it was loaded from, where a cluster has asked for that.</summary>
+    public Linux.LoadedFiles Files { get; init; } = new();
+
     /// <summary>log-profile sections.</summary>
     internal Dictionary<string, LogProfile> LogProfiles { get; init; } = [];
 

@@ -32,6 +32,7 @@ internal static class ListedLoad
             // A full /run must not keep a balancer from serving. The daemon reports that it has no list.
         }
 
-        return loaded;
+        return loaded.Config is not { } config ? loaded
+            : loaded with { Config = config with { Files = new LoadedFiles(list, paths) } };
     }
 }

@@ -40,10 +40,13 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
     /// The ctime of a file or of a link itself, in nanoseconds since 1970. Unlike the mtime, it is new after mv and
     /// cp -p. 0: there is no such file.
     /// </summary>
-    public static long ChangeTimeOf(string path)
+    public static long ChangeTimeOf(string path) => ChangeTimeOf(path, ofTarget: false);
+
+    internal static long ChangeTimeOf(string path, bool ofTarget)
     {
         ulong* answer = stackalloc ulong[Size];
-        return statx(WorkingFolder, path, NoFollow, WantBasics, answer) != 0 ? 0 : (long)ChangeTime(answer);
+        return statx(WorkingFolder, path, ofTarget ? 0 : NoFollow, WantBasics, answer) != 0 ? 0
+            : (long)ChangeTime(answer);
     }
 
     /// <summary>stx_uid and stx_gid. Null: there is no such file.</summary>

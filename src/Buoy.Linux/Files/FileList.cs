@@ -13,6 +13,9 @@ public sealed class FileList
 
     public IReadOnlyCollection<string> Paths => _versions.Keys;
 
+    /// <summary>Paths by the names that runtime commands have for them. They are not written.</summary>
+    public Dictionary<string, string> Names { get; } = [];
+
     /// <summary>None has been changed, made or removed since it was added.</summary>
     public bool IsCurrent => _versions.All(static v => FileIdentity.VersionOf(v.Key) == v.Value);
 
@@ -45,6 +48,8 @@ public sealed class FileList
             (_versions[path], _checksums[path]) = (FileIdentity.VersionOf(path), Checksum(path));
         }
     }
+
+    public ulong ChecksumOf(string path) => _checksums.GetValueOrDefault(path);
 
     public void Remove(string path) => _ = _versions.Remove(path) && _checksums.Remove(path);
 

@@ -33,6 +33,9 @@ public static class NamedFiles
         }
     }
 
+    /// <summary>Runtime commands know the file at this path by this name.</summary>
+    public static void Name(string name, string path) => _ = IsPath(path) && _list?.Names.TryAdd(name, path) == true;
+
     public static byte[] ReadAllBytes(string path) => File.ReadAllBytes(Noted(path));
 
     public static string ReadAllText(string path) => File.ReadAllText(Noted(path));

@@ -37,6 +37,9 @@ internal sealed record Change(string Key, string[] Words)
 
     public bool IsSecret { get; init; }
 
+    /// <summary>See <see cref="Frame.IsLocal"/>.</summary>
+    public bool IsLocal { get; init; }
+
     public string? Payload { get; init; }
 
     /// <summary>Identifies the command as it was typed; 0: nobody typed it.</summary>

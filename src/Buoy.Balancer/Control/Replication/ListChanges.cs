@@ -91,6 +91,21 @@ internal sealed class ListChanges(PatternStore store)
         return CliReply.Done;
     }
 
+    /// <summary>
+    /// For an entry that is older than the list's file. True: it must run all the same, because later commands name the
+    /// versions that it makes. A commit then gets the file's content.
+    /// </summary>
+    public bool KeepVersions(string key, string[] words)
+    {
+        if (words is ["commit", _, ['@', .. var digits], var name, ..] && store.Find(name) is { } committed)
+        {
+            _ = Fill(["_content", name, digits, .. Content(committed, committed.Current.Number).Words[3..]]);
+            return true;
+        }
+
+        return Find(key) is var (list, version) && version > list.Current.Number;
+    }
+
     /// <summary>The list and version that an entry is about; null: it is about something else.</summary>
     public (PatternReference List, uint Version)? Find(string key) =>
         key.Split(Journal.Separator, 4) is ["list", var name, var digits, _]

@@ -12,7 +12,17 @@ namespace Buoy.Balancer.Control.Replication;
 /// </summary>
 internal sealed class RuntimeDigests
 {
+    /// <summary>Stands for both digests of a server that is each node's own, so that it never differs.</summary>
+    private const long OwnServer = 1;
+
     private readonly ControlPlane _plane;
+    private readonly Func<ServerRuntime, bool> _isOwn;
+
+    /// <summary>Parts whose files have beaten a command. A balancer that has run it must not repair them.</summary>
+    private readonly HashSet<string> _superseded = [];
+
+    /// <summary>The host names of servers, which are no part of their digests.</summary>
+    private readonly Dictionary<string, string> _hosts = [];
     private readonly Dictionary<string, long> _bases = [];
 
     /// <summary>Parts that have changed since the last report, and in the period before that.</summary>
@@ -22,13 +32,14 @@ internal sealed class RuntimeDigests
     private readonly HashSet<string> _touched = [];
 
     /// <summary>Before any command runs.</summary>
-    public RuntimeDigests(ControlPlane plane)
+    public RuntimeDigests(ControlPlane plane, Func<ServerRuntime, bool> isOwn)
     {
-        _plane = plane;
+        (_plane, _isOwn) = (plane, isOwn);
         var config = plane.State.Config;
         foreach (var s in plane.Servers.Where(static s => !s.Config.Dynamic))
         {
             _bases[Journal.KeyOf("server", s.FullName)] = DigestOf(ServerChanges.Configured(s));
+            _hosts[Journal.KeyOf("server", s.FullName)] = $"{s.Config.Host}:{s.Config.Port}";
         }
 
         foreach (var list in config.Patterns.References)
@@ -58,6 +69,17 @@ internal sealed class RuntimeDigests
         }
     }
 
+    /// <summary>An entry was skipped for a newer file.</summary>
+    public void NoteSuperseded(string key)
+    {
+        _superseded.Add(Journal.KeyOf(key.Split(Journal.Separator).AsSpan(0, 2)));
+        Note(key);
+    }
+
+    /// <summary>A digest of what the files say of a part.</summary>
+    public ulong DefinitionOf(string part) =>
+        Change.DigestOf([$"{_bases.GetValueOrDefault(part)}"], _hosts.GetValueOrDefault(part));
+
     public bool IsChanging(string part) => _changed.Contains(part) || _settling.Contains(part);
 
     public IReadOnlyList<PartDigest> All()
@@ -65,7 +87,7 @@ internal sealed class RuntimeDigests
         // A state file changes servers without an entry.
         var servers = _plane.Servers.ToLookup(static s => Journal.KeyOf("server", s.FullName));
         return [.. _bases.Keys.Union(_touched).Select(part => Of(part, IsChanging(part) ? null
-            : servers[part].FirstOrDefault() is { } s ? DigestOf(s)
+            : servers[part].FirstOrDefault() is { } s ? ValueOf(s)
             : _touched.Contains(part) ? Read(part) : _bases[part]))];
     }
 
@@ -108,13 +130,20 @@ internal sealed class RuntimeDigests
         }
     }
 
-    private PartDigest Of(string part, long? value) => new(part, _bases.GetValueOrDefault(part), value);
+    private PartDigest Of(string part, long? value)
+    {
+        long basis = _bases.GetValueOrDefault(part);
+        bool isOwn = value == OwnServer && part.StartsWith(Journal.KeyOf("server"), StringComparison.Ordinal);
+        return new(part, isOwn ? OwnServer : _superseded.Contains(part) ? ~basis : basis, value);
+    }
+
+    private long ValueOf(ServerRuntime s) => _isOwn(s) ? OwnServer : DigestOf(s);
 
     private long Read(string part) => part.Split(Journal.Separator) switch
     {
         ["list", var name, _] => _plane.State.Config.Patterns.Find(name) is { } list ? DigestOf(list) : 0,
         ["cert", var name, _] => DigestOfCertificate(name),
-        ["server", var name, _] => CliSet.FindServer(_plane.Cli.Context(), name, out var s, out _) ? DigestOf(s) : 0,
+        ["server", var name, _] => CliSet.FindServer(_plane.Cli.Context(), name, out var s, out _) ? ValueOf(s) : 0,
         _ => DigestOf(SettingsOf(part)),
     };
 

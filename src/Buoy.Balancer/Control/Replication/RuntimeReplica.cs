@@ -39,6 +39,7 @@ internal sealed class RuntimeReplica : IDisposable
     private readonly CheckReporter _checks;
     private readonly TrafficReporter _traffic;
     private readonly RuntimeDigests _digests;
+    private readonly NewerFiles _files;
     private readonly long _startedAt = Journal.StampOf(DateTimeOffset.UtcNow);
     private FrameLink? _link;
     private Action? _caughtUp;
@@ -63,9 +64,9 @@ internal sealed class RuntimeReplica : IDisposable
         _checks = new CheckReporter(loop, plane, () => _leads, frame => _link?.Send(frame));
         _traffic = new TrafficReporter(plane);
         Totals = new SharedTotals(plane);
-        Tables = new SharedTables(
-            loop, plane.State.Tables, plane.Options.SumsCounters, frame => _link?.Send(frame), Sync);
-        _digests = new RuntimeDigests(plane);
+        Tables = new SharedTables(loop, plane.State.Tables, plane.Options.SumsCounters, SendEvent, Sync);
+        _digests = new RuntimeDigests(plane, IsOwn);
+        _files = new NewerFiles(plane.State.Config, _journal, _digests, Mark);
         _hasOwnState = plane.State.Config.SavedServers.Count > 0;
         loop.Post(Tick);
     }
@@ -78,7 +79,11 @@ internal sealed class RuntimeReplica : IDisposable
 
     private bool Coordinates => (_roles & (Roles.Coordinator | Roles.CatchingUp)) == Roles.Coordinator && !_isOutdated;
 
+    private bool Shares => !_roles.HasFlag(Roles.Unshared);
+
     public bool Has(string key) => _journal[key] is not null;
+
+    public bool IsOwn(ServerRuntime server) => ServerChanges.IsOwn(server, _journal);
 
     /// <summary>A health check has ended.</summary>
     public void OnChecked(ServerRuntime server, long durationMs)
@@ -136,13 +141,19 @@ internal sealed class RuntimeReplica : IDisposable
         switch (describe?.Invoke())
         {
             case { Carrier: Carrier.Journal } change:
+                if (!IsLocal(change))
+                {
+                    _servers.KeptLocally(change.Key, _journal).ToList()
+                        .ForEach(kept => Publish(kept, _journal.NextStamp(DateTimeOffset.UtcNow), isLocal: false));
+                }
+
                 Publish(change with { Typed = failed ? 0 : typed, Response = reply.Text });
                 PublishAll(_servers.Health(change.Key, _leads));
                 Compact();
                 break;
             case { Carrier: Carrier.Event } change:
                 ClearTotals(words);
-                _link?.Send(new Frame(FrameKind.Event, CommandEvent, Body: change.ToBytes()));
+                SendEvent(new Frame(FrameKind.Event, CommandEvent, Body: change.ToBytes()));
                 break;
         }
 
@@ -193,14 +204,18 @@ internal sealed class RuntimeReplica : IDisposable
 
     private void PublishAll(IEnumerable<Change> changes) => changes.ToList().ForEach(Publish);
 
-    private void Publish(Change change) => Publish(change, _journal.NextStamp(DateTimeOffset.UtcNow));
+    private void SendEvent(Frame frame) => _link?.Send(frame with { IsLocal = !Shares });
 
-    private void Publish(Change change, long stamp)
+    private bool IsLocal(Change change) => !Shares || change.IsLocal || _servers.IsOwn(change.Key, _journal);
+
+    private void Publish(Change change) => Publish(change, _journal.NextStamp(DateTimeOffset.UtcNow), IsLocal(change));
+
+    private void Publish(Change change, long stamp, bool isLocal)
     {
         string key = change.Appends ? NextKey(change, stamp) : change.Key;
         var entry = new Frame(FrameKind.Entry, key, stamp, change.ToBytes())
         {
-            Until = change.Until, IsSecret = change.IsSecret,
+            Until = change.Until, IsSecret = change.IsSecret, IsLocal = isLocal,
         };
 
         // What replaces other entries is taken in any case: it may make room.
@@ -210,6 +225,7 @@ internal sealed class RuntimeReplica : IDisposable
             return;
         }
 
+        _files.Note(change);
         _ = _journal.Take(entry);
         Noted(entry, change);
         _link?.Send(entry);
@@ -233,7 +249,7 @@ internal sealed class RuntimeReplica : IDisposable
 
     private void Mark(string key, long stamp)
     {
-        var mark = new Frame(FrameKind.Entry, key, stamp);
+        var mark = new Frame(FrameKind.Entry, key, stamp) { IsLocal = !Shares };
         _ = _journal.Take(mark);
         _link?.Send(mark);
     }
@@ -295,7 +311,7 @@ internal sealed class RuntimeReplica : IDisposable
     /// <summary>Nodes that reload at the same time have nothing to drop, and need not follow each other.</summary>
     private void OnReload(Frame reload)
     {
-        bool drops = _journal.Entries.FirstOrDefault(static e => e.Key.Length > 0)?.Stamp < reload.Stamp;
+        bool drops = _journal.Entries.FirstOrDefault(static e => !e.Body.IsEmpty)?.Stamp < reload.Stamp;
         if (_journal.Take(reload) && _isCaughtUp && (drops || reload.Stamp > _startedAt))
         {
             _isOutdated = Tables.IsOutdated = true;
@@ -372,6 +388,15 @@ internal sealed class RuntimeReplica : IDisposable
         string[] words = change.Words;
         var c = _plane.Cli.Context(change.Payload);
         _lists.Prepare(words);
+        if (_files.Supersede(change, entry.Stamp))
+        {
+            _digests.NoteSuperseded(entry.Key);
+            if (!_lists.KeepVersions(entry.Key, words))
+            {
+                return;
+            }
+        }
+
         var reply = words[0] switch
         {
             "_server" => _servers.Put(c, words),
@@ -460,14 +485,15 @@ internal sealed class RuntimeReplica : IDisposable
             _hasOwnState = false;
             long stamp = Journal.StampOf(_plane.State.Config.SavedServers.Values.Max(static s => s.SavedAt)) / 2;
             Mark("", stamp);
-            _servers.Restored().ToList().ForEach(change => Publish(change, ++stamp));
+            _servers.Restored().ToList().ForEach(change => Publish(change, ++stamp, IsLocal(change)));
         }
     }
 
     /// <summary>Joins the comparison, or leaves it.</summary>
     private void ReportAll()
     {
-        bool isCompared = _roles.HasFlag(Roles.Current) && !_plane.State.Stopping && EventLoop.Now >= _comparedFrom;
+        bool isCompared = Shares && _roles.HasFlag(Roles.Current) && !_plane.State.Stopping
+            && EventLoop.Now >= _comparedFrom;
         if (isCompared != _hasReported)
         {
             _hasReported = isCompared;

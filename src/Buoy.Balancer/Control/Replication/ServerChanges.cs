@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using Buoy.Balancer.Control.Cli;
 using Buoy.Balancer.Health;
 using Buoy.Linux;
@@ -14,10 +15,31 @@ internal sealed class ServerChanges(ControlPlane plane)
     /// <summary>By their keys, the servers whose ids were taken when they were added.</summary>
     private readonly Dictionary<string, int> _wantedIds = [];
 
+    /// <summary>
+    /// A server on loopback or on a Unix socket is another one on each node. But loopback is also the usual placeholder
+    /// in a slot that a script fills, so a server stays shared once it has had another address.
+    /// </summary>
+    public static bool IsOwn(ServerRuntime s, Journal journal) =>
+        (s.Config.UnixPath is not null || (s.Address is { } now && IPAddress.IsLoopback(now)
+            && (s.Config.IsName || (s.Config.Address is { } first && IPAddress.IsLoopback(first)))))
+        && journal[KeyOf(s, "addr")] is not { IsLocal: false }
+        && journal[KeyOf(s, "addr port")] is not { IsLocal: false };
+
+    /// <summary>Whether an entry with this key is about such a server. A new name may lead anywhere.</summary>
+    public bool IsOwn(string key, Journal journal) => Named(key).Any(s => key != KeyOf(s, "fqdn") && IsOwn(s, journal));
+
+    /// <summary>What was set while the key's server counted as this node's own.</summary>
+    public IEnumerable<Change> KeptLocally(string key, Journal journal) =>
+        from s in Named(key)
+        from entry in journal.Below(KeyOf(s))
+        where entry.IsLocal
+        orderby entry.Stamp
+        select Change.Read(entry.Key, entry.Body);
+
     public static Func<Change> Add(CliContext c, string[] words) => () => Added(Find(c, words[2])!, words[3..]);
 
     public static Func<Change>? Delete(CliContext c, string[] words) =>
-        Of(c, words, 2, s => new(KeyOf(s), ["_server", "0", s.FullName]));
+        Of(c, words, 2, s => new(KeyOf(s), ["_server", "0", s.FullName]) { IsLocal = c.Plane.Cli.Replica!.IsOwn(s) });
 
     public static Func<Change>? Set(CliContext c, string[] words) => Of(c, words, 2, s => Setting(s, words[3..]));
 

@@ -129,6 +129,7 @@ internal sealed class PatternStore
 
         try
         {
+            NamedFiles.Name(Language.ByteText.ToSystem(file), path);
             byte[] content = NamedFiles.ReadAllBytes(path);
             error = "";
             return content;

@@ -1,0 +1,83 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Replication;
+
+namespace Buoy.Balancer.Control.Replication;
+
+/// <summary>
+/// Decides which entries lose against the files that this process has loaded (design/pair.md, "Files beat older
+/// commands"). A time alone would not do: a file that was only copied or touched must not drop any command.
+/// </summary>
+/// <param name="mark">Publishes an empty entry, which releases up to 0.4.0 keep and ignore.</param>
+internal sealed class NewerFiles(
+    BalancerConfig config, Journal journal, RuntimeDigests digests, Action<string, long> mark)
+{
+    private const string VersionsKey = "loaded", UnknownVersion = "unknown";
+
+    private Source WholeConfiguration => new(Journal.KeyOf(VersionsKey, "configuration"),
+        $"{config.Files.Configuration.Checksum:x}", config.Files.Configuration.ChangedAt);
+
+    /// <summary>Records what the files say of an entry's object, for the processes that come later.</summary>
+    public void Note(Change change)
+    {
+        if (SourceOf(change) is { } source && !IsHealth(change.Key))
+        {
+            Record(source, source.Version);
+        }
+    }
+
+    /// <summary>The object's file was written after the entry, and its definition there has not always been this one.
+    /// </summary>
+    public bool Supersede(Change change, long stamp)
+    {
+        if (SourceOf(change) is not { } source)
+        {
+            return false;
+        }
+
+        bool isNewer = source.ChangedAt > stamp;
+        if (isNewer && source.IsOwnFile && !journal.Below(source.Key).Any())
+        {
+            // A release up to 0.4.0 has made the entry, so only the time can decide.
+            Record(source, UnknownVersion);
+        }
+
+        Note(change);
+        return isNewer && journal.Below(source.Key).Any(e => e.Key != source.Key + Journal.KeyOf(source.Version));
+    }
+
+    private static bool IsHealth(string key) => key.Split(Journal.Separator) is ["server", _, "health", _];
+
+    private void Record(Source source, string version)
+    {
+        string key = source.Key + Journal.KeyOf(version);
+        if (journal[key] is null)
+        {
+            // With the earliest stamp since the last reload, a new process gets it before any command.
+            mark(key, (journal[""]?.Stamp ?? 0) + 1);
+        }
+    }
+
+    private Source? SourceOf(Change change) => change.Key.Split(Journal.Separator, 3) switch
+    {
+        ["server" or "frontend", var name, _] and [var kind, ..] => new(Journal.KeyOf(VersionsKey, kind, name),
+            $"{digests.DefinitionOf(Journal.KeyOf(kind, name)):x}", config.Files.Configuration.ChangedAt),
+        ["list", ['#', ..], _] or ["maxconn" or "rate-limit" or "dynamic-cookie" or "dynamic-cookie-key", ..] =>
+            WholeConfiguration,
+        ["var", ..] when config.Variables.Count > 0 => WholeConfiguration,
+        ["tls-key", ..] when change.Words is [_, _, _, var name, ..] => FileSource(name),
+        ["cert", var name, _] => FileSource(config.Certificates.WithoutAlias(name)),
+        ["list" or "ca-file" or "crl-file" or "crt-list", var name, _] => FileSource(name),
+        _ => null,
+    };
+
+    private Source FileSource(string name)
+    {
+        var (checksum, changedAt) = config.Files.Find(Language.ByteText.ToSystem(name));
+        return new(Journal.KeyOf(VersionsKey, "file", name), $"{checksum:x}", changedAt, IsOwnFile: true);
+    }
+
+    /// <summary>Where an object is defined.</summary>
+    /// <param name="Key">Below it the journal has each version that a process has loaded since the first command.
+    /// </param>
+    private sealed record Source(string Key, string Version, long ChangedAt, bool IsOwnFile = false);
+}
