@@ -73,8 +73,8 @@ public sealed record AgentExecutorOptions
     /// </summary>
     public int FlapMs { get; init; } = 500;
 
-    /// <summary>Milliseconds without a heartbeat after which a balancer counts as hanging.</summary>
-    public int HeartbeatLimitMs { get; init; } = 1000;
+    /// <summary>Milliseconds without a heartbeat after which a balancer hangs, unless hang_timeout is set.</summary>
+    public int HeartbeatLimitMs { get; init; } = 3000;
 
     /// <summary>A balancer that is not started ends when no floating IP has needed it for so long, ms.</summary>
     public int KeptLookMs { get; init; } = 10_000;

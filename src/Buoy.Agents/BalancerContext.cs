@@ -29,6 +29,9 @@ public sealed class BalancerContext
     /// <summary>Says that a resource's process has read files that have changed since.</summary>
     public Action<string> Outdated { get; set; } = static _ => { };
 
+    /// <summary>Gives a resource its parameters from the CIB. No operation brings them to a passive node.</summary>
+    public Action<string, OneBalancer.BalancerTuning> Tune { get; set; } = static (_, _) => { };
+
     /// <summary>Whether a resource has a process on this node.</summary>
     public Func<string, BalancerRole> RoleOf { get; set; } = static _ => BalancerRole.None;
 

@@ -63,7 +63,8 @@ internal sealed class BalancerLinks : IDisposable
         _next?.Frames.Dispose();
         _next = new Link(_loop, near, OnFrame)
         {
-            Reload = isReload ? new(FrameKind.Entry, "", journal.NextStamp(DateTimeOffset.UtcNow)) : null,
+            Reload = !isReload ? null
+                : new(FrameKind.Entry, "", journal.NextStamp(DateTimeOffset.UtcNow)) { IsLocal = !_roster.Shares },
         };
         return far;
     }
@@ -114,6 +115,8 @@ internal sealed class BalancerLinks : IDisposable
             _roster.SetActive(leads);
         }
     }
+
+    public void SetSharing(bool shares) => _roster.Shares = shares;
 
     /// <inheritdoc/>
     public void Dispose()

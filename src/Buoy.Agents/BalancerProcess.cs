@@ -31,6 +31,7 @@ internal sealed class BalancerProcess : IDisposable
     private long _internalErrors;
     private int _channel = -1;
     private bool? _serves;
+    private string? _draining;
     private bool _hasTooManyListeners;
 
     private BalancerProcess(EventLoop loop, PidFd process, AgentExecutorOptions options, Action<string> log)
@@ -198,6 +199,22 @@ internal sealed class BalancerProcess : IDisposable
         }
     }
 
+    /// <summary>The floating IPs whose HTTP clients are to leave, between blanks.</summary>
+    public void SetDraining(string addresses)
+    {
+        if (addresses != _draining && _channel >= 0 && DescriptorPassing.Send(_channel,
+            [(byte)SupervisorPacket.Draining, .. System.Text.Encoding.ASCII.GetBytes(addresses)], []) > 0)
+        {
+            _draining = addresses;
+        }
+    }
+
+    /// <summary>See <see cref="SupervisorPacket.Superseded"/>.</summary>
+    public void Supersede() => Send(_channel, SupervisorPacket.Superseded);
+
+    /// <param name="ms">Null: the default.</param>
+    public void SetHangTimeout(int? ms) => _heart.SetLimit(ms ?? _options.HeartbeatLimitMs);
+
     /// <summary>Lets go of it; it lives on.</summary>
     public void Dispose()
     {
@@ -241,7 +258,7 @@ internal sealed class BalancerProcess : IDisposable
     {
         if (channel >= 0)
         {
-            (_channel, _serves, _internalErrors, IsAttached) = (channel, null, 0, true);
+            (_channel, _serves, _draining, _internalErrors, IsAttached) = (channel, null, null, 0, true);
             _loop.Add(channel, PollEvents.Readable, _ => ReadChannel());
         }
 

@@ -49,6 +49,7 @@ internal sealed class BalancerSupervisor(
     private bool _isOutdated;
     private BalancerLinks? _links;
     private ListenerWatch? _watch;
+    private BalancerTuning _tuning = new();
 
     /// <summary>The started process was sent SIGUSR2.</summary>
     public required Action ReloadRequested { get; init; }
@@ -85,6 +86,10 @@ internal sealed class BalancerSupervisor(
         && node.Hosts.Where(h => (node.BalancerOf(h.Resource) ?? resource) == resource).ToList() is [_, ..] hosts
             ? hosts.Exists(static h => h.Answers) : Started is not null;
 
+    /// <summary>The floating IPs have left, and only their old connections are served here.</summary>
+    private bool OnlyDrains =>
+        Started is null && Need.HasFlag(BalancerNeed.Keep) && options.Addresses?.IsReached(resource) == false;
+
     private string WorkersFile => launcher.PathOf(resource, ".workers");
 
     /// <summary>Each operation tells the parameters. The first also finds what a previous daemon left.</summary>
@@ -95,9 +100,17 @@ internal sealed class BalancerSupervisor(
         _links ??= options.Balancers is not { } shared ? null
             : new(loop, shared, BalancerContext.NameOf(resource), launcher.PathOf(resource, ".sock"))
             {
-                Reloaded = Renew, Outdated = Follow, Changed = () => loop.Post(() => options.Addresses?.Turn()),
+                Reloaded = OnReloadedElsewhere, Outdated = Follow,
+                Changed = () => loop.Post(() => options.Addresses?.Turn()),
                 Checks = options.Addresses is { } node ? new BalancerChecks(node) : null,
             };
+
+        // A recurring monitor and a stop may have the parameters of the past.
+        if (request is { IntervalMs: 0, Task: "start" or "monitor" or "reload-agent" })
+        {
+            Tune(BalancerTuning.Read(request.Attributes));
+        }
+
         if (Started is null && Find(request, p) is { } found && Keep(found))
         {
             options.Log(new AgentLogLine(resource, "monitor", false, $"took over balancer process {found.Pid}"));
@@ -140,6 +153,23 @@ internal sealed class BalancerSupervisor(
 
             return isNew;
         }
+    }
+
+    public void Tune(BalancerTuning tuning)
+    {
+        if (tuning == _tuning)
+        {
+            return;
+        }
+
+        if (tuning.Problem is { } problem)
+        {
+            options.Log(new AgentLogLine(resource, "monitor", true, $"{problem}; the default applies"));
+        }
+
+        _tuning = tuning;
+        _links?.SetSharing(tuning.SharesState);
+        InformProcesses();
     }
 
     /// <summary>A probe also looks where a script agent keeps the PID. That orders extraconf its own way.</summary>
@@ -199,6 +229,13 @@ internal sealed class BalancerSupervisor(
         Follow();
     }
 
+    /// <summary>A reload where the resource is not started.</summary>
+    public void ReloadStandby()
+    {
+        Processes.ToList().ForEach(static o => o.Supersede());
+        Renew();
+    }
+
     /// <param name="keeps">A floating IP moves away, and needs the process until it has drained.</param>
     public IRunningOperation? Stop(AgentRequest request, HaproxyParameters p, bool keeps, Action<Outcome> end)
     {
@@ -238,6 +275,7 @@ internal sealed class BalancerSupervisor(
     /// <summary>The daemon ends, and a keeper looks after the processes that have old connections.</summary>
     public IEnumerable<int> Leave()
     {
+        InformProcesses();
         _isLeft = Started is null && (_isLeft || Need.HasFlag(BalancerNeed.Keep));
         return _isLeft ? Processes.Select(static p => p.Pid) : [];
     }
@@ -250,7 +288,13 @@ internal sealed class BalancerSupervisor(
             return;
         }
 
-        _current?.SetServing(Started is not null || options.Addresses?.IsReached(resource) == true);
+        if (_launching is null && OnlyDrains && _links?.TakeOutdated() == true)
+        {
+            ReloadStandby();
+            return;
+        }
+
+        InformProcesses();
         _links?.SetLeading(IsActive);
         _timer?.Cancel();
         // The nodes are one process, so a reload on one active node is a reload on all.
@@ -276,10 +320,11 @@ internal sealed class BalancerSupervisor(
         _neededAt = _isNeeded ? now : _neededAt;
         _isNeeded = need != BalancerNeed.None;
 
-        // A soft stop closes idle connections and may have a deadline, so a process that drains is not renewed.
-        bool isUnfit = _current is not { HangsForMs: null }
+        bool drainsWithOldFiles = _isOutdated && _current is not null && OnlyDrains;
+        bool isUnfit = _current is not { HangsForMs: null } || drainsWithOldFiles
             || ((_isOutdated || _files.Length == 0) && need == BalancerNeed.Standby);
-        if (need.HasFlag(BalancerNeed.Standby) && isUnfit && p.BinPath is null && now >= _retryAt)
+        bool needsNext = drainsWithOldFiles || (need.HasFlag(BalancerNeed.Standby) && isUnfit);
+        if (needsNext && p.BinPath is null && now >= _retryAt)
         {
             Launch(request, p, isStandby: true, isReload: false, new OperationStep(), OnStandbyLaunched);
         }
@@ -320,6 +365,30 @@ internal sealed class BalancerSupervisor(
     }
 
     private IEnumerable<BalancerProcess> Processes => _current is null ? _older : _older.Prepend(_current);
+
+    private void InformProcesses()
+    {
+        _current?.SetServing(Started is not null || options.Addresses?.IsReached(resource) == true);
+        string draining = string.Join(' ', (options.Addresses?.Hosts ?? [])
+            .Where(static h => h.Machine is { Drains: true }).Select(static h => h.Kernel?.Address));
+        foreach (var process in Processes)
+        {
+            process.SetDraining(draining);
+            process.SetHangTimeout(_tuning.HangTimeoutMs);
+        }
+    }
+
+    /// <summary>
+    /// A daemon that has restarted also hears of a reload long past. So a process with clients is asked: it reports
+    /// itself as outdated if the reload is news to it.
+    /// </summary>
+    private void OnReloadedElsewhere()
+    {
+        if (!OnlyDrains)
+        {
+            Renew();
+        }
+    }
 
     private void OnReplaced(HaproxyParameters p, Outcome outcome, string reason, string attempt)
     {
@@ -408,6 +477,10 @@ internal sealed class BalancerSupervisor(
                 _launchMs = EventLoop.Now - began;
                 Become(process!, files);
                 Started = wasStarted ? process : null;
+                if (wasStarted)
+                {
+                    _older.ForEach(static o => o.Supersede());
+                }
             }
             else if (_current is null)
             {

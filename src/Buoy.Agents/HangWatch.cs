@@ -33,6 +33,8 @@ internal sealed class HangWatch(int limitMs)
     /// <summary>Milliseconds since the last heartbeat.</summary>
     public long SilentMs(long now) => now - _lastBeat;
 
+    public void SetLimit(int ms) => limitMs = ms;
+
     /// <summary>A heartbeat came. True: it hung until now.</summary>
     public bool Beat(long now)
     {

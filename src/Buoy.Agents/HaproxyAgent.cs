@@ -25,6 +25,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         _launcher = new BalancerLauncher(loop, options);
         Readiness = new HaproxyAgentReadiness(loop, (request, p, end) => Check(request, p, end, quiet: true));
         _options.Balancers?.Outdated = resource => SupervisorOf(resource).Renew();
+        _options.Balancers?.Tune = (resource, tuning) => SupervisorOf(resource).Tune(tuning);
         _options.Balancers?.RoleOf = resource => SupervisorOf(resource) switch
         {
             { Started: not null } => BalancerRole.Started,
@@ -132,6 +133,9 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             case "reload-agent":
                 // The supervisor has taken the new parameters above.
                 return Watched(supervisor, request, p with { StatusUrl = null }, end);
+            case "validate-all" when BalancerTuning.Read(request.Attributes).Problem is { } problem:
+                end(new Outcome(Ocf.NotConfigured, problem));
+                return null;
             case "validate-all":
                 return Check(request, p, end);
             default:
@@ -198,7 +202,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         {
             if (supervisor.Started is not { } former)
             {
-                supervisor.Renew();
+                supervisor.ReloadStandby();
                 end(new Outcome(Ocf.NotRunning));
             }
             else if (p is { BinPath: not null } && p.Extra.Any(static a => a is "-W" or "-Ws"))

@@ -18,6 +18,12 @@ public enum SupervisorPacket : byte
     /// <summary>To a balancer: its node is passive.</summary>
     Wait = (byte)'W',
 
+    /// <summary>To a balancer: the floating IPs that drain on its node follow, between blanks.</summary>
+    Draining = (byte)'D',
+
+    /// <summary>To a balancer: a reload is replacing it, or has replaced a later process.</summary>
+    Superseded = (byte)'N',
+
     /// <summary>From a balancer, with some of its listening sockets.</summary>
     Listeners = (byte)'L',
 

@@ -217,6 +217,15 @@ public sealed class HaproxyAgentTests
         Assert.Equal(7, news[1].Rc);
     }
 
+    [Theory]
+    [InlineData("10", "no", 10_000, false, null)]
+    [InlineData("", "", null, true, null)]
+    [InlineData("200ms", "false", null, false, "parameter hang_timeout=\"200ms\": expected a time from 1s to 1h")]
+    [InlineData("5s", "maybe", 5000, true, "parameter share_runtime_state=\"maybe\": expected true or false")]
+    public void Tuning_WrongValue_HasItsDefault(string timeout, string sharing, int? ms, bool shares, string? why) =>
+        Assert.Equal(new(ms, shares, why), OneBalancer.BalancerTuning.Read(
+            new Dictionary<string, string> { ["hang_timeout"] = timeout, ["share_runtime_state"] = sharing }));
+
     [Fact]
     public void Adopted_ThatHangsAlready_IsReported()
     {

@@ -203,6 +203,10 @@ public sealed class DataPlane : IDataPlane
         PostAll(new Command(CommandKind.ShutdownSessions, server, Flag: asked));
 
     /// <inheritdoc/>
+    public void DrainAddresses(System.Net.IPAddress[] moved, bool closesIdle) =>
+        PostAll(new Command(CommandKind.DrainAddresses, Flag: closesIdle, Payload: moved));
+
+    /// <inheritdoc/>
     public void StopListening()
     {
         if (_stopped)

@@ -14,6 +14,9 @@ internal enum CommandKind
     ServersChanged,
     ShutdownSessions,
     StopListening,
+
+    /// <summary>The payload has the floating IPs that have moved away. With the flag, idle clients end now.</summary>
+    DrainAddresses,
     SetFrontend,
     Ping,
 

@@ -455,6 +455,9 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     StopListening();
                     ((Action?)m.Payload)?.Invoke();
                     break;
+                case CommandKind.DrainAddresses:
+                    DrainAddresses((System.Net.IPAddress[])m.Payload!, closesIdle: m.Flag);
+                    break;
                 case CommandKind.SetFrontend:
                     _acceptor.Set(m.A, m.Flag);
                     _transport?.SetFrontend(m.A, m.Flag);
@@ -528,8 +531,19 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
         _acceptor.Close(watched: true);
         _transport?.StopListening();
+        _shard.Draining = true;
         _flow.EndKeptClients();
         Array.ForEach(_udp, static section => section.Stop());
+    }
+
+    private void DrainAddresses(System.Net.IPAddress[] moved, bool closesIdle)
+    {
+        _shard.Leaving.Follow(moved, _carriers);
+        _transport?.DrainAddresses();
+        if (closesIdle && !_shard.Draining)
+        {
+            _flow.EndKeptClients();
+        }
     }
 
     private void OnServersChanged()

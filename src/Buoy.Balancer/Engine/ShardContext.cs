@@ -43,4 +43,6 @@ internal sealed unsafe class ShardContext(Plane plane, int id)
 
     /// <summary>Soft stop: who is answered is not asked for more.</summary>
     public bool Draining;
+
+    public LeavingClients Leaving => field ??= new(this);
 }

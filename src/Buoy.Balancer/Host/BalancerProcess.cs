@@ -12,7 +12,7 @@ namespace Buoy.Balancer.Host;
 /// </summary>
 internal sealed class BalancerProcess : IDisposable
 {
-    /// <summary>The daemon gets suspicious after 500 ms, and gives up after 1000.</summary>
+    /// <summary>With the shortest hang_timeout, the daemon gets suspicious after 500 ms.</summary>
     private const int HeartbeatInterval = 300;
 
     /// <summary>A shard that sleeps does not hang, unless it cannot wake. One in so many beats tries that.</summary>
@@ -42,6 +42,7 @@ internal sealed class BalancerProcess : IDisposable
     private bool _stopAsked;
     private bool _stopping;
     private bool _drained;
+    private bool _isSuperseded;
     private long _hardStopAt = long.MaxValue;
     private int _endedBy;
     private WorkerRole? _worker;
@@ -52,7 +53,7 @@ internal sealed class BalancerProcess : IDisposable
     {
         (_state, _plane, _control, _messages) = (state, plane, control, messages);
         _notify = notify;
-        _supervisor = new SupervisorLink(_loop, plane, control, SetServing);
+        _supervisor = new SupervisorLink(_loop, plane, control, SetServing) { Superseded = OnSuperseded };
         state.Warnings = () => messages.Warnings;
         state.StandsBy = Environment.GetEnvironmentVariable("BUOY_STANDBY") == "1";
 
@@ -162,9 +163,12 @@ internal sealed class BalancerProcess : IDisposable
 
         _stopping = true;
         _state.Stopping = true;
-        if (_state.Config.Global.HardStopAfter is > 0 and var after)
+
+        // A standby follows its files unasked. That must not cut a drain short, which has its own limit.
+        bool onlyDrains = _state.StandsBy && _supervisor.IsDraining;
+        if (_isSuperseded || !onlyDrains)
         {
-            _hardStopAt = EventLoop.Now + _state.Config.Global.Grace + after;
+            SetDeadline();
         }
 
         if (_state.Config.Global.Grace is > 0 and var grace)
@@ -174,6 +178,23 @@ internal sealed class BalancerProcess : IDisposable
         else
         {
             StopListening();
+        }
+    }
+
+    private void OnSuperseded()
+    {
+        _isSuperseded = true;
+        if (_stopping)
+        {
+            SetDeadline();
+        }
+    }
+
+    private void SetDeadline()
+    {
+        if (_state.Config.Global.HardStopAfter is > 0 and var after)
+        {
+            _hardStopAt = Math.Min(_hardStopAt, EventLoop.Now + _state.Config.Global.Grace + after);
         }
     }
 

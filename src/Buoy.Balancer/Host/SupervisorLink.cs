@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using System.Text;
 using Buoy.Balancer.State;
 using Buoy.Linux;
@@ -18,6 +19,12 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
     /// <summary>A daemon up to 0.3.0 starts this program during an upgrade, with a connected socket.</summary>
     private const string FormerVariable = "BUOY_SUPERVISOR_FD";
 
+    /// <summary>Busy clients leave within this time of a move, so a close crosses none of their requests.</summary>
+    private const int LeaveMs = 1000;
+
+    private readonly byte[] _packet = new byte[64 << 10];
+    private IPAddress[] _draining = [];
+
     /// <summary>A shard may send the heartbeat, and must not meet a descriptor that was closed meanwhile.</summary>
     private readonly Lock _sending = new();
     private int _listener = -1, _daemon = -1;
@@ -27,6 +34,12 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
     private bool _owesReload, _owesStopped;
 
     public bool IsListening => _listener >= 0;
+
+    /// <summary>A floating IP has moved away, and still has connections on this node.</summary>
+    public bool IsDraining => _draining.Length > 0;
+
+    /// <summary>See <see cref="SupervisorPacket.Superseded"/>.</summary>
+    public required Action Superseded { get; init; }
 
     /// <summary>Takes what the starting daemon has sent: the runtime state is needed before the first client.</summary>
     public void Open()
@@ -116,7 +129,7 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
 
     private void Read()
     {
-        Span<byte> packet = stackalloc byte[1];
+        Span<byte> packet = _packet;
         List<int> passed = [];
         int n;
         for (; (n = DescriptorPassing.Receive(_daemon, packet, passed)) > 0; passed.Clear())
@@ -132,6 +145,15 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
                 case SupervisorPacket.Serve or SupervisorPacket.Wait:
                     serves(packet[0] == (byte)SupervisorPacket.Serve);
                     break;
+                case SupervisorPacket.Draining:
+                    _draining = [.. Encoding.ASCII.GetString(packet[1..n]).Split(' ')
+                        .Select(static word => IPAddress.TryParse(word, out var a) ? a : null).OfType<IPAddress>()];
+                    plane.DrainAddresses(_draining, closesIdle: false);
+                    break;
+                case SupervisorPacket.Superseded:
+                    CloseIdleClients(when: true);
+                    Superseded();
+                    break;
             }
 
             passed.ForEach(ProcessControl.Close);
@@ -140,6 +162,17 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
         if (n != -ControlSocket.EAgain)
         {
             Close(ref _daemon);
+
+            // Without a daemon no new rule would reach this process.
+            loop.Schedule(LeaveMs, () => CloseIdleClients(when: _daemon < 0));
+        }
+    }
+
+    private void CloseIdleClients(bool when)
+    {
+        if (when && IsDraining)
+        {
+            plane.DrainAddresses(_draining, closesIdle: true);
         }
     }
 

@@ -148,6 +148,12 @@ public interface IDataPlane : IDisposable
     /// <summary>Soft stop: closes the listeners; connections live on.</summary>
     void StopListening();
 
+    /// <summary>From now on, the HTTP clients of just these addresses leave after their next response.</summary>
+    /// <param name="closesIdle">Those between two requests are closed now, as in a soft stop.</param>
+    void DrainAddresses(IPAddress[] moved, bool closesIdle)
+    {
+    }
+
     /// <summary>Pauses or resumes one proxy's listeners (disable/enable frontend).</summary>
     void SetFrontend(int proxy, bool enabled);
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Buoy.Agents;
+using Buoy.Agents.OneBalancer;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Host;
@@ -331,6 +332,18 @@ internal sealed class SharingHost : IDisposable
         {
             _comparison.Look(setup, LocalFilesOf(setup));
             _rollout.Follow(setup);
+            Tune(setup);
+        }
+    }
+
+    /// <summary>Only the scheduler evaluates rules, so a value with one waits for the node's next operation.</summary>
+    private void Tune(BalancerSetup setup)
+    {
+        if (new CibResources(_controller.Cib).Find(setup.Name) is { } balancer
+            && !BalancerTuning.Names.SelectMany(balancer.Values).Any(static p => p.HasRule))
+        {
+            _context.Tune(setup.Resource,
+                BalancerTuning.Read(BalancerTuning.Names.ToDictionary(static n => n, n => balancer.Value(n) ?? "")));
         }
     }
 

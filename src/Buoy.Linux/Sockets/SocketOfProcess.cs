@@ -5,7 +5,20 @@ namespace Buoy.Linux;
 /// <summary>Connections of other processes, by way of pidfd_getfd(2) (Linux 5.6).</summary>
 public static partial class SocketOfProcess
 {
-    private const int PidfdGetFd = 438, Both = 2;
+    private const int PidfdGetFd = 438, Both = 2, ReceiveTimeout = 20;
+
+    /// <summary>A receive timeout in seconds that no program would choose.</summary>
+    private const long BusyMark = 424_243;
+
+    /// <summary>
+    /// Tells other processes that a request is under way on a non-blocking socket, however silent it is. The mark is a
+    /// timeout, which has no effect there. It needs no link between the processes, so it outlives a daemon.
+    /// </summary>
+    public static unsafe void MarkBusy(int fd)
+    {
+        long* timeout = stackalloc long[] { BusyMark, 0 };
+        _ = DataSyscalls.setsockopt(fd, DataSyscalls.SOL_SOCKET, ReceiveTimeout, timeout, 2 * sizeof(long));
+    }
 
     /// <summary>
     /// Shuts sockets down in both directions (shutdown(2)): the peer reads the end of the stream, and so does the
@@ -13,13 +26,14 @@ public static partial class SocketOfProcess
     /// loop's thread.
     /// </summary>
     /// <param name="inodes">Their numbers, as sock_diag(7) and /proc/PID/fd name them.</param>
-    /// <returns>Those that were shut down.</returns>
-    public static HashSet<uint> ShutDown(IReadOnlySet<uint> inodes)
+    /// <param name="sparesBusy">Those with the mark of <see cref="MarkBusy"/> stay open.</param>
+    /// <returns>Those that were shut down or spared.</returns>
+    public static HashSet<uint> ShutDown(IReadOnlySet<uint> inodes, bool sparesBusy = false)
     {
         var done = new HashSet<uint>();
         foreach (var (process, descriptor, inode) in SocketHolders.Of(inodes))
         {
-            if (!done.Contains(inode) && ShutDown(process, descriptor))
+            if (!done.Contains(inode) && ShutDown(process, descriptor, sparesBusy))
             {
                 done.Add(inode);
             }
@@ -33,7 +47,15 @@ public static partial class SocketOfProcess
         return done;
     }
 
-    private static bool ShutDown(int pid, int fd)
+    private static unsafe bool IsBusy(int fd)
+    {
+        long* timeout = stackalloc long[2];
+        uint length = 2 * sizeof(long);
+        return DataSyscalls.getsockopt(fd, DataSyscalls.SOL_SOCKET, ReceiveTimeout, timeout, &length) == 0
+            && timeout[0] == BusyMark;
+    }
+
+    private static bool ShutDown(int pid, int fd, bool sparesBusy)
     {
         using var process = PidFd.Open(pid);
         int copy = process is null ? -1 : (int)syscall(PidfdGetFd, process.Fd, fd, 0);
@@ -42,7 +64,7 @@ public static partial class SocketOfProcess
             return false;
         }
 
-        bool done = shutdown(copy, Both) == 0;
+        bool done = (sparesBusy && IsBusy(copy)) || shutdown(copy, Both) == 0;
         _ = close(copy);
         return done;
     }

@@ -12,8 +12,8 @@ namespace Buoy.Network.GuardHost;
 public sealed class IdleConnections(EventLoop loop, SocketTable sockets)
 {
     /// <summary>
-    /// Silence in both directions that counts as nothing in flight: a server that thinks for longer about an answer is
-    /// cut off. Clients that say something every two seconds, as a lease is renewed, are silent for as long in between.
+    /// Silence in both directions that counts as nothing in flight, unless the balancer has marked an HTTP request.
+    /// Clients that say something every two seconds, as a lease is renewed, are silent for as long in between.
     /// </summary>
     public const int QuietMs = 1000;
 
@@ -42,7 +42,7 @@ public sealed class IdleConnections(EventLoop loop, SocketTable sockets)
             {
                 if ((all ?? table!.Idle(address, QuietMs)) is { Count: > 0 } idle)
                 {
-                    var done = SocketOfProcess.ShutDown(idle.Select(static i => i.Inode).ToHashSet());
+                    var done = SocketOfProcess.ShutDown(idle.Select(static i => i.Inode).ToHashSet(), onlyIdle);
                     left = [.. idle.Where(i => !done.Contains(i.Inode))];
                 }
 

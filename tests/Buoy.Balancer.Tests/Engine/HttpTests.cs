@@ -495,6 +495,26 @@ public sealed class HttpTests
         Assert.Contains("hello", Harness.ReadUntil(busy, "hello"));
     }
 
+    [Theory]
+    [InlineData("127.0.0.1", true)]
+    [InlineData("192.0.2.1", false)]
+    public void DrainAddresses_KeptClient_LeavesAfterItsNextResponseIfItsAddressHasMoved(string moved, bool leaves)
+    {
+        using var backend = Backend.Http(static _ => Hello);
+        using var h = new Harness([backend.Port], ProxyMode.Http);
+        using var client = h.Connect();
+        client.Send("GET / HTTP/1.1\r\nHost: x\r\n\r\n"u8);
+        Harness.ReadUntil(client, "hello");
+        h.Plane.DrainAddresses([System.Net.IPAddress.Parse(moved)], closesIdle: !leaves);
+        using var turned = new ManualResetEventSlim();
+        h.Plane.Ping(turned.Set);
+        Assert.True(turned.Wait(30_000));
+        client.Send("GET / HTTP/1.1\r\nHost: x\r\n\r\n"u8);
+        string response = Harness.ReadUntil(client, "hello");
+        Assert.Contains("200 OK", response);
+        Assert.Equal(leaves, response.Contains("connection: close", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Queue_LongAndServerRefuses_EndsEveryoneWithoutDeepStack()
     {

@@ -257,6 +257,7 @@ internal sealed unsafe class Http1<TPoller>(
         c->Flags &= ~(StreamFlags.Answered | StreamFlags.Complete);
         c->Flags |= _head.AuthenticatesConnection ? StreamFlags.Authenticates : StreamFlags.None;
         c->RequestBody = _head.RequestBody;
+        _shard.Leaving.OnRequest(c);
     }
 
     /// <summary>

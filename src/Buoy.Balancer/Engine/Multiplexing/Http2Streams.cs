@@ -69,7 +69,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
             c->Client.Flags |= LinkFlags.InFresh;
         }
 
-        if (_shard.Draining)
+        if (_shard.Leaving.OnCarrier(c) || _shard.Draining)
         {
             BeginLeaving(c);
         }

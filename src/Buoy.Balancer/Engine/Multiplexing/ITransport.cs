@@ -30,6 +30,9 @@ internal interface IShardTransport : ICarriers, IDisposable
 
     /// <summary>Soft stop: it takes no new connections.</summary>
     void StopListening();
+
+    /// <summary>Asks the clients of floating IPs that have moved to leave (<see cref="LeavingClients"/>).</summary>
+    void DrainAddresses();
 }
 
 /// <summary>What a shard does for a transport. Only on the shard's thread.</summary>

@@ -171,7 +171,8 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
 
         DetachServer(c, keep: false);
-        if (!c->Has(StreamFlags.Http) || c->Has(StreamFlags.Answered | StreamFlags.Tunnel) || why.Status == 0)
+        if (!c->Has(StreamFlags.Http) || c->Has(StreamFlags.Answered | StreamFlags.Tunnel) || why.Status == 0
+            || _shard.Leaving.RepeatsElsewhere(c, why.Status))
         {
             _accounts.End(c);
             if (!c->Has(StreamFlags.Http))
@@ -444,20 +445,20 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
     }
 
-    /// <summary>Soft stop: idle kept connections end now, the others after their response.</summary>
+    /// <summary>Soft stop, of all or of leaving clients: idle ones end now, the others after their response.</summary>
     public void EndKeptClients()
     {
-        _shard.Draining = true;
         for (int i = 0; i < _clients.Capacity; i++)
         {
             var c = (Stream*)_clients[i];
             if (c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead)
-                && c->State == StreamState.Carrier)
+                && c->State == StreamState.Carrier && _shard.Draining)
             {
                 _carriers.BeginLeaving(c);
             }
             else if (c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead | LinkFlags.ReadReady)
                 && c->State == StreamState.Request && c->Has(StreamFlags.NotFirst) && c->Client.InLength == 0
+                && (_shard.Draining || _shard.Leaving.Contains(c))
                 && !_config.Proxies[c->Frontend].IdleCloseOnResponse && !_config.Global.KeepsIdleClients)
             {
                 // The end of its last response may still wait.

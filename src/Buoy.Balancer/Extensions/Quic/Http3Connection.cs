@@ -62,6 +62,8 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     public bool IsIdle => Carrier != null && Live == 0 && Streams.Count == 0;
 
+    public bool HasAddressMoved => Shard.Host.Shard.Leaving.HasMoved(Local.Unmapped().ToEndPoint().Address);
+
     public bool IsOver => Native == 0 && Live == 0;
 
     public bool IsLeaving => _farewell != Farewell.None;
@@ -126,7 +128,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
             Offer(early);
         }
 
-        if (Shard.Host.Shard.Draining)
+        if (Shard.Host.Shard.Draining || HasAddressMoved)
         {
             BeginLeaving(hurries: false);
         }

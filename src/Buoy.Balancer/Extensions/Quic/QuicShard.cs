@@ -249,6 +249,9 @@ internal sealed unsafe class QuicShard : IShardTransport
         WatchSockets();
     }
 
+    public void DrainAddresses() => Connections.Where(static c => c.Carrier != null && c.HasAddressMoved).ToList()
+        .ForEach(static c => c.BeginLeaving(hurries: false));
+
     /// <inheritdoc cref="QuicHooks.Close"/>
     public void Close(IPAddress local, bool onlyIdle)
     {

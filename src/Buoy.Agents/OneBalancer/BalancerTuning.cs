@@ -1,0 +1,28 @@
+using Buoy.Catalog;
+
+namespace Buoy.Agents.OneBalancer;
+
+/// <summary>The parameters of the built-in balancer that change without a restart. Pure.</summary>
+/// <param name="HangTimeoutMs">Null: it is not set.</param>
+/// <param name="Problem">Names a wrong value. Its default applies, because a typo must not stop a balancer.</param>
+public sealed record BalancerTuning(int? HangTimeoutMs = null, bool SharesState = true, string? Problem = null)
+{
+    private const string HangTimeout = "hang_timeout", ShareState = "share_runtime_state";
+    private const int ShortestMs = 1000, LongestMs = 3_600_000;
+
+    public static IReadOnlyList<string> Names { get; } = [HangTimeout, ShareState];
+
+    public static BalancerTuning Read(IReadOnlyDictionary<string, string> parameters)
+    {
+        var r = new ParameterReader(BuiltInAgents.Haproxy, parameters);
+        bool shares = r.Flag(ShareState) || r.Failure is not null;
+        string? text = r.Given(HangTimeout);
+        int? timeout = Interval.Parse(text ?? "", 1000) is >= ShortestMs and <= LongestMs and var ms ? (int)ms : null;
+        if (text is not null && timeout is null)
+        {
+            r.Wrong(HangTimeout, text, "a time from 1s to 1h");
+        }
+
+        return new(timeout, shares, r.Failure?.Reason);
+    }
+}
