@@ -18,6 +18,7 @@ EXPLORING = 20
 Hunter = Callable[[int, float], list[str]]
 OF_THE_PROGRAM: dict[str, Hunter] = {
     "explore": lambda seed, left: [*AREA, "explore", f"--from={seed}", f"--minutes={min(left, EXPLORING):.2f}"],
+    "ordinary": lambda seed, left: [*AREA, "explore", "--ordinary", f"--from={seed}", f"--minutes={min(left, 5):.2f}"],
     "nemesis": lambda seed, _: [*AREA, "nemesis", "--filter=seeds", f"--seed={seed}", "--seeds=5"],
     "promise": lambda seed, _: [*AREA, "promise", f"--filter=[{[*CONFIGURATIONS][seed % len(CONFIGURATIONS)]}/"],
     "network": lambda seed, _: ["env", f"BUOY_SEED_FROM={seed}", "BUOY_SEEDS=200", *AREA, "network",

@@ -1,6 +1,7 @@
 """Puts a stack on a site: with the example's files, or with those that `buoy init` or `buoy migrate` write."""
 import re
 import subprocess
+from collections.abc import Mapping
 
 from ..machine import Machine
 from ..stack import COROSYNC_CONF, HAPROXY_CFG, RUNTIME_API, Keepalived, Rival, corosync_conf, keepalived_conf
@@ -16,13 +17,15 @@ case $* in *buoy*) rm -r /run/systemd; touch /run/wanted; until crm_node -l; do 
 """
 
 
-def install(site: Site) -> None:
-    s, stack, pem = site.situation, site.stack, certificate("lab")
+def install(site: Site, files: Mapping[str, str] | None = None) -> None:
+    """`files` are the balancer's, by path, in place of those that follow from the situation."""
+    s, stack = site.situation, site.stack
+    files = files or {HAPROXY_CFG: _haproxy_cfg(site), "/etc/haproxy/site.pem": certificate("lab"), MAP: "", NOTES: ""}
     preloaded = [name for fault, name in (("disk_hangs", "disk"), ("no_inotify", "inotify")) if fault in s.steps]
     for name in preloaded:
         sh(f"gcc -shared -fPIC -o {WORK}/{name}.so '{HERE}/explore/{name}.c'")
     for node in site.nodes:
-        for path, text in {HAPROXY_CFG: _haproxy_cfg(site), "/etc/haproxy/site.pem": pem, MAP: "", NOTES: ""}.items():
+        for path, text in files.items():
             node.write(path, text)
         extensions.install(site, node)
         for name in preloaded:

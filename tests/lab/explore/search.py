@@ -1,6 +1,7 @@
 """Draws situations, judges them, and prints each new failure as a scenario without needless parts."""
 import argparse
 import functools
+import itertools
 import json
 import random
 import shutil
@@ -139,14 +140,23 @@ def main(words: Sequence[str]) -> int:
     parser.add_argument("--jobs", type=int, default=8, help="runs side by side (default: 8)")
     parser.add_argument("--from", type=int, dest="first", metavar="SEED", help="the first seed (default: any)")
     parser.add_argument("--seed", type=int, help="only this one; it gives the same situation, not the same timing")
+    parser.add_argument("--ordinary", action="store_true",
+                        help="compare an operator's ordinary steps with keepalived and with the last release")
+    parser.add_argument("--steps", type=int, help="with --ordinary: so many steps, in place of --minutes")
     options = parser.parse_args(words)
     if options.minutes <= 0 or options.jobs < 1:
         parser.error("--minutes, --jobs: expected a number above 0")
+    if options.steps is not None and (options.steps < 1 or not options.ordinary):
+        parser.error("--steps: expected a number above 0, and --ordinary")
     is_one = options.seed is not None
+    first = options.seed if is_one else random.randrange(10**8) if options.first is None else options.first
+    if options.ordinary:
+        from .ordinary import search as ordinary
+        steps, seconds = (options.steps, float("inf")) if options.steps else (float("inf"), options.minutes * 60)
+        return ordinary.search([first] if is_one else itertools.count(first), steps, seconds, options.jobs)
     if not is_one or draw(options.seed).released:
         release(RELEASES[-1])
     RESULTS.mkdir(parents=True, exist_ok=True)
-    first = options.seed if is_one else random.randrange(10**8) if options.first is None else options.first
     tried = {(a, b) for a, b in json.loads(TRIED.read_text())} if TRIED.exists() else set()
     search = Search(first, 1 if is_one else CANDIDATES, tried)
     try:

@@ -1,0 +1,1 @@
+"""The explorer's comparison of ordinary steps: Buoy beside HAProxy with keepalived, and beside the last release."""
