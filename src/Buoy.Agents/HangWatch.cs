@@ -9,7 +9,7 @@ namespace Buoy.Agents;
 /// <param name="limitMs">Silence, in ms, after which it is accused.</param>
 internal sealed class HangWatch(int limitMs)
 {
-    /// <summary>Windows of silence after which no excuse counts.</summary>
+    /// <summary>Windows of silence after which no excuse counts. All but the first last a second at most.</summary>
     public const int Patience = 10;
 
     /// <summary>
@@ -32,6 +32,8 @@ internal sealed class HangWatch(int limitMs)
 
     /// <summary>Milliseconds since the last heartbeat.</summary>
     public long SilentMs(long now) => now - _lastBeat;
+
+    private int LongestMs => limitMs + ((Patience - 1) * Math.Min(limitMs, 1000));
 
     public void SetLimit(int ms) => limitMs = ms;
 
@@ -80,7 +82,7 @@ internal sealed class HangWatch(int limitMs)
         }
 
         var p = Seen = progress();
-        if (SilentMs(now) < Patience * limitMs && p.WasHeldUp(then, now - at))
+        if (SilentMs(now) < LongestMs && p.WasHeldUp(then, now - at))
         {
             _from = now - (limitMs / 2);
             _half = (now, p);

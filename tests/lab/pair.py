@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from . import stack, system
+from .machine import Machine
 from .network import Host, Switch
 from .node import Node as BuoyNode
 from .system import Value, sh
@@ -76,6 +77,21 @@ def get(port: int, path: str = "/", host: str = VIP, tls: bool = False,
         c.close()
 
 
+def call(node: Machine, command: str, body: object = None) -> Any:
+    """A request to the daemon, without the cost of a process."""
+    with socket.socket(socket.AF_UNIX) as s:
+        s.settimeout(120)
+        s.connect(str(node.file("/run/buoy/cluster.sock")))
+        request = json.dumps({"Command": command, "Arguments": {}, "Body": body and json.dumps(body)}).encode()
+        s.sendall(struct.pack(">I", len(request)) + request)
+        stream = s.makefile("rb")
+        if len(head := stream.read(4)) < 4:
+            raise ConnectionResetError
+        response = json.loads(stream.read(struct.unpack(">I", head)[0]))
+        assert response["Status"] == 0, response
+        return json.loads(response["Output"])
+
+
 class Server(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
@@ -137,18 +153,7 @@ class Node(BuoyNode):
         return stack.runtime(self, command).strip()
 
     def call(self, command: str, body: object = None) -> Any:
-        """A request to the daemon, without the cost of a process."""
-        with socket.socket(socket.AF_UNIX) as s:
-            s.settimeout(120)
-            s.connect(str(self.file("/run/buoy/cluster.sock")))
-            request = json.dumps({"Command": command, "Arguments": {}, "Body": body and json.dumps(body)}).encode()
-            s.sendall(struct.pack(">I", len(request)) + request)
-            stream = s.makefile("rb")
-            if len(head := stream.read(4)) < 4:
-                raise ConnectionResetError
-            response = json.loads(stream.read(struct.unpack(">I", head)[0]))
-            assert response["Status"] == 0, response
-            return json.loads(response["Output"])
+        return call(self, command, body)
 
     def balancer(self) -> str:
         """The process that answers on the socket."""

@@ -32,7 +32,8 @@ case $1 in bound | renew) ip address replace "$ip/24" brd + dev eth0 valid_lft "
 
 
 class Site(Cluster):
-    def __init__(self, situation: Situation, stack: Stack) -> None:
+    def __init__(self, situation: Situation, stack: Stack, serves: bool = True) -> None:
+        """Without `serves`, the servers' host stays empty."""
         super().__init__(stack)
         self.situation = s = situation
         self.ipv6 = s.addressing == "ipv6"
@@ -57,7 +58,8 @@ class Site(Cluster):
         if s.servers in ("segment", "routed"):
             network = FARM if s.servers == "routed" else self.inner
             self.servers = self.attach(Host("servers"), network, SERVERS)
-            traffic.serve(self.servers, self.address(network, SERVERS), **SERVER_PORTS)
+            if serves:
+                traffic.serve(self.servers, self.address(network, SERVERS), **SERVER_PORTS)
             self.server_addresses = [self.address(network, SERVERS)] * 2
             if s.needs_server_host():
                 ports = {MINOR_SERVER_PORT: SERVER_PORTS["tcp"]} | {p + OTHER_SERVERS: p for p in SERVER_PORTS.values()}

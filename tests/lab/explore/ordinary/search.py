@@ -1,4 +1,5 @@
 """Runs plans on all three stacks, several side by side, and prints the differences."""
+import filecmp
 import functools
 import re
 import shutil
@@ -24,8 +25,11 @@ def judge(plan: Plan, logs: Path) -> Verdict:
     ours, rival, last = Stack(), Keepalived(), Stack(release(RELEASES[-1]))
     with turns.kernel(alone=False):
         runs = [run(plan, last if plan.begins_with_release else ours, ours, logs / "buoy"),
-                run(plan, rival, rival, logs / "keepalived"), run(plan, last, last, logs / "release")]
-        return Comparison(plan, *(sandbox.result() for sandbox in runs)).verdict
+                run(plan, rival, rival, logs / "keepalived")]
+        if not filecmp.cmp(ours.program, last.program):
+            runs.append(run(plan, last, last, logs / "release"))
+        own, rivals, *released = (sandbox.result() for sandbox in runs)
+    return Comparison(plan, own, rivals, released[0] if released else own).verdict
 
 
 def check(plan: Plan) -> None:

@@ -5,6 +5,7 @@ import socket
 from collections.abc import Callable, Iterator
 
 from ...machine import Machine
+from ...pair import call
 from ...stack import Rival, Stack, runtime, statistics
 from ...system import each, require, until
 from ..install import install
@@ -22,7 +23,8 @@ class Operator:
 
     def __init__(self, plan: Plan, first: Stack, stack: Stack) -> None:
         self.name, self.stack, self.is_rival, self.intent = plan.site, stack, isinstance(stack, Rival), Intent()
-        self.site = site = Site(Situation(files="example" if plan.site == "example" else "init"), first)
+        situation = Situation(files="example" if plan.site == "example" else "init")
+        self.site = site = Site(situation, first, serves=False)
         self.servers = Servers(site.servers, files.PORTS[plan.site], site.floating[0])
         self.resting: Machine | None = None
         self.written: set[str] = set()
@@ -205,5 +207,10 @@ class Operator:
         self.resting = None
         require(LIMIT, lambda: self._has_checked(self.passive), "the passive node has checked its servers", 0.1)
         if not self.is_rival:
-            require(LIMIT, lambda: "failover would work" in self.passive.attempt("buoy status")[1],
-                    "a failover would work", 0.4)
+            require(LIMIT, lambda: all(map(self._expects_takeover, self.site.nodes)), "a failover would work", 0.1)
+
+    def _expects_takeover(self, node: Machine) -> bool:
+        with contextlib.suppress(OSError):
+            takeovers = call(node, "membership").get("Takeovers", [])
+            return any(t["Node"] == self.passive.name and not t.get("Obstacle") for t in takeovers)
+        return False

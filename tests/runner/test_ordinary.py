@@ -1,0 +1,45 @@
+"""The pure parts of the explorer's comparison of ordinary steps."""
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parent.parent))
+
+from lab.explore.ordinary.compare import ASPECTS, Comparison
+from lab.explore.ordinary.plan import Plan, changes, draw, events
+from lab.explore.ordinary.run import Record
+
+USUAL = dict.fromkeys(ASPECTS, "1") | {"status": "200", "connection": "kept"}
+
+
+def findings(client, ours, rival, release, commanded=None):
+    """Of one step. The three arguments are what differs from the usual answer."""
+    fresh = "new " + client.partition(" ")[2]
+    records = [Record([{fresh: USUAL | rival, client: USUAL | own}], [commanded or {}], {fresh: USUAL, client: USUAL})
+               for own in (ours, rival, release)]
+    return list(Comparison(Plan("web", "move"), *records).verdict.findings)
+
+
+class OrdinaryTests(unittest.TestCase):
+    def test_seeds_reach_every_step(self):
+        plans = [draw(seed) for seed in range(100)]
+        self.assertEqual({*changes("web"), *events("web")}, {step for plan in plans for step in plan.steps})
+        self.assertEqual({""}, {plan.problem() for plan in plans})
+        self.assertIn("step 'map apply'", Plan("database", "move; map apply").problem())
+
+    def test_each_aspect_is_compared(self):
+        for aspect in ASPECTS:
+            self.assertEqual([aspect], findings("kept h2 member", {aspect: "2"}, {}, {}))
+
+    def test_only_tcp_may_keep_an_old_rule(self):
+        self.assertEqual(["status"], findings("kept h2 guest", {}, {"status": "403"}, {}))
+        self.assertEqual([], findings("kept tcp guest", {}, {"status": "closed"}, {}))
+
+    def test_runtime_state_may_stay_and_must_where_the_release_keeps_it(self):
+        self.assertEqual([], findings("new h2 member", {"map": "2"}, {}, {}, {"map": {"2"}}))
+        self.assertEqual(["map"], findings("new h2 member", {}, {}, {"map": "2"}, {"map": {"2"}}))
+
+    def test_held_request_must_outlive_what_it_does_elsewhere(self):
+        closed = {"status": "closed"}
+        self.assertEqual(["ended"], findings("held h2 member", closed, closed, {}))
+        self.assertEqual([], findings("held h2 member", closed, closed, closed))
