@@ -74,7 +74,7 @@ public sealed record AgentExecutorOptions
     public int FlapMs { get; init; } = 500;
 
     /// <summary>Milliseconds without a heartbeat after which a balancer hangs, unless hang_timeout is set.</summary>
-    public int HeartbeatLimitMs { get; init; } = 3000;
+    public int HeartbeatLimitMs { get; init; } = OneBalancer.BalancerTuning.DefaultHangTimeoutMs;
 
     /// <summary>A balancer that is not started ends when no floating IP has needed it for so long, ms.</summary>
     public int KeptLookMs { get; init; } = 10_000;

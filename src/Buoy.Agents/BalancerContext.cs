@@ -26,8 +26,8 @@ public sealed class BalancerContext
     /// <summary>The key of QUIC's reset and Retry tokens, the same on all nodes; null: the cluster has none.</summary>
     public string? QuicKey { get; init; }
 
-    /// <summary>Says that a resource's process has read files that have changed since.</summary>
-    public Action<string> Outdated { get; set; } = static _ => { };
+    /// <summary>Says that a resource's process has read files that have changed since; true: only touched.</summary>
+    public Action<string, bool> Outdated { get; set; } = static (_, _) => { };
 
     /// <summary>Gives a resource its parameters from the CIB. No operation brings them to a passive node.</summary>
     public Action<string, OneBalancer.BalancerTuning> Tune { get; set; } = static (_, _) => { };

@@ -47,6 +47,9 @@ internal sealed class BalancerSupervisor(
 
     /// <summary>Since the current process began, its files have changed or another node has reloaded.</summary>
     private bool _isOutdated;
+
+    /// <summary>The files are outdated, but their content is not. That is no reason to disturb a drain.</summary>
+    private bool _isOnlyTouched;
     private BalancerLinks? _links;
     private ListenerWatch? _watch;
     private BalancerTuning _tuning = new();
@@ -223,8 +226,9 @@ internal sealed class BalancerSupervisor(
     public void ReplaceIfUnwatched() => _replaces = Started is { IsAttached: false };
 
     /// <summary>The files have changed. A standby follows them; a started process keeps what it has.</summary>
-    public void Renew()
+    public void Renew(bool isOnlyTouched = false)
     {
+        _isOnlyTouched = isOnlyTouched && (_isOnlyTouched || !_isOutdated);
         (_isOutdated, _retryAt, _retryMs) = (true, 0, FirstRetryMs);
         Follow();
     }
@@ -320,7 +324,7 @@ internal sealed class BalancerSupervisor(
         _neededAt = _isNeeded ? now : _neededAt;
         _isNeeded = need != BalancerNeed.None;
 
-        bool drainsWithOldFiles = _isOutdated && _current is not null && OnlyDrains;
+        bool drainsWithOldFiles = _isOutdated && !_isOnlyTouched && _current is not null && OnlyDrains;
         bool isUnfit = _current is not { HangsForMs: null } || drainsWithOldFiles
             || ((_isOutdated || _files.Length == 0) && need == BalancerNeed.Standby);
         bool needsNext = drainsWithOldFiles || (need.HasFlag(BalancerNeed.Standby) && isUnfit);
@@ -470,6 +474,7 @@ internal sealed class BalancerSupervisor(
             _launching = null;
             bool well = outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done };
             _isOutdated |= wasOutdated && !well;
+            _isOnlyTouched &= well;
             _links?.EndLaunch(well);
             if (well)
             {

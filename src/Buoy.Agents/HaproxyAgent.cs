@@ -24,7 +24,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         (_loop, _options, _report) = (loop, options, report);
         _launcher = new BalancerLauncher(loop, options);
         Readiness = new HaproxyAgentReadiness(loop, (request, p, end) => Check(request, p, end, quiet: true));
-        _options.Balancers?.Outdated = resource => SupervisorOf(resource).Renew();
+        _options.Balancers?.Outdated = (resource, isOnlyTouched) => SupervisorOf(resource).Renew(isOnlyTouched);
         _options.Balancers?.Tune = (resource, tuning) => SupervisorOf(resource).Tune(tuning);
         _options.Balancers?.RoleOf = resource => SupervisorOf(resource) switch
         {

@@ -7,10 +7,15 @@ namespace Buoy.Agents.OneBalancer;
 /// <param name="Problem">Names a wrong value. Its default applies, because a typo must not stop a balancer.</param>
 public sealed record BalancerTuning(int? HangTimeoutMs = null, bool SharesState = true, string? Problem = null)
 {
+    public const int DefaultHangTimeoutMs = 3000;
+
     private const string HangTimeout = "hang_timeout", ShareState = "share_runtime_state";
     private const int ShortestMs = 1000, LongestMs = 3_600_000;
 
     public static IReadOnlyList<string> Names { get; } = [HangTimeout, ShareState];
+
+    public static BalancerTuning Read(Func<string, string?> valueOf) =>
+        Read(Names.ToDictionary(static name => name, name => valueOf(name) ?? ""));
 
     public static BalancerTuning Read(IReadOnlyDictionary<string, string> parameters)
     {

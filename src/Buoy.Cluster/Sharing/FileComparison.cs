@@ -87,7 +87,7 @@ internal sealed class FileComparison
 
             if (seen.IsOutdated)
             {
-                _context.Outdated(setup.Resource);
+                _context.Outdated(setup.Resource, survey.IsContentLoaded);
             }
         }, error =>
         {

@@ -31,6 +31,9 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
     /// <summary>The files that have changed since the newest balancer loaded them, if that has lasted.</summary>
     public IReadOnlyList<string> Unloaded => EventLoop.Now - _unloadedSince >= LastingMs ? _unloaded : [];
 
+    /// <summary>No file has another content than the newest balancer has loaded. After a look.</summary>
+    public bool IsContentLoaded => _unloaded.Count == 0;
+
     /// <summary>What follows a node's name in a report of those; null: there are none.</summary>
     public static string? Describe(IReadOnlyList<string> unloaded) => unloaded.Count == 0 ? null
         : $"has not loaded the changes of {unloaded[0]}"

@@ -342,8 +342,7 @@ internal sealed class SharingHost : IDisposable
         if (new CibResources(_controller.Cib).Find(setup.Name) is { } balancer
             && !BalancerTuning.Names.SelectMany(balancer.Values).Any(static p => p.HasRule))
         {
-            _context.Tune(setup.Resource,
-                BalancerTuning.Read(BalancerTuning.Names.ToDictionary(static n => n, n => balancer.Value(n) ?? "")));
+            _context.Tune(setup.Resource, BalancerTuning.Read(balancer.Value));
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Buoy.Agents;
+using Buoy.Agents.OneBalancer;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Network.Announcing;
@@ -19,8 +20,8 @@ internal static class Budget
     /// <summary>The kernel's lease of an address, and the questions about it.</summary>
     private const int LeaseMs = AddressTimes.LeaseMs, AskMs = 200;
 
-    /// <summary>Silence of a balancer after which it counts as hanging.</summary>
-    private const int HangMs = 1000;
+    /// <summary>What a silent balancer gets beyond its hang_timeout while the machine holds it up.</summary>
+    private const int HeldUpMs = 9000;
 
     /// <summary>A stop and a start of HAProxy as a system service; the promise matrix measures 0.6 to 1.2 s.</summary>
     private const int UnitMs = 1500;
@@ -61,8 +62,12 @@ internal static class Budget
         yield return ("the balancer dies", unit is null ? "its restart, up to 0.3 s: its death is seen at once"
             : MonitorMs(unit) is { } every ? $"{Seconds(every + start)}: its next monitor, and its restart"
             : "until systemd restarts it: the resource has no monitor");
+        int silence = BalancerTuning.Read(name =>
+            f.Resources?.Primitives.FirstOrDefault(static p => p.IsBalancer)?.Value(name)).HangTimeoutMs
+            ?? BalancerTuning.DefaultHangTimeoutMs;
         yield return ("the balancer hangs", unit is null
-            ? $"{Seconds(HangMs)} and its restart; up to 10 s on a machine without free CPU time"
+            ? $"{Seconds(silence)} and its restart; up to {Seconds(silence + HeldUpMs)} "
+                + "on a machine without free CPU time"
             : "for ever: a monitor only sees whether the service runs");
         foreach (var proxy in f.Balancer?.Proxies.Where(p => p.HasBackend && !p.Disabled) ?? [])
         {

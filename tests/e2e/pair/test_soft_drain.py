@@ -115,8 +115,10 @@ def test_new_rule_reaches_a_draining_node(pair, leaving):
 
 
 def test_draining_standby_follows_its_files_and_only_a_reload_has_a_deadline(pair):
-    plain, previous = kept(81), pair.active
+    plain, idle, previous = kept(81), kept(), pair.active
     pair.move()
+    previous.write("haproxy.cfg", SITE)
+    assert not is_closed(idle.sock, 3)
     previous.write("haproxy.cfg", SITE + DENY)
     until("the standby has the rule", lambda: get(80, host=previous.address)[0] == 403)
     assert not is_closed(plain.sock, 1)

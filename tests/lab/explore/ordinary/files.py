@@ -9,7 +9,7 @@ from .plan import VALUES
 
 MAP, PEM = "/etc/haproxy/site.map", "/etc/haproxy/site.pem"
 PATHS = {"rule": HAPROXY_CFG, "server": HAPROXY_CFG, "map": MAP, "certificate": PEM}
-PORTS, OWN_PORT = {"web": 443, "example": 6443, "database": 5432}, 8080
+PORTS, OWN_PORT = {"web": 443, "example": 6443, "database": 6379}, 8080
 BACKENDS = {"web": "web", "example": "kubernetes-master-nodes", "database": "database"}
 SERVERS = {f"first{number}": f"10.0.1.{30 + number}" for number in range(VALUES)} | {"second": "10.0.1.40"}
 # Every second version of the rule refuses the guest.
