@@ -16,6 +16,9 @@ public sealed class Journal(int origin)
     /// <summary>The key of an empty entry which says that changes were left out.</summary>
     public const string OverflowKey = "overflow\n";
 
+    /// <summary>Begins the keys of empty entries that name an object, and last a digest of it in some files.</summary>
+    public const string VersionsPart = "loaded";
+
     private const int OriginBits = 12;
 
     private readonly SortedSet<Frame> _byKey =
@@ -36,6 +39,11 @@ public sealed class Journal(int origin)
     public IReadOnlyCollection<Frame> Entries => _byStamp;
 
     public bool IsFull => _byStamp.Count >= MaxEntries || _bytes >= MaxBytes;
+
+    /// <summary>An object that a command has changed was also changed in the files.</summary>
+    public bool HasEditedObject => Below(KeyOf(VersionsPart))
+        .CountBy(static e => e.Key[..(e.Key.LastIndexOf(Separator, e.Key.Length - 2) + 1)])
+        .Any(static o => o.Value > 1);
 
     public Frame? this[string key] => _byKey.TryGetValue(Probe(key), out var entry) ? entry : null;
 

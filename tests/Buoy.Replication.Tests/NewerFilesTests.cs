@@ -30,6 +30,7 @@ public sealed class NewerFilesTests : IDisposable
         _c.Pass(10);
         Assert.Equal([$"k {expected}"], Lines(1));
         Assert.Equal(["k command"], Lines(0));
+        Assert.Equal(expected != "command", _c.Hubs[0][""].HasEditedObject);
         Assert.Equal(_c[0].State, _c[1].State);
     }
 

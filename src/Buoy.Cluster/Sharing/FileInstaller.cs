@@ -28,9 +28,15 @@ internal sealed class FileInstaller(
     /// <summary>What this node's configuration names now.</summary>
     public FileList Present => field ??= setup is null ? new FileList() : tools.Check(setup).Files;
 
+    /// <summary>
+    /// An edit went with a runtime command. If that edit was taken back, the file is as it was loaded, but only a
+    /// reload takes the command back. So a file that was written again counts as changed.
+    /// </summary>
+    public bool CountsRewrites { get; init; }
+
     /// <summary>The files that have changed since this node's newest balancer loaded them.</summary>
     public IReadOnlyList<string> Unloaded => field ??=
-        setup is null ? [] : Present.ChangedSince(FileList.Read(setup.LoadedList) ?? new FileList());
+        setup is null ? [] : Present.ChangedSince(FileList.Read(setup.LoadedList) ?? new FileList(), CountsRewrites);
 
     public IReadOnlyList<FileChange> Changes => field ??= _plan.Changes(Present.Paths.Where(p => !local.Contains(p)));
 

@@ -314,9 +314,11 @@ internal sealed class SharingHost : IDisposable
     private Func<FileInstaller> Open(string version, BalancerSetup? setup)
     {
         var (setups, local) = (Setups, LocalFilesOf(setup));
+        bool countsRewrites = setup is not null && _hub[setup.Name].HasEditedObject;
         return () => new FileInstaller(FileSet.Read(_store.Load(version)), setup,
             Writable(setups), local, _store, _tools)
         {
+            CountsRewrites = countsRewrites,
             Log = text => _worker.Post(() => Log.Installed(_options.Logger, text)),
         };
     }

@@ -63,10 +63,10 @@ public sealed class FileList
     /// <summary>
     /// The files with another content, those of both lists first. Without checksums, a touched file counts too.
     /// </summary>
-    public List<string> ChangedSince(FileList earlier)
+    public List<string> ChangedSince(FileList earlier, bool countsTouched = false)
     {
         (IReadOnlyDictionary<string, ulong> Now, IReadOnlyDictionary<string, ulong> Then) marks =
-            _checksums.Count > 0 && earlier._checksums.Count > 0 ? (_checksums, earlier._checksums)
+            !countsTouched && _checksums.Count > 0 && earlier._checksums.Count > 0 ? (_checksums, earlier._checksums)
                 : (_versions, earlier._versions);
         return [.. Paths.Intersect(earlier.Paths).Union(Paths).Union(earlier.Paths)
             .Where(path => marks.Now.GetValueOrDefault(path) != marks.Then.GetValueOrDefault(path))];

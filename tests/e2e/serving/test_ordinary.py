@@ -10,6 +10,7 @@ CASES = {
     "drain-keeps-failing-clients": Plan("web", "servers_lost"),
     "runtime-outlives-files": Plan("web", "certificate both; map socket; certificate reboots"),
     "passive-command-stops-service": Plan("web", "own_server"),
+    "change-taken-back": Plan("web", "server both; server apply; map both; map reboots"),
 }
 
 
@@ -18,6 +19,6 @@ def test_ordinary_case(name):
     check(CASES[name])
 
 
-@pytest.mark.parametrize("seed", [0, 1, 3])
+@pytest.mark.parametrize("seed", [86, 25, 15])
 def test_ordinary_seed(seed):
     check(draw(seed))

@@ -11,7 +11,7 @@ namespace Buoy.Balancer.Control.Replication;
 internal sealed class NewerFiles(
     BalancerConfig config, Journal journal, RuntimeDigests digests, Action<string, long> mark)
 {
-    private const string VersionsKey = "loaded", UnknownVersion = "unknown";
+    private const string VersionsKey = Journal.VersionsPart, UnknownVersion = "unknown";
 
     private Source WholeConfiguration => new(Journal.KeyOf(VersionsKey, "configuration"),
         $"{config.Files.Configuration.Checksum:x}", config.Files.Configuration.ChangedAt);

@@ -47,15 +47,17 @@ def events(site: str) -> list[str]:
 
 def draw(seed: int) -> Plan:
     dice, site = random.Random(seed), SITES[seed % len(SITES)]
-    steps, subject = ["upgrade"] * (dice.random() < 0.15), ""
-    for _ in range(dice.randint(10, 20) - len(steps)):
-        if dice.random() < 0.45:
-            steps.append(dice.choice(events(site)))
-            continue
-        # Two ways meet only if they change the same thing.
-        stays = subject != "maintenance" and dice.random() < 0.4
-        steps.append(dice.choice([change for change in changes(site) if not stays or change.startswith(subject)]))
-        subject = steps[-1].split()[0]
+    steps, commanded = ["upgrade"] * (dice.random() < 0.15), ""
+    usual = [change for change in changes(site) if not change.endswith("reboots")]
+    count = dice.randint(10, 20)
+    while len(steps) < count:
+        # Two reboots are the dearest step, so most are spent where a file meets an older command.
+        if f"{commanded} reboots" in changes(site) and dice.random() < 0.15:
+            steps.append(f"{commanded} reboots")
+        else:
+            steps.append(dice.choice(dice.choices([events(site), usual, changes(site)], [45, 45, 10])[0]))
+        subject, _, way = steps[-1].partition(" ")
+        commanded = subject if way in BY_SOCKET else "" if way else commanded
     return Plan(site, "; ".join(steps))
 
 

@@ -23,6 +23,8 @@ class Servers:
         for name in (name for name in SERVERS if name.startswith(prefix)):
             with self.host.entered():
                 listener = socket.create_server((SERVERS[name], self.port))
+            # A health check sends nothing, and so costs no thread.
+            listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, 10)
             self._sockets[name].add(listener)
             threading.Thread(target=self._accept, args=[name, listener], daemon=True).start()
 

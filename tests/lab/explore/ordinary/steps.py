@@ -16,6 +16,8 @@ from .plan import BY_SOCKET, Intent, Plan
 from .servers import Servers
 
 LIMIT = 60
+# Seconds in which a balancer follows a reload, or a passive one its files.
+FOLLOWING = 6
 
 
 class Operator:
@@ -130,15 +132,22 @@ class Operator:
 
     def _change(self, subject: str, way: str) -> None:
         self.intent.change(subject, way)
+        if way == "both":
+            # An edit that no balancer has loaded cannot be told from none, once it is taken back (docs/pair.md).
+            self._await_standby()
         if way in ("reload", "apply"):
             self.written.clear()
             self._load(files.PATHS[subject], applies=way == "apply" and not self.is_rival)
-        elif way != "socket":
-            self.written.add(subject)
-            self._write(files.PATHS[subject])
-        if way in BY_SOCKET:
-            self._command(*files.commands(self.name, subject, self.intent.value(subject)))
-        elif way == "reboots":
+            return
+        with self._idle_client(self.passive) as idle:
+            if way != "socket":
+                self.written.add(subject)
+                self._write(files.PATHS[subject])
+            if way in BY_SOCKET:
+                self._command(*files.commands(self.name, subject, self.intent.value(subject)))
+            if way == "both" and not self.is_rival:
+                select.select([idle], [], [], FOLLOWING)
+        if way == "reboots":
             self.reboot_passive()
             self.reboot_active()
 
@@ -158,8 +167,8 @@ class Operator:
             self._write(path, only_active=applies)
             for node in self.site.nodes if self.is_rival else [self.active]:
                 node.shell("buoy apply" if applies else self.stack.reload)
-            # A passive balancer that never stops is a finding, which the clients will show.
-            for idle, seconds in (here, LIMIT), (there, 3):
+            # A balancer that never stops is a finding, which the clients will show.
+            for idle, seconds in (here, FOLLOWING), (there, FOLLOWING):
                 select.select([idle], [], [], seconds)
 
     @staticmethod
