@@ -12,6 +12,7 @@ STATE_FOLLOWS = "runtime state follows the floating IP"
 CONNECTION_STAYS = "a connection that outlives a move or a crash keeps its certificate, and in TCP its rule and server"
 PROTECTED = "servers see the floating IP if they are Kubernetes API servers, or if the last release made the cluster"
 UNPROTECTED = "in a new cluster, other TCP connections end with their node"
+SHUTDOWN_REACHES = "shutdown-sessions also reaches a protected connection from before a reload"
 ENDS_A_NODE = ("crash", "reboot_active", "reboot_passive", "reboots")
 
 
@@ -67,6 +68,7 @@ class Comparison:
         if not is_held and client != "kept tcp member":
             return
         aspect, survived = ("status", "200") if is_held else ("connection", "kept")
+        is_shut_down = self.plan.site == "database" and self.plan.steps[step] == "maintenance socket"
         for who, other in self.others.items() if ours[aspect] != survived else ():
             theirs = other.answers[step][client]
             # A connection to another server, or one that has stayed on another node, has met another event.
@@ -78,6 +80,8 @@ class Comparison:
             was_protected = theirs.get("source") == "floating" != _before(self.ours, step, twin).get("source")
             if was_protected and self.plan.site != "example" and self.plan.steps[step].endswith(ENDS_A_NODE):
                 self.verdict.intended[UNPROTECTED] += 1
+            elif is_shut_down and _before(self.ours, step, twin).get("source") == "floating":
+                self.verdict.intended[SHUTDOWN_REACHES] += 1
             else:
                 self._find("ended", step, client, f"the connection has ended, but not with {who}")
 
