@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Buoy.Agents;
+using Buoy.Agents.OneBalancer;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Host;
@@ -313,9 +314,11 @@ internal sealed class SharingHost : IDisposable
     private Func<FileInstaller> Open(string version, BalancerSetup? setup)
     {
         var (setups, local) = (Setups, LocalFilesOf(setup));
+        bool countsRewrites = setup is not null && _hub[setup.Name].HasEditedObject;
         return () => new FileInstaller(FileSet.Read(_store.Load(version)), setup,
             Writable(setups), local, _store, _tools)
         {
+            CountsRewrites = countsRewrites,
             Log = text => _worker.Post(() => Log.Installed(_options.Logger, text)),
         };
     }
@@ -331,6 +334,17 @@ internal sealed class SharingHost : IDisposable
         {
             _comparison.Look(setup, LocalFilesOf(setup));
             _rollout.Follow(setup);
+            Tune(setup);
+        }
+    }
+
+    /// <summary>Only the scheduler evaluates rules, so a value with one waits for the node's next operation.</summary>
+    private void Tune(BalancerSetup setup)
+    {
+        if (new CibResources(_controller.Cib).Find(setup.Name) is { } balancer
+            && !BalancerTuning.Names.SelectMany(balancer.Values).Any(static p => p.HasRule))
+        {
+            _context.Tune(setup.Resource, BalancerTuning.Read(balancer.Value));
         }
     }
 

@@ -13,6 +13,9 @@ public sealed class FileList
 
     public IReadOnlyCollection<string> Paths => _versions.Keys;
 
+    /// <summary>Paths by the names that runtime commands have for them. They are not written.</summary>
+    public Dictionary<string, string> Names { get; } = [];
+
     /// <summary>None has been changed, made or removed since it was added.</summary>
     public bool IsCurrent => _versions.All(static v => FileIdentity.VersionOf(v.Key) == v.Value);
 
@@ -46,6 +49,8 @@ public sealed class FileList
         }
     }
 
+    public ulong ChecksumOf(string path) => _checksums.GetValueOrDefault(path);
+
     public void Remove(string path) => _ = _versions.Remove(path) && _checksums.Remove(path);
 
     /// <summary>The same for the same contents of the chosen files, on any node.</summary>
@@ -58,10 +63,10 @@ public sealed class FileList
     /// <summary>
     /// The files with another content, those of both lists first. Without checksums, a touched file counts too.
     /// </summary>
-    public List<string> ChangedSince(FileList earlier)
+    public List<string> ChangedSince(FileList earlier, bool countsTouched = false)
     {
         (IReadOnlyDictionary<string, ulong> Now, IReadOnlyDictionary<string, ulong> Then) marks =
-            _checksums.Count > 0 && earlier._checksums.Count > 0 ? (_checksums, earlier._checksums)
+            !countsTouched && _checksums.Count > 0 && earlier._checksums.Count > 0 ? (_checksums, earlier._checksums)
                 : (_versions, earlier._versions);
         return [.. Paths.Intersect(earlier.Paths).Union(Paths).Union(earlier.Paths)
             .Where(path => marks.Now.GetValueOrDefault(path) != marks.Then.GetValueOrDefault(path))];

@@ -1,5 +1,5 @@
 using Buoy.Agents;
-using Buoy.Catalog;
+using Buoy.Agents.OneBalancer;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using static Buoy.Check.Budget;
@@ -15,6 +15,9 @@ internal sealed class ServiceBudget(CheckedFiles f)
 
     /// <summary>From a check's result until the other node serves.</summary>
     private const int MoveMs = 500;
+
+    /// <summary>What a silent balancer gets beyond its hang_timeout while the machine holds it up.</summary>
+    private const int HeldUpMs = 9000;
 
     private const string NoLoss = "nothing: open connections continue, new ones are never refused";
     private readonly IReadOnlyList<CibPrimitive> _all = f.Resources?.Primitives ?? [];
@@ -54,7 +57,6 @@ internal sealed class ServiceBudget(CheckedFiles f)
 
     public IEnumerable<(string What, string Text)> Failures()
     {
-        const string hang = "hang_timeout";
         if (Unit is { } unit)
         {
             yield return ("the balancer dies", MonitorMs(unit) is { } every
@@ -64,11 +66,11 @@ internal sealed class ServiceBudget(CheckedFiles f)
         }
         else if (_all.FirstOrDefault(static p => p.IsBalancer) is var balancer && (balancer != null || _all is []))
         {
-            int ms = Ms(balancer?.Value(hang))
-                ?? Ms(BuiltInAgents.Haproxy.Parameters.First(static p => p.Name == hang).Default)!.Value;
+            int ms = BalancerTuning.Read(name => balancer?.Value(name)).HangTimeoutMs
+                ?? BalancerTuning.DefaultHangTimeoutMs;
             yield return ("the balancer dies", "its restart, up to 0.3 s: its death is seen at once");
             yield return ("the balancer hangs", balancer?.Value("binpath") is null
-                ? $"{Seconds(ms)} and its restart; up to 10 s on a machine without free CPU time"
+                ? $"{Seconds(ms)} and its restart; up to {Seconds(ms + HeldUpMs)} on a machine without free CPU time"
                 : "for ever, unless statusurl names a page for the monitor");
         }
         else
