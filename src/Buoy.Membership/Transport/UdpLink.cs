@@ -33,6 +33,10 @@ internal sealed class UdpLink(
     private string? _lastFault;
     private UdpAddress _lost;
     private bool _suspect;
+    private uint _interface;
+
+    /// <summary>With multicast: no send fails when the own address moves to another interface.</summary>
+    private NetlinkSocket? _addressNotices;
 
     /// <summary>Number of the link.</summary>
     public int Number { get; } = number;
@@ -46,8 +50,8 @@ internal sealed class UdpLink(
     /// <summary>Its sockets are open.</summary>
     public bool IsOpen => _unicast is not null;
 
-    /// <summary>Nothing to check until a send fails.</summary>
-    public bool Settled => IsAbsent || (IsOpen && !_suspect);
+    /// <summary>Nothing to check: no send has failed, and no address has changed since the last call.</summary>
+    public bool Settled => IsAbsent || (IsOpen && !_suspect && _addressNotices?.Discard() != true);
 
     /// <summary>No node has an address on it: it was removed, and later ones keep their numbers.</summary>
     public bool IsAbsent => _settings.IsAbsent;
@@ -117,6 +121,9 @@ internal sealed class UdpLink(
     /// <summary>Opens what can be opened and finds out what is gone. True: something changed.</summary>
     public bool Check(IReadOnlyList<UdpInterface> here, UdpAddress? listed)
     {
+        // A membership belongs to an interface, and the address may have moved to a bridge or a new bond.
+        _suspect |= _multicast is not null && !Local.IsLoopback
+            && !here.Any(i => i.Index == _interface && i.Address.Bits == Local.Bits);
         if (IsAbsent || (IsOpen && !_suspect && IsHere(here, Local) && !(IsSpare && listed?.IsSame(Local) == false)))
         {
             return false;
@@ -309,6 +316,7 @@ internal sealed class UdpLink(
 
         Local = local;
         Generation++;
+        _interface = on.Index;
         Mtu = Math.Min(on.Mtu, 65535);
         _unicast = UdpSocket.Open(new UdpEndpoint(local, Port), ReceiveBuffer, reuseAddress: false);
         _unicast.SetFragmentation(allowed: true);
@@ -338,6 +346,8 @@ internal sealed class UdpLink(
 
         _multicast = UdpSocket.Open(_group, ReceiveBuffer, reuseAddress: true);
         _multicast.UseSegments();
+        _addressNotices =
+            NetlinkSocket.Open(local.IsV6 ? NetlinkSocket.GroupIPv6Address : NetlinkSocket.GroupIPv4Address);
         if (local.IsV6)
         {
             _multicast.JoinGroup6(_group.Address, on.Index);
@@ -371,6 +381,8 @@ internal sealed class UdpLink(
 
     private void Close()
     {
+        _addressNotices?.Dispose();
+        _addressNotices = null;
         foreach (var socket in (UdpSocket?[])[_unicast, _multicast])
         {
             if (socket is not null)
