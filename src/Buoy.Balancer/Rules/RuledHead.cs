@@ -44,7 +44,10 @@ internal static unsafe class RuledHead
                 continue;
             }
 
-            w.Field(line.NameBytes, line.ValueBytes);
+            if (line.Known != KnownField.Dropped)
+            {
+                w.Field(line.NameBytes, line.ValueBytes);
+            }
         }
     }
 }

@@ -19,7 +19,7 @@ public sealed class LuaTests : IDisposable
     [Theory]
     [InlineData("txn:set_var()", @"runtime error: \S*a.lua:2: 'set_var' needs")]
     [InlineData("for i = 1, 20 do assert(not pcall(txn.get_var)) end error('survived')", "a.lua:2: survived")]
-    [InlineData("core.queue()", @"a.lua:2: 'core.queue' is not supported yet")]
+    [InlineData("core.get_patref()", @"'core.get_patref' is not supported yet from \S*a.lua:2:")]
     [InlineData("error({})", @"no string from \S*a.lua:2:")]
     [InlineData("while true do end", @"execution timeout from \S*a.lua:2:")]
     [InlineData("while true do core.yield() end", "execution timeout")]
@@ -100,7 +100,7 @@ public sealed class LuaTests : IDisposable
 
     [Theory]
     [InlineData("\nlocal = 1", "a.lua:2: <name> expected")]
-    [InlineData("\ncore.register_filter('f', {}, print)", "a.lua:2: 'core.register_filter' is not supported yet")]
+    [InlineData("\ncore.register_filter('f', {}, print)", "'core.register_filter' is not supported yet from ")]
     [InlineData("core.sleep(1)", "a.lua:1: cannot wait here")]
     [InlineData("core.register_action('a', {'http-res'}, print)", "registers 'lua.a' for 'http-req'")]
     [InlineData("core.register_action('a', {'http-req'}, print, 2)", "expect 2 arguments")]

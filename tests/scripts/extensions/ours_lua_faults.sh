@@ -5,15 +5,15 @@
 . "$0/extensions/lib.bash"
 cat >a.lua <<'X'
 local faults = {
-  function() core.queue() end,
+  function() core.get_patref() end,
   function(t) t.c:wt6("a") end,
   function(t) t.f:urlp("a", "&;") end,
   function(t) t.f:fs_debug_str() end,
   function() core.event_sub({"SERVER_CHECK"}, print) end,
-  function() core.frontends.f.get_stats() end,
+  function() core.match_addr({}, {}) end,
   function(t) t:set_var("txn." .. ("n"):rep(999), 1) end,
   function(t) t.http:req_set_path("/a\nb") end,
-  function(t) t.http:req_add_header("a b", "c") end,
+  (function(kept) return function() kept() end end)(CertCache.set),
   function(t) for _ = 1, 999 do t.http:req_add_header("a", "b") end end,
 }
 local guards = {
@@ -30,6 +30,8 @@ core.register_converters("caught", caught)
 core.register_action("caught", {"http-res"}, caught)
 core.register_service("caught", "http", function(applet) caught() applet:start_response() end)
 caught()
+core.register_action("module", {"http-req"}, function() require "old" return act.DENY end)
+core.register_action("asserted", {"http-req"}, function() assert(CertCache.set) return act.DENY end)
 local execute = os.execute
 core.register_action("own", {"http-req"}, function(t)
   guards[t.f:urlp_val("guard")](function() error("x", t.f:urlp_val("n")) end)
@@ -42,13 +44,16 @@ core.register_action("unsafe", {"http-req"}, function(t)
   t:done {status = core.httpclient():get {url = "http://127.0.0.1:8001/", headers = {a = {"b\r\nc: d"}}}.status}
 end)
 X
-serve 'lua-load a.lua' <<'X'
+mkdir 5.3; echo 'return {}' >5.3/old.lua
+serve 'lua-prepend-path 5.4/?.lua\n  lua-load a.lua' <<'X'
 listen f
   bind 127.0.0.1:8002
   http-request lua.run if { path /action }
   http-request deny if { path /fetch } { lua.run -m str bad }
   http-request deny if { path /converter } { path,lua.caught -m str bad }
   http-request use-service lua.caught if { path /service }
+  http-request lua.module if { path /module }
+  http-request lua.asserted if { path /asserted }
   http-request lua.own if { path /own }
   http-request lua.last if { path /last }
   http-request lua.reply if { path /reply }
@@ -58,13 +63,13 @@ listen f
   server s 127.0.0.1:8001
 X
 for path in {action,fetch}'?n=[1-10]&guard=[1-4]' converter response 'reply?n=[1-4]' unsafe service next \
-  'own?n=[1-4]&guard=[1-4]' last; do
+  'own?n=[1-4]&guard=[1-4]' last module asserted; do
   echo "${path%\?*}: $(statuses "8002/$path")"
 done
 finish
-grep -o "the script uses '[a-z.]*'" log
+grep -o "the script uses '[a-z._]*'" log
 grep -o "the script starts programs" log
-grep -om1 "'core.queue' is not supported yet from [^ ]*" log | sed 's|/.*/||'
+grep -om1 "'core.get_patref' is not supported yet from [^ ]*" log | sed 's|/.*/||'
 #> action: 40 500
 #> fetch: 40 500
 #> converter: 1 500
@@ -75,6 +80,8 @@ grep -om1 "'core.queue' is not supported yet from [^ ]*" log | sed 's|/.*/||'
 #> next: 1 200
 #> own: 16 200
 #> last: 1 403
-#> the script uses 'core.queue'
+#> module: 1 500
+#> asserted: 1 500
+#> the script uses 'core.get_patref'
 #> the script starts programs
-#> 'core.queue' is not supported yet from a.lua:2:
+#> 'core.get_patref' is not supported yet from a.lua:2:

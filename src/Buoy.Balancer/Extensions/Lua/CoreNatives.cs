@@ -17,6 +17,9 @@ internal static class CoreNatives
         ("exit", static (call, s) => s.Push((call.ExitCode = s.Integer(1)).Value)),
         ("fault", static (_, s) => throw new LuaFaultException(s.Text(1))),
         ("caught", NoteCaught),
+        ("missing", NoteMissing),
+        ("add_reader", static (call, s) => s.Push(call.State.QueueReaders.Add(call))),
+        ("wake_readers", WakeReaders),
         ("log", Log),
         ("clock", static (_, s) => s.Push(DataSyscalls.MonotonicMs())),
         ("time", static (_, s) => s.Push((DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond)),
@@ -59,6 +62,23 @@ internal static class CoreNatives
     private static int NoteCaught(LuaCall call, LuaStack s)
     {
         call.NoteError(s, 1);
+        return 0;
+    }
+
+    private static int NoteMissing(LuaCall call, LuaStack s)
+    {
+        call.NoteMissing(s.Text(1), isFunction: s.IsTrue(2));
+        return 0;
+    }
+
+    private static int WakeReaders(LuaCall call, LuaStack s)
+    {
+        foreach (var reader in call.State.QueueReaders.Where(static r => r.Wake is not null))
+        {
+            reader.Shard!.Post(reader.Wake!);
+        }
+
+        call.State.QueueReaders.Clear();
         return 0;
     }
 

@@ -24,6 +24,7 @@ internal sealed unsafe class LuaCall
     private (LuaStack Stack, int Reference) _coroutine;
     private long _limit, _used, _sliceStart;
     private bool _hasStarted, _isLate, _hasReturned;
+    private string? _missing;
 
     public static LuaCall? Current => _current;
 
@@ -94,7 +95,7 @@ internal sealed unsafe class LuaCall
     {
         (_coroutine, _limit, _used) = (State.TakeCoroutine(), limitMs > 0 ? limitMs * 1000L : long.MaxValue, 0);
         (_hasStarted, _isLate, _hasReturned, ExitCode, Error, OpenSockets) = (false, false, false, null, null, 0);
-        Fault = null;
+        Fault = _missing = null;
         InstallHook(Stack.Handle, CountHook, State.Runtime.Settings.Instructions);
         _ = lua_checkstack(Stack.Handle, LineReader.MaxWords + 4);
         _ = Stack.PushKept(function);
@@ -113,10 +114,9 @@ internal sealed unsafe class LuaCall
         State.IsInScript = false;
         _hasReturned = status == 0 && !_isLate;
 
-        // A script's error(text, 2) names a line of the API too, but is not raised there.
-        if (status > Yielded && IsInApi(Stack.Handle, SourceOf(Stack.Handle, 0).SequenceEqual("=[C]"u8) ? 1 : 0))
+        if (status > Yielded && !_isLate)
         {
-            NoteError(Stack, -1);
+            NoteUncaughtError();
         }
 
         if (Fault is not null && Scope is not null)
@@ -137,7 +137,8 @@ internal sealed unsafe class LuaCall
             return LuaProgress.Waiting;
         }
 
-        Error = Describe(_isLate ? "execution timeout" : status == Yielded ? "yield not allowed"
+        Error = _missing is not null && Fault is not null ? Fault
+            : Describe(_isLate ? "execution timeout" : status == Yielded ? "yield not allowed"
             : Stack.TypeOf(-1) == LuaType.String ? $"runtime error: {Stack.Text(-1)}" : "an error that is no string");
         return LuaProgress.Failed;
     }
@@ -152,12 +153,37 @@ internal sealed unsafe class LuaCall
         }
     }
 
-    /// <summary>The API raises a script's mistakes at the script's line. An error at its own line is Buoy's.</summary>
-    public void NoteError(LuaStack s, int at)
+    /// <summary>
+    /// The script has looked for a function or a module that only HAProxy has. It may have a fallback, so this becomes
+    /// a fault only if the script calls the nil that it got, or if this run ends with an error.
+    /// </summary>
+    public void NoteMissing(string reason, bool isFunction)
     {
-        if (!_isLate && s.TypeOf(at) == LuaType.String && s.Bytes(at).StartsWith("buoy:"u8))
+        _missing = reason;
+        State.MissingFunction = isFunction ? reason : State.MissingFunction;
+    }
+
+    /// <summary>The API raises a script's mistakes at the script's line. An error at its own line is Buoy's.</summary>
+    public void NoteError(LuaStack s, int at, bool mayBeOfApi = true)
+    {
+        var text = !_isLate && s.TypeOf(at) == LuaType.String ? s.Bytes(at) : default;
+        if (mayBeOfApi && text.StartsWith("buoy:"u8))
         {
             NoteFault(s.Text(at));
+        }
+        else if (State.MissingFunction is { } missing && text.IndexOf("attempt to call a nil value"u8) >= 0)
+        {
+            NoteFault(missing);
+        }
+    }
+
+    private void NoteUncaughtError()
+    {
+        // A script's error(text, 2) names a line of the API too, but is not raised there.
+        NoteError(Stack, -1, IsInApi(Stack.Handle, SourceOf(Stack.Handle, 0).SequenceEqual("=[C]"u8) ? 1 : 0));
+        if (_missing is not null)
+        {
+            NoteFault(Stack.TypeOf(-1) == LuaType.String ? $"{_missing}, and then: {Stack.Text(-1)}" : _missing);
         }
     }
 
@@ -175,6 +201,8 @@ internal sealed unsafe class LuaCall
     {
         State.Return(_coroutine, _hasReturned);
         _coroutine = default;
+        _ = State.QueueReaders.Remove(this);
+
         // Only the collector knows whether the script has kept its sockets for a later call. And Lua's string buffers
         // fail without a collection, so a full heap would fail the next call too.
         if (OpenSockets > 0 || Error?.Contains("not enough memory", StringComparison.Ordinal) == true)

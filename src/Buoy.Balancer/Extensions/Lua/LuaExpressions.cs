@@ -22,11 +22,12 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
     public string? NameOf(string method, bool isConverter) =>
         (isConverter ? SampleRegistry.AllConverters.Select(static c => c.Name).Concat(runtime.Samples.Converters.Keys)
             : SampleRegistry.AllFetches.Select(static f => f.Name).Concat(runtime.Samples.Fetches.Keys))
-        .FirstOrDefault(name => name.Replace('.', '_').Replace('-', '_').Replace('+', '_') == method)
-        ?? Spellings(method).FirstOrDefault(name =>
-            IsBuoys(isConverter ? UnsupportedSamples.OfConverter(name) : UnsupportedSamples.OfFetch(name)));
+        .FirstOrDefault(name => name.Replace('.', '_').Replace('-', '_').Replace('+', '_') == method);
 
-    /// <summary>What Buoy lacks must be a method too: a call of nil would count as the script's error.</summary>
+    /// <summary>Has only HAProxy a fetch or a converter that scripts call so?</summary>
+    public static bool IsMissing(string method, bool isConverter) => Spellings(method).Any(name =>
+        IsBuoys(isConverter ? UnsupportedSamples.OfConverter(name) : UnsupportedSamples.OfFetch(name)));
+
     private static IEnumerable<string> Spellings(string method) =>
         Enumerable.Range(1, 3).Select(parts => string.Join('.', method.Split('_', parts)))
             .Append(method.Replace('_', '-'));

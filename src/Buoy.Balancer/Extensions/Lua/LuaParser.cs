@@ -66,7 +66,7 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
         foreach (Match use in UnsupportedCall().Matches(ByteText.Of(NamedFiles.ReadAllBytes(path))))
         {
             context.Advise($"config : parsing [{context.Place}] : the script uses '{use.Groups[1]}', which is not "
-                + "supported yet. A request that reaches that call gets status 500.");
+                + "supported yet. A request that reaches that call gets status 500. A test for it finds nil.");
         }
 
         _fork ??= ForkingCall().IsMatch(ByteText.Of(NamedFiles.ReadAllBytes(path))) ? context.Place : null;
@@ -75,7 +75,7 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
     [GeneratedRegex(@"^(?:(?!--).)*?\b(os\.execute|io\.popen)\b", RegexOptions.Multiline)]
     private static partial Regex ForkingCall();
 
-    [GeneratedRegex(@"^(?:(?!--).)*?\b(core\.(?:queue|get_patref)|CertCache\.set|get_mailers)\b",
+    [GeneratedRegex(@"^(?:(?!--).)*?\b(core\.get_patref|CertCache\.set|get_mailers)\b",
         RegexOptions.Multiline)]
     private static partial Regex UnsupportedCall();
 

@@ -16,7 +16,7 @@ internal sealed unsafe class LuaState
         .. LuaApplet.Natives, .. TableNatives.All, .. LuaRegexes.Natives, .. LuaChange.Natives,
     ];
 
-    private static readonly string[] Api = ["core", "txn", "socket", "httpclient", "applet", "proxies"];
+    private static readonly string[] Api = ["core", "txn", "socket", "httpclient", "applet", "queue", "proxies"];
     private readonly Stack<(LuaStack, int)> _spare = [];
     private readonly Heap* _heap = (Heap*)NativeMemory.AllocZeroed((nuint)sizeof(Heap));
 
@@ -59,6 +59,12 @@ internal sealed unsafe class LuaState
     public List<int> EarlyTasks { get; } = [];
 
     public Dictionary<long, LuaSocket> Sockets { get; } = [];
+
+    /// <summary>Calls that wait for an item of any queue. Each looks at its own when it is woken.</summary>
+    public HashSet<LuaCall> QueueReaders { get; } = [];
+
+    /// <summary>The last function that a script has looked up and Buoy lacks. The script may keep that nil.</summary>
+    public string? MissingFunction { get; set; }
 
     public RuntimeVariables Variables { get; } = new();
 

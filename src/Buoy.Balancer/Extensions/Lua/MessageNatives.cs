@@ -101,14 +101,12 @@ internal static unsafe class MessageNatives
 
     private static KnownField Add(LuaCall call, HttpMessage message, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
-        if (name.IsEmpty || name.ContainsAnyExcept(Token))
-        {
-            throw new LuaFaultException($"invalid header name '{ByteText.Of(name)}'");
-        }
-
         byte* lower = Keep(call, name);
         _ = Ascii.ToLowerInPlace(new Span<byte>(lower, name.Length), out _);
-        var known = HeaderNames.Known(ByteText.Of(new(lower, name.Length)));
+
+        // Rules see a header with an invalid name. It is not sent, because its receiver would read another name.
+        var known = name.IsEmpty || name.ContainsAnyExcept(Token) ? KnownField.Dropped
+            : HeaderNames.Known(ByteText.Of(new(lower, name.Length)));
         return message.HeadSize() + name.Length + value.Length + RuledHead.Reserve < call.Scope!.BufferSize
             && message.Add(lower, name.Length, Keep(call, value), value.Length, known)
             ? known : throw new LuaFaultException($"there is no room for the header '{ByteText.Of(name)}'");
@@ -172,7 +170,10 @@ internal static unsafe class MessageNatives
         response.SetBody(body, s.Bytes(3).Length, complete: true);
         for (int at = 4; at < s.Count; at += 2)
         {
-            _ = Add(call, response, s.Bytes(at), Line(s, at + 1));
+            if (Add(call, response, s.Bytes(at), Line(s, at + 1)) == KnownField.Dropped)
+            {
+                throw new LuaFaultException($"invalid header name '{s.Text(at)}'");
+            }
         }
 
         (run.ReplyWritten, run.ReplyStatus, run.ReplyCause) = (true, status, 'L');

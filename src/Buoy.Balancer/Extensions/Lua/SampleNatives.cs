@@ -8,7 +8,7 @@ internal static unsafe class SampleNatives
 {
     public static readonly (string, LuaNative)[] All =
     [
-        ("sample_name", static (call, s) => s.Push(call.State.Samples.NameOf(s.Text(1), s.IsTrue(2)))),
+        ("sample_name", SampleName),
         ("fetch", Fetch),
         ("convert", Convert),
         ("get_var", GetVariable),
@@ -18,6 +18,18 @@ internal static unsafe class SampleNatives
             TransactionOf(call).Private is { } kept ? s.PushKept(kept.Reference) : s.PushNil()),
         ("set_priv", SetPrivate),
     ];
+
+    /// <summary>Arguments: a method's name, and whether it is a converter's.</summary>
+    private static int SampleName(LuaCall call, LuaStack s)
+    {
+        string? name = call.State.Samples.NameOf(s.Text(1), s.IsTrue(2));
+        if (name is null && LuaExpressions.IsMissing(s.Text(1), s.IsTrue(2)))
+        {
+            call.NoteMissing($"'{s.Text(1)}' is not supported", isFunction: true);
+        }
+
+        return s.Push(name);
+    }
 
     public static SampleScope StreamOf(LuaCall call) =>
         call.Scope ?? throw new LuaFaultException("there is no transaction here");

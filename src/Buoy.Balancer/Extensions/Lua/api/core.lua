@@ -28,16 +28,41 @@ function native.expect(value, wanted)
 end
 local expect = native.expect
 
-function native.refuse(class, title, names)
-  for name in names:gmatch("%S+") do
-    class[name] = function() native.fault(("'%s.%s' is not supported yet"):format(title, name)) end
-  end
-  return class
+-- A function that Buoy lacks is nil, so a script that tests for it takes its fallback. See `LuaCall.NoteMissing`.
+function native.lacks(class, title, names)
+  local missing = {}
+  for name in names:gmatch("%S+") do missing[name] = ("'%s.%s' is not supported yet"):format(title, name) end
+  return setmetatable(class, {__index = function(_, name)
+    if missing[name] then native.missing(missing[name], true) end
+  end})
 end
 
+local classes = {}
 function native.class(methods)
-  methods.__index = methods
+  methods.__index, classes[#classes + 1] = methods, methods
   return methods
+end
+
+-- A method that fails because it was called with a dot raises the script's error, not one of these files.
+local function with_checked_self(name, method)
+  local function blame_script(ok, ...)
+    if not ok then fail(("'%s' needs its object: call it with a colon"):format(name)) end
+    return ...
+  end
+  return function(self, ...)
+    if type(self) == "table" and getmetatable(self) then return method(self, ...) end
+    return blame_script(pcall(method, self, ...))
+  end
+end
+
+-- The last of these files calls it, when all methods exist.
+function native.finish_classes()
+  for _, class in ipairs(classes) do
+    for name, member in pairs(class) do
+      local is_method = type(member) == "function" and debug.getlocal(member, 1) == "self"
+      if is_method and not name:find("^__") then class[name] = with_checked_self(name, member) end
+    end
+  end
 end
 
 -- A wait passes through a script's own coroutines, up to the balancer. It may end early.
@@ -215,9 +240,9 @@ native.register("api", "init", function()
   initializers = nil
 end)
 
-native.refuse(core, "core", "register_filter queue get_patref disable_legacy_mailers use_native_mailers_config")
-_G.CertCache = native.refuse({}, "CertCache", "set")
-_G.filter = native.refuse({CONTINUE = 1, WAIT = 0, ERROR = -1, FLT_CFG_FL_HTX = 1}, "filter",
+native.lacks(core, "core", "register_filter get_patref disable_legacy_mailers use_native_mailers_config")
+_G.CertCache = native.lacks({}, "CertCache", "set")
+_G.filter = native.lacks({CONTINUE = 1, WAIT = 0, ERROR = -1, FLT_CFG_FL_HTX = 1}, "filter",
   "register_data_filter unregister_data_filter wake_time")
 
 local Regex = native.class {}
@@ -254,7 +279,6 @@ table.insert(package.searchers, function(name)
   local old = package.searchpath(name, ((package.path .. ";" .. package.cpath):gsub("5%.4", "5.3")))
   local problem = old and ("'%s' is for Lua 5.3: install that module for Lua 5.4"):format(old)
 
-  -- The fault is only noted, so that `require` goes on to any later searcher, and reports in its own words.
-  if problem then pcall(native.fault, problem) end
+  if problem then native.missing(problem, false) end
   return problem
 end)

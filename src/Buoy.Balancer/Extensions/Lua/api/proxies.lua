@@ -88,7 +88,7 @@ function StickTable:info() return native.table_info(self.name) end
 local Listener = class {}
 function Listener:get_stats() return native.stats(self.proxy.index, LISTENER, self.id) or {} end
 
-local Proxy = native.refuse({}, "Proxy", "get_mailers")
+local Proxy = native.lacks(class {}, "Proxy", "get_mailers")
 function Proxy:get_name() return self.name end
 function Proxy:get_uuid() return self.uuid end
 function Proxy:get_mode() return self.mode end
@@ -183,3 +183,5 @@ local function subscribe(types, handler, server)
 end
 function core.event_sub(types, handler) return subscribe(types, handler) end
 function Server:event_sub(types, handler) return subscribe(types, handler, path(self)) end
+
+native.finish_classes()
