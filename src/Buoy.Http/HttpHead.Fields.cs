@@ -400,7 +400,6 @@ public sealed unsafe partial class HttpHead
     {
         var target = new ReadOnlySpan<byte>(data + Target, TargetLength);
         bool connect = new ReadOnlySpan<byte>(data + Method, MethodLength).SequenceEqual("CONNECT"u8);
-        int scheme = target.IndexOf("://"u8);
         if (!FitsMethod(target, new(data + Method, MethodLength)))
         {
             return Bad("malformed request target", Target);
@@ -411,12 +410,11 @@ public sealed unsafe partial class HttpHead
             return ParseResult.Complete;
         }
 
-        int from = scheme < 0 ? 0 : scheme + 3;
-        int slash = target[from..].IndexOf((byte)'/');
-        int end = slash < 0 ? target.Length : from + slash;
+        var parts = new TargetParts(target);
+        var (from, end) = (parts.AuthorityAt, parts.AuthorityEnd);
         from += target[from..end].IndexOf((byte)'@') + 1;
         var authority = target[from..end];
-        if (target[..end].Contains((byte)'?') || (!Relaxed && !IsAuthority(authority)))
+        if (target[end..].StartsWith((byte)'?') || (!Relaxed && !IsAuthority(authority)))
         {
             return Bad("malformed authority", Target + from);
         }
@@ -428,8 +426,7 @@ public sealed unsafe partial class HttpHead
             return Bad("CONNECT without a port");
         }
 
-        bool own = (scheme >= 0 || connect)
-            && IsOwnPort(authority[port..], connect, scheme < 0 ? default : target[..scheme]);
+        bool own = (parts.IsAbsolute || connect) && IsOwnPort(authority[port..], connect, parts.Scheme);
         int plain = own ? port : authority.Length;
         for (int i = 0; i < Count; i++)
         {
@@ -442,7 +439,7 @@ public sealed unsafe partial class HttpHead
             if (plain < authority.Length
                 && System.Text.Ascii.EqualsIgnoreCase(host[..Math.Min(host.Length, plain)], authority[..plain])
                 && (host.Length == plain || System.Text.Ascii.EqualsIgnoreCase(host, authority)
-                    || (!connect && IsOwnPort(host[plain..], connect, target[..scheme]))))
+                    || (!connect && IsOwnPort(host[plain..], connect, parts.Scheme))))
             {
                 // Written as the target has it, without the port.
                 authority[..plain].CopyTo(new Span<byte>(data + Fields[i].Value, plain));
@@ -450,7 +447,7 @@ public sealed unsafe partial class HttpHead
             }
             else if (!System.Text.Ascii.EqualsIgnoreCase(host, authority[..plain])
                 && !((connect ? host.EndsWith(
-                    (byte)':') : IsOwnPort(host[PortAt(host)..], connect, scheme < 0 ? default : target[..scheme]))
+                    (byte)':') : IsOwnPort(host[PortAt(host)..], connect, parts.Scheme))
                     && System.Text.Ascii.EqualsIgnoreCase(host[..PortAt(host)], authority[..plain])))
             {
                 return Relaxed ? ParseResult.Complete : Bad("Host differs from the target's authority");

@@ -26,11 +26,11 @@ internal static class RequestTarget
     /// <summary>Has the target a form that its method allows?</summary>
     public static bool FitsMethod(ReadOnlySpan<byte> target, ReadOnlySpan<byte> method)
     {
-        int scheme = target.IndexOf("://"u8);
-        return method.SequenceEqual("CONNECT"u8) ? scheme < 0 && target[0] is not ((byte)'/' or (byte)'*')
+        var parts = new TargetParts(target);
+        return method.SequenceEqual("CONNECT"u8) ? !parts.IsAbsolute && target[0] is not ((byte)'/' or (byte)'*')
             : target[0] == '/' || (target.SequenceEqual("*"u8) && !NeedsPath(method))
-                || (scheme > 0 && char.IsAsciiLetter((char)target[0])
-                    && !target[..scheme].ContainsAnyExcept(SchemeBytes));
+                || (parts.IsAbsolute && char.IsAsciiLetter((char)target[0])
+                    && !parts.Scheme.ContainsAnyExcept(SchemeBytes));
     }
 
     /// <summary>Other methods may have the target "*", such as OPTIONS and UPnP's M-SEARCH.</summary>

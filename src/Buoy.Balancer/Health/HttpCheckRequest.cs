@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Buoy.Balancer.Language;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Health;
 
@@ -20,10 +21,9 @@ internal static class HttpCheckRequest
         var headers = send.Headers.Select(h => (h.Name, Value: h.Value.Evaluate(samples)))
             .Where(h => h.Value.Length > 0).ToList();
         string? host = headers.FirstOrDefault(h => h.Name.Equals("host", StringComparison.OrdinalIgnoreCase)).Value;
-        if (host is not null && uri.IndexOf("://", StringComparison.Ordinal) is > 0 and var scheme)
+        if (host is not null && new TargetParts(ByteText.Bytes(uri)) is { IsAbsolute: true } parts)
         {
-            int path = uri.IndexOf('/', scheme + 3);
-            uri = uri[..(scheme + 3)] + host + (path < 0 ? "" : uri[path..]);
+            uri = uri[..parts.AuthorityAt] + host + uri[parts.AuthorityEnd..];
         }
 
         var s = new StringBuilder().Append(send.Method ?? "OPTIONS").Append(' ').Append(uri).Append(' ').Append(version)

@@ -1,5 +1,6 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
+using Buoy.Http;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Logging;
@@ -222,10 +223,7 @@ internal sealed unsafe partial class LogFormat
             LogVariable.Version => request[(last + 1)..],
             LogVariable.Uri => uri,
             LogVariable.Query => query < 0 ? default : uri[query..],
-            LogVariable.PathOnly when path.Length > 0 && path[0] != '/' =>
-                path.IndexOf("://"u8) is > 0
-                and var scheme && path[(scheme + 3)..].IndexOf((byte)'/') is >= 0 and var slash
-                    ? path[(scheme + 3 + slash)..] : default,
+            LogVariable.PathOnly => new TargetParts(path).PathAndQuery,
             _ => path,
         };
     }

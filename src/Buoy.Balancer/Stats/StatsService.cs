@@ -5,6 +5,7 @@ using Buoy.Balancer.Control;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Metrics;
 using Buoy.Balancer.State;
+using Buoy.Http;
 using Buoy.Linux;
 
 namespace Buoy.Balancer.Stats;
@@ -182,23 +183,7 @@ public sealed class StatsService : ILocalService
     }
 
     /// <summary>The path of a target that may be an absolute URI.</summary>
-    private static ReadOnlySpan<byte> Path(ReadOnlySpan<byte> target)
-    {
-        if (target.Length > 0 && target[0] == '/')
-        {
-            return target;
-        }
-
-        int scheme = target.IndexOf("://"u8);
-        if (scheme < 0)
-        {
-            return target;
-        }
-
-        var rest = target[(scheme + 3)..];
-        int slash = rest.IndexOf((byte)'/');
-        return slash < 0 ? "/"u8 : rest[slash..];
-    }
+    private static ReadOnlySpan<byte> Path(ReadOnlySpan<byte> target) => new TargetParts(target).OriginForm;
 
     private static bool Authorized(LocalRequest request, StatsConfig stats)
     {

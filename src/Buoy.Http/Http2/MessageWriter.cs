@@ -211,15 +211,10 @@ public struct MessageWriter
         }
         else
         {
-            int scheme = target[0] == '/' ? -1 : target.IndexOf("://"u8);
-            if (scheme >= 0)
-            {
-                target = target[(scheme + 3)..];
-                target = target.IndexOf((byte)'/') is >= 0 and var slash ? target[slash..] : "/"u8;
-            }
-
+            var parts = new TargetParts(target);
+            host = host.IsEmpty && parts.IsAbsolute ? parts.HostAndPort : host;
             scratch[at++] = stream.IsSecure ? HpackEncoder.Https : HpackEncoder.Http;
-            at += HpackEncoder.Write(scratch.AsSpan(at), HpackEncoder.Path, target);
+            at += HpackEncoder.Write(scratch.AsSpan(at), HpackEncoder.Path, parts.OriginForm);
         }
 
         if (stream.IsUpgrade)

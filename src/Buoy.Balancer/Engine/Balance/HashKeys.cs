@@ -94,14 +94,9 @@ internal static unsafe class HashKeys
 
     internal static ReadOnlySpan<byte> Uri(BalanceConfig balance, ReadOnlySpan<byte> target)
     {
-        if (balance.PathOnly)
+        if (balance.PathOnly && new TargetParts(target) is { IsAbsolute: true } parts)
         {
-            int scheme = target.IndexOf("://"u8);
-            if (scheme >= 0 && target[0] != '/')
-            {
-                int path = target[(scheme + 3)..].IndexOf((byte)'/');
-                target = path < 0 ? target[^0..] : target[(scheme + 3 + path)..];
-            }
+            target = parts.PathAndQuery;
         }
 
         int length = balance.Length > 0 ? Math.Min(balance.Length, target.Length) : target.Length;

@@ -37,9 +37,11 @@ internal sealed unsafe class HttpHeads(
         bool packed = _head.IsPacked && _expectsHttp2[backend.Index] && !_head.Chunked;
         var w = new HeadWriter(_headOut, packed);
         var target = new ReadOnlySpan<byte>(_scratch + _head.Target, _head.TargetLength);
+
+        // Rules see scheme and host in an HTTP/2 request's target. Servers get the path alone, as from HTTP/1.1.
         w.RequestLine(
-            new(_scratch + _head.Method, _head.MethodLength), _head.IsPacked ? target[OriginOf(target)..] : target,
-            _head.VersionIn(_scratch));
+            new(_scratch + _head.Method, _head.MethodLength),
+            _head.IsPacked ? new TargetParts(target).OriginForm : target, _head.VersionIn(_scratch));
         w.Fields(_head, _scratch);
         if ((backend.ForwardFor ?? frontend.ForwardFor) is { } forward)
         {
@@ -106,16 +108,6 @@ internal sealed unsafe class HttpHeads(
         {
             w.Field("connection"u8, "close"u8);
         }
-    }
-
-    /// <summary>
-    /// HTTP/2 names scheme and host of every request, and rules see them in its target. Servers get the path alone, as
-    /// from clients of HTTP/1.1. Gives the bytes before it.
-    /// </summary>
-    private static int OriginOf(ReadOnlySpan<byte> target)
-    {
-        int host = target[0] == '/' ? -1 : target.IndexOf("://"u8);
-        return host < 0 ? 0 : target[(host + 3)..].IndexOf((byte)'/') is >= 0 and var path ? host + 3 + path : 0;
     }
 
     private void WriteForwardFor(ref HeadWriter w, Stream* c, ForwardForConfig forward, ProxyConfig frontend)

@@ -100,13 +100,7 @@ internal sealed unsafe class Replies<TPoller>(
     /// <summary>A server with <c>redir</c> has the stream, whose request is held: it is sent elsewhere.</summary>
     public Outcome Redirect(Stream* c)
     {
-        var path = new StoredHead(new(c->Hold, c->HoldLength)).Second;
-        int scheme = path[0] == '/' ? -1 : path.IndexOf("://"u8);
-        if (scheme >= 0)
-        {
-            int slash = path[(scheme + 3)..].IndexOf((byte)'/');
-            path = slash < 0 ? "/"u8 : path[(scheme + 3 + slash)..];
-        }
+        var path = new TargetParts(new StoredHead(new(c->Hold, c->HoldLength)).Second).OriginForm;
 
         var w = new HeadWriter(_headOut);
         w.Raw("HTTP/1.1 302 Found\r\ncache-control: no-cache\r\ncontent-length: 0\r\nlocation: "u8);

@@ -148,18 +148,11 @@ internal sealed unsafe class RuleStage
         }
     }
 
-    /// <summary>What follows the host in a full address; all of a target that is none.</summary>
-    private static ReadOnlySpan<byte> PathOf(ReadOnlySpan<byte> target)
-    {
-        int host = target is [] or [(byte)'/', ..] ? -1 : target.IndexOf("://"u8);
-        int path = host < 0 ? -1 : target[(host + 3)..].IndexOf((byte)'/');
-        return path < 0 ? target : target[(host + 3 + path)..];
-    }
-
     /// <summary>A server reads <c>http://host</c> as the path "/", so rules must too. False: no room.</summary>
     public static bool AddRootPath(SampleScope scope, HttpMessage m)
     {
-        if (!m.PathAndQuery.IsEmpty || m.UriBytes.IndexOf("://"u8) < 0 || m.MethodBytes.SequenceEqual("OPTIONS"u8))
+        if (new TargetParts(m.UriBytes) is not { IsAbsolute: true, PathAndQuery.IsEmpty: true }
+            || m.MethodBytes.SequenceEqual("OPTIONS"u8))
         {
             return true;
         }
@@ -181,7 +174,7 @@ internal sealed unsafe class RuleStage
     {
         var rules = _config.Proxies[c->Frontend].Rules;
         if (rules?.MonitorUri is not { } uri
-            || !(m.UriBytes.SequenceEqual(uri) || PathOf(m.UriBytes).SequenceEqual(uri)))
+            || !(m.UriBytes.SequenceEqual(uri) || new TargetParts(m.UriBytes).OriginForm.SequenceEqual(uri)))
         {
             return false;
         }

@@ -251,22 +251,7 @@ internal sealed unsafe class HttpMessage
     public ReadOnlySpan<byte> PathAndQuery => PathOf(UriBytes);
 
     /// <summary>Path and query string of a target.</summary>
-    public static ReadOnlySpan<byte> PathOf(ReadOnlySpan<byte> uri)
-    {
-        if (uri.IsEmpty || uri[0] == '/')
-        {
-            return uri;
-        }
-
-        int scheme = uri.IndexOf("://"u8);
-        if (scheme < 0)
-        {
-            return default;
-        }
-
-        int slash = uri[(scheme + 3)..].IndexOf((byte)'/');
-        return slash < 0 ? default : uri[(scheme + 3 + slash)..];
-    }
+    public static ReadOnlySpan<byte> PathOf(ReadOnlySpan<byte> uri) => new TargetParts(uri).PathAndQuery;
 
     /// <summary>What stands behind the question mark.</summary>
     public ReadOnlySpan<byte> Query

@@ -206,15 +206,14 @@ internal static unsafe class HeaderNames
     {
         var m = run.Message;
         var uri = m.UriBytes;
-        int scheme = run.Scope.IsResponse || uri.IsEmpty || uri[0] == '/' ? -1 : uri.IndexOf("://"u8);
-        if (scheme < 0)
+        var parts = new TargetParts(run.Scope.IsResponse ? default : uri);
+        if (!parts.IsAbsolute)
         {
             return true;
         }
 
-        var before = uri[..(scheme + 3)];
-        int end = uri[before.Length..].IndexOf((byte)'/');
-        var after = end < 0 ? default : uri[(before.Length + end)..];
+        var before = uri[..parts.AuthorityAt];
+        var after = parts.PathAndQuery;
         int length = before.Length + host.Length + after.Length;
         byte* made = run.Scope.Temporary.Take(length);
         if (made == null)

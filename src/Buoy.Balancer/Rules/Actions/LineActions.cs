@@ -1,5 +1,6 @@
 using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Rules.Actions;
 
@@ -116,18 +117,15 @@ internal sealed unsafe class LineAction(LinePart part, ByteRegex? regex, IFormat
             return true;
         }
 
-        int scheme = text.IndexOf("://"u8);
-        int start = scheme < 0 ? 0 : scheme + 3;
-        int end = text[start..].IndexOfAny((byte)'/', (byte)'?');
-        end = end < 0 ? length : start + end;
+        var parts = new TargetParts(text);
         int at = m.Find("host"u8);
         if (at < 0)
         {
             return true;
         }
 
-        m.Lines[at].Value = uri + start;
-        m.Lines[at].ValueLength = end - start;
+        m.Lines[at].Value = uri + parts.AuthorityAt;
+        m.Lines[at].ValueLength = parts.Authority.Length;
         return true;
     }
 }

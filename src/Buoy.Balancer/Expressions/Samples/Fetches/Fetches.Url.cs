@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Buoy.Balancer.Engine.Balance;
 using Buoy.Balancer.Rules.Fetches;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
@@ -94,22 +95,9 @@ internal static unsafe class UrlFetches
         return sample.SetCopy(scope, bytes[..(4 + source.AddressSpan.Length)], SampleType.Bin);
     }
 
-    /// <summary>Host and port of an absolute target, or of one that is an authority.</summary>
-    private static ReadOnlySpan<byte> Authority(HttpMessage m)
-    {
-        var uri = m.UriBytes;
-        int scheme = uri.IndexOf("://"u8);
-        if (scheme < 0)
-        {
-            return default;
-        }
-
-        uri = uri[(scheme + 3)..];
-        int end = uri.IndexOfAny((byte)'/', (byte)'?');
-        uri = end < 0 ? uri : uri[..end];
-        int at = uri.LastIndexOf((byte)'@');
-        return uri[(at + 1)..];
-    }
+    /// <summary>Host and port of an absolute target.</summary>
+    private static ReadOnlySpan<byte> Authority(HttpMessage m) =>
+        new TargetParts(m.UriBytes) is { IsAbsolute: true } parts ? parts.HostAndPort : default;
 
     private static bool UrlAddress(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
