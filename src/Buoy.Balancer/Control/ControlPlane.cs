@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
@@ -166,6 +167,14 @@ public sealed partial class ControlPlane : IDisposable
     internal ServerOperations Operations => _operations;
 
     internal IReadOnlyList<ProxyRuntime> Proxies => _proxies;
+
+    internal ProxyRuntime? FindProxy(ProxySide side, string name) =>
+        State.Config.FindProxy(side, name) is { } found ? _proxies[found.Index] : null;
+
+    /// <summary>Commands may also name a proxy by its ID, with or without "#".</summary>
+    internal ProxyRuntime? FindProxyOrId(ProxySide side, string name) => FindProxy(side, name)
+        ?? (int.TryParse(name.TrimStart('#'), NumberStyles.None, CultureInfo.InvariantCulture, out int id)
+            && State.Config.FindProxy(side, id) is { } found ? _proxies[found.Index] : null);
 
     internal IReadOnlyList<ServerRuntime> Servers => _servers;
 
@@ -399,7 +408,7 @@ public sealed partial class ControlPlane : IDisposable
     {
         int slash = track.IndexOf('/');
         var backend = slash < 0
-            ? s.Backend : _proxies.First(p => p.Config.HasBackend && p.Config.Name == track[..slash]);
+            ? s.Backend : FindProxy(ProxySide.Backend, track[..slash])!;
         s.Tracked = backend.Servers.First(o => o.Config.Name == track[(slash + 1)..]);
         s.Tracked.Trackers.Add(s);
     }

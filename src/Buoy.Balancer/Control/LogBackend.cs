@@ -21,7 +21,7 @@ internal sealed class LogBackend : ILogBackend
 
     public LogBackend(BalancerState state, string name)
     {
-        (_state, _proxy) = (state, state.Config.Proxies.First(p => p.IsForLogs && p.HasBackend && p.Name == name));
+        (_state, _proxy) = (state, state.Config.FindProxy(ProxySide.Backend, name)!);
         (_servers, _weights) = ([.. _proxy.Servers], new int[_proxy.Servers.Count]);
     }
 

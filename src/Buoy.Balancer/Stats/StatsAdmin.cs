@@ -79,8 +79,7 @@ internal static class StatsAdmin
             return "ERRP";
         }
 
-        var found = backend is null ? null : plane.Proxies.FirstOrDefault(p => p.Config.HasBackend
-            && (p.Config.Name == backend || FormattableString.Invariant($"#{p.Config.Id}") == backend));
+        var found = backend is null ? null : plane.FindProxyOrId(ProxySide.Backend, backend);
         if (backend is not null && found is null)
         {
             return "ERRP";

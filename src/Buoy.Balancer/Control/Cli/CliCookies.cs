@@ -1,3 +1,5 @@
+using Buoy.Balancer.Configuration;
+
 namespace Buoy.Balancer.Control.Cli;
 
 /// <summary>enable and disable dynamic-cookie, set dynamic-cookie-key (management manual 9.3).</summary>
@@ -31,7 +33,7 @@ internal static class CliCookies
             return CliReply.Error("A backend name is expected.");
         }
 
-        if (CliShow.Find(c, words[at]) is not { Config.HasBackend: true } backend)
+        if (c.Plane.FindProxyOrId(ProxySide.Backend, words[at]) is not { } backend)
         {
             return CliReply.Error("No such backend.");
         }

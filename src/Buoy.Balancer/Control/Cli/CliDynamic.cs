@@ -28,7 +28,7 @@ internal static class CliDynamic
         }
 
         string name = full[(slash + 1)..];
-        if (CliShow.Find(c, full[..slash]) is not { Config.HasBackend: true } backend)
+        if (c.Plane.FindProxyOrId(ProxySide.Backend, full[..slash]) is not { } backend)
         {
             return new CliReply("No such backend.", Error);
         }
@@ -151,7 +151,7 @@ internal static class CliDynamic
     {
         int slash = track.IndexOf('/');
         var backend = slash < 0
-            ? own : c.Plane.Proxies.FirstOrDefault(p => p.Config.HasBackend && p.Config.Name == track[..slash]);
+            ? own : c.Plane.FindProxy(ProxySide.Backend, track[..slash]);
         if (backend is null)
         {
             return $"unable to find required proxy '{track[..slash]}' for tracking.";

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Control.Cli;
@@ -14,7 +15,7 @@ internal static class CliErrors
     public static CliReply Show(CliContext c, string[] words)
     {
         string name = words.Length > 2 ? words[2] : "-1";
-        var only = name == "-1" ? null : CliShow.Find(c, name);
+        var only = name == "-1" ? null : c.Plane.FindProxyOrId(ProxySide.Either, name);
         if (only is null && name != "-1")
         {
             return CliReply.Error("No such proxy.");

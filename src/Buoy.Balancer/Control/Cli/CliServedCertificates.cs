@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Tls;
 
@@ -22,7 +23,7 @@ internal static class CliServedCertificates
                 case "-A":
                     expired = true;
                     break;
-                case "-f" when config.Proxies.Any(p => p.HasFrontend && p.Name == value):
+                case "-f" when config.FindProxy(ProxySide.Frontend, value) is not null:
                     frontend = w[++i];
                     break;
                 case "-t" when Seconds(value) is { } seconds:

@@ -65,7 +65,7 @@ internal static class CliSessions
     /// <summary>Scripts shut down what is listed, so a filter that is wrong lists nothing. Gives its error.</summary>
     private static string? ReadFilters(CliContext c, string[] words, List<Predicate<SessionInfo>> filters)
     {
-        var proxies = c.Plane.State.Config.Proxies;
+        var config = c.Plane.State.Config;
         for (int i = 2; i < words.Length; i++)
         {
             string kind = words[i];
@@ -78,10 +78,10 @@ internal static class CliSessions
                     break;
                 case "older":
                     return "Expects a minimum age (in seconds by default).";
-                case "frontend" when proxies.FirstOrDefault(p => p.HasFrontend && p.Name == value) is { } frontend:
+                case "frontend" when config.FindProxy(ProxySide.Frontend, value) is { } frontend:
                     filters.Add(x => x.Frontend == frontend.Index);
                     break;
-                case "backend" when proxies.FirstOrDefault(p => p.HasBackend && p.Name == value) is { } backend:
+                case "backend" when config.FindProxy(ProxySide.Backend, value) is { } backend:
                     filters.Add(x => x.Backend == backend.Index);
                     break;
                 case "server" when c.Plane.Servers.FirstOrDefault(s => s.FullName == value) is { } server:

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Resolvers;
 using Buoy.Balancer.State;
@@ -513,8 +514,7 @@ internal static class CliSet
             return false;
         }
 
-        var backend = CliShow.Find(c, name[..slash]);
-        if (backend is null || !backend.Config.HasBackend)
+        if (c.Plane.FindProxyOrId(ProxySide.Backend, name[..slash]) is not { } backend)
         {
             error = CliReply.Error("No such backend.");
             return false;
@@ -538,7 +538,7 @@ internal static class CliSet
             return false;
         }
 
-        var found = c.Plane.Proxies.FirstOrDefault(p => p.Config.HasFrontend && p.Config.Name == name);
+        var found = c.Plane.FindProxy(ProxySide.Frontend, name);
         error = found is null ? CliReply.Error("No such frontend.") : CliReply.Done;
         proxy = found!;
         return found is not null;

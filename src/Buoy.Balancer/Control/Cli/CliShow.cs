@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
@@ -67,7 +68,7 @@ internal static class CliShow
         {
             // Three words are always taken for proxy, type and server, as the original does.
             (type, sid) = (Language.Units.Atoi(rest[1]), Language.Units.Atoi(rest[2]));
-            if (rest[0] != "-1" && (only = Find(c, rest[0])) is null)
+            if (rest[0] != "-1" && (only = c.Plane.FindProxyOrId(ProxySide.Either, rest[0])) is null)
             {
                 if (!int.TryParse(rest[0], out _))
                 {
@@ -255,12 +256,6 @@ internal static class CliShow
         return new CliReply(s.ToString());
     }
 
-    /// <summary>A proxy by name or id.</summary>
-    internal static ProxyRuntime? Find(CliContext c, string name) =>
-        c.Plane.Proxies.FirstOrDefault(p => p.Config.Name == name)
-        ?? (int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out int id)
-            ? c.Plane.Proxies.FirstOrDefault(p => p.Config.Id == id) : null);
-
     private static bool Backends(CliContext c, string[] words, out IEnumerable<ProxyRuntime> found)
     {
         found = c.Plane.Proxies;
@@ -269,8 +264,7 @@ internal static class CliShow
             return true;
         }
 
-        var one = c.Plane.Proxies.FirstOrDefault(p => p.Config.HasBackend && p.Config.Name == words[3])
-            ?? (Find(c, words[3]) is { Config.HasBackend: true } p ? p : null);
+        var one = c.Plane.FindProxyOrId(ProxySide.Backend, words[3]);
         found = one is null ? [] : [one];
         return one is not null;
     }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
@@ -131,9 +132,9 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
             ? config.UserLists.FirstOrDefault(u => u.Name == name) : null;
         argument.Index = argument.Type switch
         {
-            ArgumentType.Frontend => config.Proxies.FirstOrDefault(p => p.HasFrontend && p.Name == name)?.Index,
-            ArgumentType.Backend => config.Proxies.FirstOrDefault(p => p.HasBackend && p.Name == name)?.Index,
-            ArgumentType.Server => config.Proxies.FirstOrDefault(p => p.HasBackend && p.Name == server[0])
+            ArgumentType.Frontend => config.FindProxy(ProxySide.Frontend, name)?.Index,
+            ArgumentType.Backend => config.FindProxy(ProxySide.Backend, name)?.Index,
+            ArgumentType.Server => config.FindProxy(ProxySide.Backend, server[0])
                 ?.Servers.FirstOrDefault(s => s.Name == server[1])?.Index,
             ArgumentType.Table => scope.State!.Tables.IndexOf(name) is >= 0 and var table ? table : null,
             _ => argument.Resolved is null ? null : -1,
