@@ -59,9 +59,6 @@ internal interface ILoggedSection
     /// <summary>option log-separate-errors.</summary>
     bool LogSeparateErrors { get; }
 
-    /// <summary>option dontlognull.</summary>
-    bool DontLogNull { get; }
-
     /// <summary>option dontlog-normal.</summary>
     bool DontLogNormal { get; }
 }

@@ -88,11 +88,7 @@ public static class SessionLine
     /// </summary>
     internal static bool IsWanted(ILoggedSection frontend, in SessionLog log) =>
         frontend.LogFormat == LogFormatKind.None || log.Text is not null || log.Step > LogStep.Close
-        || !((frontend.DontLogNull && !log.Early && log.Step is not (> LogStep.Error and < LogStep.Close)
-            && IsNull(log)) || (frontend.DontLogNormal && IsNormal(log)));
-
-    /// <summary><c>option dontlognull</c>: the client sent nothing.</summary>
-    public static bool IsNull(in SessionLog log) => log.BytesFromClient == 0 && log.Request is null && log.Status <= 0;
+        || !(frontend.DontLogNormal && IsNormal(log));
 
     /// <summary>22/Nov/2026:16:32:17.748, local time.</summary>
     internal static StringBuilder Date(StringBuilder s, DateTimeOffset at) =>

@@ -137,19 +137,18 @@ public sealed class LoggingTests
     }
 
     [Fact]
-    public void Sessions_ThatAreNullOrNormal_AreLeftOutOnDemand()
+    public void Sessions_ThatAreNormal_AreLeftOutOnDemand()
     {
         using var d = new Scratch();
         using var log = new LogListener(d["a"]);
         var config = new ModelBuilder(d["a"], d["s"])
-            .Proxy("f", ProxyKind.Frontend, p => p with { LogFormat = LogFormatKind.Tcp, DontLogNull = true })
+            .Proxy("f", ProxyKind.Frontend, p => p with { LogFormat = LogFormatKind.Tcp })
             .Proxy("g", ProxyKind.Frontend, p => p with { LogFormat = LogFormatKind.Tcp, DontLogNormal = true })
                 .Build();
         using (var sink = new LogSink(config, new LogIdentity("t", null, 1)))
         {
             sink.Open();
             sink.Start();
-            sink.Session(Log() with { Backend = -1, Server = -1, BytesFromClient = 0 });
             sink.Session(Log() with { Frontend = 1, Backend = -1, Server = -1 });
             sink.Session(Log("cD") with { Frontend = 1, Backend = -1, Server = -1 });
             sink.Message(-1, 0, "end");

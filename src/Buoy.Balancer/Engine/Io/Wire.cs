@@ -134,11 +134,15 @@ internal sealed unsafe partial class Wire<TPoller>(
     }
 
     /// <summary>Before a close: bytes that nobody read would make the kernel reset the connection instead.</summary>
-    public void TakeUnread(Link* c)
+    public nint TakeUnread(Link* c)
     {
-        for (int i = 0; i < FairReads && c->Fd >= 0 && Receive(c, _scratch, _scratchSize) > 0; i++)
+        nint taken = 0;
+        for (int i = 0; i < FairReads && c->Fd >= 0 && Receive(c, _scratch, _scratchSize) is > 0 and var more; i++)
         {
+            taken += more;
         }
+
+        return taken;
     }
 
     /// <summary>Keeps received bytes for later.</summary>

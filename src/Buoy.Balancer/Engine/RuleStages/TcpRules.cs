@@ -62,7 +62,7 @@ internal sealed unsafe class TcpRules<TPoller>(
         st.NextRequest();
         st.Phase = RulePhase.FrontendContent;
         st.Captures.Reset(frontend.Rules?.RequestCaptures.Length ?? 0, frontend.Rules?.ResponseCaptures.Length ?? 0);
-        if (length > 0 || !HasUnread(c, frontend))
+        if (length > 0 || !HasUnread(c))
         {
             return Run(c, ended: false);
         }
@@ -73,11 +73,10 @@ internal sealed unsafe class TcpRules<TPoller>(
         return Next.Wait;
     }
 
-    private bool HasUnread(Stream* c, ProxyConfig frontend)
+    private bool HasUnread(Stream* c)
     {
         byte first;
-        return (frontend.Rules is { Content.Length: > 0 } || _config.Binds[c->Bind].DeferAccept)
-            && !c->Client.Has(LinkFlags.Channeled) && recv(c->Client.Fd, &first, 1, MSG_PEEK) > 0;
+        return !c->Client.Has(LinkFlags.Channeled) && recv(c->Client.Fd, &first, 1, MSG_PEEK) > 0;
     }
 
     /// <summary>

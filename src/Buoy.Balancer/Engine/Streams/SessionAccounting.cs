@@ -263,6 +263,10 @@ internal sealed unsafe class SessionAccounting
 
     private static int StatusIn(StreamScope scope) => scope.IsResponse ? scope.Response.Status : -1;
 
+    /// <summary>option dontlognull: the client has sent nothing, and has got no HTTP error for that.</summary>
+    private static bool IsNull(Stream* c) => c->BytesIn == 0
+        && !(c->Has(StreamFlags.Http) && (c->BytesOut > 0 || c->EndCause is not (0 or (byte)'C' or (byte)'c')));
+
     private static bool IsNoRequest(Stream* c) => c->Has(StreamFlags.Http) && c->RequestAt == 0;
 
     private SessionLog SoFar(Stream* c, LogNeeds needs = LogNeeds.None) => Describe(
@@ -317,8 +321,7 @@ internal sealed unsafe class SessionAccounting
         char cause = c->EndCause == 0 ? '-' : (char)c->EndCause;
         if ((proxy.DontLogNormal && !opening
                 && SessionLine.IsNormal(cause, c->Retries, c->Has(StreamFlags.Redispatched), c->Status))
-            || (proxy.DontLogNull && !early && c->BytesIn == 0 && c->BytesOut == 0
-                && c->EndCause is 0 or (byte)'C' or (byte)'c'))
+            || (proxy.DontLogNull && !early && IsNull(c)))
         {
             return;
         }

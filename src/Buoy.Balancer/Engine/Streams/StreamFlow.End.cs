@@ -173,11 +173,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         DetachServer(c, keep: false);
         if (!c->Has(StreamFlags.Http) || c->Has(StreamFlags.Answered | StreamFlags.Tunnel) || why.Status == 0)
         {
+            // A TCP client is not read before it has a server. What it has sent counts, also for dontlognull.
+            CountIn(c, c->Has(StreamFlags.Http) ? 0 : _wire.TakeUnread(&c->Client));
             _accounts.End(c);
-            if (!c->Has(StreamFlags.Http))
-            {
-                _wire.TakeUnread(&c->Client);
-            }
 
             CloseClient(c);
             return Next.Wait;
@@ -216,7 +214,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
         else if (!why.Silent)
         {
-            _wire.TakeUnread(&c->Client);
+            _ = _wire.TakeUnread(&c->Client);
         }
 
         CloseClient(c);
@@ -332,11 +330,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     private void EndStream(Stream* c)
     {
         DetachServer(c, keep: false);
+        bool mayHaveUnread = !c->Client.Has(LinkFlags.InEnd | LinkFlags.Error) || c->EndCause == 'c';
+        CountIn(c, mayHaveUnread ? _wire.TakeUnread(&c->Client) : 0);
         _accounts.End(c);
-        if (!c->Client.Has(LinkFlags.InEnd | LinkFlags.Error))
-        {
-            _wire.TakeUnread(&c->Client);
-        }
 
         CloseClient(c);
     }
