@@ -455,6 +455,11 @@ internal sealed unsafe class Http1<TPoller>(
     {
         c->Flags |= _head.AuthenticatesConnection ? StreamFlags.Authenticates : StreamFlags.None;
         c->ResponseBody = IsTunnel(c) || IsBodiless(c) ? BodyTracker.None : _head.ResponseBody;
+        if (_head.Status is 204 or < 200 && !held)
+        {
+            _head.DropFraming();
+        }
+
         if (_head.Close || (_head.Minor == 0 && !_head.KeepAlive && !held))
         {
             s->Flags |= LinkFlags.CloseAfter;

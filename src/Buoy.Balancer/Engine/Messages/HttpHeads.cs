@@ -170,7 +170,8 @@ internal sealed unsafe class HttpHeads(
 
     public int WriteResponse(Stream* c, bool tunnel)
     {
-        if (_head.Status is 204 or < 200)
+        // The server's own framing is gone by now. A rule may have added a length of 0, which some old clients need.
+        if (_head.Status is 204 or < 200 && (_head.ContentLength != 0 || _head.Chunked))
         {
             _head.DropFraming();
         }
