@@ -143,7 +143,8 @@ internal sealed class RingParser(LoadingContext context, string name)
                     continue;
                 }
 
-                if (context[i] is "init-addr" or "resolvers" or "maxconn")
+                if (context[i] is "init-addr" or "resolvers" or "resolve-prefer" or "resolve-net" or "resolve-opts"
+                    or "maxconn")
                 {
                     context.Ignored(context[i++], "a ring has one connection, to the address that it starts with");
                     continue;

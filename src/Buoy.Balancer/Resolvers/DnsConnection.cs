@@ -8,7 +8,7 @@ internal delegate void DnsMessageHandler(ReadOnlySpan<byte> message);
 
 /// <summary>
 /// The TCP connection to one nameserver (RFC 7766): opened for the first query, used for all that follow while it is
-/// open, closed when nothing went over it for <see cref="IdleLimit"/>. Whoever asks has a deadline of its own; a
+/// open, closed when it is idle or silent for <see cref="IdleLimit"/>. Whoever asks has a deadline of its own; a
 /// connection that breaks is only told of.
 /// </summary>
 internal sealed class DnsConnection(
@@ -24,7 +24,7 @@ internal sealed class DnsConnection(
     private readonly List<byte> _out = [];
     private EventLoop.LoopTimer? _idle;
     private int _fd = -1;
-    private bool _connected;
+    private bool _connected, _owesResponse;
 
     /// <summary>Sends a query, over a new connection where there is none; false where that failed at once.</summary>
     public bool Send(ReadOnlySpan<byte> query)
@@ -35,7 +35,13 @@ internal sealed class DnsConnection(
         }
 
         _out.AddRange(DnsFrames.Frame(query));
-        Touch();
+        if (_fd >= 0 && !_owesResponse)
+        {
+            // Only the first unanswered query starts the timer again, or a dead connection would stay.
+            Touch();
+        }
+
+        _owesResponse = true;
         if (_fd < 0)
         {
             return Open();
@@ -58,6 +64,7 @@ internal sealed class DnsConnection(
 
         _connected = false;
         _frames.Clear();
+        Touch();
         loop.Add(_fd, PollEvents.Writable, _ => OnReady());
         return true;
     }
@@ -115,6 +122,7 @@ internal sealed class DnsConnection(
             }
 
             Touch();
+            _owesResponse = false;
             _frames.Add(buffer[..n]);
             while (_fd >= 0 && _frames.Take(out var message))
             {
