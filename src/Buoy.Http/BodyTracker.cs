@@ -37,7 +37,7 @@ public struct BodyTracker
         Done,
     }
 
-    /// <summary>Bytes of extensions and trailers that a body may have, unless the buffer is larger.</summary>
+    /// <summary>Bytes that one chunk's size line or the trailers may have, unless the buffer is larger.</summary>
     private const int MaxOverhead = 16384;
 
     /// <summary>Servers that count in floating point would round a larger size.</summary>
@@ -266,6 +266,7 @@ public struct BodyTracker
                 return b != 0;
             case Chunk.SizeLineFeed:
                 *to++ = b;
+                _overhead = 0;
                 _chunk = Left == 0 ? Chunk.TrailerStart : Chunk.Data;
                 return b == '\n';
             case Chunk.DataReturn:

@@ -19,6 +19,8 @@ internal unsafe struct LateMessages()
     private int _left = Most;
     private long _since;
 
+    public readonly bool IsExceeded => _left < 0;
+
     /// <summary>The handshake is over.</summary>
     public static void Watch(nint ssl) =>
         SSL_set_info_callback(ssl, (nint)(delegate* unmanaged<nint, int, int, void>)&OnState);

@@ -186,6 +186,9 @@ public sealed unsafe class TlsConnection : IDisposable
         return _late.TakeBack(_shard.Notes) ? count : -2;
     }
 
+    /// <summary>A read has failed because the peer sent too many key updates or tickets.</summary>
+    public bool IsFlooded => _late.IsExceeded;
+
     /// <summary>Makes records of all of it; false = the session is broken.</summary>
     public bool Write(byte* data, int length)
     {

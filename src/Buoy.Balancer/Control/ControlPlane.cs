@@ -62,6 +62,11 @@ public sealed partial class ControlPlane : IDisposable
             name => new LogBackend(state, name));
         state.Events = _logs.Event;
         state.Alerts = text => _logs.Message(-1, level: 1, text.Split('\n')[0]);
+        state.Guards.Write = text =>
+        {
+            state.Console?.Invoke(Language.Severity.Warning, text);
+            _logs.Message(-1, level: 4, text);
+        };
         foreach (var p in state.Config.Proxies)
         {
             var runtime = new ProxyRuntime(p);

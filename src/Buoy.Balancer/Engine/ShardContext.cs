@@ -43,4 +43,12 @@ internal sealed unsafe class ShardContext(Plane plane, int id)
 
     /// <summary>Soft stop: who is answered is not asked for more.</summary>
     public bool Draining;
+
+    public unsafe void ReportGuard(Guard guard, Link* link)
+    {
+        var client = link->Kind == LinkKind.Client ? (Stream*)link : null;
+        int proxy = client != null ? client->Frontend : link->Server >= 0 ? Config.Servers[link->Server].Proxy : -1;
+        Plane.State.Guards.Report(guard, proxy < 0 ? "-" : Config.Proxies[proxy].Name,
+            client == null ? null : Sockets.Read(&client->Address));
+    }
 }

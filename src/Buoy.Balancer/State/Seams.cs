@@ -20,6 +20,8 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
 
     internal InternalErrors InternalErrors { get; } = new();
 
+    internal GuardLog Guards { get; } = new();
+
     internal ClientTallies Tallies { get; } = new();
 
     /// <summary>Sends a line to the global log targets, from any thread.</summary>

@@ -197,8 +197,16 @@ public sealed class Http2Connection
         }
     }
 
+    /// <summary>The operator has chosen the servers, so only clients have an allowance.</summary>
+    private bool AllowsSpare() => _client || _idle.Take(_limits, _now);
+
+    private bool AllowsUpdate() => _idle.TakeUpdate() || AllowsSpare();
+
+    /// <summary>The peer has sent too many frames that bring nothing.</summary>
+    public bool IsFlooded => _idle.IsExceeded;
+
     /// <summary>A frame that brings nothing.</summary>
-    private Http2Event Spare() => _idle.Take(_limits, _now) ? default : Fail(ErrorCode.EnhanceYourCalm);
+    private Http2Event Spare() => AllowsSpare() ? default : Fail(ErrorCode.EnhanceYourCalm);
 
     /// <summary>It brings nothing unless it means this.</summary>
     private Http2Event Unless(Http2Event met) => met.Kind == Http2EventKind.None ? Spare() : met;
@@ -208,7 +216,7 @@ public sealed class Http2Connection
     {
         Counts.ConnectionErrors++;
         Close(code);
-        return new Http2Event(Http2EventKind.Failed);
+        return new Http2Event(Http2EventKind.Failed, code: code);
     }
 
     /// <summary>It broke one that concerns a stream (RFC 9113, 5.4.2), which may be closed already.</summary>
@@ -221,7 +229,7 @@ public sealed class Http2Connection
             Remove(stream, byPeer: false);
         }
 
-        return !_idle.Take(_limits, _now) ? Fail(ErrorCode.EnhanceYourCalm)
+        return !AllowsSpare() ? Fail(ErrorCode.EnhanceYourCalm)
             : stream is null ? default : new Http2Event(Http2EventKind.Reset, stream);
     }
 
@@ -507,7 +515,7 @@ public sealed class Http2Connection
         stream.RemoteEnded = ended;
         RemoveEnded(stream);
         _windows.Take(stream, frame.Length - payload.Length); // padding has been taken by then
-        return payload.IsEmpty && !ended && !_idle.Take(_limits, _now) ? Fail(ErrorCode.EnhanceYourCalm)
+        return payload.IsEmpty && !ended && !AllowsSpare() ? Fail(ErrorCode.EnhanceYourCalm)
             : new Http2Event(Http2EventKind.Data, stream, payload, ended);
     }
 
@@ -533,7 +541,7 @@ public sealed class Http2Connection
 
         _peerLeaves = true;
         LastServed = BinaryPrimitives.ReadInt32BigEndian(payload) & int.MaxValue;
-        return _idle.Take(_limits, _now) ? new Http2Event(Http2EventKind.Leaving) : Fail(ErrorCode.EnhanceYourCalm);
+        return AllowsSpare() ? new Http2Event(Http2EventKind.Leaving) : Fail(ErrorCode.EnhanceYourCalm);
     }
 
     private Http2Event TakePriority(FrameHeader frame, ReadOnlySpan<byte> payload)
@@ -584,7 +592,7 @@ public sealed class Http2Connection
         }
 
         return met.Kind == Http2EventKind.Failed || _now - stream?.OpenedAt >= Http2Stream.PatienceMs
-            || _idle.Take(_limits, _now) ? met : Fail(ErrorCode.EnhanceYourCalm);
+            || AllowsSpare() ? met : Fail(ErrorCode.EnhanceYourCalm);
     }
 
     private Http2Event TakePing(FrameHeader frame, ReadOnlySpan<byte> payload)
@@ -625,8 +633,7 @@ public sealed class Http2Connection
             SendWindow += more;
             return more == 0 ? Fail(ErrorCode.ProtocolError)
                 : SendWindow > int.MaxValue ? Fail(ErrorCode.FlowControlError)
-                : !_idle.Take(_limits, _now) ? Fail(ErrorCode.EnhanceYourCalm)
-                : new Http2Event(Http2EventKind.Room);
+                : !AllowsUpdate() ? Fail(ErrorCode.EnhanceYourCalm) : new Http2Event(Http2EventKind.Room);
         }
 
         var stream = _streams.Find(frame.Stream);
@@ -634,14 +641,14 @@ public sealed class Http2Connection
         {
             var met = OnClosed(frame, mayBeLate: true);
             return met.Kind != Http2EventKind.None ? met
-                : more == 0 ? Refuse(frame.Stream, null, ErrorCode.ProtocolError) : Spare();
+                : more == 0 ? Refuse(frame.Stream, null, ErrorCode.ProtocolError)
+                : AllowsUpdate() ? default : Fail(ErrorCode.EnhanceYourCalm);
         }
 
         stream.SendWindow += more;
         return more == 0 ? Refuse(stream.Id, stream, ErrorCode.ProtocolError)
             : stream.SendWindow > int.MaxValue ? Refuse(stream.Id, stream, ErrorCode.FlowControlError)
-            : !_idle.Take(_limits, _now) ? Fail(ErrorCode.EnhanceYourCalm)
-            : new Http2Event(Http2EventKind.Room, stream);
+            : !AllowsUpdate() ? Fail(ErrorCode.EnhanceYourCalm) : new Http2Event(Http2EventKind.Room, stream);
     }
 
     private Http2Event TakeSettings(FrameHeader frame, ReadOnlySpan<byte> payload)
@@ -671,7 +678,7 @@ public sealed class Http2Connection
 
         _settled = true;
         Output.Write(FrameType.Settings, FrameFlags.Ack, 0, default);
-        if (!_idle.Take(_limits, _now))
+        if (!AllowsSpare())
         {
             return Fail(ErrorCode.EnhanceYourCalm);
         }
@@ -744,6 +751,7 @@ public sealed class Http2Connection
     {
         stream.SendWindow -= data.Length;
         SendWindow -= data.Length;
+        _idle.ExpectUpdates(data.Length);
         _ = Output.Room(data.Length + ((1 + (data.Length / LargestFrame)) * FrameHeader.Size));
         do
         {

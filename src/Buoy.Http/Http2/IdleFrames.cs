@@ -7,7 +7,15 @@ namespace Buoy.Http.Http2;
 public struct IdleFrames(Http2Limits limits, long now)
 {
     private int _left = limits.Idle;
-    private long _since = now;
+    private long _since = now, _dueUpdates;
+
+    public readonly bool IsExceeded => _left < 0;
+
+    /// <summary>The peer may return sent bytes to both windows in steps of any size: that is flow control.</summary>
+    public void ExpectUpdates(int sentBytes) => _dueUpdates += 2L * sentBytes;
+
+    /// <summary>A WINDOW_UPDATE came. False if no sent byte accounts for it.</summary>
+    public bool TakeUpdate() => _dueUpdates > 0 && _dueUpdates-- > 0;
 
     /// <summary>One came. False where that is too many.</summary>
     public bool Take(Http2Limits limits, long now)
@@ -24,9 +32,6 @@ public struct IdleFrames(Http2Limits limits, long now)
         return _left >= 0;
     }
 
-    /// <summary>
-    /// The peer got something that it had asked for: two windows are updated for it, and some measure the way with a
-    /// ping.
-    /// </summary>
+    /// <summary>The peer got something that it had asked for. Some respond to that with a ping or a reset.</summary>
     public void Earn(Http2Limits limits) => _left = Math.Min(limits.Idle, _left + 4);
 }

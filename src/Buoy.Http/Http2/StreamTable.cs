@@ -30,6 +30,9 @@ public sealed class StreamTable
     /// <summary>Numbers, with the highest bit set where the peer did it.</summary>
     private uint[] _resets = [];
     private int _nextReset;
+
+    /// <summary>The highest stream that we reset and no longer remember. Its frames may still arrive.</summary>
+    private int _forgotten;
     private int _skippedFrom;
     private int _skippedTo;
 
@@ -88,6 +91,7 @@ public sealed class StreamTable
             Array.Resize(ref _resets, Math.Max(8, 2 * _nextReset));
         }
 
+        _forgotten = Math.Max(_forgotten, (int)_resets[_nextReset % _resets.Length]);
         _resets[_nextReset % _resets.Length] = (uint)id | (byPeer ? 1u << 31 : 0);
         _nextReset = _nextReset + 1 == 2 * ResetsKept ? ResetsKept : _nextReset + 1;
     }
@@ -123,6 +127,6 @@ public sealed class StreamTable
             }
         }
 
-        return StreamPast.Ended;
+        return id <= _forgotten ? StreamPast.ResetByUs : StreamPast.Ended;
     }
 }

@@ -23,6 +23,9 @@ internal unsafe interface IChannel
     /// <summary>Why it did not open.</summary>
     ConnectionError Failure { get; }
 
+    /// <summary>It has given up on a peer that sent too many records without content.</summary>
+    bool IsFlooded => false;
+
     /// <summary>
     /// After a short read: the channel itself still holds bytes, an end or an error. This says nothing of its socket,
     /// which <see cref="Wire{TPoller}"/> keeps track of.

@@ -159,6 +159,11 @@ internal sealed unsafe partial class Wire<TPoller>
     {
         if (link->Has(LinkFlags.Channeled))
         {
+            if (_channels[link].IsFlooded)
+            {
+                _shard.ReportGuard(State.Guard.TlsRecords, link);
+            }
+
             _channels.Close(link);
         }
 

@@ -261,6 +261,11 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
                     return;
                 case Http2EventKind.Failed:
+                    if (met.Code == ErrorCode.EnhanceYourCalm)
+                    {
+                        _shard.ReportGuard(connection.IsFlooded ? Guard.Http2Frames : Guard.Http2Headers, c);
+                    }
+
                     CountGlitches(session);
                     Count(c, ref connection.Counts);
                     _wire.ReleaseIn(c);

@@ -113,6 +113,9 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     /// <inheritdoc/>
     public ConnectionError Failure { get; private set; }
 
+    /// <inheritdoc/>
+    public bool IsFlooded { get; private set; }
+
     /// <summary>Bytes that came before it was there.</summary>
     public void Begin(ReadOnlySpan<byte> first) => _unread.PutBack(first);
 
@@ -189,7 +192,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
 
             if (n != -1)
             {
-                (_isOver, _isBroken) = (n == 0, n != 0);
+                (_isOver, _isBroken, IsFlooded) = (n == 0, n != 0, _tls.IsFlooded);
                 result = n == 0 ? 0 : -ECONNRESET;
                 break;
             }
@@ -197,7 +200,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
             nint room = length - got;
             if ((got == 0 && records >= MostRecords) || _unsent.Length >= MostRecords)
             {
-                (_isBroken, result) = (true, -ECONNRESET);
+                (_isBroken, IsFlooded, result) = (true, true, -ECONNRESET);
                 break;
             }
 

@@ -48,6 +48,11 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
         {
             Interlocked.Decrement(ref flows);
             Frontend[(int)Counter.DeniedConnections]++;
+            if (!_isDisabled)
+            {
+                _plane.State.Guards.Report(Guard.UdpFlows, proxy.Name);
+            }
+
             return null;
         }
 

@@ -224,7 +224,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
             ApplicationError = (long)error;
         }
 
-        return error == Http3Error.None;
+        return error == Http3Error.ExcessiveLoad ? EndFlood() : error == Http3Error.None;
     }
 
     /// <summary>False at the threshold.</summary>
@@ -247,7 +247,17 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
             frames--;
         }
 
-        return frames == 0 || Overload();
+        return frames == 0 || EndFlood();
+    }
+
+    private bool EndFlood()
+    {
+        if (Carrier != null)
+        {
+            Shard.Host.Shard.ReportGuard(Guard.Http3Frames, &Carrier->Client);
+        }
+
+        return Overload();
     }
 
     private bool Overload()

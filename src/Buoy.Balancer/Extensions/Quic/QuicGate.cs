@@ -89,7 +89,12 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
 
             // At a limit the client tries again by itself, as if it waited in a TCP backlog.
             case InitialAction.Drop:
-            case var _ when beyond >= MostProved || !shard.Host.HasRoom(bind):
+            case var _ when !shard.Host.HasRoom(bind):
+                shard.Count(QuicCount.Dropped);
+                break;
+            case var _ when beyond >= MostProved:
+                var state = shard.Host.Shard.Plane.State;
+                state.Guards.Report(Guard.QuicHandshakes, state.Config.Proxies[bind.Proxy].Name);
                 shard.Count(QuicCount.Dropped);
                 break;
             case var _ when returns && original is null:
