@@ -146,17 +146,18 @@ def test_long_headers_get_400():
 
 
 @pytest.mark.parametrize("method", ["GET", "PUT", "POST", "PATCH"])
-def test_only_idempotent_requests_that_a_server_has_read_may_be_repeated(method):
-    """Clients send a request again after H3_REQUEST_REJECTED, 0x10b."""
+def test_only_requests_on_a_reused_connection_may_be_repeated(method):
+    """Clients send a request again after H3_REQUEST_REJECTED, 0x10b. Each attempt uses up an idle connection."""
     connection = Connection(PORT)
     assert connection.get().headers[":status"] == "200"
-    crashed = connection.get("/crash", method=method)
-    assert (crashed.end, crashed.headers.get(":status")) == (
-        ("reset 0x10b", None) if method in ("GET", "PUT") else ("done", "502"))
+    assert connection.get("/crash", method=method).end == "reset 0x10b"
+    attempts = (connection.get("/crash", method=method) for _ in range(200))
+    assert next(crashed for crashed in attempts if crashed.end != "reset 0x10b").headers[":status"] == "502"
 
 
-def test_floods_and_reject_rules_end_the_connection():
+def test_floods_and_reject_rules_end_the_connection(balancer):
     assert finish(Connection(PORT).send(b"\x21\0" * 20_000)).end == "close 0x107"
+    balancer.logs("Guard h3-frames")
     assert Connection(PORT).get("/rejected").end == "close 0x107"
 
 

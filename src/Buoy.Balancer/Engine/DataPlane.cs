@@ -199,8 +199,12 @@ public sealed class DataPlane : IDataPlane
     public void ServerAdded(ServerConfig server) => _plane.Prepare(server);
 
     /// <inheritdoc/>
-    public void ShutdownSessions(int server, bool asked) =>
+    public void ShutdownSessions(int server, bool asked)
+    {
+        // The shards must know first that it is down, or its free places would go to the queue.
+        ServersChanged();
         PostAll(new Command(CommandKind.ShutdownSessions, server, Flag: asked));
+    }
 
     /// <inheritdoc/>
     public void StopListening()

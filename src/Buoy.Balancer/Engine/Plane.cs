@@ -130,6 +130,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         _counted = new bool[servers];
         _stamped = new bool[servers];
         _serverQueue = Alloc(servers + 1);
+        _ending = new int[state.Config.Proxies.Count];
         _served = new int[state.Config.Proxies.Count + servers + 1];
         _minConn = new int[servers];
         int[] usual = FullConn.Defaults(state.Config.Proxies, state.Config.Global.MaxConn ?? 2000);
@@ -332,12 +333,21 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     /// <summary>Streams that wait for one server; written by all shards (Interlocked).</summary>
     public ref int ServerQueue(int server) => ref _serverQueue[server];
 
+    private readonly int[] _ending;
+
+    /// <summary>
+    /// A stream counts as load while its place goes to the queue. Another shard serves that only after the stream is
+    /// gone, and counts it here meanwhile, so that minconn gives the same limit on any shard.
+    /// </summary>
+    public void CountEnding(int backend, int change) => Interlocked.Add(ref _ending[backend], change);
+
     /// <summary>minconn at no load, maxconn at fullconn, a straight line between (manual, "fullconn").</summary>
     private int Ramp(int server, int min, int max)
     {
         int proxy = State.Config.Servers[server].Proxy;
         int backend = State.Counters.Backend(proxy);
         long load = State.Counters.Sum(backend, Counter.SessionsCurrent); // with those in the queue
+        load += Volatile.Read(ref _ending[proxy]);
         int full = _fullConn[proxy];
         return load >= full ? max : (int)Math.Max(min, max * load / full);
     }

@@ -468,7 +468,9 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     _flow.ServeAllQueues();
                     break;
                 case CommandKind.Serve:
-                    _flow.ServeQueue(m.A, m.Set);
+                    _shard.Plane.CountEnding(m.A, m.Flag ? 1 : 0);
+                    _flow.ServeQueue(m.A, m.Set, m.Flag);
+                    _shard.Plane.CountEnding(m.A, m.Flag ? -1 : 0);
                     break;
                 case CommandKind.Reply:
                     _flow.OnLocalReply(m.A, m.B, (byte[])m.Payload!, m.Flag);

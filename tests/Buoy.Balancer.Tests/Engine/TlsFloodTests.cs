@@ -43,6 +43,7 @@ public sealed unsafe class TlsFloodTests
         Deliver(client, shard);
         byte* clear = stackalloc byte[16];
         Assert.Equal(read, server.Read(clear, 16));
+        Assert.Equal(read < 0, server.IsFlooded);
     }
 
     private static void Deliver(TlsClientSession client, TlsShard shard)

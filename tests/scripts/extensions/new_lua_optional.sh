@@ -16,7 +16,7 @@ local mistakes = {
 local options = {
   function() assert(not pcall(require, "old")) end,
   function() assert(not pcall(function() return require "absent" end)) end,
-  function() if core.get_patref then core.get_patref("none") end end,
+  function() if core.get_patref then pcall(core.get_patref, "none") end end,
   function() if core.backends.f.get_mailers then core.backends.f:get_mailers() end end,
   function() if CertCache and CertCache.set then pcall(CertCache.set, {}) end end,
   function(t) if t.c.wt6 then t.c:wt6("a") end end,

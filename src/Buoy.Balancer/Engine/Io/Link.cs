@@ -113,7 +113,7 @@ internal enum LinkFlags : uint
     /// <summary>The connection is established.</summary>
     Connected = 0x400,
 
-    /// <summary>This connection came from the pool.</summary>
+    /// <summary>This connection, or that of this stream, was idle in the pool.</summary>
     Reused = 0x800,
 
     /// <summary>Waits in the pool.</summary>

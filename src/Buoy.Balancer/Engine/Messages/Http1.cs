@@ -249,7 +249,7 @@ internal sealed unsafe class Http1<TPoller>(
         c->Client.Set(LinkFlags.CloseAfter, close);
         c->Set(StreamFlags.HeadRequest | StreamFlags.AskedHead, method.SequenceEqual("HEAD"u8));
         c->Set(StreamFlags.PostRequest, method.SequenceEqual("POST"u8));
-        c->Set(StreamFlags.IdempotentMethod, RequestMethod.IsIdempotent(method));
+        c->Set(StreamFlags.Repeatable, RequestMethod.IsIdempotent(method));
         c->Set(StreamFlags.CacheableMethod, Cacheability.OfMethod(method));
         c->Set(StreamFlags.ConnectRequest | StreamFlags.AskedConnect, method.SequenceEqual("CONNECT"u8));
         c->Set(StreamFlags.UpgradeRequest, _head.HasUpgrade && _head.UpgradeToken);

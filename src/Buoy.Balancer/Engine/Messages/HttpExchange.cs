@@ -210,20 +210,59 @@ internal sealed unsafe class HttpExchange<TPoller>(
             return Outcome.Fail(0, 'S', 'H');
         }
 
-        if (have == 0 && c->Has(StreamFlags.NotFirst) && c->Client.Mode == InMode.Done && c->Retries == 0
-            && (!c->Client.Has(LinkFlags.Stream) || c->Has(StreamFlags.IdempotentMethod)))
+        if (have == 0 && MayHaveMetIdleClose(c))
         {
-            // The client is to try again, as it must on any kept connection that ends; the original logs nothing,
-            // either. HTTP/2 says so in words, which would be wrong of a request that must not be done twice. Where
-            // that was done for it (retry-on), it is told that it did not help.
+            // A close, or REFUSED_STREAM, makes the client repeat the request. HAProxy logs nothing either.
             CountServerAbort(c);
-            c->Flags |= StreamFlags.Logged;
+            c->Flags |= StreamFlags.Logged | StreamFlags.Repeatable;
             return Outcome.Fail(0, 'S', 'D');
         }
 
         _plane.State.Observer?.NoAnswer(c->Server, "Close from server (http)");
         CountResponseError(c);
         return Outcome.Fail(502, 'S', 'H');
+    }
+
+    /// <summary>
+    /// A server may close an idle connection just as a request arrives. On a new connection it has died over the
+    /// request instead, and nobody may repeat that. Nor does an HTTP/1 client repeat its first request.
+    /// </summary>
+    private bool MayHaveMetIdleClose(Stream* c)
+    {
+        var s = c->ServerLink;
+        bool isStreamReset = s->Has(LinkFlags.Stream) && _shard.Channels.StreamOf(s).ResetCode is not null;
+
+        // An HTTP/2 connection that had other streams was not idle. It may have died over one of those.
+        bool isBlameless = s->Has(LinkFlags.Reused) || (s->Uses > 0 && c->Has(StreamFlags.Repeatable));
+        return isBlameless && !isStreamReset
+            && c->Has(StreamFlags.NotFirst) && c->Client.Mode == InMode.Done && c->Retries == 0;
+    }
+
+    /// <summary>An operator, or the fall of its server, ends a stream.</summary>
+    public static Outcome Killed(Stream* c, char cause)
+    {
+        if (c->State != StreamState.Joined)
+        {
+            return Outcome.Fail(503, cause, 'C');
+        }
+
+        if (!c->Has(StreamFlags.Http))
+        {
+            return Outcome.Fail(0, cause, '-');
+        }
+
+        if (c->Has(StreamFlags.Answered))
+        {
+            CountServerAbort(c);
+            return Outcome.Fail(0, cause, 'D');
+        }
+
+        // Without a response the client repeats the request, and another server can take it.
+        c->BackendCounters[(int)Counter.ResponseErrors]++;
+        c->ServerCounters[(int)Counter.ResponseErrors]++;
+        bool isIncomplete = c->Client.Mode == InMode.Body && c->RequestBody.Kind == BodyKind.Length;
+        c->Flags |= isIncomplete ? StreamFlags.Repeatable : StreamFlags.None;
+        return Outcome.Fail(c->MayBeRepeated && c->Has(StreamFlags.NotFirst) ? 0 : 502, cause, 'H');
     }
 
     public Outcome RefuseResponse(Stream* c, int have)
@@ -257,11 +296,13 @@ internal sealed unsafe class HttpExchange<TPoller>(
 
         if (!http || c->Has(StreamFlags.Answered))
         {
-            if (server)
+            // The other side of a tunnel may have timed out before, and was counted then.
+            bool isFirst = c->EndCause is not ((byte)'c' or (byte)'s');
+            if (isFirst && server)
             {
                 CountServerAbort(c);
             }
-            else
+            else if (isFirst)
             {
                 CountClientAbort(c);
             }

@@ -5,11 +5,14 @@ namespace Buoy.Balancer.Engine;
 /// <summary>
 /// A shard's HTTP/2 connections to servers, and whose requests each may carry (manual, "http-reuse"). Under
 /// <c>safe</c> one is reserved for a client connection while it has streams, so that a slow client stalls nobody else;
-/// under <c>never</c> for as long as that client stays. An idle one takes a client's first request too: a server that
-/// closes it says which requests it has not processed.
+/// under <c>never</c> for as long as that client stays. Under <c>safe</c> an HTTP/1 client's first request gets a
+/// new one, because that client would not repeat it if an idle one turned out to be dead.
 /// </summary>
 internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, ServerSockets sockets)
 {
+    /// <summary>Without this bound, each client that asks only once would leave a connection behind.</summary>
+    private const int EnoughIdle = 64;
+
     private readonly BalancerConfig _config = shard.Config;
 
     /// <summary>By server: those that any client may have, the last used last.</summary>
@@ -47,7 +50,8 @@ internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, Se
             return own;
         }
 
-        var shared = _shared[c->Server];
+        bool needsNew = ReuseOf(c->Server) == HttpReuse.Safe && !c->Has(StreamFlags.NotFirst);
+        var shared = needsNew ? null : _shared[c->Server];
         for (int i = (shared?.Count ?? 0) - 1; i >= 0; i--)
         {
             var session = shared![i];
@@ -105,6 +109,11 @@ internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, Se
 
         if (ReuseOf(server) == HttpReuse.Safe)
         {
+            if (session.Connection.Opened == 1 && _shared[server]?.Count >= EnoughIdle)
+            {
+                return false;
+            }
+
             EndReservation(session);
             (_shared[server] ??= []).Add(session);
         }

@@ -125,6 +125,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     {
         var s = _wire.TakeServer(session.Carrier->Fd, session.Carrier->Server, kept: true);
         s->Flags = LinkFlags.Stream | LinkFlags.Connected | LinkFlags.WriteReady | LinkFlags.Hurries;
+        s->Set(LinkFlags.Reused, session is { Live: 0, Connection.Opened: > 0 });
         s->Mode = InMode.Head;
         var channel = NewChannel();
         _wire.Carry(s, channel);
@@ -578,6 +579,9 @@ internal sealed unsafe class Http2Streams<TPoller>(
         Of(&c->Client).Connection.BeginLeaving();
         Of(&c->Client).Touch();
         c->Client.Flags |= LinkFlags.CloseAfter;
+
+        // A request may be on its way, however long the connection has been idle.
+        c->IdleFrom = c->IdleFrom > 0 ? _shard.Now : 0;
         _deadlines.Arm(c);
     }
 

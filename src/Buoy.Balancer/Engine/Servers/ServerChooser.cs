@@ -345,6 +345,26 @@ internal sealed unsafe class ServerChooser
     /// <summary>Can the algorithm choose any server of a backend?</summary>
     public bool HasAny(int backend) => _pickers[backend]!.Any;
 
+    /// <summary>
+    /// The first stream of a queue, from this one on, that waits in vain because all servers are down; else null.
+    /// </summary>
+    public Stream* FirstStranded(Stream* c)
+    {
+        if (c == null || HasAny(c->Backend)
+            || _config.Proxies[c->Backend].Servers.Any(s => _servers[s.Index].Eligible != 0))
+        {
+            return null;
+        }
+
+        // A sticky client may still be sent to its own server.
+        while (c != null && c->Persist >= 0)
+        {
+            c = ServerQueue.Behind(c);
+        }
+
+        return c;
+    }
+
     /// <summary>Servers came, went, or changed their state.</summary>
     public void Renew() => _pickers = _plane.Pickers.Current;
 }

@@ -182,6 +182,21 @@ internal sealed unsafe class Deadlines
         return _shard.Now - Math.Max(info.SinceDataSent, info.SinceAckReceived);
     }
 
+    /// <summary>
+    /// One side of a tunnel has timed out. True if it was only silent and the other side has a longer time-out, within
+    /// which that may still send.
+    /// </summary>
+    public bool IsOneSided(Stream* c, bool server)
+    {
+        var terms = TermsOf(c);
+        var (silent, other) = server ? (terms.Server, terms.Client) : (terms.Client, terms.Server);
+        return IsOpenAndEmpty(&c->Client) && IsOpenAndEmpty(c->ServerLink)
+            && (other.TimeoutMs == 0 || other.TimeoutMs > silent.TimeoutMs);
+
+        static bool IsOpenAndEmpty(Link* side) => side->Mode == InMode.Raw && side->OutLength == 0
+            && side->PipeBytes == 0 && !side->Has(LinkFlags.InEnd | LinkFlags.OutEnd);
+    }
+
     /// <summary>The time-outs of a stream that only passes bytes, for whoever goes on with it.</summary>
     public (Splice.PeerTerms Client, Splice.PeerTerms Server) TermsOf(Stream* c)
     {
@@ -266,8 +281,10 @@ internal sealed unsafe class Deadlines
         bool toClient = c->Client.OutLength > 0 || s->PipeBytes > 0;
         long clientDue = SideDue(
             &c->Client, takes: toClient, speaks: !toServer, backend.Tunnel ?? client.Client, client.ClientFin);
-        long serverDue = SideDue(
-            s, takes: toServer, speaks: !toClient, backend.Tunnel ?? backend.Server, backend.ServerFin);
+        
+        // As in HAProxy, server-fin does not cut what a server still sends on an upgraded connection.
+        int? serverFin = c->Has(StreamFlags.Http) ? null : backend.ServerFin;
+        long serverDue = SideDue(s, takes: toServer, speaks: !toClient, backend.Tunnel ?? backend.Server, serverFin);
         server = serverDue < clientDue;
         return Math.Min(clientDue, serverDue);
     }

@@ -147,6 +147,24 @@ internal sealed unsafe class Relay<TPoller>(
         }
     }
 
+    /// <summary>A side that has timed out counts as half-closed. Gives its link.</summary>
+    public static Link* EndSilentSide(Stream* c, bool server)
+    {
+        var side = server ? c->ServerLink : &c->Client;
+        side->Flags |= LinkFlags.InEnd;
+        c->NoteEnd(server ? 's' : 'c', 'D');
+        if (server)
+        {
+            CountServerAbort(c);
+        }
+        else
+        {
+            CountClientAbort(c);
+        }
+
+        return side;
+    }
+
     private bool ShouldSplice(Link* src, Stream* c)
     {
         if (src->Has(LinkFlags.Filtered | LinkFlags.Unwanted))

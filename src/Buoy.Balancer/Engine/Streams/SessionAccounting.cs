@@ -263,9 +263,12 @@ internal sealed unsafe class SessionAccounting
 
     private static int StatusIn(StreamScope scope) => scope.IsResponse ? scope.Response.Status : -1;
 
-    /// <summary>option dontlognull: the client has sent nothing, and has got no HTTP error for that.</summary>
-    private static bool IsNull(Stream* c) => c->BytesIn == 0
-        && !(c->Has(StreamFlags.Http) && (c->BytesOut > 0 || c->EndCause is not (0 or (byte)'C' or (byte)'c')));
+    /// <summary>
+    /// option dontlognull: the client has sent nothing. The bytes of a request that is incomplete or was refused unread
+    /// are not counted.
+    /// </summary>
+    private static bool IsNull(Stream* c) => c->BytesIn == 0 && c->Client.InLength == 0
+        && (!c->Has(StreamFlags.Http) || c->EndCause is 0 or (byte)'C' or (byte)'c');
 
     private static bool IsNoRequest(Stream* c) => c->Has(StreamFlags.Http) && c->RequestAt == 0;
 

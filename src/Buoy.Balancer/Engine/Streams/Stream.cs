@@ -134,8 +134,8 @@ internal enum StreamFlags : uint
     /// <summary>Caches may store responses to the request's method.</summary>
     CacheableMethod = 0x40000000,
 
-    /// <summary>The client's method allows it to send the request twice.</summary>
-    IdempotentMethod = 0x80000000,
+    /// <summary>The client may send the request again: it is idempotent, or counts as unprocessed.</summary>
+    Repeatable = 0x80000000,
 }
 
 /// <summary>What the connections of one listener have in common: in memory once, and as long as their shard.</summary>
@@ -455,7 +455,7 @@ internal unsafe struct Stream
     public void Set(StreamFlags flags, bool on) => Flags = on ? Flags | flags : Flags & ~flags;
 
     /// <summary>No server has received the request, or a second time does no harm.</summary>
-    public bool MayBeRepeated => ConnectAt == 0 || Has(StreamFlags.IdempotentMethod);
+    public bool MayBeRepeated => ConnectAt == 0 || Has(StreamFlags.Repeatable);
 
     /// <summary>Why it ends (manual, 8.5). What came first stands.</summary>
     public void NoteEnd(char cause, char phase)

@@ -69,14 +69,15 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         _plane.RemoveConnection(c->Server);
         if (Volatile.Read(ref _plane.Waiting[c->Backend]) > 0)
         {
-            ServeQueue(c->Backend);
+            ServeQueue(c->Backend, afterEnd: true);
         }
     }
 
     /// <summary>Gives places that are free to those who wait, in their order over all shards.</summary>
     /// <param name="backend">Whose queue.</param>
     /// <param name="passed">Shards, a bit each, that had nobody to serve when they were asked for this.</param>
-    public void ServeQueue(int backend, ulong passed = 0)
+    /// <param name="afterEnd">A stream that is ending has freed the place.</param>
+    public void ServeQueue(int backend, ulong passed = 0, bool afterEnd = false)
     {
         if (_serving == backend)
         {
@@ -89,7 +90,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         {
             if (next != _id)
             {
-                _plane.Mailboxes[next].Post(new Command(CommandKind.Serve, backend, Set: passed));
+                _plane.Mailboxes[next].Post(new Command(CommandKind.Serve, backend, Flag: afterEnd, Set: passed));
                 break;
             }
 
@@ -152,6 +153,13 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     {
         for (int i = 0; i < _config.Proxies.Count; i++)
         {
+            while (_chooser.FirstStranded(_queue.First(i)) is var c && c != null)
+            {
+                c->QueueAt = _shard.Now;
+                c->BackendCounters[(int)Counter.ConnectErrors]++;
+                Follow(c, Outcome.Fail(503, 'S', 'C'));
+            }
+
             ServeQueue(i);
         }
     }
@@ -354,7 +362,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     }
 
     /// <summary>
-    /// Ends a stream in the midst of whatever it does; who waits for a response gets an error instead.
+    /// Ends a stream in the midst of whatever it does.
     /// </summary>
     public void Kill(Stream* c, char cause)
     {
@@ -366,25 +374,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             return;
         }
 
-        if (c->State != StreamState.Joined)
-        {
-            Follow(c, Outcome.Fail(503, cause, 'C'));
-        }
-        else if (!c->Has(StreamFlags.Http))
-        {
-            Follow(c, Outcome.Fail(0, cause, '-'));
-        }
-        else if (c->Has(StreamFlags.Answered))
-        {
-            CountServerAbort(c);
-            Follow(c, Outcome.Fail(0, cause, 'D'));
-        }
-        else
-        {
-            c->BackendCounters[(int)Counter.ResponseErrors]++;
-            c->ServerCounters[(int)Counter.ResponseErrors]++;
-            Follow(c, Outcome.Fail(502, cause, 'H'));
-        }
+        Follow(c, HttpExchange<TPoller>.Killed(c, cause));
     }
 
     /// <summary>What became of a stream that the kernel passed on.</summary>
@@ -428,6 +418,8 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     /// <summary>All streams of a server.</summary>
     public void KillAll(int server, char cause)
     {
+        // The queue is served afterwards, or this loop would also end the streams that leave it.
+        int backend = _serving = _config.Servers[server].Proxy;
         _pool.CloseOf(server);
         for (int i = 0; i < _clients.Capacity; i++)
         {
@@ -438,6 +430,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>
                 Kill(c, cause);
             }
         }
+
+        _serving = -1;
+        ServeQueue(backend);
     }
 
     /// <summary>Soft stop: idle kept connections end now, the others after their response.</summary>

@@ -64,7 +64,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             case Moved.BadBody:
                 Follow(c, RefuseBody(src, c));
                 return;
-            case Moved.Ended when src != &c->Client && _path.GoesOnElsewhere(c):
+            case Moved.Ended when src != &c->Client && c->EndCause == 0 && _path.GoesOnElsewhere(c):
             case Moved.Ended when OnInEnd(src, dst, c):
                 return;
         }

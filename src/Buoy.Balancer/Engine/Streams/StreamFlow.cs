@@ -542,6 +542,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                 }
 
                 break;
+            case StreamState.Joined when _deadlines.IsOneSided(c, server):
+                Pump(Relay<TPoller>.EndSilentSide(c, server));
+                break;
             case StreamState.Joined:
                 Follow(c, _exchange.TimedOut(c, server));
                 break;

@@ -135,7 +135,7 @@ internal sealed unsafe class CacheRequest : IBodyFilter
         Add(m.ReasonBytes);
         for (int i = 0; i < m.Count; i++)
         {
-            if (!m.Lines[i].NameBytes.SequenceEqual("age"u8))
+            if (!m.Lines[i].NameBytes.SequenceEqual("age"u8) && m.Lines[i].Known != KnownField.Dropped)
             {
                 AddField(m.Lines[i].NameBytes, m.Lines[i].ValueBytes, m.Lines[i].Known);
             }
