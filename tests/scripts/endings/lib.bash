@@ -5,4 +5,4 @@ mortal() { : >seen; python3 "$0/endings/mortal.py" & listens 9000; }
 certificate() {
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout site.pem -out site.pem -subj /CN=a 2>/dev/null
 }
-go_peer() { GOCACHE=${GOCACHE:-$PWD/cache} GOPROXY=off CGO_ENABLED=0 go build -o peer "$0/compare/peer.go"; }
+go_peer() { GOPROXY=off go build -o peer "$0/compare/peer.go"; }

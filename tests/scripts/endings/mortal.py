@@ -4,6 +4,7 @@
 After /last the next request meets the close of the idle connection, and is not run.
 """
 
+import select
 import socket
 import socketserver
 import struct
@@ -29,7 +30,7 @@ class Handler(socketserver.StreamRequestHandler):
             close = "connection: close\r\n" * (path == "/close")
             self.wfile.write(f"HTTP/1.1 200 OK\r\n{close}content-length: {2 + (path == '/cut')}\r\n\r\nok".encode())
         if path in ("/last", "/hang"):
-            self.request.recv(1, socket.MSG_PEEK)
+            select.select([self.request], [], [])
         return path not in ("/die", "/reset", "/cut", "/hang", "/last", "/close")
 
 

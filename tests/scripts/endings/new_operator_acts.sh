@@ -9,9 +9,12 @@ frontend api
   default_backend api
 backend api
   server a 127.0.0.1:9000 maxconn 1 on-marked-down shutdown-sessions
+backend portless
+  server a localhost check
 X
 api 'set weight api/a 7; get weight api/a; enable dynamic-cookie backend api; set maxconn frontend api 9'
 api 'add server api/b 127.0.0.1:9000; del server api/b'
+until_true is DOWN counter portless a status
 for command in 'shutdown sessions server api/a' 'disable server api/a'; do
   : >seen
   code 8002/hang >/dev/null & until_true is 1 held /hang

@@ -234,8 +234,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
 
         // An HTTP/2 connection that had other streams was not idle. It may have died over one of those.
         bool isBlameless = s->Has(LinkFlags.Reused) || (s->Uses > 0 && c->Has(StreamFlags.Repeatable));
-        return isBlameless && !isStreamReset
-            && c->Has(StreamFlags.NotFirst) && c->Client.Mode == InMode.Done && c->Retries == 0;
+        return isBlameless && !isStreamReset && c->Has(StreamFlags.NotFirst) && c->Retries == 0;
     }
 
     /// <summary>An operator, or the fall of its server, ends a stream.</summary>
@@ -260,7 +259,8 @@ internal sealed unsafe class HttpExchange<TPoller>(
         // Without a response the client repeats the request, and another server can take it.
         c->BackendCounters[(int)Counter.ResponseErrors]++;
         c->ServerCounters[(int)Counter.ResponseErrors]++;
-        bool isIncomplete = c->Client.Mode == InMode.Body && c->RequestBody.Kind == BodyKind.Length;
+        bool hasLength = c->RequestBody.Kind != BodyKind.Chunked && !c->Client.Has(LinkFlags.Unsized);
+        bool isIncomplete = hasLength && c->Client.Mode == InMode.Body;
         c->Flags |= isIncomplete ? StreamFlags.Repeatable : StreamFlags.None;
         return Outcome.Fail(c->MayBeRepeated && c->Has(StreamFlags.NotFirst) ? 0 : 502, cause, 'H');
     }

@@ -346,12 +346,11 @@ internal sealed unsafe class ServerChooser
     public bool HasAny(int backend) => _pickers[backend]!.Any;
 
     /// <summary>
-    /// The first stream of a queue, from this one on, that waits in vain because all servers are down; else null.
+    /// The first stream of a queue, from this one on, that waits in vain because no server is left; else null.
     /// </summary>
     public Stream* FirstStranded(Stream* c)
     {
-        if (c == null || HasAny(c->Backend)
-            || _config.Proxies[c->Backend].Servers.Any(s => _servers[s.Index].Eligible != 0))
+        if (c == null || HasAny(c->Backend))
         {
             return null;
         }

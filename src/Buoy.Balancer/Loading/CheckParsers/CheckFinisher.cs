@@ -36,10 +36,21 @@ internal static class CheckFinisher
             v => v is { Check: true, MapPort: true, CheckPort: null, CheckAddressPort: null }
                 && v.Host is not ("" or "*" or "0.0.0.0")))
         {
-            if (!ConnectsElsewhere(s))
+            if (ConnectsElsewhere(s))
             {
-                context.Add(Severity.Alert,
-                    $"config : config: {name}: server '{server.Name}' has neither service port nor check port{rule}.");
+                continue;
+            }
+
+            // HAProxy starts if the server has a name in place of an address.
+            string text =
+                $"config : config: {name}: server '{server.Name}' has neither service port nor check port{rule}.";
+            if (System.Net.IPAddress.TryParse(server.Host, out _))
+            {
+                context.Add(Severity.Alert, text);
+            }
+            else
+            {
+                context.Advise(text);
             }
         }
 

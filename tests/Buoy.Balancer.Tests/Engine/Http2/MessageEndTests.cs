@@ -131,12 +131,11 @@ public sealed class MessageEndTests : IDisposable
     public void Response_WithoutABody_GetsALengthInHttp1Only()
     {
         var client = _lab.Client("HEADERS 1 END_STREAM get");
-        var server = _lab.Accept().Send("HEADERS 1 END_STREAM :status=200 grpc-status=5");
+        _lab.Accept().Send("HEADERS 1 END_STREAM :status=200 grpc-status=5");
         client.ReadUntil(() => client[1].Heads.Count > 0);
         Assert.Equal((":status: 200|grpc-status: 5", true), (client[1].Heads.Single(), client[1].Ended));
         var old = _lab.Http1Client("GET / HTTP/1.1\r\nhost: a\r\n\r\n");
-        _ = server.Answer(3);
-        server.Send("HEADERS 3 END_STREAM :status=200");
+        _lab.Accept().Send("HEADERS 1 END_STREAM :status=200");
         Assert.Equal("HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n", Harness.ReadUntil(old, "\r\n\r\n"));
     }
 

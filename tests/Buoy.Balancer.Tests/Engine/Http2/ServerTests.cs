@@ -22,9 +22,9 @@ public sealed class ServerTests
     {
         using var server = new Http2Backend(Answer);
         using var h = Start(server);
+        using var old = h.Connect();
         for (int i = 0; i < 3; i++)
         {
-            using var old = h.Connect();
             old.Send("GET /old HTTP/1.1\r\nHost: b.test\r\n\r\n"u8);
             string head = Harness.ReadUntil(old, "\r\n\r\n");
             Assert.StartsWith("HTTP/1.1 200 ", head);
@@ -39,6 +39,27 @@ public sealed class ServerTests
 
         Assert.Equal(9, server.Requests);
         Assert.Equal(1, server.Connections);
+
+        // An HTTP/1 client would not repeat its first request, so that gets no idle connection.
+        using var fresh = h.Connect();
+        fresh.Send("GET / HTTP/1.1\r\nHost: b.test\r\n\r\n"u8);
+        Assert.StartsWith("HTTP/1.1 200 ", Harness.ReadUntil(fresh, "\r\n\r\n"));
+        Assert.Equal(2, server.Connections);
+    }
+
+    /// <summary>Its response may still arrive, and must not cost the other streams their connection.</summary>
+    [Fact]
+    public void Stream_ThatWeResetLongAgo_StillCountsAsReset()
+    {
+        var table = new StreamTable();
+        for (int id = 1; id < 1000; id += 2)
+        {
+            table.Use(id);
+            table.NoteReset(id, byPeer: false);
+        }
+
+        table.Use(1001);
+        Assert.Equal((StreamPast.ResetByUs, StreamPast.Ended), (table.PastOf(1), table.PastOf(1001)));
     }
 
     [Fact]
