@@ -21,17 +21,30 @@ class Cell(NamedTuple):
     buoy: str
 
 
-def passes_more(cell):
+def passes_more(cell: Cell) -> bool:
     """Has a server received a request that HAProxy refused, or sent elsewhere?"""
     theirs, ours = ([r[:4] for r in seen.split(" || ") if r] for seen in (cell.haproxy, cell.buoy))
     return cell.part == "server" and ours != theirs[: len(ours)]
 
 
-def reason_for(cell):
-    if not passes_more(cell):
+def ends_worse(cell: Cell) -> bool:
+    """Has a request run more often than with HAProxy, or is a response, a message or a log line lost?"""
+    if not cell.table.startswith("endings"):
+        return False
+    if cell.part == "client":
+        # HAProxy gets that response only by running a POST twice.
+        is_second_run = cell.row == "operator shuts sessions: wait" and "POST" in cell.column
+        return not is_second_run and "whole" in cell.haproxy and "whole" not in cell.buoy
+    if cell.part == "late message" and "client-fin" in cell.column:
+        return False  # The file asks for just that.
+    return int(cell.buoy) > int(cell.haproxy) if cell.part == "runs" else int(cell.buoy) < int(cell.haproxy)
+
+
+def reason_for(cell: Cell) -> str | None:
+    if not passes_more(cell) and not ends_worse(cell):
         for difference in DIFFERENCES:
             if all(re.search(pattern, getattr(cell, key)) for key, pattern in difference.items() if key != "reason"):
-                return difference["reason"]
+                return str(difference["reason"])
     return None
 
 

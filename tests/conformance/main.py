@@ -6,13 +6,15 @@ import sys
 import operation
 import tables
 from accepted import DIFFERENCES, reason_for
-from engine import RESULTS, prepare
+from endings import table as endings
+from engine import PROGRAMS, RESULTS, prepare
 
 GROUPS = {
     name: getattr(tables, name)
     for name in "messages converters acls actions directives checks sizes logs tcp fetches".split()
 }
 GROUPS |= {name: getattr(operation, name) for name in "changes settings options places commands".split()}
+GROUPS["endings"] = lambda: RESULTS.append(endings.compare(**PROGRAMS))
 
 
 def main(names):

@@ -56,6 +56,19 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
         Assert.True(wrong.Length == 0, wrong);
     }
 
+    [Theory]
+    [InlineData("go_transfers", "go")]
+    [InlineData("retrying_clients", "go", "chromium")]
+    [Long(Tier.Compare)]
+    public void Ours_WithRealClients(string script, params string[] programs)
+    {
+        RequireTools();
+        _ = NewestOriginal.Require();
+        Array.ForEach(programs, static program => SharedData.RequireProgram(program));
+        string wrong = AsHaproxy($"compare/{script}", VtcRuns.Ours());
+        Assert.True(wrong.Length == 0, wrong);
+    }
+
     public static TheoryData<string> CommonScripts => [.. Common];
 
     private static IEnumerable<string> Common =>

@@ -5,40 +5,55 @@ using Buoy.Tests;
 namespace Buoy.Balancer.Tests.Traffic;
 
 /// <summary>
-/// The files of tests/shapes, written as people write them for API servers, web sites, databases and message brokers:
-/// what clients, servers, the log and the statistics see is the same with ours and with the original. By hand:
-/// tests/shapes/run.sh.
+/// The examples, and the files of tests/shapes, which are written as people write them. tests/conformance/twin.sh
+/// compares what clients, servers, the log and the statistics see with Buoy and with HAProxy 3.2.
 /// </summary>
 [Long(Tier.Compare)]
 public sealed class ShapeTests(SideBySide runs) : IClassFixture<SideBySide>
 {
-    private static readonly CaseFiles Files = new("shapes", ".cfg");
+    /// <summary>HAProxy has no udp-lb section.</summary>
+    private static IEnumerable<string> Files =>
+        new CaseFiles("shapes", ".cfg").Names.Select(static name => $"tests/shapes/{name}.cfg")
+            .Concat(new CaseFiles("../examples", ".cfg", "udp").Names.Select(static name => $"examples/{name}.cfg"));
 
-    public static TheoryData<string> Shapes => [.. Files.Names];
+    public static TheoryData<string> Shapes => [.. Files];
 
     [Theory, MemberData(nameof(Shapes))]
     public void Shape_IsAsInTheOriginal(string shape)
     {
-        Assert.SkipUnless(Environment.IsPrivilegedProcess, "a network of its own needs root");
-        foreach (string needed in (string[])["haproxy", "unshare", "python3", "ip"])
-        {
-            _ = SharedData.RequireProgram(needed);
-        }
-
-        string ours = VtcRuns.Ours();
-        runs.Require("shapes", Files.Names, shape, name => Play(name, ours));
+        string ours = RequireBoth();
+        runs.Require("shapes", Files, shape, file => Twin(ours, file) is (not 0, var text) ? text + "." : "");
     }
 
-    /// <summary>What differs.</summary>
-    private static string Play(string shape, string ours)
+    [Fact]
+    public void Twin_WithARuleThatOnlyHaproxyHas_NamesTheDifference()
     {
-        string script = Path.Combine(SharedData.Repository, "tests", "shapes", "run.sh");
-        using var p = System.Diagnostics.Process.Start(new ProcessStartInfo(script, [shape])
+        const string Shape = "tests/shapes/api_limits.cfg";
+        int line = 1 + Array.FindIndex(
+            File.ReadAllLines(Path.Combine(SharedData.Repository, Shape)), static l => l.Contains("X-Frame-Options"));
+        var (status, text) = Twin(RequireBoth(), Shape, $"--plant={line}");
+        Assert.Contains("\nclient header x-frame-options", text);
+        Assert.Equal(1, status);
+    }
+
+    private static string RequireBoth()
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "a network of its own needs root");
+        _ = NewestOriginal.Require();
+        return VtcRuns.Ours();
+    }
+
+    private static (int Status, string Text) Twin(string ours, params string[] arguments)
+    {
+        string script = Path.Combine(SharedData.Repository, "tests", "conformance", "twin.sh");
+        using var p = System.Diagnostics.Process.Start(new ProcessStartInfo(script, arguments)
         {
-            RedirectStandardOutput = true, Environment = { ["HAPROXY"] = ours },
+            RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = SharedData.Repository,
+            Environment = { ["BUOY"] = ours, ["BUOY_ORIGINALS"] = NewestOriginal.Root },
         })!;
+        var errors = p.StandardError.ReadToEndAsync();
         string said = p.StandardOutput.ReadToEnd();
         p.WaitForExit();
-        return p.ExitCode == 0 ? "" : $"exit {p.ExitCode}\n{said}";
+        return (p.ExitCode, said + errors.Result);
     }
 }

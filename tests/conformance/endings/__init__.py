@@ -1,0 +1,1 @@
+"""The table of endings: who ends a connection, how and when, and what follows from that."""

@@ -1,0 +1,110 @@
+"""Gives each difference a kind. Kinds in brackets are harmless, and all others need a reader."""
+
+import re
+from typing import NamedTuple
+
+from .config import Config, Record
+
+DNS_EVENT = "changed its|IP changed|resolves again|administratively READY|DNS|SRV record|No IP for"
+
+# Each step hides one more field of a log line.
+LOG_FIELDS = [
+    ("plus sign of logasap", r"(?<=[/ ])\+", ""),
+    ("byte count", r"(?<=\d) \+?\d+ (?=\S+ \S+ \S{4} retries)|(?<=T) \+?\d+ (?=\S\S retries)", " "),
+    ("retries", r"retries=\S+", ""),
+    ("timers", r"(T|-1)/", ""),
+    ("termination state", r' [-A-Za-z]{2,4}  ?(?=[{"]|$)', ""),
+]
+
+
+class Difference(NamedTuple):
+    subject: str
+    part: str
+    haproxy: list[str]
+    buoy: list[str]
+
+
+def lacks_target(arrival: Record) -> bool:
+    return "  HTTP/" in arrival.get("line", "")
+
+
+def log_kind(theirs: list[str], ours: list[str]) -> str:
+    if len(ours) > len(theirs):
+        return "log: a further line"
+    for name, pattern, blank in LOG_FIELDS:
+        theirs, ours = ([re.sub(pattern, blank, line) for line in lines] for lines in (theirs, ours))
+        if theirs == ours:
+            return f"(log: {name})"
+    return "log"
+
+
+def failed_alike(d: Difference) -> bool:
+    theirs, ours = ([re.sub(r"/[^\s<]+(?= T/)", "", line) for line in lines] for lines in (d.haproxy, d.buoy))
+    return all(" SC" in line for line in theirs + ours) and log_kind(theirs, ours).startswith("(")
+
+
+class Subject:
+    """A request, a row of the statistics or an event, with all that differs about it."""
+
+    def __init__(self, config: Config, haproxy: Record, buoy: Record, differences: list[Difference]) -> None:
+        name, self.config, self.parts = differences[0].subject, config, {d.part: d for d in differences}
+        self.request = haproxy["requests"].get(name) or buoy["requests"].get(name) or {}
+        self.theirs, self.ours = (record["arrivals"].get(name, []) for record in (haproxy, buoy))
+        self.statuses = [record["answers"].get(name, {}).get("status") for record in (haproxy, buoy)]
+
+    def kinds(self) -> dict[str, Difference]:
+        kinds = {self.kind_of(d): d for d in self.parts.values()}
+        causes = [kind for kind in ("client status", "client end", "server at") if kind in kinds]
+        return {causes[0]: kinds[causes[0]]} if causes else kinds
+
+    def is_another_turn(self) -> bool:
+        """Nothing ties the request to a server, and each balancer has chosen an active one of the same backend."""
+        request, places = self.request, {arrival["at"] for arrival in self.theirs + self.ours}
+        has_cookie = request.get("why") == "cookie" and not re.search("=(none|stale)", request["+Cookie"])
+        sticks = has_cookie and request["phase"] in ("up", "back")
+        if sticks or "server at" not in self.parts or len(self.theirs) != len(self.ours):
+            return False
+        return any(
+            places <= {f"{a}:{p}" for s in backend.servers if "backup" not in s.words for a, p in s.places}
+            for backend in self.config.backends.values()
+            if re.match("roundrobin|leastconn|random|static-rr", backend.value("balance", default="roundrobin"))
+        )
+
+    def closes_after_local_response(self) -> bool:
+        connection = self.parts.get("client header connection")
+        return bool(connection and connection[2:] == ([], ["close"]) and "body" in self.request and not self.ours)
+
+    def kind_of(self, d: Difference) -> str:
+        request, part = self.request, d.part
+        if len(self.ours) > max(1, len(self.theirs)):
+            return "a request runs more often"
+        if request.get("phase") in ("unnoticed", "down") and self.ours and not self.theirs:
+            return "(only Buoy finds another server)"
+        if part == "log" and len(d.buoy) < len(d.haproxy):
+            return "log: a line is lost"
+        if self.statuses[1] == "500" and self.theirs and lacks_target(self.theirs[0]):
+            return "(500 where HAProxy sends a request without a target)"
+        if request.get("how") == "silence" and not self.statuses[0] and self.statuses[1] == "502":
+            return "(502 where HAProxy closes without a response)"
+        if part == "log" and request.get("phase") in ("unnoticed", "down") and failed_alike(d):
+            return "(log: which dead server was tried last)"
+        if part == "client line" and self.statuses[0] == self.statuses[1]:
+            return "(reason phrase)"
+        if part == "client header transfer-encoding" and request.get("version") == "1.0" and not d.buoy:
+            return "(no chunks for an HTTP/1.0 client)"
+        if part == "event" and re.search(DNS_EVENT, d.subject):
+            return "(wording of DNS events)"
+        if part == "client header age" and d.haproxy and d.buoy:
+            return "(age of a cached response)"
+        if part == "log" and self.statuses == ["401", "401"] and "<STATS>" in str(d.haproxy):
+            return "(log: status of a refused statistics page)"
+        if part in ("server at", "log", "client header set-cookie") and self.is_another_turn():
+            return "(another server's turn)"
+        reached_http2 = self.ours and self.ours[0].get("line") == "HTTP/2"
+        if re.fullmatch("server header (:authority|:scheme|host)", part) and reached_http2:
+            return "(:authority and :scheme for an HTTP/2 server)"
+        if part in ("log", "client header connection") and self.closes_after_local_response():
+            return "(close after a local response to an upload)"
+        if re.match("stat (stot|[de]re|econ|hrsp|check_code)", part):
+            return f"(counter {part[5:]})"
+        return log_kind(d.haproxy, d.buoy) if part == "log" else part
