@@ -11,10 +11,11 @@ namespace Buoy.Balancer.Tests.Traffic;
 [Long(Tier.Compare)]
 public sealed class ShapeTests(SideBySide runs) : IClassFixture<SideBySide>
 {
-    /// <summary>HAProxy has no udp-lb section.</summary>
+    /// <summary>HAProxy has no udp-lb section, and the twin has no stand-ins for FastCGI and SPOE.</summary>
     private static IEnumerable<string> Files =>
         new CaseFiles("shapes", ".cfg").Names.Select(static name => $"tests/shapes/{name}.cfg")
-            .Concat(new CaseFiles("../examples", ".cfg", "udp").Names.Select(static name => $"examples/{name}.cfg"));
+            .Concat(new CaseFiles("../examples", ".cfg", "udp", "fastcgi", "spoe").Names
+                .Select(static name => $"examples/{name}.cfg"));
 
     public static TheoryData<string> Shapes => [.. Files];
 

@@ -36,6 +36,8 @@ def connect(lab: Surroundings, number: int, r: Record, seen: Record) -> socket.s
     s = lab.net.unbound((host, port), inside)
     s.settimeout(PATIENCE)
     if port is not None:
+        # The handshake's last ACK waits for the first bytes, so both balancers find them when they accept.
+        s.setsockopt(socket.SOL_TCP, socket.TCP_DEFER_ACCEPT, 1)
         s.bind((host if inside else f"2001:db8::{number + 1:x}" if ":" in host else source, 21000 + number))
     s.connect(host if port is None else (host, port))
     if "accept-proxy" in bind.words:

@@ -19,6 +19,7 @@ NOISE = [
         (r"\b1[78]\d{8,14}\b", "TIME"),
         (r" \d+/\d+/\d+/\d+/(\+?\d+) \d+/\d+", r" retries=\1"),
         (r"(?<=\d):[3-6]\d{4}(?= \[| to )", ":PORT"),
+        (r'(?<=check passed, code: 0), info: "[^"]*"', ""),
         (r"duration: \d+ms", "duration"),
         (r"\d+ sessions active", "sessions"),
     ]

@@ -70,6 +70,10 @@ class Subject:
             if re.match("roundrobin|leastconn|random|static-rr", backend.value("balance", default="roundrobin"))
         )
 
+    def is_junk_that_both_refuse(self) -> bool:
+        is_junk = "raw" in self.request or self.request.get("why") == "no TLS"
+        return is_junk and not self.theirs and not self.ours
+
     def closes_after_local_response(self) -> bool:
         connection = self.parts.get("client header connection")
         return bool(connection and connection[2:] == ([], ["close"]) and "body" in self.request and not self.ours)
@@ -88,6 +92,11 @@ class Subject:
             return "(502 where HAProxy closes without a response)"
         if part == "log" and request.get("phase") in ("unnoticed", "down") and failed_alike(d):
             return "(log: which dead server was tried last)"
+        if self.is_junk_that_both_refuse() and (part == "client body" or (part == "log" and not d.haproxy)):
+            return "(response or further log line for bytes that both refuse)"
+        is_dropped = "h2" in request and not any(self.statuses) and not self.theirs and not self.ours
+        if is_dropped and part.startswith("client"):
+            return "(a dropped HTTP/2 request ends its connection, not only its stream)"
         if part == "client line" and self.statuses[0] == self.statuses[1]:
             return "(reason phrase)"
         if part == "client header transfer-encoding" and request.get("version") == "1.0" and not d.buoy:

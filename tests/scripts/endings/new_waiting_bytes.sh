@@ -21,6 +21,17 @@ backend web
 frontend half
   mode http
   bind 127.0.0.1:8004
+frontend dropped
+  mode http
+  bind 127.0.0.1:8005
+  log-format "%f %ts %hr %B"
+  capture request header host len 3
+  http-request silent-drop
+defaults
+frontend upgraded
+  log stdout format raw local0
+  bind 127.0.0.1:8006
+  default_backend a
 X
 exec 3<>/dev/tcp/127.0.0.1/8002; until_true is 1 counter queued s scur
 exec 4<>/dev/tcp/127.0.0.1/8002 5<>/dev/tcp/127.0.0.1/8002; until_true is 2 counter queued BACKEND qcur
@@ -34,7 +45,11 @@ exec 3<>/dev/tcp/127.0.0.1/8003; printf 'GET / HTTP/1.0\r\n\r\n' >&3
 kill -CONT "$p"; tail -1 <&3; exec 3<&-
 
 for request in '' 'GET / HT'; do printf %s "$request" | socat -t 30 - TCP:127.0.0.1:8004 >/dev/null; done
-finish; grep -o '^\(queued\|half\) ..' lines
+code 8005 >/dev/null & until_true grep -q ^dropped lines
+echo junk | socat -t 30 - TCP:127.0.0.1:8006 >/dev/null
+finish; grep -o '^\(queued\|half\) ..\|^dropped.*}\|upgraded/TCP' lines
 #> hello
 #> queued SC
 #> half CR
+#> dropped PR {127}
+#> upgraded/TCP

@@ -277,6 +277,7 @@ internal sealed unsafe class TcpRules<TPoller>(
     /// </summary>
     private Outcome Upgrade(Stream* c, StreamRules? st, int backend)
     {
+        _accounts.Introduce(c);
         if (st is not null)
         {
             st.Upgraded = backend;

@@ -360,6 +360,7 @@ internal sealed unsafe class SessionAccounting
         bool never = http && c->RequestAt == 0; // what was never a request has nothing of one
         bool untaken = c->Backend < 0 && c->EndPhase == (byte)'C'; // no backend: it never was a stream's request
         bool tarpit = http && c->EndPhase == (byte)'T'; // its time counts as waiting, and the request's is not told
+        bool isDropped = c->EndCause == 'P' && c->Status == 0 && st is { Phase: > RulePhase.FrontendContent };
         var counters = _counters;
         var ends = (needs & LogNeeds.ServerAddresses) != 0 ? ServerEnds(c) : default;
         return new SessionLog
@@ -374,7 +375,7 @@ internal sealed unsafe class SessionAccounting
             Local = LocalOf(c, needs),
             RequestCookie = st?.RequestCookie,
             ResponseCookie = st?.ResponseCookie,
-            Captures = never ? null : st?.Captures,
+            Captures = never && !isDropped ? null : st?.Captures,
             Accepted = DateTimeOffset.UtcNow.AddMilliseconds(c->Begin - _shard.Now),
             HandshakeMs = c->HandshakeMs,
             IdleMs = http ? c->Begin - c->IdleFrom : 0,
@@ -667,7 +668,7 @@ internal sealed unsafe class SessionAccounting
         int level = proxy.LogSeparateErrors ? SessionLine.ErrorLevel : SessionLine.Level;
         var bind = _config.Binds[c->Bind];
         var client = Sockets.Read(&c->Address);
-        string from = client is null ? $"unix:{bind.Id}" : client.ToString();
+        string from = client is null ? $"unix:{bind.Id}" : $"{client.Address}:{client.Port}";
         string at = LocalTime.Now.AddMilliseconds(c->Begin - _shard.Now)
             .ToString("dd/MMM/yyyy:HH:mm:ss.fff", System.Globalization.CultureInfo.InvariantCulture);
         string name = bind.Name ?? bind.Id.ToString(System.Globalization.CultureInfo.InvariantCulture);
