@@ -201,7 +201,7 @@ public sealed partial class ServerOperations(
     {
         ref var slot = ref state.Servers[s.Config.Index];
         int weight = s.EffectiveWeight(now);
-        slot.InMaintenance = s.Health.InMaintenance;
+        (slot.InMaintenance, slot.IsDraining) = (s.Health.InMaintenance, s.Health.Draining);
         slot.HasEndedBackups &= s.Counts;
         slot.HasEndedSessions &= s.Health.InMaintenance || s.Health.State == OperationalState.Stopped;
         slot.Withheld = s.Health is { State: OperationalState.Starting, SlowStart: > 0 and var slow }

@@ -70,6 +70,9 @@ public unsafe struct ServerSlot
     /// <summary>Likewise it came up with <c>shutdown-backup-sessions</c>.</summary>
     [FieldOffset(62)]
     public bool HasEndedBackups;
+
+    [FieldOffset(63)]
+    public bool IsDraining;
 }
 
 /// <summary>The slots of all servers, by <c>ServerConfig.Index</c>.</summary>

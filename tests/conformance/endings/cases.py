@@ -14,7 +14,7 @@ COMMANDS = {
     "sets down": "set server {} health down",
     "sets maint": "set server {} state maint",
     "sets drain": "set server {} state drain",
-    "sets weight 0": "set server {} weight 0",
+    "sets weight 0": "set server {0} weight 0; wait 200ms; set server {0} weight 1",
     "shuts sessions": "shutdown sessions server {}",
 }
 

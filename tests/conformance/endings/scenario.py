@@ -191,6 +191,8 @@ class Scenario:
         peer.send(peer.request("GET", 0))
         if case.phase == "queue":
             self.arrived.wait(PATIENCE)
+            if case.client == "tcp":
+                peer.end("half-closes")  # Its place is free once the server has closed too.
             return self.connect()
         if (peer.read_headers(), peer.read(len(PART))) != ("200", PART):
             raise RuntimeError(f"the earlier request failed in {case}")

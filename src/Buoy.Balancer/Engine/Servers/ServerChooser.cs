@@ -350,7 +350,9 @@ internal sealed unsafe class ServerChooser
     /// </summary>
     public Stream* FirstStranded(Stream* c)
     {
-        if (c == null || HasAny(c->Backend))
+        // A weight of 0 is often a step of a change of weights, which the queue must outlast.
+        if (c == null || HasAny(c->Backend) || _config.Proxies[c->Backend].Servers.Any(
+            s => _servers[s.Index] is { Eligible: not 0, IsDraining: false }))
         {
             return null;
         }
