@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
@@ -61,6 +62,11 @@ public sealed partial class ControlPlane : IDisposable
             name => new LogBackend(state, name));
         state.Events = _logs.Event;
         state.Alerts = text => _logs.Message(-1, level: 1, text.Split('\n')[0]);
+        state.Guards.Write = text =>
+        {
+            state.Console?.Invoke(Language.Severity.Warning, text);
+            _logs.Message(-1, level: 4, text);
+        };
         foreach (var p in state.Config.Proxies)
         {
             var runtime = new ProxyRuntime(p);
@@ -166,6 +172,14 @@ public sealed partial class ControlPlane : IDisposable
     internal ServerOperations Operations => _operations;
 
     internal IReadOnlyList<ProxyRuntime> Proxies => _proxies;
+
+    internal ProxyRuntime? FindProxy(ProxySide side, string name) =>
+        State.Config.FindProxy(side, name) is { } found ? _proxies[found.Index] : null;
+
+    /// <summary>Commands may also name a proxy by its ID, with or without "#".</summary>
+    internal ProxyRuntime? FindProxyOrId(ProxySide side, string name) => FindProxy(side, name)
+        ?? (int.TryParse(name.TrimStart('#'), NumberStyles.None, CultureInfo.InvariantCulture, out int id)
+            && State.Config.FindProxy(side, id) is { } found ? _proxies[found.Index] : null);
 
     internal IReadOnlyList<ServerRuntime> Servers => _servers;
 
@@ -399,7 +413,7 @@ public sealed partial class ControlPlane : IDisposable
     {
         int slash = track.IndexOf('/');
         var backend = slash < 0
-            ? s.Backend : _proxies.First(p => p.Config.HasBackend && p.Config.Name == track[..slash]);
+            ? s.Backend : FindProxy(ProxySide.Backend, track[..slash])!;
         s.Tracked = backend.Servers.First(o => o.Config.Name == track[(slash + 1)..]);
         s.Tracked.Trackers.Add(s);
     }

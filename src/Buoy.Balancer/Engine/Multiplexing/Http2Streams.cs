@@ -125,6 +125,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     {
         var s = _wire.TakeServer(session.Carrier->Fd, session.Carrier->Server, kept: true);
         s->Flags = LinkFlags.Stream | LinkFlags.Connected | LinkFlags.WriteReady | LinkFlags.Hurries;
+        s->Set(LinkFlags.Reused, session is { Live: 0, Connection.Opened: > 0 });
         s->Mode = InMode.Head;
         var channel = NewChannel();
         _wire.Carry(s, channel);
@@ -261,6 +262,11 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
                     return;
                 case Http2EventKind.Failed:
+                    if (met.Code == ErrorCode.EnhanceYourCalm)
+                    {
+                        _shard.ReportGuard(connection.IsFlooded ? Guard.Http2Frames : Guard.Http2Headers, c);
+                    }
+
                     CountGlitches(session);
                     Count(c, ref connection.Counts);
                     _wire.ReleaseIn(c);
@@ -573,6 +579,9 @@ internal sealed unsafe class Http2Streams<TPoller>(
         Of(&c->Client).Connection.BeginLeaving();
         Of(&c->Client).Touch();
         c->Client.Flags |= LinkFlags.CloseAfter;
+
+        // A request may be on its way, however long the connection has been idle.
+        c->IdleFrom = c->IdleFrom > 0 ? _shard.Now : 0;
         _deadlines.Arm(c);
     }
 

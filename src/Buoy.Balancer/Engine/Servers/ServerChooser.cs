@@ -234,7 +234,8 @@ internal sealed unsafe class ServerChooser
             return false;
         }
 
-        int backend = _config.Proxies[c->Frontend].DefaultBackend ?? c->Frontend;
+        // Rules may choose another backend. They wait for the body themselves, once they know which.
+        int backend = _streams.Of(c) is null ? _config.Proxies[c->Frontend].DefaultBackend ?? c->Frontend : c->Frontend;
         return _config.Proxies[c->Frontend].BufferRequest || _config.Proxies[backend].BufferRequest
             || (_keyKinds[backend] == KeyKind.RequestAndBody
                 && HashKeys.WantsBody(_config.Proxies[backend], _head, _scratch));
@@ -343,6 +344,27 @@ internal sealed unsafe class ServerChooser
 
     /// <summary>Can the algorithm choose any server of a backend?</summary>
     public bool HasAny(int backend) => _pickers[backend]!.Any;
+
+    /// <summary>
+    /// The first stream of a queue, from this one on, that waits in vain because no server is left; else null.
+    /// </summary>
+    public Stream* FirstStranded(Stream* c)
+    {
+        // A weight of 0 is often a step of a change of weights, which the queue must outlast.
+        if (c == null || HasAny(c->Backend) || _config.Proxies[c->Backend].Servers.Any(
+            s => _servers[s.Index] is { Eligible: not 0, IsDraining: false }))
+        {
+            return null;
+        }
+
+        // A sticky client may still be sent to its own server.
+        while (c != null && c->Persist >= 0)
+        {
+            c = ServerQueue.Behind(c);
+        }
+
+        return c;
+    }
 
     /// <summary>Servers came, went, or changed their state.</summary>
     public void Renew() => _pickers = _plane.Pickers.Current;

@@ -263,6 +263,13 @@ internal sealed unsafe class SessionAccounting
 
     private static int StatusIn(StreamScope scope) => scope.IsResponse ? scope.Response.Status : -1;
 
+    /// <summary>
+    /// option dontlognull: the client has sent nothing. The bytes of a request that is incomplete or was refused unread
+    /// are not counted.
+    /// </summary>
+    private static bool IsNull(Stream* c) => c->BytesIn == 0 && c->Client.InLength == 0
+        && (!c->Has(StreamFlags.Http) || c->EndCause is 0 or (byte)'C' or (byte)'c');
+
     private static bool IsNoRequest(Stream* c) => c->Has(StreamFlags.Http) && c->RequestAt == 0;
 
     private SessionLog SoFar(Stream* c, LogNeeds needs = LogNeeds.None) => Describe(
@@ -317,8 +324,7 @@ internal sealed unsafe class SessionAccounting
         char cause = c->EndCause == 0 ? '-' : (char)c->EndCause;
         if ((proxy.DontLogNormal && !opening
                 && SessionLine.IsNormal(cause, c->Retries, c->Has(StreamFlags.Redispatched), c->Status))
-            || (proxy.DontLogNull && !early && c->BytesIn == 0 && c->BytesOut == 0
-                && c->EndCause is 0 or (byte)'C' or (byte)'c'))
+            || (proxy.DontLogNull && !early && IsNull(c)))
         {
             return;
         }
@@ -354,6 +360,7 @@ internal sealed unsafe class SessionAccounting
         bool never = http && c->RequestAt == 0; // what was never a request has nothing of one
         bool untaken = c->Backend < 0 && c->EndPhase == (byte)'C'; // no backend: it never was a stream's request
         bool tarpit = http && c->EndPhase == (byte)'T'; // its time counts as waiting, and the request's is not told
+        bool isDropped = c->EndCause == 'P' && c->Status == 0 && st is { Phase: > RulePhase.FrontendContent };
         var counters = _counters;
         var ends = (needs & LogNeeds.ServerAddresses) != 0 ? ServerEnds(c) : default;
         return new SessionLog
@@ -368,7 +375,7 @@ internal sealed unsafe class SessionAccounting
             Local = LocalOf(c, needs),
             RequestCookie = st?.RequestCookie,
             ResponseCookie = st?.ResponseCookie,
-            Captures = never ? null : st?.Captures,
+            Captures = never && !isDropped ? null : st?.Captures,
             Accepted = DateTimeOffset.UtcNow.AddMilliseconds(c->Begin - _shard.Now),
             HandshakeMs = c->HandshakeMs,
             IdleMs = http ? c->Begin - c->IdleFrom : 0,
@@ -661,7 +668,7 @@ internal sealed unsafe class SessionAccounting
         int level = proxy.LogSeparateErrors ? SessionLine.ErrorLevel : SessionLine.Level;
         var bind = _config.Binds[c->Bind];
         var client = Sockets.Read(&c->Address);
-        string from = client is null ? $"unix:{bind.Id}" : client.ToString();
+        string from = client is null ? $"unix:{bind.Id}" : $"{client.Address}:{client.Port}";
         string at = LocalTime.Now.AddMilliseconds(c->Begin - _shard.Now)
             .ToString("dd/MMM/yyyy:HH:mm:ss.fff", System.Globalization.CultureInfo.InvariantCulture);
         string name = bind.Name ?? bind.Id.ToString(System.Globalization.CultureInfo.InvariantCulture);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
@@ -22,11 +23,12 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
     public string? NameOf(string method, bool isConverter) =>
         (isConverter ? SampleRegistry.AllConverters.Select(static c => c.Name).Concat(runtime.Samples.Converters.Keys)
             : SampleRegistry.AllFetches.Select(static f => f.Name).Concat(runtime.Samples.Fetches.Keys))
-        .FirstOrDefault(name => name.Replace('.', '_').Replace('-', '_').Replace('+', '_') == method)
-        ?? Spellings(method).FirstOrDefault(name =>
-            IsBuoys(isConverter ? UnsupportedSamples.OfConverter(name) : UnsupportedSamples.OfFetch(name)));
+        .FirstOrDefault(name => name.Replace('.', '_').Replace('-', '_').Replace('+', '_') == method);
 
-    /// <summary>What Buoy lacks must be a method too: a call of nil would count as the script's error.</summary>
+    /// <summary>Has only HAProxy a fetch or a converter that scripts call so?</summary>
+    public static bool IsMissing(string method, bool isConverter) => Spellings(method).Any(name =>
+        IsBuoys(isConverter ? UnsupportedSamples.OfConverter(name) : UnsupportedSamples.OfFetch(name)));
+
     private static IEnumerable<string> Spellings(string method) =>
         Enumerable.Range(1, 3).Select(parts => string.Join('.', method.Split('_', parts)))
             .Append(method.Replace('_', '-'));
@@ -130,9 +132,9 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
             ? config.UserLists.FirstOrDefault(u => u.Name == name) : null;
         argument.Index = argument.Type switch
         {
-            ArgumentType.Frontend => config.Proxies.FirstOrDefault(p => p.HasFrontend && p.Name == name)?.Index,
-            ArgumentType.Backend => config.Proxies.FirstOrDefault(p => p.HasBackend && p.Name == name)?.Index,
-            ArgumentType.Server => config.Proxies.FirstOrDefault(p => p.HasBackend && p.Name == server[0])
+            ArgumentType.Frontend => config.FindProxy(ProxySide.Frontend, name)?.Index,
+            ArgumentType.Backend => config.FindProxy(ProxySide.Backend, name)?.Index,
+            ArgumentType.Server => config.FindProxy(ProxySide.Backend, server[0])
                 ?.Servers.FirstOrDefault(s => s.Name == server[1])?.Index,
             ArgumentType.Table => scope.State!.Tables.IndexOf(name) is >= 0 and var table ? table : null,
             _ => argument.Resolved is null ? null : -1,

@@ -226,7 +226,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
             ApplicationError = (long)error;
         }
 
-        return error == Http3Error.None;
+        return error == Http3Error.ExcessiveLoad ? EndFlood() : error == Http3Error.None;
     }
 
     /// <summary>False at the threshold.</summary>
@@ -249,7 +249,17 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
             frames--;
         }
 
-        return frames == 0 || Overload();
+        return frames == 0 || EndFlood();
+    }
+
+    private bool EndFlood()
+    {
+        if (Carrier != null)
+        {
+            Shard.Host.Shard.ReportGuard(Guard.Http3Frames, &Carrier->Client);
+        }
+
+        return Overload();
     }
 
     private bool Overload()
