@@ -114,7 +114,8 @@ public static class BuiltInAgents
             Time("drain_idle", "5min", "When idle draining connections are closed",
                 "Some clients, such as those of Kubernetes, keep one connection for ever. This long after a planned "
                     + "move, each draining connection is closed once it is idle for a second, and its client "
-                    + "reconnects to the active node. A value of drain_limit or more turns this off. "
+                    + "reconnects to the active node. An HTTP request under way is never idle. "
+                    + "A value of drain_limit or more turns this off. "
                     + "\"buoy drain --idle\" does so at once.") with
             {
                 IsReloadable = true,
