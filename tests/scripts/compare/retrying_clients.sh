@@ -28,7 +28,7 @@ observe() {
         status=$(curl -sk -o body "$first" --next -sk -o body -w '%{http_code}' -X "$method" "$second") || status="failed $?"
         echo "$port $status" ;;
       go) echo "$port $(./peer "$method" "$first" "$second")" ;;
-      *) echo "await send('$first'); document.querySelector('pre').append('\n$port ', await send('$second', '$method'), '\n')" >>page.html ;;
+      *) printf '%s\n' "await send('$first'); document.querySelector('pre').append('\n$port ', await send('$second', '$method'), '\n')" >>page.html ;;
     esac
   done >results
   echo '</script>' >>page.html

@@ -440,9 +440,7 @@ internal sealed unsafe partial class Wire<TPoller>(
 
     // The end.
 
-    /// <summary>
-    /// Closes the socket and gives back what the connection holds; the struct lives to the end of the turn.
-    /// </summary>
+    /// <summary>Closes the socket and frees what it holds; the struct lives to the end of the turn.</summary>
     public void Close(Link* c)
     {
         if (c->Has(LinkFlags.Dead))
