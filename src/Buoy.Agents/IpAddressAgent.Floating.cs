@@ -159,7 +159,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             }
 
             // Where another node is known to serve, the host refuses before it has made the rules its own.
-            if (Same(p).Count == 0)
+            if (Places.Same(p).Count == 0)
             {
                 LiftLeftRules(id, p);
             }
@@ -174,7 +174,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     /// and goes if somebody else has it by now. Without that daemon's rules it answers, and goes on so meanwhile.
     /// </summary>
     private Waiting? Adopt(AgentRequest request, IpAddressParameters p, LinkInfo link, Action<Outcome> end) =>
-        Same(p).Find(a => a.Interface == link.Index) is not { } there ? null
+        Places.Same(p).Find(a => a.Interface == link.Index) is not { } there ? null
             : StartGuarded(request, p, link, there.PrefixLength, outcome =>
                 end(outcome.Status == OperationStatus.Done && outcome.Rc != Ocf.Ok
                     ? outcome with { Rc = Ocf.NotRunning } : outcome),
@@ -200,10 +200,10 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         {
             return Up(request, p, end);
         }
-        else if (Place(p, out var link, out byte prefix) is null && IsGuarded(p, link))
+        else if (Places.Place(p, out var link, out byte prefix) is null && IsGuarded(p, link))
         {
             Know(id, p);
-            return StartGuarded(request, p, link, prefix, end, answers: Same(p).Count > 0);
+            return StartGuarded(request, p, link, prefix, end, answers: Places.Same(p).Count > 0);
         }
 
         end(new Outcome(Ocf.Ok));
@@ -222,7 +222,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         foreach (var (id, p) in _known.Where(k => HostOf(k.Key) is not { } host
             || (host is { IsOpen: false, Machine.IsStarted: false } && mayHaveChanged(k.Value))).ToList())
         {
-            var nowhere = Place(p, out var link, out byte prefix);
+            var nowhere = Places.Place(p, out var link, out byte prefix);
             _announcers!.NotePlace(id, nowhere?.Reason);
             if (nowhere is null && IsGuarded(p, link))
             {
@@ -279,7 +279,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     private bool PutBack(string id, IpAddressParameters p)
     {
         if (HostOf(id) is not { Answers: true, SharesInterface: false } host
-            || host.Kernel is not LinuxAddressKernel { CanBeSilent: true } kernel || Same(p).Count > 0)
+            || host.Kernel is not LinuxAddressKernel { CanBeSilent: true } kernel || Places.Same(p).Count > 0)
         {
             _links?.EndWait(id);
             return false;
@@ -401,7 +401,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             _node.Cluster?.SendStations();
             foreach (var (id, held) in _held.Where(h => HostOf(h.Key) is null).ToArray())
             {
-                if (Same(held.Parameters).Any(a => a.Interface == link.Index))
+                if (Places.Same(held.Parameters).Any(a => a.Interface == link.Index))
                 {
                     Announce(id, held, link, held.Parameters.ArpCount);
                 }

@@ -3,7 +3,6 @@ using Buoy.Agents.Fitness;
 using Buoy.Catalog;
 using Buoy.Linux;
 using Buoy.Network;
-using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Network.GuardHost;
 
@@ -22,9 +21,6 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     Outcome> report)
     : IAgent, IDisposable
 {
-    /// <summary>The kernel gives every network namespace's loopback interface this number.</summary>
-    private const int LoopbackIndex = 1;
-
     private const string RouteFlush = "/proc/sys/net/ipv4/route/flush";
     private readonly Dictionary<string, Held> _held = [];
     private readonly Dictionary<ushort, PacketSocket> _senders = [];
@@ -50,6 +46,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     public Action<string, string?> ReadinessChanged { get; set; } = static (_, _) => { };
 
     public FirstClients FirstClients => field ??= new FirstClients(loop, _node, _held.ContainsKey);
+
+    private AddressPlacement Places => field ??= new(Stack, _links!, () => _node?.Members.Count > 0);
 
     private NetworkStack Stack
     {
@@ -144,7 +142,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             options.Log(new AgentLogLine(request.ResourceId, "start", true, $"parameter {name} is unknown to IPaddr2"));
         }
 
-        if (Place(p, out var link, out byte prefix) is { } nowhere)
+        if (Places.Place(p, out var link, out byte prefix) is { } nowhere)
         {
             end(nowhere);
             return null;
@@ -156,9 +154,9 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             return null;
         }
 
-        if (IsLeftDown(p, link))
+        if (Places.IsLeftDown(p, link))
         {
-            end(new Outcome(Ocf.Error, $"interface {link.Name} is down", Transient: Until(p)));
+            end(new Outcome(Ocf.Error, $"interface {link.Name} is down", Transient: Places.Until(p)));
             return null;
         }
 
@@ -169,7 +167,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
         else if (p.CheckLink && !link.HasCarrier && !_links!.HasOtherUplink(p))
         {
-            end(new Outcome(Ocf.Error, $"interface {link.Name} has no carrier", Transient: Until(p)));
+            end(new Outcome(Ocf.Error, $"interface {link.Name} has no carrier", Transient: Places.Until(p)));
             return null;
         }
 
@@ -189,7 +187,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         Know(request.ResourceId, null);
         HostOf(request.ResourceId)?.Remove();
         _rules?.RemoveLeft(request.ResourceId, p.Address);
-        bool there = Same(p).Any(a => a.Interface == link.Index && a.PrefixLength == prefix);
+        bool there = Places.Same(p).Any(a => a.Interface == link.Index && a.PrefixLength == prefix);
         if (p is { ProbeFirst: true, IsIPv4: true } && !there && Announcer.Applies(link))
         {
             return AskFirst(request, p, link, prefix, end);
@@ -237,12 +235,12 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         {
             bool denied = e.Errno is 1 or 13;
             end(new Outcome(denied ? Ocf.NoPermission : Ocf.Error, $"{p.Address}/{prefix} on {link.Name}: {e.Message}",
-                Transient: denied ? null : Until(p)));
+                Transient: denied ? null : Places.Until(p)));
             return null;
         }
 
         var held = Hold(request.ResourceId, p);
-        if (p.IsIPv4 || Tentative(p) == false)
+        if (p.IsIPv4 || Places.Tentative(p) == false)
         {
             Announce(request.ResourceId, held, link, p.ArpCount);
             end(new Outcome(Ocf.Ok));
@@ -253,7 +251,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         var waiting = new Waiting(end);
         waiting.Look = () =>
         {
-            if (Tentative(p) is not { } tentative)
+            if (Places.Tentative(p) is not { } tentative)
             {
                 waiting.End(new Outcome(Ocf.Error, $"{p.Address} is a duplicate: another host on {link.Name} has it",
                     Transient: InUse(p)));
@@ -289,7 +287,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
 
         options.Splice?.Stopped(p.Address, request.Attributes.ContainsKey(AddressMove.Successor));
-        foreach (var address in Same(p))
+        foreach (var address in Places.Same(p))
         {
             removed |= Stack.Delete(address);
         }
@@ -337,11 +335,11 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             }
             else if (outcome.Rc == Ocf.Ok && !p.Announce.IsShared && _node.RunsElsewhere(id))
             {
-                Same(p).ForEach(a => Stack.Delete(a));
+                Places.Same(p).ForEach(a => Stack.Delete(a));
                 LiftLeftRules(id, p);
                 outcome = new Outcome(Ocf.NotRunning);
             }
-            else if (outcome.Rc == Ocf.Ok && Place(p, out var link, out _) is null && IsGuarded(p, link)
+            else if (outcome.Rc == Ocf.Ok && Places.Place(p, out var link, out _) is null && IsGuarded(p, link)
                 && Adopt(request, p, link, end) is { } adoption)
             {
                 return adoption;
@@ -381,11 +379,11 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         {
             // The stop may need the ring, which the address's subnet route would cut.
             kernel.SetAddress(false);
-            return Replaced(link = kernel.Link, p);
+            return Places.Replaced(link = kernel.Link, p);
         }
 
         bool waits = PutBack(id, p);
-        var found = Same(p);
+        var found = Places.Same(p);
         link = p.Nic is null ? null : Stack.Link(p.Nic);
         int? wanted = link?.Index;
         if (found.Count == 0)
@@ -416,22 +414,9 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
         return p.CheckLink && link is { } l && !_links!.IsUsable(id, p, l)
             ? new Outcome(Ocf.Error, $"interface {l.Name} {(l.IsUp ? "has no carrier" : "is down")}",
-                Transient: Until(p))
+                Transient: Places.Until(p))
             : new Outcome(Ocf.Ok);
     }
-
-    private Outcome Replaced(LinkInfo link, IpAddressParameters p) => new(Ocf.Error, link.IsPort
-        ? $"interface {link.Name} is a port of a bridge or bond, and has no address of its own"
-        : $"the node's address has moved from {link.Name} to another interface", Transient: Until(p));
-
-    /// <summary>A failure that is over when the address has an interface here, with a carrier.</summary>
-    private TransientFailure Until(IpAddressParameters p) => TransientFailure.Until(() =>
-        Place(p, out var link, out _) is null && !IsLeftDown(p, link)
-        && (!p.CheckLink || !link.IsUp || link.HasCarrier));
-
-    /// <summary>A cluster of one node sets it up again, as the script does: nobody else could serve.</summary>
-    private bool IsLeftDown(IpAddressParameters p, LinkInfo link) =>
-        p.CheckLink && _node?.Members.Count > 0 && _links!.WasSetDown(link);
 
     /// <summary>What the guard refused for a resource: see <see cref="InUse(IpAddressParameters)"/>.</summary>
     public TransientFailure? InUse(string resource) => _known.TryGetValue(resource, out var p) ? InUse(p) : null;
@@ -442,7 +427,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     /// </summary>
     private TransientFailure InUse(IpAddressParameters p) => new(tell =>
     {
-        if (Place(p, out var link, out _) is not null || !link.HasCarrier)
+        if (Places.Place(p, out var link, out _) is not null || !link.HasCarrier)
         {
             tell(false);
             return;
@@ -454,67 +439,6 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             CannotServe = _node?.Hosts.Any(h => p.Address.Equals(h.Kernel?.Address) && h.CannotServe) == true,
         };
     });
-
-    /// <summary>
-    /// All entries of the address, wherever they are; not on the loopback interface, where LVS real servers keep one.
-    /// </summary>
-    private List<AddressInfo> Same(IpAddressParameters p) =>
-        Stack.View.Find(p.Address).FindAll(a => (a.Interface != LoopbackIndex || p.Nic == "lo")
-            && (!Stack.IsOnlyOfItsLink(a) || Stack.Link(a.Interface)?.Name == p.Nic));
-
-    /// <summary>Whether the address is still being checked; null: it is gone or was found to be a duplicate.</summary>
-    private bool? Tentative(IpAddressParameters p)
-    {
-        var address = Same(p).FirstOrDefault();
-        return address is null || address.Flags.HasFlag(AddressFlags.DadFailed)
-            ? null : address.Flags.HasFlag(AddressFlags.Tentative);
-    }
-
-    /// <summary>Where the address belongs; an outcome: nowhere.</summary>
-    private Outcome? Place(IpAddressParameters p, out LinkInfo link, out byte prefix)
-    {
-        link = null!;
-        prefix = p.PrefixLength ?? 0;
-        if (p.Nic is { } nic)
-        {
-            if (Stack.Link(nic) is not { } named)
-            {
-                // Not "not configured": that would forbid the resource on the other nodes too, which may have it.
-                return new Outcome(
-                    Ocf.Error, $"parameter nic=\"{nic}\": this node has no such interface", Transient: Until(p));
-            }
-
-            if (Stack.IsReplaced(named, p.Address))
-            {
-                return Replaced(named, p);
-            }
-
-            link = named;
-            if (p.PrefixLength is not null)
-            {
-                return null;
-            }
-        }
-
-        var route = Stack.ConnectedRoute(p.Address, link?.Index);
-        if (p.Announce.IsBeyondSegment && (route is null || p.Announce.Kind == AnnounceKind.Route)
-            && (link ??= Stack.Uplinks(p.Address.AddressFamily) is [var uplink, ..] ? uplink : null!) is not null)
-        {
-            prefix = p.PrefixLength ?? (byte)(p.IsIPv4 ? 32 : 128);
-            return null;
-        }
-
-        if (route is null || (link ??= Stack.Link(route.Interface)!) is null)
-        {
-            string missing = p.Nic is null ? "nic" : "cidr_netmask";
-            return new Outcome(
-                Ocf.Error, $"parameter {missing} is not given, and no route but the default one covers {p.Address}",
-                Transient: Until(p));
-        }
-
-        prefix = p.PrefixLength ?? route.PrefixLength;
-        return null;
-    }
 
     private Held Hold(string resourceId, IpAddressParameters p)
     {

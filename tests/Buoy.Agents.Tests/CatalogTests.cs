@@ -18,6 +18,7 @@ public sealed class CatalogTests
         var balancer = new Noted();
         Assert.True(HaproxyParameters.Read(Bench.Request(AgentCatalog.Haproxy, "start") with { Attributes = balancer },
             new AgentExecutorOptions(), out failure) is not null, failure.Reason);
+        Assert.Null(OneBalancer.BalancerTuning.Read(balancer).Problem);
         Assert.Equal(Names(BuiltInAgents.Haproxy), balancer.Read.Order(StringComparer.Ordinal));
 
         static IEnumerable<string> Names(AgentDeclaration a) =>
@@ -65,7 +66,8 @@ public sealed class CatalogTests
 
         var reload = Run("reload-agent", "on");
         Assert.Equal(0, reload.Rc);
-        Assert.Equal(["reset_delay", "move_to_fittest", "protection"],
+        Assert.Equal(["guard", "guard_probes", "early_takeover", "reset_delay", "move_to_fittest", "protection",
+                "drain_limit", "drain_idle", "check_link_status"],
             BuiltInAgents.IpAddress.Parameters.Select(static p => p.Name).Except(reload.Definition!.NotReloadable!));
     }
 

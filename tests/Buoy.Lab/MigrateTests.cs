@@ -52,8 +52,8 @@ public sealed class MigrateTests
     [Fact]
     public void Addresses_BecomeResourcesBesideTheBalancer() => Assert.Equal("""
         property stonith-enabled=no serve-alone=true
-        primitive VI_1 ocf:heartbeat:IPaddr2 params ip=192.0.2.20 cidr_netmask=24 nic=eth0 meta resource-stickiness=1 op monitor interval=20s timeout=20s
-        primitive VI_1-2 ocf:heartbeat:IPaddr2 params ip=192.0.2.21 cidr_netmask=32 nic=eth1 op monitor interval=20s timeout=20s
+        primitive VI_1 ocf:heartbeat:IPaddr2 params ip=192.0.2.20 cidr_netmask=24 nic=eth0 reset_delay=3s meta resource-stickiness=1 op monitor interval=20s timeout=20s
+        primitive VI_1-2 ocf:heartbeat:IPaddr2 params ip=192.0.2.21 cidr_netmask=32 nic=eth1 reset_delay=3s op monitor interval=20s timeout=20s
         group VI_1-addresses VI_1 VI_1-2
         location VI_1-addresses-on-node1 VI_1-addresses 10100: node1
         location VI_1-addresses-on-node2 VI_1-addresses 10000: node2
@@ -164,7 +164,7 @@ public sealed class MigrateTests
     [InlineData("192.0.2.20/24 brd 192.0.2.255 label eth0:1 noprefixroute", "dont_track_primary",
         "broadcast=192.0.2.255 iflabel=1 noprefixroute=true check_link_status=false")]
     [InlineData("192.0.2.20", "garp_master_refresh 60",
-        "arp_count_refresh=1 meta resource-stickiness=100000 op monitor interval=60s")]
+        "arp_count_refresh=1 early_takeover=false meta resource-stickiness=100000 op monitor interval=60s")]
     [InlineData("2001:db8::20", "", "preferred_lft=0 nodad=true")]
     [InlineData("2001:db8::20 preferred_lft 30", "", "preferred_lft=30 nodad=true")]
     public void Options_OfAnAddress_AreCarriedOver(string address, string more, string parameters)

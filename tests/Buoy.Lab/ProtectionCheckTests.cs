@@ -19,10 +19,17 @@ public sealed class ProtectionCheckTests
     public void Backend_ThatIsProtectedOrNotMeantToBe_IsNotNamed(string mode, string lines) =>
         Assert.Empty(Check(mode, lines));
 
+    [Theory]
+    [InlineData(Database, "on")]
+    [InlineData("server s 192.0.2.9:80", "auto")]
+    public void Backend_ThatTheDefaultLeavesOut_IsNamedWithTheCommand(string lines, string mode) => Assert.Equal(
+        $"if their servers accept 192.0.2.1 as a client: 'crm resource param vip set protection {mode}'",
+        Assert.Single(Check("", lines)).Advice);
+
     [Fact]
     public void Backend_ThatAutoLeavesOut_IsNamedWithTheWayToProtectIt()
     {
-        var trap = Assert.Single(Check("", Database));
+        var trap = Assert.Single(Check("auto", Database));
         Assert.StartsWith("protection=auto leaves b out, because it uses PostgreSQL's port 5432", trap.Text,
             StringComparison.Ordinal);
         Assert.Equal("let its servers accept 192.0.2.1 as a client, then 'crm resource param vip set protection on'",

@@ -66,7 +66,7 @@ public sealed class NewerFilesTests : IDisposable
     }
 
     [Fact]
-    public void Entry_OfAnEarlierRelease_LosesByTheTimeAlone()
+    public void ListEntry_OfAnEarlierRelease_OutlivesTheUpgrade()
     {
         _c[0].Run($"set map {_map} k command");
         _c.Settle();
@@ -78,7 +78,7 @@ public sealed class NewerFilesTests : IDisposable
         entries.ForEach(_c.Hubs[1].Publish);
         WriteFile("second");
         _c.Restart(1);
-        Assert.Equal(["k second"], Lines(1));
+        Assert.Equal(["k command"], Lines(1));
     }
 
     private IEnumerable<string> Lines(int node) => _c[node].Run($"show map {_map}").Trim().Split('\n')

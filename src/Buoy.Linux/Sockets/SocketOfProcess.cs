@@ -14,9 +14,9 @@ public static partial class SocketOfProcess
     /// Tells other processes that a request is under way on a non-blocking socket, however silent it is. The mark is a
     /// timeout, which has no effect there. It needs no link between the processes, so it outlives a daemon.
     /// </summary>
-    public static unsafe void MarkBusy(int fd)
+    public static unsafe void MarkBusy(int fd, bool isBusy = true)
     {
-        long* timeout = stackalloc long[] { BusyMark, 0 };
+        long* timeout = stackalloc long[] { isBusy ? BusyMark : 0, 0 };
         _ = DataSyscalls.setsockopt(fd, DataSyscalls.SOL_SOCKET, ReceiveTimeout, timeout, 2 * sizeof(long));
     }
 

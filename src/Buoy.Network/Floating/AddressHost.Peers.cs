@@ -190,7 +190,7 @@ public sealed partial class AddressHost
             }
         }
 
-        if (m.Watch.IsInTouch && m.Watch.Outlook(Obstacle(Plan), Facts(p), Now) is var outlook
+        if (m.Watch.IsInTouch && m.Watch.Outlook(_node.Obstacle(Plan), Facts(p), Now) is var outlook
             && outlook != _details.Outlook)
         {
             (_details, _hasNews) = (_details with { Outlook = outlook }, true);

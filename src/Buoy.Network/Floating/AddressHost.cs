@@ -47,11 +47,7 @@ public sealed partial class AddressHost
     public AddressSettings? Settings
     {
         get => _parts?.Settings;
-        set
-        {
-            _parts?.Settings = value ?? _parts.Settings;
-            _parts?.Guard.Use(_parts.Settings.Guard);
-        }
+        set => _parts?.Guard.Use((_parts.Settings = value ?? _parts.Settings).Guard);
     }
 
     public string Resource { get; }
@@ -370,7 +366,7 @@ public sealed partial class AddressHost
             IsPreparingDrain = _forwarder.IsPreparingDrain(machine, p.Kernel),
             MayRenew = _node.Denied is null,
             AllowsEarly = plan.NoEarly is null && _node.Beats,
-            MayTakeEarly = Obstacle(plan) is null,
+            MayTakeEarly = _node.Obstacle(plan) is null,
             Neighbours = _neighbours.Verdict(now, p.Guard.State == GuardState.Probing),
             HearsNeighbours = _neighbours.IsRecent(now),
             HasWitness = _node.HasWitness,
@@ -393,9 +389,6 @@ public sealed partial class AddressHost
             Members = _node.Members,
         };
     }
-
-    private string? Obstacle(AddressPlan plan) => plan.NoEarly ?? plan.NotNext
-        ?? (plan.Balancer is { } balancer ? _node.Balancers?.Obstacle(balancer) : null);
 
     private bool Open(Parts p)
     {

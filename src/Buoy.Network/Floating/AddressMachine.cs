@@ -224,7 +224,9 @@ public sealed partial class AddressMachine(
             Note(AddressNotice.Displaced, $"{address} is released: another node has taken over");
             if (IsStarted && _facts.MovesToFittest && seen.Server is not { Status.IsStarted: true })
             {
-                (StalledAgainAt, _replacedAt) = (_now - _replacedAt < RememberMs ? _now : StalledAgainAt, _now);
+                // Without a stall of its own, it may be the other node's link that flaps.
+                bool isAgain = _now - _replacedAt < RememberMs && _now - _wokeAt < DecideMs;
+                (StalledAgainAt, _replacedAt) = (isAgain ? _now : StalledAgainAt, _now);
             }
 
             Release(default);

@@ -204,8 +204,8 @@ public sealed partial class AddressNode
         }
 
         // No client has one of the IPv6 addresses that are as small as an IPv4 address (RFC 4291 section 2.5.5.1).
-        static DrainingAddress Report(AddressHost host, uint node, AddressStatus s, AddressDetails d) => new(
-            host.Resource, node, d.Connections, d.LeftMs, !s.Drains,
+        DrainingAddress Report(AddressHost host, uint node, AddressStatus s, AddressDetails d) => new(
+            host.Resource, node, d.Connections, d.LeftMs, !s.Drains && (s.Answers || Denied is null),
             [.. d.Clients.Select(static f => f.Address(v4: f.Client <= uint.MaxValue))]);
     }
 
@@ -312,4 +312,8 @@ public sealed partial class AddressNode
     private IEnumerable<AddressMachine> Behind(string balancer) => _all
         .Where(h => (PlanOf(h.Resource).Balancer ?? balancer) == balancer).Select(static h => h.Machine)
         .OfType<AddressMachine>();
+
+    /// <summary>Why this node may not take an address over early; null if it may.</summary>
+    internal string? Obstacle(AddressPlan plan) => plan.NoEarly ?? plan.NotNext
+        ?? (plan.Balancer is { } balancer ? Balancers?.Obstacle(balancer) : null);
 }

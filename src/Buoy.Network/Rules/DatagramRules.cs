@@ -21,10 +21,11 @@ internal static class DatagramRules
     public static void Add(NftTable t, uint node)
     {
         t.DynamicSet(Asked, AskedMs, NftTable.AddressKey(t.IsV4), NftTable.PortKey);
-        t.DynamicSet(Quic, QuicMs, NftTable.PortKey);
+        t.DynamicSet(Quic, QuicMs, NftTable.AddressKey(t.IsV4), NftTable.PortKey);
         t.Rule(LeaseRules.In).Is(Protocol, Udp).Update(Asked, AskedMs, t.To, ToPort);
-        QuicRules.OfNode(() => t.Rule(LeaseRules.In), node).ForEach(static r => r.Update(Quic, QuicMs, ToPort));
+        QuicRules.OfNode(() => t.Rule(LeaseRules.In), node).ForEach(r => r.Update(Quic, QuicMs, t.To, ToPort));
         t.Rule(LeaseRules.Out).Is(Protocol, Udp).In(LeaseRules.Draining, t.From)
-            .IsNot(OutLink, LocalRules.LoopbackIndex).NotIn(Asked, t.From, FromPort).NotIn(Quic, FromPort).Drop();
+            .IsNot(OutLink, LocalRules.LoopbackIndex).NotIn(Asked, t.From, FromPort)
+            .NotIn(Quic, t.From, FromPort).Drop();
     }
 }

@@ -162,10 +162,13 @@ internal sealed class KeepalivedResources
     {
         string text = string.Join('\n', subjects.Select(s => KeepalivedScripts.Text(s, _directory)));
         bool hasChecks = _file.All().Any(static s => s.Name is "track_script" or "track_process");
+
+        // A second instance is often another service's.
+        bool isOnlyService = !hasChecks && _file.All().Count(static s => s.Name == "vrrp_instance") == 1;
         return _haproxy.IsStateless ? "its service has no data (--stateless)"
             : KnownServices.WithoutData(text) is { } name ? $"its service is {name}, which has no data"
             : _balances && subjects is [] ? "its service is the balancer, which has no data"
-            : _haproxy.HasListener && !hasChecks ? "its service is this machine's HAProxy, which has no data" : null;
+            : _haproxy.HasListener && isOnlyService ? "its service is this machine's HAProxy, which has no data" : null;
     }
 
     private static string? Interface(KeepalivedStatement instance, KeepalivedStatement address) =>

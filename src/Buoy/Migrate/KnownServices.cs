@@ -13,7 +13,7 @@ internal static partial class KnownServices
         Stateless().Match(text) is { Success: true } found && !Stores().IsMatch(text) ? found.Value : null;
 
     [GeneratedRegex("(?<![a-z])(haproxy|nginx|openresty|apache2|httpd|lighttpd|caddy|traefik|envoy|varnishd?|squid"
-        + "|named|bind9|unbound|dnsmasq|dnsdist|coredns|kresd|pdns|pihole|apiserver)(?![a-z])",
+        + "|named(?! +[a-z$])|bind9|unbound|dnsmasq|dnsdist|coredns|kresd|pdns|pihole|apiserver)(?![a-z])",
         RegexOptions.IgnoreCase)]
     private static partial Regex Stateless();
 

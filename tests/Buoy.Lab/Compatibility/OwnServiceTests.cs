@@ -17,6 +17,7 @@ public sealed class OwnServiceTests
     [InlineData("pgrep pihole-FTL", "2", false, " reset_delay=6s drain_limit=30min meta")]
     [InlineData("pgrep mysqld", "1", false, " early_takeover=false meta")]
     [InlineData("check nginx redis", "1", false, " early_takeover=false meta")]
+    [InlineData("echo no process named minio", "1", false, " early_takeover=false meta")]
     [InlineData("pgrep renamed", "1", false, " early_takeover=false meta")]
     [InlineData("pgrep mysqld", "0.1", false, " reset_delay=300ms meta")]
     [InlineData("pgrep shop", "1", true, " reset_delay=3s drain_limit=30min meta")]
@@ -68,6 +69,38 @@ public sealed class OwnServiceTests
         Assert.Contains(expected, lines["planned move, cluster stop"]);
         Assert.StartsWith("for ever", lines["the service dies"]);
         Assert.Equal(isEarly, EarlyPolicy.Refusal(cib.Root, "vip", out _) is null);
+    }
+
+    [Theory]
+    [InlineData("-INFINITY", 0, "sick", true)]
+    [InlineData("-INFINITY", 0, "well", false)]
+    [InlineData("20", 1, "sick", true)]
+    [InlineData("20", 1, "well", false)]
+    [InlineData("-INFINITY", 1, "sick", false)]
+    public void FailedCheck_ForbidsTheDrain_IfItCountsAgainstTheNode(string score, int value, string node, bool forbids)
+    {
+        static string State(string name, int result) => $"<node_state uname='{name}'><transient_attributes>"
+            + $"<nvpair name='alive' value='{result}'/></transient_attributes></node_state>";
+        Assert.Equal(forbids, Cluster.Controller.Fitness.ServiceChecks.ForbidDrain(System.Xml.Linq.XElement.Parse($"""
+            <cib><configuration><resources><primitive id="alive" class="ocf" provider="buoy" type="Check"/>
+            <group id="all"><primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2"/></group></resources>
+            <constraints><rsc_location rsc="all"><rule score="{score}">
+            <expression attribute="alive" operation="not_defined"/>
+            <expression attribute="alive" operation="eq" value="{value}"/></rule></rsc_location></constraints>
+            </configuration><status>{State("sick", 0)}{State("well", 1)}</status></cib>
+            """), "vip", node));
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void Instances_WithoutChecks_AreHaproxysOnlyIfThereIsOne(int count, bool mayHaveData)
+    {
+        string file = string.Concat(Enumerable.Range(1, count).Select(static i =>
+            $"vrrp_instance v{i} {{\ninterface eth0\nvirtual_ipaddress {{ 192.0.2.2{i} }}\n}}\n"));
+        var plan = MigrateCommand.Plan(
+            [("keepalived.conf", file)], ["lb1=192.0.2.11", "lb2=192.0.2.12"], new(HasListener: true));
+        Assert.Equal(mayHaveData, plan.ClusterCrm.Contains("early_takeover=false"));
     }
 
     private static IMigrationPlan Plan(string check, string interval, HaproxyService service, string more = "") =>

@@ -174,3 +174,18 @@ def test_only_the_clients_of_the_address_that_moves_leave(start):
     first.buoy("crm", "-w", "resource", "move", "one", second.name)
     until("the client has followed", lambda: ask(moving) == second.name)
     assert ask(staying) == first.name and staying.sock
+
+
+def test_drain_idle_closes_a_connection_whose_download_has_ended(pair):
+    with socket.create_server((HERE, 7009)) as server, socket.create_connection((VIP, 80), 30) as client:
+        server.settimeout(30)
+        previous = pair.active
+        client.sendall(b"GET /slow HTTP/1.1\r\nhost: x\r\n\r\n")
+        (far := server.accept()[0]).recv(999)
+        far.sendall(b"HTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\n")
+        assert b" 200 " in client.recv(999)
+        pair.move()
+        far.sendall(b"x")
+        assert client.recv(1) == b"x"
+        previous.buoy("drain", "--idle")
+        assert is_closed(client)

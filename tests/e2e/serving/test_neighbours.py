@@ -82,13 +82,14 @@ def test_standing_neighbours():
                    f"tcp dport {PORTS['tcp']} reject with tcp reset", table="ip firewall")
 
     site, first, second = start(prepare, servers="masqueraded")
-    client, _held = clients(site), hold_drain(site, first)
+    client, held = clients(site), hold_drain(site, first)
     client.open(["echo", "echo", "echo", "watch", "watch", "watch"])
     require(10, lambda: re.search(r"\):\s+[1-9]\d* of", first.shell("crm status")), "a connection is protected")
     move(site, first)
     moved = now()
     time.sleep(6)
     assert first.name in second.shell("buoy drain")
+    del held
     seen = client.end()
     assert (seen.failed, {c.why for c in seen.connections}) == ([], {""})
     assert sum(at > moved for times in seen.served.values() for at in times) > 50
@@ -113,7 +114,7 @@ def test_published_port_during_a_drain(published):
                    f"dnat ip to {site.address(PODS, 2)}", kind="nat", priority=-100)
 
     site, active, standby = start(*[publish] * (published == "before"), servers="nodes", clients="masqueraded")
-    client, _held = clients(site), hold_drain(site, active)
+    client, held = clients(site), hold_drain(site, active)
     move(site, active)
     time.sleep(1)
     if published == "later":
@@ -122,6 +123,7 @@ def test_published_port_during_a_drain(published):
     time.sleep(5)
     assert client.end().failed == []
     assert ("packets 0 " in site.pods[standby].run("nft", "list ruleset")) == (published == "before")
+    del held
 
 
 @pytest.mark.parametrize("addressing", ["ipv4", "ipv6"])
@@ -192,9 +194,10 @@ def test_udp_service_on_a_draining_node_falls_silent(addressing):
     server, client = (host.socket(site.floating[0], socket.SOCK_DGRAM) for host in (active, site.client))
     server.bind((site.floating[0], 1194))
     client.sendto(b"hello", (site.floating[0], 1194))
-    (_, peer), _held = server.recvfrom(99), hold_drain(site, active)
+    (_, peer), held = server.recvfrom(99), hold_drain(site, active)
     time.sleep(3)
     assert is_heard()
     move(site, active)
     require(5, lambda: not is_heard(), "the previous node is silent")
     assert active.name in active.shell("buoy drain")
+    del held

@@ -72,6 +72,7 @@ def test_lost_quorum_only_silences_the_node(choices):
     with site.front.dropping("ip protocol udp"):
         require(30, lambda: not re.search(r"Started", active.shell("crm status")), "the resources are stopped")
         assert site.owners() == []
+        assert "still answers" not in active.attempt("buoy drain; buoy status")[1]
     time.sleep(15)
     assert_kept(client, may_fail=True)
 
@@ -81,12 +82,22 @@ def test_node_that_stalls_again_does_not_get_the_address_back():
     for owner in active, standby:
         active.freeze(True)
         require(5, lambda: site.owners() == [standby], "the standby takes over", 0.02)
+        time.sleep(0.6)
         active.freeze(False)
         time.sleep(4)
         assert site.owners() == [owner]
     assert re.search(rf"IPaddr2\):\s+Started {standby.name}", standby.shell("crm status"))
     assert "has stalled" in standby.attempt("buoy status")[1]
     assert_kept(client, may_fail=True)
+
+
+def test_standby_whose_link_flaps_does_not_keep_the_address():
+    site, active, standby, _ = with_clients()
+    for _ in range(3):
+        with site.front.blocked(standby):
+            time.sleep(2)
+        time.sleep(5)
+    assert site.owners() == [active]
 
 
 def test_interface_that_was_set_down_stays_down():

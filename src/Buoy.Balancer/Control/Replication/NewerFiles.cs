@@ -35,15 +35,18 @@ internal sealed class NewerFiles(
         }
 
         bool isNewer = source.ChangedAt > stamp;
-        if (isNewer && source.IsOwnFile && !journal.Below(source.Key).Any())
+        if (isNewer && source.IsOwnFile && !IsList(change.Key) && !journal.Below(source.Key).Any())
         {
-            // A release up to 0.4.0 has made the entry, so only the time can decide.
+            // A release up to 0.4.0 has made the entry, so only the time can decide. That is no reason to drop
+            // what may deny a client, but a renewed certificate must win.
             Record(source, UnknownVersion);
         }
 
         Note(change);
         return isNewer && journal.Below(source.Key).Any(e => e.Key != source.Key + Journal.KeyOf(source.Version));
     }
+
+    private static bool IsList(string key) => key.Split(Journal.Separator) is ["list", ..];
 
     private static bool IsHealth(string key) => key.Split(Journal.Separator) is ["server", _, "health", _];
 

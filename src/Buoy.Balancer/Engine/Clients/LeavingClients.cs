@@ -63,6 +63,15 @@ internal sealed unsafe class LeavingClients(ShardContext shard)
         c->Client.Flags |= c->Has(StreamFlags.Answered) ? LinkFlags.None : LinkFlags.CloseAfter;
     }
 
+    /// <summary>Its response has ended and the connection stays, so <c>drain_idle</c> may close it.</summary>
+    public void OnIdle(Stream* c)
+    {
+        if (Contains(c))
+        {
+            SocketOfProcess.MarkBusy(c->Client.Fd, isBusy: false);
+        }
+    }
+
     /// <summary>
     /// No server can be reached for a kept connection, which may be why the address has moved. If the connection closes
     /// without a response, the client repeats its request on the active node.

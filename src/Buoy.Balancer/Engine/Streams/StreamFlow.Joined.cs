@@ -298,6 +298,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
 
     private void NextRequest(Stream* c)
     {
+        _shard.Leaving.OnIdle(c);
         c->Flags = (c->Flags | StreamFlags.NotFirst)
             & ~(StreamFlags.Answered | StreamFlags.Redispatched | StreamFlags.Complete | StreamFlags.HeadRequest);
         c->State = StreamState.Request;

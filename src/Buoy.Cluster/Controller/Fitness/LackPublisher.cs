@@ -69,7 +69,7 @@ internal sealed class LackPublisher
             var need = new Need(host.Resource, NodeLack.Stalls);
             if (_node.Clock.Now - host.Machine!.StalledAgainAt < StallsMs)
             {
-                _node.Fitness.Fail(need, "it has stalled or lost contact again, and another node had to take over",
+                _node.Fitness.Fail(need, "it has stalled again, and another node had to take over",
                     Certainty.Certain, servesSome: !host.Machine.LeavesItThere);
             }
             else

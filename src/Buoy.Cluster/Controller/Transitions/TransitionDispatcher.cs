@@ -182,7 +182,8 @@ internal sealed class TransitionDispatcher(
     /// Tells the agents of a moving address where it goes: what they do until it is there is their matter.
     /// </summary>
     private GraphAction WithSuccessor(GraphAction action) =>
-        (_run!.SuccessorOf(action) ?? (AwaitsQuorum(action) ? action.Node : null)) is not { } to ? action : action with
+        (_run!.SuccessorOf(action) ?? (AwaitsQuorum(action) ? action.Node : null)) is not { } to
+        || Fitness.ServiceChecks.ForbidDrain(desk.Cib.Root, action.Resource!.Id, action.Node) ? action : action with
         {
             Attributes = new Dictionary<string, string>(action.Attributes) { [AddressMove.Successor] = to },
         };
