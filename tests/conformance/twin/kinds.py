@@ -88,7 +88,8 @@ class Subject:
             return "log: a line is lost"
         if self.statuses[1] == "500" and self.theirs and lacks_target(self.theirs[0]):
             return "(500 where HAProxy sends a request without a target)"
-        if request.get("how") == "silence" and not self.statuses[0] and self.statuses[1] == "502":
+        server_fails = request.get("how") in ("silence", "garbage", "cut")
+        if server_fails and not self.statuses[0] and self.statuses[1] == "502":
             return "(502 where HAProxy closes without a response)"
         if part == "log" and request.get("phase") in ("unnoticed", "down") and failed_alike(d):
             return "(log: which dead server was tried last)"
