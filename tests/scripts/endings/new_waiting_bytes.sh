@@ -42,13 +42,15 @@ cat <&4; cat <&5; exec 3<&-
 # shellcheck disable=SC2154 # serve sets it
 kill -STOP "$p"; until_true eval "! ps -Lo state= $p | grep -qv T"
 exec 3<>/dev/tcp/127.0.0.1/8003; printf 'GET / HTTP/1.0\r\n\r\n' >&3
-kill -CONT "$p"; tail -1 <&3; exec 3<&-
+exec 4<>/dev/tcp/127.0.0.1/8002; echo hello >&4
+kill -CONT "$p"; cat <&4 2>/dev/null; tail -1 <&3; exec 3<&-
 
 for request in '' 'GET / HT'; do printf %s "$request" | socat -t 30 - TCP:127.0.0.1:8004 >/dev/null; done
 code 8005 >/dev/null & until_true grep -q ^dropped lines
 echo junk | socat -t 30 - TCP:127.0.0.1:8006 >/dev/null
 finish; grep -o '^\(queued\|half\) ..\|^dropped.*}\|upgraded/TCP' lines
 #> hello
+#> queued SC
 #> queued SC
 #> half CR
 #> dropped PR {127}

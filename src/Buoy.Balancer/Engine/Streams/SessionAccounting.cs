@@ -268,7 +268,15 @@ internal sealed unsafe class SessionAccounting
     /// are not counted.
     /// </summary>
     private static bool IsNull(Stream* c) => c->BytesIn == 0 && c->Client.InLength == 0
-        && (!c->Has(StreamFlags.Http) || c->EndCause is 0 or (byte)'C' or (byte)'c');
+        && (c->Has(StreamFlags.Http) ? c->EndCause is 0 or (byte)'C' or (byte)'c' : !FailedUnread(c));
+
+    /// <summary>A stream may fail in the turn of its accept, before the poller has delivered its bytes.</summary>
+    private static bool FailedUnread(Stream* c)
+    {
+        byte first;
+        return c->EndPhase == 'C' && !c->Client.Has(LinkFlags.Channeled)
+            && DataSyscalls.recv(c->Client.Fd, &first, 1, DataSyscalls.MSG_PEEK) > 0;
+    }
 
     private static bool IsNoRequest(Stream* c) => c->Has(StreamFlags.Http) && c->RequestAt == 0;
 
