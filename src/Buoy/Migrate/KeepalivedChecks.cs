@@ -81,9 +81,12 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
         return found;
     }
 
-    /// <summary>A backup preempts only after three advertisements with the lower priority.</summary>
-    private static string Dampen(KeepalivedStatement tracker) =>
-        $" dampen={Time(3 * (tracker.Find("advert_int")?.Milliseconds() ?? 1000))}";
+    /// <summary>A backup preempts no sooner than two advertisements and its skew time after a priority fell.</summary>
+    private static string Dampen(KeepalivedStatement tracker)
+    {
+        int ms = tracker.Find("advert_int")?.Milliseconds() ?? 1000;
+        return $" dampen={Time((2 * ms) + Math.Min(ms, 1000))}";
+    }
 
     /// <summary>The check succeeds while the file is missing or holds 0.</summary>
     private TrackedCheck? TrackedFile(KeepalivedStatement entry, KeepalivedStatement tracker)

@@ -9,7 +9,7 @@ namespace Buoy.Migrate;
 /// </summary>
 internal sealed class KeepalivedTimers
 {
-    private const int DefaultTokenMs = 3000;
+    private const int DefaultTokenMs = 3000, SkewMs = 600;
     private readonly List<(KeepalivedStatement Instance, string? NoData, bool HasScripts)> _units = [];
 
     /// <summary>What was decided for each floating IP, in whole lines.</summary>
@@ -19,7 +19,8 @@ internal sealed class KeepalivedTimers
                 + "connections. If it has none, add --stateless.")
         + $" {Takeover(u.Instance, u.NoData, u.HasScripts)}\n"));
 
-    private int TokenMs => _units.Select(static u => WaitMs(u.Instance)).Append(DefaultTokenMs).Max();
+    private int TokenMs => _units.Select(static u => LongestWaitMs(u.Instance, u.NoData))
+        .Append(DefaultTokenMs).Max();
 
     /// <summary>Parameters of an instance's floating IPs, each with a blank before it.</summary>
     /// <param name="noData">How it is known that its service has no data; null: it is not.</param>
@@ -36,6 +37,10 @@ internal sealed class KeepalivedTimers
     private static int WaitMs(KeepalivedStatement instance) =>
         3 * (instance.Find("advert_int")?.Milliseconds() is > 0 and <= 255_000 and var ms ? ms : 1000);
 
+    /// <summary>With data, VRRP's skew time counts too: about 0.6 s at the usual priorities.</summary>
+    private static int LongestWaitMs(KeepalivedStatement instance, string? noData) =>
+        WaitMs(instance) + (noData is null ? Math.Min(WaitMs(instance) / 5, SkewMs) : 0);
+
     private static bool MayBeEarly(KeepalivedStatement instance, string? noData) =>
         noData is not null || WaitMs(instance) <= AddressTimes.TakeMs;
 
@@ -45,7 +50,8 @@ internal sealed class KeepalivedTimers
         int ms = isEarly ? AddressTimes.TakeMs : TokenMs;
         return $"After a crash it is taken over in about {Time(ms)}"
             + (hasScripts ? ", because its notify scripts or routes wait for the cluster." : ".")
-            + (ms <= WaitMs(instance) ? "" : $" That is slower than the {Time(WaitMs(instance))} of its advert_int"
-                + (isEarly ? "." : "; a lower token in corosync.conf shortens it."));
+            + (ms <= LongestWaitMs(instance, noData) ? ""
+                : $" That is slower than the {Time(WaitMs(instance))} of its advert_int"
+                    + (isEarly ? "." : "; a lower token in corosync.conf shortens it."));
     }
 }

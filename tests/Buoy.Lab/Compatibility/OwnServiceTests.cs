@@ -43,8 +43,12 @@ public sealed class OwnServiceTests
         Assert.Equal(isSlower, Plan(check, interval, default, more).Advice.Contains("advert_int"));
 
     [Fact]
-    public void Token_IsNoShorterThanThreeAdvertisements() =>
-        Assert.Contains("token: 15000\n", Plan("pgrep mysqld", "5", default).CorosyncConf);
+    public void WeightedCheck_WaitsNoLongerThanKeepalived() =>
+        Assert.Contains(" dampen=11s ", Plan("true\"\nweight \"-20", "5", default).ClusterCrm);
+
+    [Fact]
+    public void Token_IsNoShorterThanThreeAdvertisementsAndTheSkew() =>
+        Assert.Contains("token: 15600\n", Plan("pgrep mysqld", "5", default).CorosyncConf);
 
     [Theory]
     [InlineData("", "", "open connections of vip end", true)]
