@@ -16,8 +16,8 @@ internal enum RulePhase : byte
     FrontendContent,
     Frontend,
     FrontendRedirect,
-    BackendContent,
     BackendBody,
+    BackendContent,
     Backend,
     BackendRedirect,
 

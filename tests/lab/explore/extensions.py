@@ -23,8 +23,9 @@ GLOBAL = {"lua": "  lua-load /etc/haproxy/gate.lua\n"}
 # They continue the file's last section.
 LINES = {
     "lua": "  tcp-request inspect-delay 5s\n  tcp-request content lua.gate\n" + REQUIRE_VERDICT,
-    "spoe": "  filter spoe engine waf config /etc/haproxy/waf.conf\n  tcp-request content send-spoe-group waf request\n"
-            + REQUIRE_VERDICT + "backend agents\n  server a 127.0.0.1:9000\n",
+    "spoe": "  filter spoe engine waf config /etc/haproxy/waf.conf\n  tcp-request inspect-delay 5s\n"
+            "  tcp-request content send-spoe-group waf request\n"
+            + REQUIRE_VERDICT + "backend agents\n  mode spop\n  server a 127.0.0.1:9000\n",
     "fastcgi": "  use_backend php\nbackend php\n  mode http\n  use-fcgi-app php\n  server p 127.0.0.1:9000 proto fcgi\n"
                "fcgi-app php\n  docroot /etc\n  set-param SCRIPT_FILENAME /etc/relay.php\n",
 }

@@ -34,6 +34,9 @@ internal unsafe interface IMessageChannel : IChannel
     /// <summary>The server has not processed the request, so it may be sent again.</summary>
     bool IsRefused { get; }
 
+    /// <summary>That is certain. A proxy also refuses a stream whose own server may have run the request.</summary>
+    bool IsUnread => false;
+
     /// <summary>The client has its whole response and still uploads, and no server has asked it to stop.</summary>
     bool IsUploading { get; }
 

@@ -203,7 +203,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
             return next;
         }
 
-        if (c->Client.Has(LinkFlags.Stream) && _path.IsRefused(c))
+        if (c->Has(StreamFlags.NotFirst) && _path.IsRefused(c))
         {
             // The client gets the refusal, and may try again itself. A 502 would say that it may have been processed.
             CountResponseError(c);

@@ -54,6 +54,9 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
     /// <summary>The server has not processed the request, so it may be sent again (RFC 9113, 8.7).</summary>
     public bool IsRefused => _reason == ErrorCode.RefusedStream && !HasAnswer;
 
+    /// <summary>The request never left, or the server's GOAWAY has excluded it.</summary>
+    public bool IsUnread => Id == 0 || Id > Session.Connection.LastServed;
+
     /// <summary>The client has its whole response and still uploads, and no server has asked it to stop.</summary>
     public bool IsUploading =>
         LocalEnded && !_ended && !IsConnect && _error == 0 && _otherReason is null && !Session.HasEnded;

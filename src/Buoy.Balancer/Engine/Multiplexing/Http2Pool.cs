@@ -10,9 +10,6 @@ namespace Buoy.Balancer.Engine;
 /// </summary>
 internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, ServerSockets sockets)
 {
-    /// <summary>Without this bound, each client that asks only once would leave a connection behind.</summary>
-    private const int EnoughIdle = 64;
-
     private readonly BalancerConfig _config = shard.Config;
 
     /// <summary>By server: those that any client may have, the last used last.</summary>
@@ -32,6 +29,7 @@ internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, Se
     public void Add(Http2Session session, Stream* c)
     {
         IsUnused = false;
+        session.IsSurplus = !c->Has(StreamFlags.NotFirst) && _shared[c->Server] is [_, ..];
         if (ReuseOf(c->Server) is HttpReuse.Never or HttpReuse.Safe)
         {
             Reserve(session, c);
@@ -109,7 +107,8 @@ internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, Se
 
         if (ReuseOf(server) == HttpReuse.Safe)
         {
-            if (session.Connection.Opened == 1 && _shared[server]?.Count >= EnoughIdle)
+            // A client may repeat a request once for each idle connection, so those must not pile up.
+            if (session is { IsSurplus: true, Connection.Opened: 1 } && _shared[server] is [_, ..])
             {
                 return false;
             }

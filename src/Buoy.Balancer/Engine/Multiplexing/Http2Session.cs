@@ -45,6 +45,10 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     /// <summary>A stream gave up on the quiet connection. It gets no new one until bytes arrive.</summary>
     public bool IsSilent { get; set; }
 
+    /// <summary>It was opened for a client's first request, although an idle one would have served a later one.
+    /// </summary>
+    public bool IsSurplus { get; set; }
+
     /// <summary>It is for one stream only: it may carry a login, or was made with its client's address.</summary>
     public bool IsSingle { get; init; }
 

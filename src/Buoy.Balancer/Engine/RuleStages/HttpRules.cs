@@ -96,7 +96,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         }
 
         _stage.ApplySettings(c, run);
-        if (st.Phase >= RulePhase.BackendContent && c->Backend >= 0 && c->Backend != c->Frontend
+        if (st.Phase >= RulePhase.BackendBody && c->Backend >= 0 && c->Backend != c->Frontend
             && !c->Has(StreamFlags.InBackend)
             && (replies || result is RuleResult.Reject or RuleResult.SilentDrop or RuleResult.Error))
         {

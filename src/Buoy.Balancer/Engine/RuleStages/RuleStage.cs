@@ -287,13 +287,13 @@ internal sealed unsafe class RuleStage
             return filtered;
         }
 
-        bool ofFrontend = st.Phase is < RulePhase.BackendContent or RulePhase.FrontendResponse || c->Backend < 0;
+        bool ofFrontend = st.Phase is < RulePhase.BackendBody or RulePhase.FrontendResponse || c->Backend < 0;
         var proxy = _config.Proxies[run.Scope.CurrentProxy = ofFrontend ? c->Frontend : c->Backend];
         var (rules, http) = (proxy.Rules, c->Has(StreamFlags.Http));
         var list = st.Phase switch
         {
             RulePhase.FrontendContent or RulePhase.BackendContent => rules?.Content,
-            RulePhase.BackendBody => BodyWait(c, proxy),
+            RulePhase.BackendBody when http => BodyWait(c, proxy),
             RulePhase.Frontend or RulePhase.Backend => rules?.Request,
             RulePhase.FrontendRedirect or RulePhase.BackendRedirect => rules?.Redirect,
             RulePhase.Last when http => st.Page >= 0 ? rules?.StatsRequest : rules?.BeforeServer,
@@ -329,7 +329,7 @@ internal sealed unsafe class RuleStage
             return null;
         }
 
-        int time = backend.Timeouts.HttpRequest ?? backend.Timeouts.Client ?? int.MaxValue;
+        int? time = backend.Timeouts.HttpRequest;
         return _bodyWaits[backend.Index] ??= new([new Rule(new WaitForBodyAction(time, 0), null, backend.Place)]);
     }
 

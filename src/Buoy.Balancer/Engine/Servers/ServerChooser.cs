@@ -235,8 +235,9 @@ internal sealed unsafe class ServerChooser
         }
 
         // Rules may choose another backend. They wait for the body themselves, once they know which.
-        int backend = _streams.Of(c) is null ? _config.Proxies[c->Frontend].DefaultBackend ?? c->Frontend : c->Frontend;
-        return _config.Proxies[c->Frontend].BufferRequest || _config.Proxies[backend].BufferRequest
+        var frontend = _config.Proxies[c->Frontend];
+        int backend = frontend.Rules?.Backends is [_, ..] ? c->Frontend : frontend.DefaultBackend ?? c->Frontend;
+        return frontend.BufferRequest || _config.Proxies[backend].BufferRequest
             || (_keyKinds[backend] == KeyKind.RequestAndBody
                 && HashKeys.WantsBody(_config.Proxies[backend], _head, _scratch));
     }

@@ -637,12 +637,14 @@ internal sealed unsafe class ServerPath<TPoller>(
 
     /// <summary>
     /// As <see cref="Replay"/>, for a request that an HTTP/2 server did not process. That is as harmless as a failed
-    /// connect, whatever the method, so every request to such a server is held until its response begins.
+    /// connect, so every request to such a server is held until its response begins.
     /// </summary>
     public bool ResendRefused(Stream* c, out Outcome next)
     {
         next = default;
-        return IsRefused(c) && c->Client.Mode != InMode.Drain && Retry(c, RetryOn.ConnectFailure, out next);
+        return IsRefused(c) && c->Client.Mode != InMode.Drain
+            && (c->Has(StreamFlags.Repeatable) || _shard.Channels.StreamOf(c->ServerLink).IsUnread)
+            && Retry(c, RetryOn.ConnectFailure, out next);
     }
 
     private bool Retry(Stream* c, RetryOn failure, out Outcome next)

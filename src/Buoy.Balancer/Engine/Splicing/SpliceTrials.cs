@@ -257,7 +257,8 @@ internal sealed unsafe class SpliceTrials(
             {
                 trial.Target.Info = info;
                 trial.RespondedAt = MonotonicMs();
-                trial.IsTranslated = info.PathMtu >= LoopbackMtu && !LocalSockets.HasConnection(to, new(from, port));
+                trial.IsTranslated = info.PathMtu >= LoopbackMtu && Sockets.Local(fd) is { } local
+                    && !LocalSockets.HasConnection(to, local);
                 trial.Responds = !trial.IsTranslated;
             }
 

@@ -191,6 +191,7 @@ internal sealed unsafe class Deadlines
         var terms = TermsOf(c);
         var (silent, other) = server ? (terms.Server, terms.Client) : (terms.Client, terms.Server);
         return IsOpenAndEmpty(&c->Client) && IsOpenAndEmpty(c->ServerLink)
+            && (server || !_config.Proxies[c->Frontend].NoLinger)
             && (other.TimeoutMs == 0 || other.TimeoutMs > silent.TimeoutMs);
 
         static bool IsOpenAndEmpty(Link* side) => side->Mode == InMode.Raw && side->OutLength == 0
@@ -281,7 +282,7 @@ internal sealed unsafe class Deadlines
         bool toClient = c->Client.OutLength > 0 || s->PipeBytes > 0;
         long clientDue = SideDue(
             &c->Client, takes: toClient, speaks: !toServer, backend.Tunnel ?? client.Client, client.ClientFin);
-        
+
         // As in HAProxy, server-fin does not cut what a server still sends on an upgraded connection.
         int? serverFin = c->Has(StreamFlags.Http) ? null : backend.ServerFin;
         long serverDue = SideDue(s, takes: toServer, speaks: !toClient, backend.Tunnel ?? backend.Server, serverFin);

@@ -1,5 +1,6 @@
 using Buoy.Balancer.Engine;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.State;
 using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Rules.Actions;
@@ -132,12 +133,13 @@ internal sealed class NoAction : RuleAction
 }
 
 /// <summary>wait-for-body: until all of it, or so many bytes, or the time is over.</summary>
-internal sealed class WaitForBodyAction(int time, long atLeast) : RuleAction, IPendingAction
+/// <param name="time">Null: the client may be silent for its own time-out between any two parts.</param>
+internal sealed class WaitForBodyAction(int? time, long atLeast) : RuleAction, IPendingAction
 {
     public bool WantsBytes => true;
 
     public override RuleResult Run(RuleRun run) =>
-        Resume(run) is not RuleResult.Wait and var result ? result : run.Wait(this, time);
+        Resume(run) is var result && result == RuleResult.Wait && time is { } total ? run.Wait(this, total) : result;
 
     public RuleResult Resume(RuleRun run)
     {
@@ -153,8 +155,12 @@ internal sealed class WaitForBodyAction(int time, long atLeast) : RuleAction, IP
             return RuleResult.Continue;
         }
 
-        return run.TimedOut ? TooLate(run) : run.NothingMore ? RuleResult.Continue : RuleResult.Wait;
+        return run.TimedOut ? TooLate(run) : run.NothingMore ? RuleResult.Continue
+            : time is null ? run.Wait(this, ClientTimeout(run) ?? int.MaxValue) : RuleResult.Wait;
     }
+
+    private static int? ClientTimeout(RuleRun run) =>
+        run.Stream.ClientTimeout ?? run.Scope.Config?.Proxies[run.Scope.Frontend].Timeouts.Client;
 
     /// <summary>
     /// Who waits for the body tells the client to send it, also where it is here already; the server is not asked any

@@ -186,7 +186,6 @@ public sealed class MessageEndTests : IDisposable
 
     /// <summary>RFC 9113, 8.7. The body's second part is sent when the first is at the server.</summary>
     [Theory]
-    [InlineData("RST_STREAM 1 REFUSED_STREAM", true)]
     [InlineData("GOAWAY 0", true)]
     [InlineData("GOAWAY 0", false)]
     public void Request_ThatTheServerDidNotProcess_IsSentAgain(string refusal, bool complete)
@@ -233,12 +232,21 @@ public sealed class MessageEndTests : IDisposable
     [Fact]
     public void Request_ThatIsRefusedAtEveryRetry_IsRefusedToItsClient()
     {
-        var client = _lab.Client("HEADERS 1 END_STREAM post");
+        var client = _lab.Client("HEADERS 1 END_STREAM get");
         for (int i = 0; i <= _lab.Balancer.Config.Proxies[1].Retries; i++)
         {
             _lab.Accept().Send("RST_STREAM 1 REFUSED_STREAM");
         }
 
+        Assert.Equal(ErrorCode.RefusedStream, client.Answer(1).Reset);
+    }
+
+    /// <summary>The server may be HAProxy or Buoy, which refuse what their own server may have run.</summary>
+    [Fact]
+    public void Post_WhoseStreamIsRefused_IsLeftToItsClient()
+    {
+        var client = _lab.Client("HEADERS 1 END_STREAM post");
+        _lab.Accept().Send("RST_STREAM 1 REFUSED_STREAM");
         Assert.Equal(ErrorCode.RefusedStream, client.Answer(1).Reset);
     }
 
