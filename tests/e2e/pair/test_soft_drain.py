@@ -80,9 +80,12 @@ def test_busy_clients_lose_no_request_in_moves(pair):
         try:
             for restarts in False, False, True, True:
                 if restarts:
-                    pair.active.stop_daemon()
-                    pair.active.start_daemon()
+                    node, process = pair.active, pair.active.balancer()
+                    node.stop_daemon()
+                    node.start_daemon()
                     pair.settle()
+                    # A new daemon replaces the balancer that it finds. Like any reload, that closes idle connections.
+                    until("the standby is a new process", lambda: node.balancer() != process)
                 else:
                     pair.move()
                 until("all clients have followed", lambda: set(served.values()) == {pair.active.name}, 10)

@@ -79,6 +79,8 @@ def test_lost_quorum_only_silences_the_node(choices):
 
 def test_node_that_stalls_again_does_not_get_the_address_back():
     site, active, standby, client = with_clients()
+    # The stall must last a second, and a busy machine may add more than the default leaves.
+    active.shell("crm --wait resource param address set reset_delay 2900ms")
     for owner in active, standby:
         active.freeze(True)
         require(5, lambda: site.owners() == [standby], "the standby takes over", 0.02)
