@@ -1,8 +1,7 @@
-using Buoy.Agents.Fitness;
 using Buoy.Network;
 using Buoy.Network.Announcing;
 
-namespace Buoy.Agents;
+namespace Buoy.Agents.Fitness;
 
 /// <summary>Finds the interface that a floating IP is on, and the one that it belongs on.</summary>
 internal sealed class AddressPlacement(NetworkStack stack, LinkHealth links, Func<bool> hasPeers)
