@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from .config import Config, Record
 
+BY_TURNS = "roundrobin|leastconn|random|static-rr"
 DNS_EVENT = "changed its|IP changed|resolves again|administratively READY|DNS|SRV record|No IP for"
 
 # Each step hides one more field of a log line.
@@ -67,8 +68,20 @@ class Subject:
         return any(
             places <= {f"{a}:{p}" for s in backend.servers if "backup" not in s.words for a, p in s.places}
             for backend in self.config.backends.values()
-            if re.match("roundrobin|leastconn|random|static-rr", backend.value("balance", default="roundrobin"))
+            if re.match(BY_TURNS, backend.value("balance", default="roundrobin"))
         )
+
+    def logs_another_turn(self, d: Difference) -> bool:
+        """Likewise for a connection without bytes, which no server can recognise: only the log has its server."""
+        if d.part != "log" or not self.request.get("empty"):
+            return False
+        theirs, ours = d.haproxy, d.buoy
+        for name, backend in self.config.backends.items():
+            if re.match(BY_TURNS, backend.value("balance", default="roundrobin")):
+                for server in (s for s in backend.servers if "backup" not in s.words):
+                    theirs, ours = ([line.replace(f" {name}/{server.name} ", f" {name} ") for line in lines]
+                                    for lines in (theirs, ours))
+        return theirs == ours
 
     def is_junk_that_both_refuse(self) -> bool:
         is_junk = "raw" in self.request or self.request.get("why") == "no TLS"
@@ -108,7 +121,8 @@ class Subject:
             return "(age of a cached response)"
         if part == "log" and self.statuses == ["401", "401"] and "<STATS>" in str(d.haproxy):
             return "(log: status of a refused statistics page)"
-        if part in ("server at", "log", "client header set-cookie") and self.is_another_turn():
+        shows_server = part in ("server at", "log", "client header set-cookie")
+        if (shows_server and self.is_another_turn()) or self.logs_another_turn(d):
             return "(another server's turn)"
         reached_http2 = self.ours and self.ours[0].get("line") == "HTTP/2"
         if re.fullmatch("server header (:authority|:scheme|host)", part) and reached_http2:
