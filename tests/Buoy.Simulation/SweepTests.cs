@@ -14,8 +14,10 @@ public sealed class SweepTests(ITestOutputHelper output)
     public void Sweep_OfSeeds_KeepsEveryInvariant() =>
         Sweep(SeedRun.Number("BUOY_SEED_FROM", 1), SeedRun.Number("BUOY_SEEDS", Seeds), brief: true);
 
-    [Fact]
-    public void Sweep_OfFullSeeds_KeepsEveryInvariant() => Sweep(1, FullSeeds, brief: false);
+    [Theory]
+    [InlineData(1)]
+    [InlineData(1 + (FullSeeds / 2))]
+    public void Sweep_OfFullSeeds_KeepsEveryInvariant(int from) => Sweep(from, FullSeeds / 2, brief: false);
 
     private void Sweep(int from, int seeds, bool brief)
     {

@@ -8,8 +8,12 @@ public sealed class RoutedStoryTests
     private static readonly ClusterSetup Shared =
         ClusterSetup.ThreeNodes with { Announce = AnnounceKind.Route, IsShared = true, TokenMs = 3000 };
 
-    [Fact]
-    public void Stories_KeepEveryInvariant() => Assert.Empty(ClusterStory.Many(1, 70, ClusterCommand.Routed).Failures);
+    [Theory]
+    [InlineData(1, 24)]
+    [InlineData(25, 23)]
+    [InlineData(48, 23)]
+    public void Stories_KeepEveryInvariant(int from, int count) =>
+        Assert.Empty(ClusterStory.Many(from, count, ClusterCommand.Routed).Failures);
 
     [Fact]
     public void DrainingNode_AsTheRingForms_WaitsForTheOthersStatus() =>
