@@ -3,7 +3,9 @@ import contextlib
 import importlib
 import itertools
 import re
+import select
 import socket
+import ssl
 from collections.abc import Iterator
 
 from ...network import Host
@@ -26,7 +28,7 @@ class Connection:
             (context := tls_context()).set_alpn_protocols([protocol])
             self.wire = secured = context.wrap_socket(wire)
             self.facts["certificate"] = re.findall(rb"version(\d)", secured.getpeercert(True) or b"")[0].decode()
-        self.input, self.streams = self.wire.makefile("rb"), itertools.count(1, 2)
+        self.input, self.streams = self.wire.makefile("rb", 0 if protocol == "h2" else -1), itertools.count(1, 2)
         if protocol == "h2":
             hpack = importlib.import_module("hpack")  # Only the long tiers have it.
             self.encoder, self.decoder = hpack.Encoder(), hpack.Decoder()
@@ -43,8 +45,11 @@ class Connection:
             name[2:]: value for name, value in headers.items() if name.startswith("x-")}
 
     def _read(self, count: int) -> bytes:
-        if len(data := self.input.read(count)) < count:
-            raise ConnectionResetError
+        data = b""
+        while len(data) < count:
+            if not (more := self.input.read(count - len(data))):
+                raise ConnectionResetError
+            data += more
         return data
 
     def _http1(self, path: str) -> Iterator[tuple[str, str]]:
@@ -59,24 +64,35 @@ class Connection:
     def _send_frame(self, kind: int, flags: int, stream: int, payload: bytes) -> None:
         self.wire.sendall(len(payload).to_bytes(3) + bytes([kind, flags]) + stream.to_bytes(4) + payload)
 
+    def _read_frame(self) -> tuple[int, int, bytes]:
+        head = self._read(9)
+        kind, flags, payload = head[3], head[4], self._read(int.from_bytes(head[:3]))
+        self.is_over |= kind == GOAWAY
+        if kind in (SETTINGS, PING) and not flags & ACK:
+            with contextlib.suppress(OSError):
+                self._send_frame(kind, ACK, 0, payload * (kind == PING))
+        return kind, int.from_bytes(head[5:]), payload
+
+    def _has_input(self) -> bool:
+        assert isinstance(self.wire, ssl.SSLSocket)
+        return bool(self.wire.pending() or select.select([self.wire], [], [], 0)[0])
+
     def _http2(self, path: str) -> Iterator[tuple[str, str]]:
         """The h2 package takes no response after a GOAWAY, which is just what a soft stop sends."""
         own, request = next(self.streams), {":method": "POST", ":scheme": "https", ":authority": "site"}
+        # Real clients read while they are idle, and open no stream after a GOAWAY (RFC 9113, 6.8).
+        while own > 1 and self._has_input():
+            if self._read_frame()[0] == GOAWAY:
+                raise ConnectionResetError
         block = self.encoder.encode(request | {":path": f"/{path}"})
         self._send_frame(HEADERS, END_STREAM | END_HEADERS, own, block)
         while True:
-            head = self._read(9)
-            kind, flags, stream = head[3], head[4], int.from_bytes(head[5:])
-            payload = self._read(int.from_bytes(head[:3]))
-            self.is_over |= kind == GOAWAY
+            kind, stream, payload = self._read_frame()
             if kind == HEADERS:
                 yield from self.decoder.decode(payload)
                 return
             if (kind == RESET and stream == own) or (kind == GOAWAY and int.from_bytes(payload[:4]) < own):
                 raise ConnectionResetError
-            if kind in (SETTINGS, PING) and not flags & ACK:
-                with contextlib.suppress(OSError):
-                    self._send_frame(kind, ACK, 0, payload * (kind == PING))
 
 
 class Client:

@@ -93,7 +93,10 @@ class Operator:
 
     def touch(self) -> None:
         """A tool copies the same files again."""
-        self._write(*files.render(self.name, self.intent.files))
+        with self._idle_client(self.passive) as idle:
+            self._write(*files.render(self.name, self.intent.files))
+            # The standby follows these files too. The next step must not take that for the loading of its own edit.
+            select.select([idle], [], [], 0 if self.is_rival else FOLLOWING)
         self.intent.doubtful |= self.written | ({"maintenance"} if "server" in self.written else set())
 
     def deploy(self) -> None:
