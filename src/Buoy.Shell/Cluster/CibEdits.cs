@@ -5,6 +5,18 @@ using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Cluster;
 
+/// <summary>Which members a change of a meta attribute covers.</summary>
+public enum MemberRule
+{
+    All,
+
+    /// <summary>Only the direct ones.</summary>
+    CrmResource,
+
+    /// <summary>All, but the members of a group keep their roles.</summary>
+    Crmsh,
+}
+
 /// <summary>The small changes that crm_resource, crm_attribute and the shell's resource and node levels make, with
 /// Pacemaker's ids.</summary>
 public sealed class CibEdits(ICibSource source, string client)
@@ -26,6 +38,17 @@ public sealed class CibEdits(ICibSource source, string client)
     public static XElement? Attribute(CibDocument cib, string rsc, string kind, string name) => Resource(cib,
         rsc)?.Elements(SetName(kind))
         .Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("name") == name);
+
+    /// <summary>The members whose own meta attribute would win over a resource's, so a change covers them.</summary>
+    public static List<string> Overriding(CibDocument cib, string rsc, string name, MemberRule rule) =>
+    [
+        .. from member in Resource(cib, rsc)?.Descendants() ?? []
+           let id = (string?)member.Attribute("id")
+           where member.Name.LocalName is "primitive" or "group" && Attribute(cib, id, "meta", name) is not null
+           where rule != MemberRule.CrmResource || (string?)member.Parent!.Attribute("id") == rsc
+           where rule != MemberRule.Crmsh || name != "target-role" || member.Parent!.Name != "group"
+           select id,
+    ];
 
     /// <summary>Sets an attribute of a resource. Gives the ids of pair and set; the set's is null when the pair was
     /// there before.</summary>

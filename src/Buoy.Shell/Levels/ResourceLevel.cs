@@ -131,16 +131,9 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
 
     private bool Attribute(string rsc, string name, string value)
     {
-        XElement named = CibEdits.Resource(Crm.Source.Query(), rsc)!;
         Edits("cibadmin").SetAttribute(rsc, "meta", name, value);
-
-        // A member's own attribute would win. As in crmsh, only the members of a group keep their roles.
-        foreach (XElement member in named.Descendants().Where(e => e.Name.LocalName is "primitive" or "group"
-            && (name != "target-role" || e.Parent!.Name != "group")))
-        {
-            Edits("cibadmin").DeleteAttribute((string)member.Attribute("id")!, "meta", name);
-        }
-
+        CibEdits.Overriding(Crm.Source.Query(), rsc, name, MemberRule.Crmsh)
+            .ForEach(member => Edits("cibadmin").DeleteAttribute(member, "meta", name));
         return true;
     }
 

@@ -21,7 +21,7 @@ internal sealed partial class CrmResource
         if (c.Options.Has("meta") && !c.Options.Has("force"))
         {
             all = [.. element.DescendantsAndSelf().Attributes("id").Select(static id => id.Value)
-                .Intersect(WithOverrides(c.Cib, rsc, name)).Where(id => id != rsc), .. all];
+                .Intersect(CibEdits.Overriding(c.Cib, rsc, name, MemberRule.CrmResource)), .. all];
         }
 
         foreach (string id in all.Distinct())
@@ -50,15 +50,6 @@ internal sealed partial class CrmResource
         return parent;
     }
 
-    /// <summary>A resource, after those in it whose own meta attribute would win over its one.</summary>
-    private static List<string> WithOverrides(CibDocument cib, string rsc, string name, bool isDeep = false) =>
-    [
-        .. (CibEdits.Resource(cib, rsc) is not { } outer ? [] : isDeep ? outer.Descendants() : outer.Elements())
-            .Where(static e => e.Name.LocalName is "primitive" or "group").Select(static e => e.Attribute("id")!.Value)
-            .Where(id => CibEdits.Attribute(cib, id, "meta", name) is not null),
-        rsc,
-    ];
-
     private static List<string> PlacedWith(CibDocument cib, string rsc)
     {
         List<string> all = [rsc];
@@ -82,7 +73,7 @@ internal sealed partial class CrmResource
         string? Value(string id) => (string?)CibEdits.Attribute(c.Cib, id, "meta", name)?.Attribute("value");
         string[] above = whole is not null && (Value(named) ?? Value(whole)) == Value(whole) ? [whole] : [];
         foreach (string rsc in c.Options.Has("meta") && !c.Options.Has("force")
-            ? WithOverrides(c.Cib, named, name).Concat(above) : [named])
+            ? CibEdits.Overriding(c.Cib, named, name, MemberRule.CrmResource).Append(named).Concat(above) : [named])
         {
             if (c.Edits.DeleteAttribute(rsc, Kind(c), name) is { } id)
             {
@@ -262,7 +253,7 @@ internal sealed partial class CrmResource
         else
         {
             undo = static () => { };
-            foreach (string id in WithOverrides(c.Cib, rsc, "target-role", isDeep: true))
+            foreach (string id in CibEdits.Overriding(c.Cib, rsc, "target-role", MemberRule.All).Append(rsc))
             {
                 string? before = (string?)CibEdits.Attribute(c.Cib, id, "meta", "target-role")?.Attribute("value");
                 c.Edits.SetAttribute(id, "meta", "target-role", "Stopped");
