@@ -192,9 +192,6 @@ public static unsafe partial class DataSyscalls
     [LibraryImport("libc"), SuppressGCTransition]
     public static partial int sched_getaffinity(int pid, nint size, ulong* mask);
 
-    [LibraryImport("libc"), SuppressGCTransition]
-    public static partial int sched_setaffinity(int pid, nint size, ulong* mask);
-
     /// <summary>
     /// CLOCK_MONOTONIC in milliseconds, the same clock as <see cref="EventLoop.Now"/>; through the vDSO.
     /// </summary>
@@ -229,15 +226,5 @@ public static unsafe partial class DataSyscalls
         }
 
         return [.. cpus];
-    }
-
-    /// <summary>Ties the calling thread to one CPU. False where the kernel refuses.</summary>
-    public static bool PinThread(int cpu)
-    {
-        const int Words = 64;
-        var mask = stackalloc ulong[Words];
-        new Span<ulong>(mask, Words).Clear();
-        mask[cpu >> 6] = 1ul << (cpu & 63);
-        return sched_setaffinity(0, Words * sizeof(ulong), mask) == 0;
     }
 }

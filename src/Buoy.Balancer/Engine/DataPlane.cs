@@ -51,17 +51,14 @@ public sealed class DataPlane : IDataPlane
     /// </summary>
     private IShard[] OpenShards(PollerKind poller)
     {
-        int[] cpus = AllowedCpus();
-        bool pin = _state.Shards > 1 && cpus.Length > 1;
         var shards = new List<IShard>(_state.Shards);
         try
         {
             for (int i = 0; i < _state.Shards; i++)
             {
-                int cpu = pin ? cpus[i % cpus.Length] : -1;
                 shards.Add(poller == PollerKind.IoUring
-                    ? new Shard<UringPoller>(_plane, i, cpu)
-                    : new Shard<EpollPoller>(_plane, i, cpu));
+                    ? new Shard<UringPoller>(_plane, i)
+                    : new Shard<EpollPoller>(_plane, i));
                 shards[i].Open();
             }
 

@@ -19,7 +19,6 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
     private readonly ShardContext _shard;
     private readonly BalancerConfig _config;
-    private readonly int _cpu;
     private readonly Mailbox _mail = new();
     private readonly RunQueue _runQueue = new();
     private readonly TimerWheel _wheel;
@@ -47,9 +46,8 @@ internal sealed unsafe class Shard<TPoller> : IShard
     private volatile bool _isWaiting;
     private bool _stop;
 
-    public Shard(Plane plane, int id, int cpu)
+    public Shard(Plane plane, int id)
     {
-        _cpu = cpu;
         _shard = new ShardContext(plane, id);
         _config = _shard.Config;
         _listed = [.. _config.Proxies.Select(p => p.Servers.Version)];
@@ -168,11 +166,6 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
     private void Run()
     {
-        if (_cpu >= 0)
-        {
-            _ = PinThread(_cpu);
-        }
-
         _shard.Begin();
         Expressions.Patterns.PatternCache.Use(_config.Global.Tuning.PatternCache);
         _wire.Begin();
