@@ -264,6 +264,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         }
 
         _shared ??= new(loop, Stack, _sockets ??= new SocketTable(), _node.IsMember);
+        options.Splice?.Sockets = _shared.Reader;
         var kernel = new AddressKernelOptions(
             id, link, address, RulesFor(p.Address), Stack, _sockets!, _shared, _node, this)
         {

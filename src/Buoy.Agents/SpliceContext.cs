@@ -24,6 +24,9 @@ public sealed class SpliceContext
     /// <summary>Whether a client or a server on this node could keep its connections with a floating IP.</summary>
     public Func<IPAddress, bool> CanRouteLocally { get; set; } = static _ => false;
 
+    /// <summary>Knows the clients of the floating IPs; null until the first one is configured.</summary>
+    public Network.GuardHost.SocketReader? Sockets { get; set; }
+
     /// <summary>An address is here from now on.</summary>
     public Action<IPAddress> Taken { get; set; } = static _ => { };
 

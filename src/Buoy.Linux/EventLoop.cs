@@ -29,7 +29,6 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     public const int AcceptPauseMs = 100;
 
     private const int MaxEventsPerWait = 64;
-    private static readonly long StepMs = ReadStepMs();
     private readonly int _epoll;
     private readonly int _wake;
     private readonly Dictionary<int, Watch> _watches = [];
@@ -103,7 +102,7 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     public long LongestTurnMs => _longest.Max(s => (Now / 1000) - s.Second < _longest.Length ? s.Ms : 0);
 
     /// <summary>Milliseconds of CLOCK_MONOTONIC: the one clock of everything that runs on a loop.</summary>
-    public static long Now => Environment.TickCount64;
+    public static long Now => NowMicros / 1000;
 
     /// <summary>CLOCK_MONOTONIC in microseconds, for measuring.</summary>
     public static long NowMicros
@@ -324,21 +323,11 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
                 continue;
             }
 
-            // The clock moves in steps. A wait that ends between two would need a second one, for nothing.
             long left = Math.Max(0, key.Due - Now);
-            left = left < 12 * StepMs ? left : (left + StepMs - 1) / StepMs * StepMs;
             return (int)Math.Min(left, maxWait < 0 ? int.MaxValue : maxWait);
         }
 
         return maxWait;
-    }
-
-    private static long ReadStepMs()
-    {
-        const int monotonicCoarse = 6;
-        Timespec step = default;
-        _ = clock_getres(monotonicCoarse, &step);
-        return Math.Max(1, (step.Nanos + 999_999) / 1_000_000);
     }
 
     private void Ctl(int op, int fd, PollEvents events)
@@ -377,9 +366,6 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     [LibraryImport("libc", SetLastError = true)]
     private static partial int close(int fd);
 
-    [LibraryImport("libc")]
+    [LibraryImport("libc"), SuppressGCTransition]
     private static partial int clock_gettime(int clock, Timespec* t);
-
-    [LibraryImport("libc")]
-    private static partial int clock_getres(int clock, Timespec* t);
 }

@@ -42,8 +42,12 @@ public sealed class SocketTable : IDisposable
 
     private const ushort ByFamily = 20;
     private const int RequestBytes = 56, MessageBytes = 72;
-    private const int Established = 1, SynReceived = 3, FinWait1 = 4, Close = 7, CloseWait = 8, LastAck = 9;
-    private const int TimeWait = 6, Listen = 10;
+    private const int Established = 1, SynSent = 2, SynReceived = 3, FinWait1 = 4, FinWait2 = 5, CloseWait = 8;
+    private const int LastAck = 9, Listen = 10, Closing = 11, NewSynReceived = 12;
+
+    /// <summary>Each state is named: for the next higher bit, Linux 6.8 also walks the table of bound ports.</summary>
+    private const uint Connected = (1 << Established) | (1 << SynSent) | (1 << SynReceived) | (1 << FinWait1)
+        | (1 << FinWait2) | (1 << CloseWait) | (1 << LastAck) | (1 << Closing) | (1 << NewSynReceived);
 
     /// <summary>Linux repeats a SYN-ACK after 1, 3 and 7 s, and gives up after a minute.</summary>
     private const int MostSynAcks = 3;
@@ -81,7 +85,7 @@ public sealed class SocketTable : IDisposable
     public Dictionary<IPAddress, SocketFlows> Flows(IReadOnlyCollection<IPAddress> addresses)
     {
         var found = addresses.ToDictionary(static a => Number(a.GetAddressBytes()), static a => new Collector(a));
-        Dump(~((1u << Listen) | (1u << Close) | (1u << TimeWait)),
+        Dump(Connected,
             addresses.Count == 1 ? addresses.First().GetAddressBytes() : null,
             (state, s) => found.GetValueOrDefault(Number(Own(s)))?.Add(state, s, Peer(s)));
         return found.Values.ToDictionary(static c => c.Address, static c => c.Flows);
@@ -121,7 +125,7 @@ public sealed class SocketTable : IDisposable
     public List<(IPEndPoint Own, IdleSocket Socket)> With(IPNetwork peers)
     {
         List<(IPEndPoint, IdleSocket)> found = [];
-        Dump(~((1u << Listen) | (1u << Close) | (1u << TimeWait)), null, (_, s) =>
+        Dump(Connected, null, (_, s) =>
         {
             if (peers.Contains(Plain(new IPAddress(Peer(s)))))
             {

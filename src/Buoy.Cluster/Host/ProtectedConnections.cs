@@ -1,9 +1,8 @@
 using System.Buffers.Binary;
 using System.Net;
+using Buoy.Agents;
 using Buoy.Control;
 using Buoy.Linux;
-using Buoy.Network;
-using Buoy.Network.GuardHost;
 using Buoy.Splice;
 
 namespace Buoy.Cluster.Host;
@@ -16,15 +15,11 @@ namespace Buoy.Cluster.Host;
 /// <param name="isOff">Whether a floating IP has no protection.</param>
 /// <param name="counted">Called after each count, about once a second.</param>
 internal sealed class ProtectedConnections(
-    EventLoop loop, IReadOnlySet<IPAddress> held, Func<IPAddress, bool> isOff, Action counted) : IDisposable
+    EventLoop loop, SpliceContext context, IReadOnlySet<IPAddress> held, Func<IPAddress, bool> isOff,
+    Action counted) : IDisposable
 {
     private const int LookMs = 1000, AddressBytes = 16, EntryBytes = AddressBytes + 9;
-
-    /// <summary>After listing many sockets, pause so many times as long.</summary>
-    private const int RestFactor = 50, LongestRestMs = 10_000;
     private EventLoop.LoopTimer? _timer;
-    private SocketTable? _sockets;
-    private SocketReader? _reader;
     private bool _disposed;
 
     /// <summary>What a node says of an address.</summary>
@@ -40,15 +35,15 @@ internal sealed class ProtectedConnections(
     public IReadOnlyList<ProtectionNote.Count> Reasons { get; private set; } = [];
 
     /// <summary>Begins with the first count, and goes on for the daemon's life.</summary>
-    public void Begin(SpliceService service) => Schedule(service, LookMs);
+    public void Begin(SpliceService service) => _timer = loop.ScheduleAligned(LookMs, () =>
+        service.CountByAddress(counts => loop.Post(() => Count(service, counts)),
+            hasSockets: Figures.Any(static f => f.WithSockets > 0)));
 
     /// <inheritdoc/>
     public void Dispose()
     {
         _disposed = true;
         _timer?.Cancel();
-        _reader?.Dispose();
-        _sockets?.Dispose();
     }
 
     /// <summary>The smallest number that another member keeps; none, where nobody does.</summary>
@@ -101,10 +96,6 @@ internal sealed class ProtectedConnections(
         return figures;
     }
 
-    private void Schedule(SpliceService service, long ms) => _timer = loop.Schedule(ms - (EventLoop.Now % LookMs), () =>
-        service.CountByAddress(counts => loop.Post(() => Count(service, counts)),
-            hasSockets: Figures.Any(static f => f.WithSockets > 0)));
-
     private void Count(SpliceService service, IReadOnlyDictionary<IPAddress, SpliceCensus> counts)
     {
         if (_disposed)
@@ -112,59 +103,28 @@ internal sealed class ProtectedConnections(
             return;
         }
 
-        long began = EventLoop.NowMicros;
-
         // Connections stay protected after the setting is turned off, and are reported until the last one ends.
         IPAddress[] here = [.. held.Where(a => !isOff(a) || counts.GetValueOrDefault(a).Ours > 0)];
-        CountSockets(here, withSockets => Report(service, counts, withSockets, began));
-    }
-
-    private void Report(SpliceService service, IReadOnlyDictionary<IPAddress, SpliceCensus> counts,
-        Dictionary<IPAddress, int> withSockets, long began)
-    {
-        IPAddress[] here = [.. withSockets.Keys.Where(held.Contains)];
-        Figures = [.. here.Select(a => new Figure(a, true, counts.GetValueOrDefault(a).Ours, withSockets[a]))
+        Figures = [.. here.Select(a => new Figure(a, true, counts.GetValueOrDefault(a).Ours, WithSockets(a)))
             .Concat(counts.Where(c => c.Value.Kept > 0 && !held.Contains(c.Key))
                 .Select(static c => new Figure(c.Key, false, c.Value.Kept, 0)))];
         Reasons = [.. here.SelectMany(a => (counts.GetValueOrDefault(a).Reasons?.AsEnumerable() ?? [])
             .Where(static r => r is { Key: not Unprotected.None, Value: > 0 }).OrderBy(static r => r.Key)
             .Select(r => new ProtectionNote.Count(a, r.Key, r.Value)))];
-        Schedule(service, Math.Clamp(RestFactor * (EventLoop.NowMicros - began) / 1000, LookMs, LongestRestMs));
+        Begin(service);
         counted();
     }
 
-    /// <summary>
-    /// Clients' connections: a balancer's own to its servers have the same address, but no listener's port.
-    /// </summary>
-    private void CountSockets(IPAddress[] here, Action<Dictionary<IPAddress, int>> done)
+    private int WithSockets(IPAddress address)
     {
-        var found = here.ToDictionary(static a => a, static _ => 0);
-        int left = here.Length + 1;
-        foreach (var address in here)
+        try
         {
-            Try(() => (_reader ??= new(loop, _sockets = new SocketTable())).ReadOpen(address, flows => () =>
-            {
-                found[address] = flows.ByPort is { Count: > 0 } byPort
-                    ? _reader.OpenPorts(address).Sum(byPort.GetValueOrDefault) : 0;
-                End();
-            }, Try));
+            return context.Sockets?.Clients(address) ?? 0;
         }
-
-        End();
-
-        void End() => (--left == 0 ? done : null)?.Invoke(found);
-
-        void Try(Action action)
+        catch (LinuxException)
         {
-            try
-            {
-                action();
-            }
-            catch (LinuxException)
-            {
-                // The kernel was busy; it is asked again in a second.
-                End();
-            }
+            // The kernel was busy; it is asked again in a second.
+            return 0;
         }
     }
 }

@@ -59,7 +59,7 @@ internal sealed class SpliceHost : IDisposable
         _nodes = new NodeAddresses(engine, nodes);
         _isLeft = SpliceNetwork.IsLeft();
         _replication = new SpliceReplication(loop, () => _service, () => controller.AllKnow, send);
-        _protected = new ProtectedConnections(loop, _held, address => _plan.IsOff(address), OnCounted);
+        _protected = new ProtectedConnections(loop, context, _held, address => _plan.IsOff(address), OnCounted);
         Disconnects = new Disconnects(loop, engine.LocalNodeId, () => _service, () => _floating, send, log);
         context.Drain = _drain = new SplicedDrain(() => _service);
         context.Connect = () => SpliceNetwork.SocketForBalancer(_service, folder);

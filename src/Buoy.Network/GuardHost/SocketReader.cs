@@ -75,6 +75,13 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
         Read(address, flows => (() => _last[address] = (counters, now, flows)) + work(flows), run);
     }
 
+    /// <summary>
+    /// Clients' connections, as <see cref="ReadOpen"/> found them last. Those of a balancer to its servers can have
+    /// the same address, but no listener's port.
+    /// </summary>
+    public int Clients(IPAddress address) => _last.GetValueOrDefault(address).Flows.ByPort is { Count: > 0 } byPort
+        ? OpenPorts(address).Sum(byPort.GetValueOrDefault) : 0;
+
     /// <inheritdoc cref="SocketTable.PortsAt"/>
     public SortedSet<ushort> OpenPorts(IPAddress address)
     {

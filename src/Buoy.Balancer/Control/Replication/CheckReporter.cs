@@ -31,6 +31,8 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
             return;
         }
 
+        // A pass that changes nothing waits for the report of each second.
+        bool isNews = server.CheckResult == CheckResult.Failed || !_hasPassed || _failed.ContainsKey(server.Backend);
         if (server.CheckResult == CheckResult.Failed)
         {
             _failed[server.Backend] = EventLoop.Now - durationMs;
@@ -42,7 +44,7 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
             _failed.Remove(server.Backend);
         }
 
-        if (!_isPlanned)
+        if (isNews && !_isPlanned)
         {
             _isPlanned = true;
             loop.Schedule(Math.Max(0, _sentAt + GatherMs - EventLoop.Now), Report);
