@@ -29,9 +29,11 @@ WORKLOADS = {
     "spoe": (32, f"filter spoe engine waf config {ROOT}/examples/spoe/waf.conf\n"
                  "http-request send-spoe-group waf request\nhttp-request return if { var(txn.waf.verdict) -m found }"),
     "fastcgi": (WORKERS // 2, "use-fcgi-app php\nserver s 127.0.0.1:9001 proto fcgi"),
+    "fastcgi-close": (WORKERS // 2, "use-fcgi-app closing\nserver s 127.0.0.1:9001 proto fcgi"),
 }
 COMMON = """global\nnbthread 1\nmaxconn 500\ntune.lua.bool-sample-conversion normal\nlua-load a.lua
 defaults\nmode http\ntimeout connect 9s\ntimeout client 9s\ntimeout server 9s
+fcgi-app closing\ndocroot "$PWD"\nno option keep-conn
 fcgi-app php\ndocroot "$PWD"\nbackend agents\nmode spop\nserver a 127.0.0.1:9000\nlisten l\nbind 127.0.0.1:8000\n"""
 
 
@@ -77,14 +79,14 @@ def main() -> None:
             pathlib.Path(name).write_text(text)
         start(9000, "python3", f"{ROOT}/examples/spoe/agent.py", "9000")
         start(9001, max(glob.glob("/usr/sbin/php-fpm*"), default="php-fpm"), "-nRF", "-y", "fpm.conf")
-        print("workload  Buoy µs  HAProxy µs  ratio (lowest, highest)")
+        print("workload       Buoy µs  HAProxy µs  ratio (lowest, highest)")
         for name, (clients, lines) in WORKLOADS.items():
             pathlib.Path("haproxy.cfg").write_text(f"{COMMON}{lines}\n")
             rounds = [[measure(p, clients, options.requests) for p in programs] for _ in range(options.rounds)]
             ours, theirs = map(statistics.median, zip(*rounds, strict=True))
             ratios = [a / b for a, b in rounds]
             figures.record("extensions", f"`{name}`", "to HAProxy", ratios)
-            print(f"{name:8} {ours:8.1f} {theirs:11.1f}  {statistics.median(ratios):.2f} "
+            print(f"{name:13} {ours:8.1f} {theirs:11.1f}  {statistics.median(ratios):.2f} "
                   f"({min(ratios):.2f}, {max(ratios):.2f})", flush=True)
 
 

@@ -53,12 +53,12 @@ def corosync_conf(members: Mapping[str, str], totem: str = "", quorum: str = "",
             f"two_node: {int(two_node and len(members) == 2)}\n{quorum}\n}}\n")
 
 
-def keepalived_conf(priority: int, addresses: Sequence[str], more: str = "") -> str:
+def keepalived_conf(priority: int, addresses: Sequence[str], more: str = "", router: int = 7) -> str:
     """The usual file beside HAProxy. A VRRP packet has room for 20 addresses."""
     first, *others = addresses
     return "\n".join([
         'vrrp_script balancer {\nscript "/usr/bin/killall -0 haproxy"\nuser root\n}\nvrrp_instance address {',
-        f"state BACKUP\nnopreempt\ninterface eth0\nvirtual_router_id 7\npriority {priority}\n{more}",
+        f"state BACKUP\nnopreempt\ninterface eth0\nvirtual_router_id {router}\npriority {priority}\n{more}",
         "track_script {\nbalancer\n}\nvirtual_ipaddress {", first, "}",
         *(["virtual_ipaddress_excluded {", *others, "}"] if others else []), "}\n"])
 

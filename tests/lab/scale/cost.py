@@ -1,6 +1,6 @@
 """
-The CPU time of a whole pair, both daemons and both balancers, beside two HAProxy 3.2 with keepalived. They get the
-same traffic by turns. Needs root and a quiet machine.
+The CPU time and the slowest responses of a whole pair, beside two HAProxy 3.2 with keepalived. A second such rival
+gives the noise. Needs root and a quiet machine.
 """
 import argparse
 import os
@@ -12,10 +12,10 @@ from pathlib import Path
 from .. import stack
 from ..figures import record
 from ..sandbox import Sandbox
-from ..system import PROGRAM, Failure, each
+from ..system import PROGRAM, Failure
 from . import load
 from .load import Traffic
-from .site import HTTP, TCP, Cluster, Site, cpu_seconds, megabytes, own_megabytes, share_of_core, wake_ups
+from .site import HTTP, TCP, Cluster, Site, cpu_seconds, megabytes, own_megabytes, wake_ups
 
 ROWS = {
     "HTTP, keep-alive, 5000 requests/s": Traffic(HTTP, 5000, keeps_alive=True),
@@ -24,102 +24,135 @@ ROWS = {
     "TCP, 300 short connections/s": Traffic(TCP, 300),
     "TCP, 300 connections/s, up to 1 s": Traffic(TCP, 300, lasts=1),
     "TCP, 30 connections/s, up to 1 s": Traffic(TCP, 30, lasts=1),
+    "TCP, 1000 watches, 500 events/s": Traffic(TCP, 500, keeps_alive=True, watches=1000),
 }
-# The rows of README's table.
-HEADLINES = {title for title, traffic in ROWS.items() if traffic.per_second in (5000, 1500, 30)}
-COLUMNS = {"HAProxy": "HAProxy with keepalived"}
+RIVAL, NOISE, PLAIN, PROTECTED, SLOW_RIVAL = "HAProxy with keepalived", "noise", "Buoy", "protected", "advert_int 1"
+# The rows of README's table, by their rates.
+HEADLINES = {5000: PLAIN, 1500: PLAIN, 30: PROTECTED, 500: PROTECTED}
+# From this rate on the pairs take turns. Below it they run together, or a row would take seven minutes.
+BUSY = 1000
+
+
+def one_in(traffic: Traffic) -> int:
+    """The tail is p99.9, and p99 at low rates."""
+    return 100 if traffic.per_second < 100 else 1000
 
 
 class Side:
-    def __init__(self, cluster: Cluster) -> None:
-        self.cluster, self.result = cluster, load.Result()
-        self.micros: list[float] = []
-        self.megabytes: list[float] = []
+    def __init__(self, name: str, cluster: Cluster) -> None:
+        self.name, self.cluster, self.result = name, cluster, load.Result()
+        self.percents: list[float] = []
 
-    def run(self, traffic: Traffic, seconds: float) -> None:
-        """Counts once as many connections end as begin."""
-        requests = self.cluster.request(traffic)
-        time.sleep(0.3 + traffic.lasts)
-        before, began = cpu_seconds(self.cluster.nodes), time.monotonic()
-        time.sleep(seconds)
-        used = cpu_seconds(self.cluster.nodes) - before
-        self.micros.append(1e6 * used / (time.monotonic() - began) / traffic.per_second)
-        self.megabytes.append(megabytes(self.cluster.nodes))
-        result = load.finish(requests)
-        self.result = load.Result(self.result.seconds + result.seconds, self.result.failed + result.failed)
+    def cpu_seconds(self, is_pair: bool = True) -> float:
+        return cpu_seconds(self.cluster.nodes if is_pair else [self.cluster.active], self.name != SLOW_RIVAL)
 
     def ratios(self, rival: "Side") -> list[float]:
-        return [a / b for a, b in zip(self.micros, rival.micros)]
+        return [a / b for a, b in zip(self.percents, rival.percents)]
 
-    def slowest_ms(self) -> float:
-        times = sorted(self.result.seconds) or [0]
-        return 1000 * times[len(times) * 999 // 1000]
-
-    def line(self, rival: "Side") -> str:
-        ratios = self.ratios(rival)
-        return (f"{statistics.median(self.micros):8.1f} {statistics.median(ratios):6.2f} "
-                f"({min(ratios):5.2f} to {max(ratios):5.2f}) {self.slowest_ms():9.1f} "
-                f"{megabytes(self.cluster.nodes):5.0f} {len(self.result.failed):7}")
+    def slowest_ms(self, part: int) -> float:
+        times = sorted(self.result.seconds, reverse=True) or [0]
+        return 1000 * times[len(times) // part]
 
 
-def at_rest(cluster: Cluster, seconds: float = 5) -> dict[str, float]:
-    before = wake_ups(cluster.active)
-    return {"% of a core": 100 * share_of_core([cluster.active], seconds),
-            "wake-ups a second": (wake_ups(cluster.active) - before) / seconds,
-            "own memory, MB": own_megabytes(cluster.active)}
+def count_cpu(sides: list[Side], seconds: float, is_pair: bool = True) -> None:
+    before, began = [side.cpu_seconds(is_pair) for side in sides], time.monotonic()
+    time.sleep(seconds)
+    elapsed = time.monotonic() - began
+    for side, earlier in zip(sides, before):
+        side.percents.append(100 * (side.cpu_seconds(is_pair) - earlier) / elapsed)
 
 
-def measure_rest(clusters: dict[str, Cluster], rounds: int) -> None:
-    for name, found in zip(clusters, each(lambda c: [at_rest(c) for _ in range(rounds)], clusters.values())):
-        for what in found[0]:
-            row, values = f"the active node at rest, {what}", [one[what] for one in found]
-            print(f"{row}, {name}: {statistics.median(values):.2f}")
-            for table in ["rest"] + ["cost"] * what.startswith("%"):
-                record(table, row, COLUMNS.get(name, name), values)
+def run(sides: list[Side], traffic: Traffic, rounds: int, seconds: float) -> None:
+    """Counts once as many connections end as begin, and the watches are protected."""
+    clients, warm_up = [side.cluster.request(traffic) for side in sides], 5 if traffic.watches else 0.3 + traffic.lasts
+    time.sleep(warm_up)
+    for _ in range(rounds):
+        count_cpu(sides, seconds)
+    first, count = round(warm_up * traffic.per_second), round(rounds * seconds * traffic.per_second)
+    time.sleep(0.1)
+    for side, result in zip(sides, map(load.finish, clients)):
+        side.result.seconds += result.seconds[first:first + count]
+        side.result.failed += result.failed
 
 
-def record_row(title: str, rival: Side, ours: Side) -> None:
-    record("pair", title, "CPU time", ours.ratios(rival))
-    record("pair", title, "p99.9", [ours.slowest_ms() / rival.slowest_ms()])
-    record("pair", title, "failed requests", [len(ours.result.failed)])
-    for column, side in (COLUMNS["HAProxy"], rival), ("Buoy", ours):
-        if title in HEADLINES:
-            record("cost", f"{title}, % of a core", column, [us * ROWS[title].per_second / 1e4 for us in side.micros])
-        if title == [*ROWS][-1]:
-            for table in "rest", "cost":
-                record(table, "both nodes after that load, MB", column, side.megabytes)
+def measure_rest(sides: list[Side], rounds: int, seconds: float = 6) -> None:
+    found: dict[tuple[str, str], list[float]] = {}
+    for _ in range(rounds):
+        before = [wake_ups(side.cluster.active) for side in sides]
+        count_cpu(sides, seconds, is_pair=False)
+        for side, earlier in zip(sides, before):
+            for what, value in {"% of a core": side.percents[-1], "own memory, MB": own_megabytes(side.cluster.active),
+                                "wake-ups a second": (wake_ups(side.cluster.active) - earlier) / seconds}.items():
+                found.setdefault((f"the active node at rest, {what}", side.name), []).append(value)
+    for (row, name), values in found.items():
+        print(f"{row}, {name}: {statistics.median(values):.2f}")
+        for table in ["rest"] + ["cost"] * ("%" in row) if name in (RIVAL, PROTECTED) else []:
+            record(table, row, RIVAL if name == RIVAL else PLAIN, values)
 
 
-def measure(programs: dict[str, Path], rounds: int, seconds: float, only: str) -> None:
-    site = Site()
-    clusters = {"HAProxy": Cluster(site, stack.Keepalived())}
-    clusters |= {name: Cluster(site, stack.Stack(program)) for name, program in programs.items()}
+def report(title: str, sides: dict[str, Side]) -> None:
+    traffic, rival, part = ROWS[title], sides[RIVAL], one_in(ROWS[title])
+    print(f"{title:34} % of a core  ratio (of the rounds)  p50, ms  tail, ms  ratio  beyond    MB  failed")
+    for name, side in sides.items():
+        ratios, tail = side.ratios(rival), side.slowest_ms(part) / rival.slowest_ms(part)
+        print(f"  {name:32} {statistics.median(side.percents):11.1f} {statistics.median(ratios):6.2f} "
+              f"({min(ratios):5.2f} to {max(ratios):4.2f}) {side.slowest_ms(2):8.2f} {side.slowest_ms(part):9.2f} "
+              f"{tail:6.2f} {len(side.result.seconds) // part:7} {megabytes(side.cluster.nodes):5.0f} "
+              f"{len(side.result.failed):7}", flush=True)
+        if name not in (PLAIN, PROTECTED):
+            continue
+        row = title + ("" if traffic.port == HTTP else ", protected" if name == PROTECTED else ", unprotected")
+        for column, values in {"CPU time": ratios, "its noise": sides[NOISE].ratios(rival), "tail": [tail],
+                               "the tail's noise": [sides[NOISE].slowest_ms(part) / rival.slowest_ms(part)],
+                               "failed requests": [len(side.result.failed)]}.items():
+            record("pair", row, column, values)
+        for column, shown in ((RIVAL, rival), (PLAIN, side)) if HEADLINES.get(traffic.per_second) == name else ():
+            record("cost", f"{row}, % of a core", column, shown.percents)
+            for table in ("rest", "cost") if traffic.watches else ():
+                record(table, "both nodes after that load, MB", column, [megabytes(shown.cluster.nodes)])
+
+
+def measure(options: argparse.Namespace) -> None:
+    site, fair = Site(), (stack.Keepalived(), "advert_int 0.1")
+    setups = {RIVAL: fair, NOISE: fair, PLAIN: (stack.Stack(PROGRAM), ""),
+              PROTECTED: (stack.Stack(PROGRAM), "protection=auto")}
+    if options.before:
+        setups["before"] = stack.Stack(options.before.resolve()), "protection=off"
+    if options.default_timers:
+        setups[SLOW_RIVAL] = stack.Keepalived(), ""
+    clusters = {name: Cluster(site, software, settings=settings) for name, (software, settings) in setups.items()}
     # Threads that only the start has needed end after 20 s.
-    time.sleep(30)
-    measure_rest(clusters, rounds)
-    print(f"{'':44}CPU, us  ratio (of the rounds)  p99.9, ms    MB  failed")
-    for title in (title for title in ROWS if only in title):
-        sides = [Side(cluster) for cluster in clusters.values()]
-        for number in range(rounds):
-            for side in sides[::-1] if number % 2 else sides:
-                side.run(ROWS[title], seconds)
-        for name, side in zip(clusters, sides):
-            print(f"{title:34} {name:8}{side.line(sides[0])}", flush=True)
-        record_row(title, *sides[:2])
+    time.sleep(20)
+    if not options.only:
+        measure_rest([Side(*item) for item in clusters.items()], options.rounds)
+    for title, traffic in ROWS.items():
+        if not any(text in title for text in options.only or [""]):
+            continue
+        sides = [Side(*item) for item in clusters.items() if item[0] != PROTECTED or traffic.port == TCP]
+        seconds = options.seconds or max(2, 30 * one_in(traffic) / traffic.per_second / options.rounds)
+        if traffic.per_second < BUSY and not options.by_turns:
+            run(sides, traffic, options.rounds, seconds)
+        else:
+            for number in range(options.rounds):
+                for side in sides[::-1] if number % 2 else sides:
+                    run([side], traffic, 1, seconds)
+        report(title, {side.name: side for side in sides})
 
 
 def main() -> None:
     parser = argparse.ArgumentParser("./buoy bench pair", description=__doc__)
     parser.add_argument("-r", "--rounds", type=int, default=5)
-    parser.add_argument("-s", "--seconds", type=float, default=2, help="of each round")
-    parser.add_argument("--only", default="", metavar="TEXT", help="the rows whose title has this")
-    parser.add_argument("--before", type=Path, metavar="PROGRAM", help="another build of Buoy, as a third pair")
+    parser.add_argument("-s", "--seconds", type=float, help="of each round (default: for 30 requests beyond the tail)")
+    parser.add_argument("--only", action="append", default=[], metavar="TEXT", help="the rows whose title has this")
+    parser.add_argument("--before", type=Path, metavar="PROGRAM", help="adds another build of Buoy, unprotected")
+    parser.add_argument("--default-timers", action="store_true",
+                        help="adds a rival with keepalived's default timers, whose check script is not counted")
+    parser.add_argument("--by-turns", action="store_true", help="the pairs take turns also at low rates")
     options = parser.parse_args()
-    if os.geteuid() or options.rounds < 1 or not any(options.only in title for title in ROWS):
+    if os.geteuid() or options.rounds < 1 or not all(any(text in title for title in ROWS) for text in options.only):
         parser.error(f"it needs root, at least one round, and one of these rows: {'; '.join(ROWS)}")
-    programs = {"Buoy": PROGRAM} | ({"before": options.before.resolve()} if options.before else {})
     try:
-        Sandbox(lambda: measure(programs, options.rounds, options.seconds, options.only), 3600).result()
+        Sandbox(lambda: measure(options), 3600).result()
     except Failure as failure:
         sys.exit(f"bench pair: {failure}")
 

@@ -92,6 +92,8 @@ class Traffic:
     keeps_alive: bool = False
     # A connection stays open for up to so many seconds after its response.
     lasts: float = 0
+    # So many kept connections take turns, and each hundredth request replaces the oldest.
+    watches: int = 0
 
 
 @dataclasses.dataclass
@@ -109,11 +111,14 @@ class Requests:
         self.waiting: dict[int, tuple[socket.socket, float]] = {}
         self.lasting: list[tuple[float, int, socket.socket]] = []
         self.idle: list[socket.socket] = []
-        self.random = random.Random(1)
+        self.random, self.numbers = random.Random(1), itertools.count()
 
     def begin(self) -> None:
-        if self.idle:
-            client = self.idle.pop()
+        began, watches = now(), self.traffic.watches
+        if watches and len(self.idle) + len(self.waiting) >= watches and next(self.numbers) % 100 == 0:
+            self.idle.pop(0).close()
+        if self.idle and len(self.idle) + len(self.waiting) >= watches:
+            client = self.idle.pop(0 if watches else -1)
             client.send(REQUEST)
             self.poll.register(client, select.EPOLLIN)
         else:
@@ -122,10 +127,10 @@ class Requests:
             client.setblocking(False)
             client.connect_ex(target)
             self.poll.register(client, select.EPOLLOUT)
-        self.waiting[client.fileno()] = client, now()
+        self.waiting[client.fileno()] = client, began
 
-    def turn(self) -> None:
-        for fd, events in self.poll.poll(0.001):
+    def turn(self, seconds: float = 0.001) -> None:
+        for fd, events in self.poll.poll(seconds):
             if events == select.EPOLLOUT:
                 self.poll.modify(fd, select.EPOLLIN)
                 with contextlib.suppress(OSError):
@@ -158,7 +163,7 @@ def request(pipe: Connection, sources: Sequence[str], addresses: Sequence[str], 
         for _ in range(int((now() - due) * traffic.per_second)):
             requests.begin()
             due += 1 / traffic.per_second
-        requests.turn()
+        requests.turn(max(0.001, due + 1 / traffic.per_second - now()))
     while requests.waiting:
         requests.turn()
     pipe.send(requests.result)

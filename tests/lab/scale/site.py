@@ -57,7 +57,10 @@ class Site:
 class Cluster:
     """Buoy, or HAProxy with keepalived. It serves when it is made."""
 
-    def __init__(self, site: Site, software: stack.Stack, nodes: int = 2, addresses: int = 1) -> None:
+    def __init__(self, site: Site, software: stack.Stack, nodes: int = 2, addresses: int = 1,
+                 settings: str = "protection=auto") -> None:
+        """`settings` are the floating IP's parameters, or lines of keepalived's instance."""
+        self.settings = settings
         site.clusters += 1
         self.site, self.number = site, site.clusters
         first = ipaddress.ip_address(f"10.7.{16 * self.number}.1")
@@ -71,7 +74,8 @@ class Cluster:
         if isinstance(software, stack.Keepalived):
             for node in self.nodes:
                 software.start_haproxy(node)
-                software.start(node, stack.keepalived_conf(100 - node.number, self.addresses))
+                conf = stack.keepalived_conf(100 - node.number, self.addresses, settings, self.number)
+                software.start(node, conf.replace("user root", "user root\ninterval 2"))
         else:
             conf = stack.corosync_conf({node.name: self.address_of(node) for node in self.nodes})
             each(functools.partial(software.start, conf=conf), self.nodes)
@@ -92,7 +96,7 @@ class Cluster:
     def resources(self) -> str:
         return ("property stonith-enabled=no\n"
                 f"primitive lb haproxy params conffile={stack.HAPROXY_CFG} op monitor interval=20\n") + "".join(
-            f"primitive ip{n} IPaddr2 params ip={address} protection=auto op monitor interval=20\n"
+            f"primitive ip{n} IPaddr2 params ip={address} {self.settings} op monitor interval=20\n"
             f"colocation c{n} inf: ip{n} lb\norder o{n} Mandatory: ip{n} lb\n"
             for n, address in enumerate(self.addresses))
 
@@ -116,12 +120,14 @@ class Cluster:
         return holders
 
 
-def cpu_seconds(nodes: Sequence[Machine]) -> float:
-    """Of the daemons and balancers. Programs that they start, such as keepalived's script, do not count."""
+def cpu_seconds(nodes: Sequence[Machine], with_scripts: bool = False) -> float:
+    """Of the daemons and balancers, and on request of the programs that they have run."""
     total = 0.0
     for process in processes(nodes):
         with contextlib.suppress(OSError):
             total += sum(int(thread.read_text().split()[0]) for thread in process.glob("task/*/schedstat")) / 1e9
+            if with_scripts:
+                total += sum(map(int, (process / "stat").read_text().rpartition(")")[2].split()[13:15])) / 100
     return total
 
 
