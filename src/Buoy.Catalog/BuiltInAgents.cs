@@ -3,6 +3,8 @@ namespace Buoy.Catalog;
 /// <summary>The agents that are part of the program, and all that their users may set.</summary>
 public static class BuiltInAgents
 {
+    public const string BalancerFile = "/etc/haproxy/haproxy.cfg";
+
     private const string LoadSharing = "load-shared clone addresses are not supported",
         DirectRouting = "LVS direct routing is not supported";
 
@@ -168,7 +170,7 @@ public static class BuiltInAgents
             + "stall fails a recurring monitor at once. With binpath it runs that HAProxy.",
         [
             Text("binpath", null, "HAProxy program", "A HAProxy program to run in place of the built-in balancer."),
-            Text("conffile", "/etc/haproxy/haproxy.cfg", "Configuration file", "The configuration file."),
+            Text("conffile", BalancerFile, "Configuration file", "The configuration file."),
             Text("extraconf", null, "Further configuration",
                 "A second configuration file, or, where it begins with a hyphen, further arguments."),
             Text("pidfile", "/run/haproxy.pid", "PID file",

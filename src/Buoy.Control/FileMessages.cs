@@ -72,7 +72,7 @@ public sealed record FileResponse(string Node, string? Error = null)
     /// <summary>What was packed has the content of the last apply.</summary>
     public bool IsApplied { get; init; }
 
-    /// <summary>A commit would neither write nor load anything on the node. Release b901071d never says so.</summary>
+    /// <summary>A commit would neither write nor load anything on the node. Release 0.2.0 never says so.</summary>
     public bool IsCurrent { get; init; }
 }
 
@@ -91,7 +91,7 @@ public sealed record FileDifference(string Resource, string File, IReadOnlyDicti
     public bool IsOutside { get; init; }
 }
 
-/// <param name="Kind">A label for metrics: apply, unloaded, overflow, secrets.</param>
+/// <param name="Kind">A label for metrics: apply, unloaded, variables, overflow, secrets.</param>
 public sealed record SharingProblem(string Resource, string Node, string Kind, string Text);
 
 /// <summary>Source-generated JSON of <see cref="FileCommand"/>.</summary>

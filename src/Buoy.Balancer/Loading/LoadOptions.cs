@@ -3,6 +3,13 @@ namespace Buoy.Balancer.Loading;
 /// <summary>What the loader asks its surroundings. The defaults ask the process and the system.</summary>
 public sealed record LoadOptions
 {
+    /// <summary>For a tool that reads haproxy.cfg as this node's balancer does.</summary>
+    public static LoadOptions OfThisNode()
+    {
+        var unit = Linux.UnitVariables.OfBalancer();
+        return new() { Variable = name => Environment.GetEnvironmentVariable(name) ?? unit.GetValueOrDefault(name) };
+    }
+
     /// <summary>Environment variables.</summary>
     public Func<string, string?> Variable { get; init; } = System.Environment.GetEnvironmentVariable;
 

@@ -11,8 +11,8 @@ internal sealed class FileComparison
     /// <summary>Of one resource. More would only lengthen each <c>crm status</c>.</summary>
     private const int MaxDifferences = 50;
 
-    /// <summary>In the place of a node's id in a key of digests, so release b901071d skips the entry.</summary>
-    private const string UnloadedKey = "unloaded";
+    /// <summary>In the place of a node's id in a key of digests, so older releases skip the entry.</summary>
+    private const string UnloadedKey = "unloaded", VariablesKey = "variables";
 
     private readonly BalancerContext _context;
     private readonly ClusterJournal _journal;
@@ -42,9 +42,16 @@ internal sealed class FileComparison
     public IReadOnlyDictionary<string, Compared> Results { get; private set; } = new Dictionary<string, Compared>();
 
     /// <summary>Null: the node's balancer runs the files on the node's disk, or there is none.</summary>
-    public string? UnloadedOn(string name, uint node) =>
-        _journal.Find(ClusterJournal.Digests, name, UnloadedKey, $"{node}") is { Body.IsEmpty: false } entry
-            ? Encoding.UTF8.GetString(entry.Body.Span) : null;
+    public string? UnloadedOn(string name, uint node) => Published(name, UnloadedKey, node);
+
+    /// <summary>The variables that both nodes' balancers have used, with different values.</summary>
+    public IEnumerable<string> DifferingVariables(string name, uint node, uint other)
+    {
+        IEnumerable<string[]> Of(uint id) =>
+            (Published(name, VariablesKey, id) ?? "").Split('\n').Select(static line => line.Split('='));
+        return from one in Of(node) join two in Of(other) on one[0] equals two[0]
+               where one[^1] != two[^1] select one[0];
+    }
 
     /// <summary>Once a second.</summary>
     public void Look(BalancerSetup setup, LocalFiles local)
@@ -77,13 +84,9 @@ internal sealed class FileComparison
                 _journal.Put(digests, ClusterJournal.Digests, setup.Name, $"{_context.Hub.Self}");
             }
 
-            string? text =
-                _context.RoleOf(setup.Resource) == BalancerRole.None ? null : FileSurvey.Describe(survey.Unloaded);
-            if (text != UnloadedOn(setup.Name, _context.Hub.Self))
-            {
-                _journal.Put(Encoding.UTF8.GetBytes(text ?? ""),
-                    ClusterJournal.Digests, setup.Name, UnloadedKey, $"{_context.Hub.Self}");
-            }
+            bool runs = _context.RoleOf(setup.Resource) != BalancerRole.None;
+            Publish(setup.Name, UnloadedKey, runs ? FileSurvey.Describe(survey.Unloaded) ?? "" : "");
+            Publish(setup.Name, VariablesKey, runs ? survey.LoadedVariables : "");
 
             if (seen.IsOutdated)
             {
@@ -98,6 +101,18 @@ internal sealed class FileComparison
                 _warn($"cannot follow the files of {setup.Resource}: {_warned = error}");
             }
         });
+    }
+
+    private string? Published(string name, string key, uint node) =>
+        _journal.Find(ClusterJournal.Digests, name, key, $"{node}") is { Body.IsEmpty: false } entry
+            ? Encoding.UTF8.GetString(entry.Body.Span) : null;
+
+    private void Publish(string name, string key, string text)
+    {
+        if (text != (Published(name, key, _context.Hub.Self) ?? ""))
+        {
+            _journal.Put(Encoding.UTF8.GetBytes(text), ClusterJournal.Digests, name, key, $"{_context.Hub.Self}");
+        }
     }
 
     private void Compare()

@@ -43,6 +43,10 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
     public string LoadedDigest(LocalFiles local) => (_digest = (_digest.Of, _digest.Without) == (_loaded, local)
         ? _digest : (_loaded, local, $"{_loaded?.Digest(path => !local.Contains(path)):x}")).Text;
 
+    /// <summary>Lines NAME=DIGEST of the variables that the newest balancer has used. After a look.</summary>
+    public string LoadedVariables =>
+        string.Join('\n', _loaded?.Variables.Select(static v => $"{v.Key}={v.Value}") ?? []);
+
     /// <returns>A <see cref="FileSet"/> of digests if files have changed, and whether they are not loaded.</returns>
     public (byte[]? Digests, bool IsOutdated) Look()
     {

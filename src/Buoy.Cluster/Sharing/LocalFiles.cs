@@ -24,7 +24,7 @@ internal sealed record LocalFiles(string Patterns, string Root)
     {
         var set = FileSet.Pack([.. paths.Where(path => !Contains(path))], withKeys);
 
-        // Release b901071d removes from a directory what the version lacks. Later ones find it in the layout.
+        // Release 0.2.0 removes from a directory what the version lacks. Later ones find it in the layout.
         return Patterns.Length == 0 ? set
             : set with { Items = [.. set.Items.Where(static i => i.Kind != FileKind.Directory)] };
     }

@@ -140,8 +140,17 @@ internal sealed class SharingHost : IDisposable
 
     private IEnumerable<SharingProblem> Problems(string name, bool filesDiffer)
     {
+        string[] own = [.. new CibResources(_controller.Cib).Find(name)?.Meta("local-variables")?.Split(' ', ',') ?? [],
+            "HOSTNAME", "HAPROXY_LOCALPEER"];
         foreach (uint node in Nodes)
         {
+            if (Nodes.Where(other => other < node).SelectMany(o => _comparison.DifferingVariables(name, node, o))
+                .Except(own).ToList() is [_, ..] names)
+            {
+                yield return new SharingProblem(name, _nameOf(node), "variables",
+                    $"differs from another node in ${string.Join(", $", names)}");
+            }
+
             if (_rollout.ProblemOf(name, node, filesDiffer) is { } problem)
             {
                 yield return new SharingProblem(name, _nameOf(node), "apply", problem);

@@ -5,8 +5,8 @@ namespace Buoy.Linux;
 /// <summary>Paths, each with a number that changes when the file or directory there does.</summary>
 public sealed class FileList
 {
-    /// <summary>Format 2 adds entries that begin so. Release b901071d skips them, and writes none.</summary>
-    private const char ChecksumMark = '#';
+    /// <summary>Formats 2 and 3 each add entries with one of these marks. Older releases skip them.</summary>
+    private const char ChecksumMark = '#', VariableMark = '$';
 
     private readonly SortedDictionary<string, ulong> _versions = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ulong> _checksums = [];
@@ -15,6 +15,13 @@ public sealed class FileList
 
     /// <summary>Paths by the names that runtime commands have for them. They are not written.</summary>
     public Dictionary<string, string> Names { get; } = [];
+
+    /// <summary>The environment variables that were used, with <see cref="DigestOfValue"/>.</summary>
+    public Dictionary<string, ulong> Variables { get; } = [];
+
+    /// <summary>It is short, because the value may be a password. 0: the variable is not set.</summary>
+    public static ulong DigestOfValue(string? value) =>
+        value is null ? 0 : 1 + value.Aggregate(1UL, static (sum, c) => ((sum * 40503) + c) % 1_000_003);
 
     /// <summary>None has been changed, made or removed since it was added.</summary>
     public bool IsCurrent => _versions.All(static v => FileIdentity.VersionOf(v.Key) == v.Value);
@@ -27,8 +34,10 @@ public sealed class FileList
             var list = new FileList();
             foreach (string[] words in File.ReadAllText(path).Split('\0').Select(static line => line.Split(' ', 2)))
             {
-                _ = words is [var number, var file] && ulong.TryParse(number.TrimStart(ChecksumMark), out ulong value)
+                _ = words is [var number, var file]
+                    && ulong.TryParse(number.TrimStart(ChecksumMark, VariableMark), out ulong value)
                     && (number[0] == ChecksumMark ? list._checksums.TryAdd(file, value)
+                        : number[0] == VariableMark ? list.Variables.TryAdd(file, value)
                         : list._versions.TryAdd(file, value));
             }
 
@@ -73,7 +82,8 @@ public sealed class FileList
     }
 
     public void Write(string path) => AtomicFile.Write(path, string.Concat(_versions.Select(Entry))
-        + string.Concat(_checksums.Select(static c => ChecksumMark + Entry(c))));
+        + string.Concat(_checksums.Select(static c => ChecksumMark + Entry(c)))
+        + string.Concat(Variables.Select(static v => VariableMark + Entry(v))));
 
     private static string Entry(KeyValuePair<string, ulong> file) =>
         string.Create(CultureInfo.InvariantCulture, $"{file.Value} {file.Key}\0");

@@ -36,6 +36,13 @@ public static class NamedFiles
     /// <summary>Runtime commands know the file at this path by this name.</summary>
     public static void Name(string name, string path) => _ = IsPath(path) && _list?.Names.TryAdd(name, path) == true;
 
+    /// <summary>Notes that the configuration uses this environment variable, and gives its value back.</summary>
+    public static string? Variable(string name, string? value)
+    {
+        _ = _list?.Variables.TryAdd(name, FileList.DigestOfValue(value));
+        return value;
+    }
+
     public static byte[] ReadAllBytes(string path) => File.ReadAllBytes(Noted(path));
 
     public static string ReadAllText(string path) => File.ReadAllText(Noted(path));

@@ -5,6 +5,8 @@ namespace Buoy.Linux;
 /// <summary>What systemd reads from an <c>EnvironmentFile</c> (systemd.exec(5)).</summary>
 public static partial class UnitVariables
 {
+    public const string BalancerFile = "/etc/default/haproxy";
+
     /// <summary>Those of haproxy.service. haproxy.cfg may use them, also in rules that deny.</summary>
     public static Dictionary<string, string> OfBalancer() => OfUnit(
         from unit in (string[])["haproxy", "buoy-balancer"]
@@ -12,7 +14,7 @@ public static partial class UnitVariables
         where Directory.Exists(directory)
         from file in Directory.GetFiles(directory, "*.conf", new EnumerationOptions()).Order(StringComparer.Ordinal)
         select Text(file),
-        ["/etc/default/haproxy", "/etc/sysconfig/haproxy"]);
+        [BalancerFile, "/etc/sysconfig/haproxy"]);
 
     /// <param name="dropIns">Their texts. What a file sets wins over their <c>Environment</c>.</param>
     /// <param name="files">Those that the unit itself names.</param>
@@ -40,15 +42,6 @@ public static partial class UnitVariables
         }
 
         return Read([.. files]).UnionBy(direct, static v => v.Key).ToDictionary();
-    }
-
-    /// <summary>Lets this process read haproxy.cfg as the balancer does.</summary>
-    public static void AdoptBalancers()
-    {
-        foreach (var (name, value) in OfBalancer())
-        {
-            Environment.SetEnvironmentVariable(name, Environment.GetEnvironmentVariable(name) ?? value);
-        }
     }
 
     /// <summary>The last assignment counts. A file that is missing, or only for root, has none.</summary>

@@ -14,7 +14,8 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
 {
     private static readonly HashSet<string> MetaAttributes =
     [
-        "allow-migrate", "container-attribute-target", "failure-timeout", "is-managed", "local-files", "maintenance",
+        "allow-migrate", "container-attribute-target", "failure-timeout", "is-managed", "local-files",
+        "local-variables", "maintenance",
         "migration-threshold", "multiple-active", "priority", "requires", "resource-stickiness", "restart-type",
         "target-role", "remote-node", "remote-addr", "remote-port", "remote-connect-timeout", "remote-allow-migrate",
         "description", "provides",

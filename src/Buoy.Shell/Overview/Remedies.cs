@@ -50,6 +50,8 @@ internal static partial class Remedies
     public static string? CatchUp(this ClusterFacts facts, SharingProblem problem) => problem.Kind switch
     {
         "unloaded" => facts.IsPod ? $"On {problem.Node}: buoy reload" : "On the node with the right files: buoy apply",
+        "variables" => $"Set the same values on all nodes, then: crm resource reload {problem.Resource}. "
+            + $"If they differ on purpose: crm resource meta {problem.Resource} set local-variables NAME,NAME",
         "runtime" => $"To drop all runtime changes: crm resource reload {problem.Resource}",
         _ => null,
     };

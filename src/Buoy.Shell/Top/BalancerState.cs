@@ -42,7 +42,7 @@ public static class BalancerState
         foreach (XElement p in (cib.Section("resources")?.Descendants("primitive") ?? [])
             .Where(p => (string?)p.Attribute("type") == "haproxy"))
         {
-            string file = ResourceQueries.Effective(cib, p, "param", "conffile") ?? "/etc/haproxy/haproxy.cfg";
+            string file = ResourceQueries.Effective(cib, p, "param", "conffile") ?? Catalog.BuiltInAgents.BalancerFile;
             if (SocketOf(file) is { } socket)
             {
                 yield return socket;

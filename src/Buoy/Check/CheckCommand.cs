@@ -14,8 +14,6 @@ namespace Buoy.Check;
 /// </summary>
 internal static class CheckCommand
 {
-    public const string BalancerFile = "/etc/haproxy/haproxy.cfg";
-
     /// <summary>0: nothing that fails; 1: a file is wrong, or a node cannot run a resource.</summary>
     public static Command Create()
     {
@@ -46,7 +44,7 @@ internal static class CheckCommand
         var cib = folder is null ? LiveCib(error) : CibOf(Path.Combine(folder, "cluster.crm"), error);
 
         // A pair may only move an address for another service, as many that come from keepalived do.
-        string balancerFile = In("haproxy.cfg", BalancerFile);
+        string balancerFile = In("haproxy.cfg", Setup.NodeFiles.Balancer);
         bool hasBalancer = File.Exists(balancerFile) || cib is null
             || new CibResources(cib.Root).Primitives.Any(static p => p.Type == "haproxy");
         var balancer = hasBalancer ? Balancer(balancerFile, error) : null;
@@ -122,8 +120,7 @@ internal static class CheckCommand
             return null;
         }
 
-        Linux.UnitVariables.AdoptBalancers();
-        var loaded = ConfigurationLoader.Load([path]);
+        var loaded = ConfigurationLoader.Load([path], LoadOptions.OfThisNode());
         foreach (var d in loaded.Diagnostics.Where(d => d.Advisory || loaded.Config is null))
         {
             error.WriteLine(d.Format(Environment.ProcessId));

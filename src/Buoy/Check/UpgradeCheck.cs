@@ -85,7 +85,7 @@ internal static class UpgradeCheck
             || (File.Exists(path) && (File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path) is var to
                 && (to == daemon.Program || to == OwnProgram.Path)));
         return !isOurs ? []
-            : Values(resource, "conffile").Select(static f => f ?? CheckCommand.BalancerFile).Where(Path.Exists);
+            : Values(resource, "conffile").Select(static f => f ?? Setup.NodeFiles.Balancer).Where(Path.Exists);
     }
 
     /// <summary>The values that rules choose from; one null if the parameter is not set.</summary>

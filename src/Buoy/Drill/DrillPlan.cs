@@ -119,9 +119,6 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                };
     }
 
-    private static LoadResult Load(IReadOnlyList<string> files)
-    {
-        Linux.UnitVariables.AdoptBalancers();
-        return ConfigurationLoader.Load(files);
-    }
+    private static LoadResult Load(IReadOnlyList<string> files) =>
+        ConfigurationLoader.Load(files, Balancer.Loading.LoadOptions.OfThisNode());
 }

@@ -30,7 +30,6 @@ internal static partial class InstalledStack
     /// <param name="keepsHaproxy">If all is well, HAProxy is made to outlive its package.</param>
     public static int Check(bool keepsHaproxy)
     {
-        UnitVariables.AdoptBalancers();
         var balancerFiles = BalancerFiles();
         (string File, Func<IEnumerable<string>> Problems)[] parts =
         [
@@ -137,7 +136,7 @@ internal static partial class InstalledStack
     }
 
     private static IEnumerable<string> BalancerProblems(List<string> files) =>
-        ConfigurationLoader.Load([.. files]) is { Config: null } loaded
+        ConfigurationLoader.Load([.. files], Balancer.Loading.LoadOptions.OfThisNode()) is { Config: null } loaded
             ? loaded.Diagnostics.Select(static d => d.Format(Environment.ProcessId)) : [];
 
     /// <summary>CONFIG, and each -f of EXTRAOPTS, as haproxy.service reads them.</summary>

@@ -8,8 +8,8 @@ namespace Buoy.Setup;
 internal static class NodeFiles
 {
     public const string Corosync = CorosyncConfig.DefaultPath, Key = "/etc/corosync/authkey",
-        Balancer = "/etc/haproxy/haproxy.cfg", Environment = "/etc/default/buoy",
-        BalancerVariables = "/etc/default/haproxy";
+        Balancer = Catalog.BuiltInAgents.BalancerFile, Environment = "/etc/default/buoy",
+        BalancerVariables = Linux.UnitVariables.BalancerFile;
 
     public const UnixFileMode Secret = UnixFileMode.UserRead,
         Public = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;

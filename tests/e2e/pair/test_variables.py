@@ -1,5 +1,5 @@
 """The variables of haproxy.service."""
-from lab.pair import HEAD, get
+from lab.pair import HEAD, get, until
 
 
 def test_a_rule_has_the_variables_of_the_unit(start):
@@ -8,3 +8,25 @@ def test_a_rule_has_the_variables_of_the_unit(start):
     for _ in pair.nodes:
         assert get(80)[1] == "for a b"
         pair.move()
+
+
+def test_a_variable_that_differs_is_reported_unless_it_is_local(start):
+    rule = 'listen web\n  bind :80\n  http-request return hdr shop "${SHOP}" hdr rack %[env(RACK)] hdr all "${ALL}"\n'
+    pair = start({"haproxy.cfg": HEAD + rule, "/etc/default/haproxy": "SHOP=a\nRACK=1\nALL=x\nUNUSED=1\n"})
+
+    def expect(*texts):
+        def problems():
+            return tuple(p["Text"] for p in pair.active.call("membership")["Sharing"]["Problems"])
+        until(problems, lambda: problems() == texts)
+
+    def change(variables):
+        pair.passive.write("/etc/default/haproxy", variables)
+        pair.active.shell("crm resource reload haproxy")
+
+    change("SHOP=b\nALL=x\nUNUSED=2\n")
+    expect("differs from another node in $SHOP, $RACK")
+    assert "local-variables" in pair.active.shell("buoy status || true")
+    pair.active.shell("crm resource meta haproxy set local-variables RACK")
+    expect("differs from another node in $SHOP")
+    change("SHOP=a\nALL=x\nUNUSED=2\n")
+    expect()

@@ -60,7 +60,8 @@ internal static class InternalFetches
 
     private static string? CheckEnvironment(SampleArguments arguments, SampleContext context)
     {
-        string? value = Environment.GetEnvironmentVariable(arguments[0]?.Text ?? "");
+        string name = arguments[0]?.Text ?? "";
+        string? value = Linux.NamedFiles.Variable(name, Environment.GetEnvironmentVariable(name));
         return value is null ? null : Keep(arguments, value);
     }
 
