@@ -92,8 +92,8 @@ public sealed class CertificateChanges(CertificateStore store)
 
     private static bool HasKey(ReadOnlySpan<byte> pem) => pem.IndexOf("PRIVATE KEY-----"u8) >= 0;
 
-    /// <summary>The prepared certificate is the file's from here on; contexts that are made now have it.</summary>
-    public TlsCertificate? Commit()
+    /// <summary>Gives the prepared certificate to all its users. Null = done; else why not.</summary>
+    public string? Commit()
     {
         if (Pending is not { Certificate: { } certificate } pending)
         {

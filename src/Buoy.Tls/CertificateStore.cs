@@ -14,6 +14,7 @@ public sealed class CertificateStore
     private readonly Dictionary<string, TlsCertificate> _certificates = new(StringComparer.Ordinal);
     private readonly Dictionary<string, IReadOnlyList<byte[]>> _authorities = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<(string?, string?, string?), TrustStore> _trust = new();
+    private readonly List<Func<IEnumerable<TlsClient>>> _clients = [];
     private List<(string Subject, string File, byte[] Pem)>? _chains;
 
     /// <summary>
@@ -33,13 +34,15 @@ public sealed class CertificateStore
     /// <summary>All listeners that use its files, also those of peers and log-forward.</summary>
     public List<TlsEntrance> Entrances { get; } = [];
 
-    /// <summary>The servers of peers and rings, with their files.</summary>
-    public List<(string? Certificate, string? Authorities, string? Revocations, TlsExit Exit)> Links { get; } = [];
+    /// <summary>All servers that name its files.</summary>
+    public IEnumerable<TlsClient> Clients => _clients.SelectMany(static find => find());
 
-    /// <summary>A file has new content.</summary>
-    public void RenewLinks(string path) => Links
-        .FindAll(l => l.Certificate == path || l.Authorities == path || l.Revocations == path)
-        .ForEach(static l => l.Exit.Renew());
+    /// <summary>Adds servers. They are listed when needed, because the runtime API adds and deletes some.</summary>
+    public void Register(Func<IEnumerable<TlsClient>> clients) => _clients.Add(clients);
+
+    /// <summary>The listeners' entries and the servers that show a certificate.</summary>
+    public int UsersOf(string certificate) => Entrances.Sum(e => e.Entries.Count(x => x.Paths.Contains(certificate)))
+        + Clients.Count(c => c.Context is not null && c.Certificate == certificate);
 
     /// <summary>The name of a certificate, or of a file beside it, that may be given by its alias.</summary>
     public string WithoutAlias(string name) => Aliases.GetValueOrDefault(name)
@@ -175,12 +178,49 @@ public sealed class CertificateStore
             texts with { Pem = [.. texts.Pem, (byte)'\n', .. chain.Pem], ChainFile = chain.File }, out _);
     }
 
-    /// <summary>Another certificate takes a file's place; the one before it, null = there was none.</summary>
-    public TlsCertificate? Replace(string path, TlsCertificate certificate)
+    /// <summary>Replaces a certificate for all its users, or for none. Null = done; else why not.</summary>
+    public string? Replace(string path, TlsCertificate certificate)
     {
-        _certificates.Remove(path, out var before);
+        var before = _certificates.GetValueOrDefault(path, certificate);
         _certificates[path] = certificate;
-        return before;
+        return Renew(e => e.Paths.Contains(path), c => c.Certificate == path, () => _certificates[path] = before);
+    }
+
+    /// <summary>The same for a CA or CRL file.</summary>
+    /// <param name="users">The certificates of listeners, and the servers, that verify with it.</param>
+    public string? ReplaceAuthorities(string path, byte[] pem, out int users)
+    {
+        bool Listens(CertificateEntry e) =>
+            e.Settings.Authorities == path || e.Settings.UntoldAuthorities == path || e.Settings.Revocations == path;
+        bool Connects(TlsClient c) => c.Context is not null && (c.Authorities == path || c.Revocations == path);
+        users = Entrances.Sum(e => e.Entries.Where(Listens).Sum(static x => x.Paths.Count)) + Clients.Count(Connects);
+        var before = Authorities(path);
+        SetAuthorities(path, [pem]);
+        return Renew(Listens, Connects, () => SetAuthorities(path, before));
+    }
+
+    /// <summary>Only a listener can refuse a file, so the listeners come first.</summary>
+    private string? Renew(Func<CertificateEntry, bool> listens, Func<TlsClient, bool> connects, Action undo)
+    {
+        var listeners = Entrances.FindAll(e => e.Entries.Any(listens));
+        foreach (var listener in listeners)
+        {
+            if (!listener.Renew(out var wrong))
+            {
+                undo();
+                listeners.ForEach(static e => e.Renew(out _));
+                return wrong.Problem == ServerProblem.WeakCertificate
+                    ? "its key or a signature in its chain is too weak for 'ssl-security-level'" : $"{wrong.Problem}";
+            }
+        }
+
+        foreach (var sharing in Clients.Where(c => c.Context is not null && connects(c)).GroupBy(static c => c.Context))
+        {
+            sharing.Key!.Renew();
+            sharing.ToList().ForEach(static c => c.Renewed?.Invoke());
+        }
+
+        return null;
     }
 
     /// <summary>An issuer's answer counts for the certificates that it is about. False where there are none.</summary>

@@ -15,3 +15,11 @@ public sealed class TlsExit(Func<TlsClientContext> make)
     /// <summary>The files have other content.</summary>
     public void Renew() => Volatile.Write(ref _context, make());
 }
+
+/// <summary>A server line as a user of files in a <see cref="CertificateStore"/>.</summary>
+/// <param name="Context">Null if the line names files but has no TLS.</param>
+public sealed record TlsClient(string? Certificate, string? Authorities, string? Revocations, TlsExit? Context)
+{
+    /// <summary>Called when its context is new, so that no kept connection uses the old one.</summary>
+    public Action? Renewed { get; init; }
+}

@@ -20,9 +20,6 @@ public sealed unsafe class TlsPipe : IDisposable
     /// <summary>The handshake is complete.</summary>
     public bool IsOpen { get; private set; }
 
-    /// <summary>The peer has closed the session, or it is broken.</summary>
-    public bool HasEnded => _ended;
-
     /// <summary>What is to be sent. The owner removes what it has sent.</summary>
     public List<byte> Records { get; } = [];
 

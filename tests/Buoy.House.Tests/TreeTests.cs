@@ -19,7 +19,7 @@ public sealed class TreeTests
         "CibStore", // two files that change together, with a backup, in a project without system calls
         "FileInstaller", // all files of a version are on the disk before the first is renamed
         "SupervisorSockets",
-        "DaemonListener", "CliListener", "ListenerFactory", "ControlServer", "ServiceServer", // they rename sockets
+        "DaemonListener", "ListenerSocket", "ControlServer", "ServiceServer", // they rename sockets
         "RingFile", // it keeps the former file as a backup
         "InitCommand", "JoinCommand", "InstallCommand", "UninstallCommand")] // they keep or restore a backup
     [InlineData(@"(?i)\bsig(hup|int|quit|kill|usr[12]|term) = \d", "ProcessControl")]

@@ -159,7 +159,7 @@ internal sealed class AcmeStore : IDisposable
             var secret = SecretOf(wanted, certificate, After(NameOf("certificate", wanted)));
             _share.Tell(secret);
             bool kept = Append(SectionOf(wanted), secret);
-            Serve(wanted, certificate, "Successful update of the certificate", kept);
+            problem = Serve(wanted, certificate, "Successful update of the certificate", kept);
         }
 
         return problem;
@@ -248,7 +248,7 @@ internal sealed class AcmeStore : IDisposable
                         $"{Path.GetDirectoryName(file)}/.{Path.GetFileName(file)}.replaced", TextOf(served)));
                 }
 
-                Serve(wanted, certificate, $"{whose} certificate is served", kept: true);
+                _ = Serve(wanted, certificate, $"{whose} certificate is served", kept: true);
             }
         }
     }
@@ -256,23 +256,14 @@ internal sealed class AcmeStore : IDisposable
     private TlsCertificate? Read(AcmeCertificate wanted, string pem, out string? problem) => _config.Certificates.Read(
         new CertificateTexts(Encoding.ASCII.GetBytes(pem)), wanted.Name, wanted.Name, out problem);
 
+    /// <returns>Why a listener refuses it; null = it is served.</returns>
     /// <param name="kept">The cluster or a state file has it, so its own file can wait for the next start.</param>
-    private void Serve(AcmeCertificate wanted, TlsCertificate certificate, string news, bool kept)
+    private string? Serve(AcmeCertificate wanted, TlsCertificate certificate, string news, bool kept)
     {
-        _config.Certificates.Replace(wanted.Name, certificate);
-        foreach (var entrance in _config.Certificates.Entrances
-            .Where(e => e.Entries.Any(x => x.Paths.Contains(wanted.Name))).Distinct())
+        if (_config.Certificates.Replace(wanted.Name, certificate) is { } refusal)
         {
-            if (!entrance.Renew(out var wrong))
-            {
-                _log(Severity.Warning, $"acme: {wanted.Name}: a listener keeps the one before: {wrong.Problem}");
-            }
-        }
-
-        _config.Certificates.RenewLinks(wanted.Name);
-        foreach (var server in _config.Servers.Where(s => s.Tls.Certificate == wanted.Name))
-        {
-            server.Tls.Exit?.Renew();
+            _log(Severity.Warning, $"acme: {wanted.Name}: the previous certificate stays in use: {refusal}");
+            return refusal;
         }
 
         string? problem = Attempt(() =>
@@ -288,6 +279,7 @@ internal sealed class AcmeStore : IDisposable
             : $" It could not be written to its file, and the next process will not have it: {problem}";
         _log(lost.Length > 0 ? Severity.Warning : Severity.Notice, string.Create(CultureInfo.InvariantCulture,
             $"acme: {wanted.Name}: {news}, good until {certificate.Facts.NotAfter:yyyy-MM-dd}.{lost}"));
+        return null;
     }
 
     private static string? Attempt(Action action)

@@ -2,6 +2,7 @@ using System.Net;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Links;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.Resolvers;
@@ -143,7 +144,7 @@ public sealed record GlobalConfig
     public int? UlimitN { get; init; }
     public int StatsTimeout { get; init; } = 10_000;
     public int? StatsMaxConn { get; init; }
-    public IReadOnlyList<StatsSocketConfig> StatsSockets { get; init; } = [];
+    public IReadOnlyList<BindConfig> StatsSockets { get; init; } = [];
     public string? CaBase { get; init; }
     public string? CrtBase { get; init; }
     public string? NodeName { get; init; }
@@ -205,65 +206,22 @@ public sealed record GlobalConfig
     public IReadOnlyDictionary<string, string> Kept { get; init; } = new Dictionary<string, string>();
 }
 
-/// <summary>A <c>stats socket</c> of the global section.</summary>
-/// <param name="Level">user, operator, admin.</param>
-/// <param name="Mode">Octal permission bits, null = umask decides.</param>
-public sealed record StatsSocketConfig(
-    string Address, string Level, int? Mode, string? User, string? Group, bool ExposeListeners, SourcePlace Place)
-{
-    /// <summary>What its sessions begin with: none, number or string.</summary>
-    public string SeverityOutput { get; init; } = "none";
-}
-
 /// <summary>One address of a bind line.</summary>
-public sealed record BindConfig
+public sealed record BindConfig : ListenerConfig
 {
-    public required int Index { get; init; }
+    public int Index { get; init; } = -1;
 
-    /// <summary>Index of its proxy.</summary>
-    public required int Proxy { get; init; }
-
-    /// <summary>As written, for messages: <c>*:6443</c>.</summary>
-    public required string Text { get; init; }
+    /// <summary>Index of its proxy; -1 outside of proxies.</summary>
+    public int Proxy { get; init; } = -1;
 
     /// <summary><c>proto</c>: h1, h2, or none, which is TCP; null = as the section's mode has it.</summary>
     public string? Protocol { get; init; }
 
-    /// <summary>Null for a Unix socket or an inherited descriptor.</summary>
-    public IPEndPoint? EndPoint { get; init; }
-    public string? UnixPath { get; init; }
-
-    /// <summary>Permission bits of the Unix socket, null = umask decides.</summary>
-    public int? UnixMode { get; init; }
-
-    /// <summary>Owner of the Unix socket, null = as created.</summary>
-    public int? UnixUser { get; init; }
-
-    /// <summary>Group of the Unix socket, null = as created.</summary>
-    public int? UnixGroup { get; init; }
-
-    /// <summary>Inherited listening descriptor of <c>fd@N</c>.</summary>
-    public int? Fd { get; init; }
-
-    /// <summary><c>sockpair@N</c>: clients arrive over <see cref="Fd"/> as descriptors.</summary>
-    public bool IsSocketPair { get; init; }
     public string? Name { get; init; }
-    public string? Interface { get; init; }
-
-    /// <summary>namespace; null = the process's own.</summary>
-    public Linux.NetworkNamespace? Namespace { get; init; }
-
-    /// <summary>v6only or v4v6; null = as the system has it (net.ipv6.bindv6only).</summary>
-    public bool? V6Only { get; init; }
-    public bool Transparent { get; init; }
     public int? MaxConn { get; init; }
-    public int? Backlog { get; init; }
-    public bool TcpFastOpen { get; init; }
-    public bool DeferAccept { get; init; }
 
     /// <summary>With its number among the addresses of its line, its name in a stats file.</summary>
     public string? GuidPrefix { get; init; }
-    public bool AcceptProxy { get; init; }
 
     /// <summary>accept-netscaler-cip: the magic number of its header; null = none is awaited.</summary>
     public uint? NetScalerMagic { get; init; }
@@ -273,15 +231,13 @@ public sealed record BindConfig
 
     public QuicBind? Quic { get; init; }
 
-    /// <summary>mss; null = the system's.</summary>
-    public int? Mss { get; init; }
-
-    /// <summary>tcp-ut, ms; null = the system's.</summary>
-    public int? TcpUserTimeout { get; init; }
-
     /// <summary>
     /// HAProxy's id of the listener: counted from 1 in its proxy, unless <c>id</c> is given. 0 = not yet numbered.
     /// </summary>
     public int Id { get; init; }
-    public required SourcePlace Place { get; init; }
+
+    /// <summary>What clients of a stats socket may do: user, operator or admin.</summary>
+    public string Level { get; init; } = "operator";
+    public string SeverityOutput { get; init; } = "none";
+    public bool ExposeListeners { get; init; }
 }

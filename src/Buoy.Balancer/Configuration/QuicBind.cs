@@ -4,7 +4,7 @@ namespace Buoy.Balancer.Configuration;
 
 /// <summary>What only <c>bind quic4@…</c> and <c>quic6@…</c> have.</summary>
 /// <param name="EndPoint">
-/// The UDP address. The bind's own <see cref="BindConfig.EndPoint"/> means TCP, so it is null.
+/// The UDP address. The bind's own <see cref="Links.ListenerConfig.EndPoint"/> means TCP, so it is null.
 /// </param>
 public sealed record QuicBind(IPEndPoint EndPoint)
 {

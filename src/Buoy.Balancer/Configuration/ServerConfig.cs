@@ -157,6 +157,9 @@ public sealed record ServerConfig
     /// </summary>
     public bool TakesDatagrams { get; init; }
 
+    /// <summary>The keys that a peer is sent; 0 = all.</summary>
+    public int Shard { get; init; }
+
     public bool CountsOctets { get; init; }
 
     public int? LogBuffer { get; init; }

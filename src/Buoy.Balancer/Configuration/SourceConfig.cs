@@ -39,6 +39,9 @@ public sealed record SourceConfig(IPAddress Address, int Port, int LastPort)
     /// <summary>interface; null = any.</summary>
     public string? Interface { get; init; }
 
+    /// <summary>For a connection that has no client.</summary>
+    public Linux.OwnAddress Own => new(Address, Port, LastPort, Interface);
+
     /// <summary>A connection is of one client only.</summary>
     public bool IsClients => Use is UseSource.Client or UseSource.ClientIp;
 }

@@ -95,6 +95,8 @@ public sealed partial class ControlPlane : IDisposable
 
         _mails = new Mailers.MailService(_loop, state.Config.Mailers, p => state.Config.Proxies[p].EmailAlert);
         _client = new Outbound.OutboundClient(_loop, state);
+        state.Config.Certificates.Register(() => state.Config.Proxies.SelectMany(static p => p.Servers)
+            .Select(s => s.Tls.AsClient() with { Renewed = () => state.Servers.RetireConnections(s.Index) }));
         Acme = new Balancer.Acme.AcmeService(_loop, state, _client);
         Statuses = new Outbound.StatusUpdates(state.Config, _client, text => _logs.Message(-1, level: 5, text));
         _operations = new ServerOperations(

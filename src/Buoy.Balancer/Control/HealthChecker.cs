@@ -369,7 +369,8 @@ public sealed partial class HealthChecker : IDisposable
         bool unseen = !c.IsAgent && !c.Linger && !c.SendProxy && c.Tls is null && proxy is null && c.OnlyConnects;
         c.Fd = to is null && s.Config.SocketPair is { } channel ? PassedConnections.Connect(channel)
             : to is null ? ControlSocket.ConnectUnix(ByteText.ToSystem(s.Config.UnixPath!))
-            : !c.IsAgent && s.Backend.Config.Udp is { HasUdpChecks: true } ? ControlSocket.ProbeUdp(to, Source(s))
+            : !c.IsAgent && s.Backend.Config.Udp is { HasUdpChecks: true }
+                ? ControlSocket.ConnectUdp(to, Source(s), reportsIcmp: true)
             : ControlSocket.ConnectTcp(proxy ?? to, s.Config.Namespace, Source(s), out refused, holdAck: unseen);
         if (c.Fd < 0)
         {
@@ -387,8 +388,7 @@ public sealed partial class HealthChecker : IDisposable
     /// <summary>
     /// Where checks come from: as the traffic, but that there is no client whose address they could have.
     /// </summary>
-    private static OwnAddress? Source(ServerRuntime s) => (s.Config.Source ?? s.Backend.Config.Source) is { } own
-        ? new OwnAddress(own.Address, own.Port, own.LastPort, own.Interface) : null;
+    private static OwnAddress? Source(ServerRuntime s) => (s.Config.Source ?? s.Backend.Config.Source)?.Own;
 
     private void Watch(Check c) => _loop.Modify(c.Fd, (c.Sent < c.Out.Length ? PollEvents.Writable : 0)
         | (c.Ended ? 0 : PollEvents.Readable));

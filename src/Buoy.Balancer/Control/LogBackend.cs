@@ -4,7 +4,6 @@ using Buoy.Balancer.Engine.Balance;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.State;
-using Buoy.Tls;
 
 namespace Buoy.Balancer.Control;
 
@@ -32,28 +31,17 @@ internal sealed class LogBackend : ILogBackend
         string name = $"{_proxy.Name}/{server.Name}";
         Func<IPEndPoint?>? locate = server.UnixPath is not null ? null : () =>
             _state.Servers.AddressOf(server.Index) is { } ip ? new(ip, _state.Servers[server.Index].Port) : null;
+        var link = Loading.ServiceLines.LinkOf(server with { Source = server.Source ?? _proxy.Source });
         if (server.TakesDatagrams)
         {
-            return new(locate is null ? $"unix@{server.UnixPath}" : name, null, locate);
+            return new(locate is null ? $"unix@{server.UnixPath}" : name, null, locate, link.Source);
         }
 
-        var (tls, sni) = (server.Tls, server.Tls.TrafficName?.Arguments[0]?.Text);
-        var link = !tls.IsOn ? null : new LinkTls
-        {
-            Opener = shard =>
-                TlsConnection.Connect(tls.Context!, shard, sni, sni ?? tls.VerifyName, tls.TrafficWire, earlier: null),
-        };
         return new(name, Locate: null, Ring: new RingConfig
         {
             Name = name, Size = server.LogBuffer ?? 1 << 20, MaxLength = SessionLine.Longest,
             ConnectTimeout = _proxy.Timeouts.Connect, ServerTimeout = _proxy.Timeouts.Server,
-            Servers =
-            [
-                new(server.Name, null, server.UnixPath, server.CountsOctets, link)
-                {
-                    Locate = locate, SendProxy = server.SendProxy,
-                },
-            ],
+            Servers = [new(link, server.CountsOctets) { Locate = locate }],
         });
     }
 

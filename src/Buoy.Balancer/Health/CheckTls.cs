@@ -76,6 +76,8 @@ public sealed record CheckTls
     /// <inheritdoc cref="Exit"/>
     public TlsClientContext? Context => Exit?.Context;
 
+    public TlsClient AsClient() => new(Certificate, Authorities, Revocations, Exit);
+
     /// <summary>The names of an ALPN list.</summary>
     public static IReadOnlyList<string> ProtocolList(string text) =>
         text.Split(',', StringSplitOptions.RemoveEmptyEntries);

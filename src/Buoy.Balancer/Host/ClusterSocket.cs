@@ -29,8 +29,11 @@ internal static class ClusterSocket
                 StatsSockets =
                 [
                     .. config.Global.StatsSockets,
-                    new StatsSocketConfig(
-                        path, "admin", OwnerOnly, null, null, ExposeListeners: true, new SourcePlace(Socket, 0)),
+                    new BindConfig
+                    {
+                        Text = path, UnixPath = path, Level = "admin", UnixMode = OwnerOnly, ExposeListeners = true,
+                        Place = new SourcePlace(Socket, 0),
+                    },
                 ],
             },
         };

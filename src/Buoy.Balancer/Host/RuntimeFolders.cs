@@ -15,10 +15,7 @@ internal static class RuntimeFolders
 
     /// <summary>The files and sockets that a configuration has this process make.</summary>
     public static IEnumerable<string?> FilesOf(BalancerConfig config) =>
-    [
-        .. config.Global.StatsSockets.Select(s => PathOf(s.Address)),
-        .. config.Binds.Select(b => b.UnixPath),
-    ];
+        config.Global.StatsSockets.Concat(config.Binds).Select(static b => b.UnixPath);
 
     /// <summary>The path in the address of a Unix socket; null: the address is of another kind.</summary>
     public static string? PathOf(string address) =>

@@ -21,7 +21,7 @@ internal static class StartCheck
     {
         foreach (var socket in config.Global.StatsSockets)
         {
-            if (RuntimeFolders.PathOf(socket.Address) is { } path && Lacks(Path.GetDirectoryName(path)))
+            if (socket.UnixPath is ['/', ..] path && Lacks(Path.GetDirectoryName(path)))
             {
                 yield return $"Binding [{socket.Place}] for frontend GLOBAL: cannot bind UNIX socket (No such file or "
                     + $"directory) [{path}]";

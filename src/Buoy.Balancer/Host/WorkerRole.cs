@@ -101,7 +101,7 @@ internal sealed record WorkerRole(int Master, int Channel, int Report, int Forme
         const string Sockets = "HAPROXY_CLI";
         var all = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
             .Where(e => (string)e.Key != Sockets).Select(e => $"{e.Key}={e.Value}").ToList();
-        all.Add($"{Sockets}={string.Join(';', global.StatsSockets.Select(s => Named(ByteText.ToSystem(s.Address))))}");
+        all.Add($"{Sockets}={string.Join(';', global.StatsSockets.Select(s => Named(ByteText.ToSystem(s.Text))))}");
         return all;
     }
 

@@ -22,18 +22,19 @@ internal static class BindParser
 
         var found = new List<BindConfig>();
         var quic = new List<BindConfig>();
+        var line = new BindConfig { Proxy = proxy.Index, Text = text, Place = context.Place };
         try
         {
             foreach (string one in text.Split(',', StringSplitOptions.RemoveEmptyEntries))
             {
                 if (QuicBinds.IsQuic(one))
                 {
-                    quic.AddRange(Addresses(context, proxy, QuicBinds.AsTcp(one))
+                    quic.AddRange(Addresses(context, line, QuicBinds.AsTcp(one))
                         .Select(b => b with { Text = one, EndPoint = null, Quic = new(b.EndPoint!) }));
                 }
                 else
                 {
-                    found.AddRange(Addresses(context, proxy, one));
+                    found.AddRange(Addresses(context, line, one));
                 }
             }
         }
@@ -105,16 +106,10 @@ internal static class BindParser
 
         try
         {
-            if (TlsLibrary.Problem is { } missing)
-            {
-                throw new ConfigurationException(missing);
-            }
-
-            context.Tickets ??= new TicketKeys();
-            var certificates = CertificateLines.Read(context);
+            var tls = WithCertificates(context, found[0]).Tls;
             for (int i = 0; i < found.Count; i++)
             {
-                found[i] = found[i] with { Tls = found[i].Tls! with { Certificates = certificates } };
+                found[i] = found[i] with { Tls = tls };
             }
 
             return true;
@@ -126,27 +121,32 @@ internal static class BindParser
         }
     }
 
-    private static IEnumerable<BindConfig> Addresses(LoadingContext context, ProxyBuilder proxy, string text)
+    public static BindConfig WithCertificates(LoadingContext context, BindConfig line)
+    {
+        context.Tickets ??= TlsLibrary.Problem is { } missing ? throw new ConfigurationException(missing) : new();
+        return line with { Tls = line.Tls! with { Certificates = CertificateLines.Read(context) } };
+    }
+
+    public static IEnumerable<BindConfig> Addresses(LoadingContext context, BindConfig line, string text)
     {
         var a = AddressParser.Parse(context, text, range: true, names: false, portNeeded: true, descriptors: true);
         int last = a.UnixPath is null && a.Fd is null ? a.LastPort : a.Port;
         for (int port = a.Port; port <= last; port++)
         {
-            yield return new BindConfig
+            yield return line with
             {
-                Index = -1, Proxy = proxy.Index, Place = context.Place,
                 UnixPath = context.UnixBind.Path(a.UnixPath) is { } path ? ByteText.ToSystem(path) : null, Fd = a.Fd,
                 IsSocketPair = a.IsSocketPair,
                 Text = port == a.Port && last == a.Port ? text : $"{a.Host}:{port}",
                 EndPoint = a.Address is null ? null : new IPEndPoint(a.Address, port),
-                UnixMode = a.UnixPath is null ? null : context.UnixBind.Mode,
-                UnixUser = a.UnixPath is null ? null : context.UnixBind.User,
-                UnixGroup = a.UnixPath is null ? null : context.UnixBind.Group,
+                UnixMode = a.UnixPath is null ? null : line.UnixMode ?? context.UnixBind.Mode,
+                UnixUser = a.UnixPath is null ? null : line.UnixUser ?? context.UnixBind.User,
+                UnixGroup = a.UnixPath is null ? null : line.UnixGroup ?? context.UnixBind.Group,
             };
         }
     }
 
-    private static BindConfig Option(LoadingContext context, BindConfig bind, ref int i, string head)
+    public static BindConfig Option(LoadingContext context, BindConfig bind, ref int i, string head)
     {
         string option = context[i];
         if (!Keywords.Bind.TryGetValue(option, out var status))
@@ -169,7 +169,7 @@ internal static class BindParser
         switch (option)
         {
             case "v4v6":
-                return bind with { V6Only = false };
+                return bind with { V6Only = bind.V6Only ?? false };
             case "v6only":
                 return bind with { V6Only = true };
             case "transparent":
@@ -182,12 +182,10 @@ internal static class BindParser
                 return bind with { AcceptProxy = true };
         }
 
-        int at = i;
         try
         {
-            if (BindTlsParser.Option(context, bind.Tls ?? new BindTls(), option, ref at) is { } tls)
+            if (BindTlsParser.Option(context, bind.Tls ?? new BindTls(), option, ref i) is { } tls)
             {
-                i = at;
                 return bind with { Tls = tls };
             }
         }
@@ -231,7 +229,7 @@ internal static class BindParser
                     : throw new ConfigurationException($"{head} : 'maxconn' : invalid value {max}, must be >= 0");
             case "backlog":
                 int backlog = context.Number(value);
-                return backlog >= 0 ? bind with { Backlog = backlog }
+                return backlog >= 0 ? bind with { Backlog = backlog > 0 ? backlog : null }
                     : throw new ConfigurationException($"{head} : 'backlog' : invalid value {backlog}, must be > 0");
             case "mss":
                 int mss = context.Number(value);
@@ -268,22 +266,33 @@ internal static class BindParser
                 return bind with { Namespace = space };
             case "expose-fd" when value != "listeners":
                 throw new ConfigurationException($"{head} : 'expose-fd' only supports 'listeners' (got '{value}')");
+            case "expose-fd":
+                return bind with { ExposeListeners = true };
+            case "level":
+                return bind with { Level = value };
+            case "severity-output" when value is "none" or "number" or "string":
+                return bind with { SeverityOutput = value };
+            case "severity-output":
+                context.Ignored(option, $"expected 'none', 'number' or 'string', but got '{value}'");
+                return bind;
             case "mode":
                 return bind with { UnixMode = Units.Octal(value)
                     ?? throw new ConfigurationException(
                         $"{head} : 'mode' : missing or invalid mode '{value}' (octal integer expected)") };
             case "user":
-                return bind with { UnixUser = context.FindUser(value)
+                return bind with { UnixUser = context.FindUser(value) ?? NumberOf(value)
                     ?? throw new ConfigurationException($"{head} : 'user' : unknown user name '{value}'") };
             case "group":
-                return bind with { UnixGroup = context.FindGroup(value)
+                return bind with { UnixGroup = context.FindGroup(value) ?? NumberOf(value)
                     ?? throw new ConfigurationException($"{head} : 'group' : unknown group name '{value}'") };
             case "uid":
-                return bind with { UnixUser = context.Number(value) };
+                return bind with { UnixUser = NumberOf(value) ?? context.FindUser(value) ?? context.Number(value) };
             case "gid":
-                return bind with { UnixGroup = context.Number(value) };
+                return bind with { UnixGroup = NumberOf(value) ?? context.FindGroup(value) ?? context.Number(value) };
             default:
                 return bind;
         }
     }
+
+    private static int? NumberOf(string account) => int.TryParse(account, out int id) ? id : null;
 }

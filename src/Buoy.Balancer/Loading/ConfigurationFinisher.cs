@@ -20,7 +20,7 @@ internal sealed class ConfigurationFinisher(
 
     public BalancerConfig? Finish(GlobalConfig global)
     {
-        context.Links.Finish(global);
+        context.Lines.Finish(global);
         var ids = ProxyIds();
         var tls = new CheckTlsFinisher(context, global);
         var binds = new TlsParsers.BindTlsFinisher(context, global);

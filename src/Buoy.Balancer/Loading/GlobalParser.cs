@@ -10,7 +10,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
     private const int MaxThreads = 64;
     private readonly Dictionary<string, string> _kept = [];
     private readonly List<LogTargetConfig> _logs = [];
-    private readonly List<StatsSocketConfig> _sockets = [];
+    private readonly List<BindConfig> _sockets = [];
     private bool _userSeen;
     private bool _groupSeen;
     private bool _spreadSeen;
@@ -563,79 +563,38 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
 
     private void StatsSocket()
     {
-        string level = "operator";
-        int? mode = null;
-        string? user = null;
-        string? group = null;
-        bool expose = false;
+        // HAProxy 3.2 serves this socket without TLS too, and to everybody.
+        if (context.Words.Contains("verify") && context.Words.Contains("required"))
+        {
+            context.Alert("'stats socket' : 'verify required' is not supported yet: this socket has no TLS. "
+                + "Put a 'listen' section with 'ssl' in front of a Unix socket.");
+        }
+
+        // As in HAProxy, unix-bind is for other sockets only.
+        (var unixBind, context.UnixBind) = (context.UnixBind, new());
         try
         {
-            string text = context[2], severity = "none";
-            try
-            {
-                var a = AddressParser.Parse(
-                    context, text, range: true, names: false, portNeeded: true, descriptors: true);
-                bool plain = a.Address is null ? !text.Contains('$', StringComparison.Ordinal)
-                    : a.Host is "" or "*" || System.Net.IPAddress.TryParse(a.Host, out _);
-                text = plain ? text : a.UnixPath ?? $"{new System.Net.IPEndPoint(a.Address!, a.Port)}";
-            }
-            catch (ConfigurationException e)
-            {
-                context.Alert($"parsing [{context.Place}] : 'stats socket' : {e.Message}");
-                return;
-            }
-
-            for (int i = 3; i < context.Words.Count; i++)
-            {
-                string option = context[i];
-                string value = context[i + 1];
-                switch (option)
-                {
-                    case "level":
-                        level = value is "user" or "operator" or "admin" ? value : throw new ConfigurationException(
-                            $"''level' only supports 'user', 'operator', and 'admin' (got '{value}')'");
-                        break;
-                    case "mode":
-                        mode = Units.Octal(value) ?? throw new ConfigurationException(
-                            $"''mode' : missing or invalid mode '{value}' (octal integer expected)'");
-                        break;
-                    case "user" or "uid":
-                        user = option == "uid" || findUser(value) is not null ? value
-                            : throw new ConfigurationException($"''user' : unknown user name '{value}''");
-                        break;
-                    case "group" or "gid":
-                        group = option == "gid" || findGroup(value) is not null ? value
-                            : throw new ConfigurationException($"''group' : unknown group name '{value}''");
-                        break;
-                    case "expose-fd":
-                        expose = value == "listeners" ? true : throw new ConfigurationException(
-                            $"''expose-fd' only supports 'listeners' (got '{value}')'");
-                        break;
-                    case "severity-output" when value is "none" or "number" or "string":
-                        severity = value;
-                        break;
-                    case "severity-output":
-                        context.Ignored(option, $"expected 'none', 'number' or 'string', but got '{value}'");
-                        break;
-                    case "name" or "backlog" or "maxconn" or "thread" or "process" or "id" or "nice":
-                        break;
-                    default:
-                        throw new ConfigurationException(Keywords.Bind.ContainsKey(option)
-                            ? $"'{option}' is not supported yet"
-                            : $"unknown keyword '{option}'{Suggestions.For(option, Keywords.Bind.Keys, ". Did")}");
-                }
-
-                i++;
-            }
-
-            _sockets.Add(new StatsSocketConfig(text, level, mode, user, group, expose, context.Place)
-            {
-                SeverityOutput = severity,
-            });
+            _sockets.AddRange(context.Lines
+                .Bind(LineKind.StatsSocket, "GLOBAL", context[2], context.Words.Skip(3), head: "")
+                .Select(static b => b with { Text = Resolved(b) }));
         }
         catch (ConfigurationException e)
         {
-            context.Alert($"'stats socket' : {e.Message}");
+            // HAProxy words the errors of a value, a keyword and an address differently here.
+            context.Alert(e.Message switch
+            {
+                [' ', ':', ' ', '\'', .. var value] => $"'stats socket' : ''{value}'",
+                [':', .. var keyword] => $"'stats socket' :{keyword.Replace("; did", ". Did")}",
+                var address => $"parsing [{context.Place}] : 'stats socket'{address}",
+            });
         }
+
+        context.UnixBind = unixBind;
     }
+
+    /// <summary>Programs get the address in HAPROXY_CLI, so it must have no variable or host name.</summary>
+    private static string Resolved(BindConfig bind) =>
+        bind.Text.Split('@')[^1] is var text && bind.EndPoint is { } end
+            ? text.StartsWith("*:", StringComparison.Ordinal) || !text.Any(char.IsLetter) ? bind.Text : $"{end}"
+            : bind.UnixPath is ['/', ..] path && text.Contains('$') ? ByteText.FromSystem(path) : bind.Text;
 }

@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Loading;
 
 /// <summary>The lines of a configuration, and what all its sections share while it is read.</summary>
 internal sealed class LoadingContext(Func<string, string?> environment, CertificateStore? certificates = null)
-    : ParseContext(name => environment(name) ?? Logging.SessionLine.Variable(name))
+    : ParseContext(name => Linux.NamedFiles.Variable(name, environment(name)) ?? Logging.SessionLine.Variable(name))
 {
     /// <summary>tune.stick-counters, as far as the files are read.</summary>
     public int StickCounters { get; set; } = StickTables.TrackedCounters.Size;
@@ -37,8 +37,7 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
     /// <summary>Keys for them that several balancers share.</summary>
     public TicketFiles TicketFiles { get; } = new();
 
-    /// <summary>TLS of peers, rings and log-forward sections.</summary>
-    public LinkTlsReader Links => field ??= new(this);
+    public ServiceLines Lines => field ??= new(this);
 
     public QuicBinds Quic => field ??= new(this);
 

@@ -31,13 +31,18 @@ internal static class LogBackendFinisher
 
             foreach (var server in proxy.IsForLogs ? proxy.Servers : [])
             {
+                context.Lines.Check(server, server.Source ?? proxy.Source);
+                if (server is { Socks4: not null } or { TakesDatagrams: true, Namespace: not null })
+                {
+                    context.Ignored(server.Socks4 is null ? "namespace" : "socks4",
+                        "it does not apply to this log server", server.Place);
+                }
+
                 string? error = server switch
                 {
                     { MapPort: true } or { SocketPair: not null } => "a log server needs a port or a path",
                     { TakesDatagrams: true } and ({ Tls.IsOn: true } or { SendProxy: > 0 }) =>
                         "'ssl' and 'send-proxy' need a log server with TCP",
-                    { Tls.TrafficName: not (null or { Fetch.Name: "str", Converters: [] }) } =>
-                        "'sni' of a log server must be str(NAME)",
                     _ => null,
                 };
                 if (error is not null)

@@ -1,5 +1,5 @@
-using System.Net;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Links;
 using Buoy.Balancer.Logging;
 
 namespace Buoy.Balancer.Loading;
@@ -8,8 +8,8 @@ namespace Buoy.Balancer.Loading;
 internal sealed class LogForwardParser(
     LoadingContext context, string name, Func<IReadOnlyList<LogTargetConfig>> globalLogs)
 {
-    private readonly List<LogListenConfig> _datagrams = [];
-    private readonly List<LogListenConfig> _streams = [];
+    private readonly List<ListenerConfig> _datagrams = [];
+    private readonly List<ListenerConfig> _streams = [];
     private readonly List<LogTargetConfig> _logs = [];
     private LogForwardConfig _section = new() { Name = name, Place = context.Place };
 
@@ -92,65 +92,15 @@ internal sealed class LogForwardParser(
 
     private void Listen(string text, bool stream)
     {
-        LinkTls? tls;
         try
         {
-            string plain = text;
-            foreach (string prefix in stream ? Array.Empty<string>() : ["udp@", "udp4@", "udp6@"])
-            {
-                plain = plain.StartsWith(prefix, StringComparison.Ordinal)
-                    ? (prefix == "udp@" ? "" : $"ipv{prefix[3]}@") + plain[prefix.Length..] : plain;
-            }
-
-            if (!stream && plain.StartsWith("tcp", StringComparison.Ordinal))
-            {
-                throw new ConfigurationException($"stream-type address not acceptable in '{text}'");
-            }
-
-            tls = stream ? context.Links.Bind(name, text, context.Words[2..]) : null;
-            foreach (string one in plain.Split(',', StringSplitOptions.RemoveEmptyEntries))
-            {
-                var a = AddressParser.Parse(
-                    context, one, range: false, names: false, portNeeded: true, descriptors: true);
-                if (a.UnixPath is not null)
-                {
-                    throw new ConfigurationException($"the UNIX socket '{one}' is not supported yet here");
-                }
-
-                var end = a.Address is null ? null : new IPEndPoint(a.Address, a.Port);
-                (stream ? _streams : _datagrams).Add(new LogListenConfig(end, a.Fd, one, context.Place, tls)
-                {
-                    IsTransparent = context.Words.Contains("transparent"),
-                });
-            }
+            (stream ? _streams : _datagrams).AddRange(context.Lines.Bind(
+                stream ? LineKind.ForwardBind : LineKind.Datagrams, name, text, context.Words.Skip(2),
+                $"'{context.Keyword} {text}' in section 'log-forward'"));
         }
         catch (ConfigurationException e)
         {
-            context.Alert($"'{context.Keyword} {text}' : {e.Message}");
-            return;
-        }
-
-        for (int i = 2; i < context.Words.Count; i += 2)
-        {
-            string option = context[i];
-            if (!Keywords.Bind.ContainsKey(option))
-            {
-                string head = stream ? $"'bind {text}' in section 'log-forward': " : "";
-                string where = stream ? "" : " in 'log-forward' section";
-                context.Alert($"{head}unknown keyword '{option}'{where}{Suggestions.For(option, Keywords.Bind.Keys)}");
-            }
-            else if (tls is not null && TlsParsers.LinkTlsReader.BindWords(option) is > 0 and var length)
-            {
-                i += length - 2;
-            }
-            else if (option is "v4v6" or "transparent")
-            {
-                i--;
-            }
-            else if (option != "name")
-            {
-                context.NotSupported(option);
-            }
+            context.Alert(e.Message);
         }
     }
 }

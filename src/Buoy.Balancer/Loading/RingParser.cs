@@ -121,50 +121,10 @@ internal sealed class RingParser(LoadingContext context, string name)
         {
             var a = AddressParser.Parse(
                 context, text, range: false, names: false, portNeeded: false, descriptors: false);
-            bool octets = false;
-            for (int i = 3; i < context.Words.Count; i++)
-            {
-                if (TlsParsers.LinkTlsReader.ServerWords(context[i]) is > 0 and var length)
-                {
-                    i += length - 1;
-                    continue;
-                }
-
-                if (context[i] is "send-proxy" or "send-proxy-v2")
-                {
-                    context.Ignored(context[i], "a ring sends no header, as in HAProxy; use a backend in 'mode log'");
-                    continue;
-                }
-
-                if (context[i] is "check" or "backup" or "inter" or "rise" or "fall")
-                {
-                    context.Ignored(context[i], "a ring sends each message to all servers that it can reach");
-                    i += context[i] is "check" or "backup" ? 0 : 1;
-                    continue;
-                }
-
-                if (context[i] is "init-addr" or "resolvers" or "resolve-prefer" or "resolve-net" or "resolve-opts"
-                    or "maxconn")
-                {
-                    context.Ignored(context[i++], "a ring has one connection, to the address that it starts with");
-                    continue;
-                }
-
-                octets = context[i] != "log-proto"
-                    ? throw new ConfigurationException($"'{context[i]}' is not supported yet")
-                    : context[++i] switch
-                    {
-                        "octet-count" => true,
-                        "legacy" => false,
-                        var other => throw new ConfigurationException(
-                            $"'log-proto' expects one of 'legacy' or 'octet-count' but got '{other}'."),
-                    };
-            }
-
+            var line = context.Lines.ServerOptions(LineKind.RingServer, name, server, context.Words.Skip(3));
             const int SyslogPort = 514;
             var end = a.Address is null ? null : new IPEndPoint(a.Address, a.Port == 0 ? SyslogPort : a.Port);
-            var tls = context.Links.Server(name, server, context.Words[3..]);
-            _servers.Add(new RingServer(server, end, a.UnixPath, octets, tls));
+            _servers.Add(new(context.Lines.Link(name, line with { UnixPath = a.UnixPath }, end), line.CountsOctets));
         }
         catch (ConfigurationException e)
         {

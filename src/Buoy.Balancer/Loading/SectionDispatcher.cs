@@ -222,7 +222,7 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
             return;
         }
 
-        var peers = new PeersParser(context, name, context.Links);
+        var peers = new PeersParser(context, name);
         Peers.Add(peers);
         _line = peers.Parse;
     }

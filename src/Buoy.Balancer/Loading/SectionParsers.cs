@@ -121,34 +121,21 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
 
         var ip = parsed.Address ?? AddressParser.Lookup(parsed.Host)
             ?? throw new ConfigurationException($"invalid address: '{parsed.Host}' in '{address}'\n");
-        if (!stream || Options(id))
+        try
         {
-            _servers.Add((new NameServerConfig(id, new IPEndPoint(ip, parsed.Port), stream), context.Place));
-        }
-    }
-
-    /// <summary>
-    /// What stands behind the address of a stream: of a server's options those that mean something here.
-    /// </summary>
-    private bool Options(string id)
-    {
-        for (int i = 3; i < context.Words.Count; i++)
-        {
-            // One connection carries all queries, so that a limit of connections is kept whatever it is.
-            if (context[i] == "maxconn")
+            var at = new IPEndPoint(ip, parsed.Port);
+            var link = !stream ? null : context.Lines.Link(
+                name, context.Lines.ServerOptions(LineKind.NameServer, name, id, context.Words.Skip(3)), at);
+            _servers.Add((new NameServerConfig(id, at, stream) { Link = link }, context.Place));
+            if (!stream && context[3].Length > 0)
             {
-                i++;
-                continue;
+                context.Ignored(string.Join(' ', context.Words[3..]), "only a nameserver with 'tcp@' has options");
             }
-
-            bool known = Keywords.Server.ContainsKey(context[i]);
-            string problem = known ? $"'{context[i]}' is not supported yet"
-                : $"unknown keyword '{context[i]}'{Suggestions.For(context[i], [.. Keywords.Server.Keys])}";
-            context.AbortPlain($"config : [{context.Place}] : 'server {name}/{id}' : {problem}");
-            return false;
         }
-
-        return true;
+        catch (ConfigurationException e)
+        {
+            context.AbortPlain($"config : [{context.Place}] : 'server {name}/{id}' : {e.Message}");
+        }
     }
 
     private const string ResolvConfPath = "/etc/resolv.conf";

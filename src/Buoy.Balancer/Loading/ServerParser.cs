@@ -131,7 +131,7 @@ internal static class ServerParser
         };
     }
 
-    private static ServerConfig Option(
+    public static ServerConfig Option(
         LoadingContext context, ProxyBuilder? proxy, ServerConfig server, bool isDefault, ref int i)
     {
         string o = context[i];
@@ -225,6 +225,9 @@ internal static class ServerParser
                 return weight is >= 0 and <= MaxWeight ? server with { Weight = (int)weight }
                     : throw new ConfigurationException($"weight of server {server.Name} is not within 0 and 256"
                         + $" ({weight})..");
+            case "shard" when proxy is { Index: < 0 }:
+                return int.TryParse(a, out int shard) && shard >= 0 ? server with { Shard = shard }
+                    : throw new ConfigurationException($"'shard' expects a number but got '{a}'.");
             case "shard":
                 context.Ignored(o, "it applies to peers only");
                 return server;

@@ -1,4 +1,3 @@
-using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
@@ -99,50 +98,17 @@ internal sealed class UdpSectionParser(LoadingContext context, ProxyBuilder prox
 
     private List<BindConfig> ReadBinds()
     {
-        List<BindConfig> binds = [];
         try
         {
-            var line = ReadBindOptions();
-            foreach (string text in context[1].Split(','))
-            {
-                string plain = text.Split('@') switch
-                {
-                    [var alone] => alone,
-                    [("udp" or "udp4" or "udp6") and var kind, var rest] => $"tcp{kind[3..]}@{rest}",
-                    ["ipv4" or "ipv6", _] => text,
-                    _ => throw new ConfigurationException($"'{text}' is no UDP address"),
-                };
-                var a = AddressParser.Parse(
-                    context, plain, range: true, names: false, portNeeded: true, descriptors: false);
-                var address = a.Address ?? throw new ConfigurationException($"'{text}' is no UDP address");
-                binds.AddRange(Enumerable.Range(a.Port, a.LastPort - a.Port + 1)
-                    .Select(port => line with { Text = text, EndPoint = new IPEndPoint(address, port) }));
-            }
+            return context.Lines.Bind(LineKind.Datagrams, proxy.Name, context[1], context.Words.Skip(2), "'dgram-bind'")
+                .ConvertAll(b => b.EndPoint is not null ? b with { Proxy = proxy.Index }
+                    : throw new ConfigurationException($"'dgram-bind' : '{b.Text}' is no UDP address"));
         }
         catch (ConfigurationException e)
         {
-            context.Alert($"'dgram-bind' : {e.Message}");
+            context.Alert(e.Message);
+            return [];
         }
-
-        return binds;
-    }
-
-    private BindConfig ReadBindOptions()
-    {
-        var bind = new BindConfig { Index = -1, Proxy = proxy.Index, Text = "", Place = context.Place };
-        for (int i = 2; i < context.Words.Count; i++)
-        {
-            bind = context[i] switch
-            {
-                "transparent" => bind with { Transparent = true },
-                "v4v6" or "v6only" => bind with { V6Only = context[i] == "v6only" },
-                "interface" when context[i + 1].Length > 0 => bind with { Interface = context[++i] },
-                var other => throw new ConfigurationException(
-                    $"expected 'transparent', 'v4v6', 'v6only' or 'interface NAME' but got '{other}'."),
-            };
-        }
-
-        return bind;
     }
 
     public static void Finish(LoadingContext context, ProxyBuilder proxy)

@@ -2,7 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
-using Buoy.Tls;
+using Buoy.Balancer.Links;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Logging;
 
@@ -15,10 +16,9 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
     : IDisposable
 {
     private const int LongestMessage = 65536;
-    private const int SocketLevel = 1, ReusePort = 15, IpLevel = 0, FreeBind = 15;
-    private readonly List<(Socket Socket, int Section, bool Stream, LinkTls? Tls)> _listeners = [];
-    private readonly HashSet<Socket> _connections = [];
-    private readonly HashSet<Socket> _inherited = [];
+    private const int Backlog = 4096;
+    private readonly List<(Socket Socket, int Section, ListenerConfig Bind)> _listeners = [];
+    private readonly HashSet<int> _connections = [];
     private readonly SemaphoreSlim[] _places =
         [.. sections.Select(static s => new SemaphoreSlim(s.MaxConn > 0 ? s.MaxConn : int.MaxValue))];
 
@@ -27,7 +27,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
     {
         lock (_connections)
         {
-            return [.. _connections.Select(static c => c.RemoteEndPoint as IPEndPoint)];
+            return [.. _connections.Select(ControlSocket.RemoteEndPoint)];
         }
     }
 
@@ -40,40 +40,37 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
             foreach (var (listen, stream) in section.Datagrams.Select(d => (d, false))
                 .Concat(section.Streams.Select(s => (s, true))))
             {
-                string? error = null;
-                try
+                int fd = ListenerSocket.Open(listen, stream ? Backlog : null, out string error);
+                if (fd < 0)
                 {
-                    _listeners.Add((Listen(listen, stream), i, stream, listen.Tls));
-                }
-                catch (SocketException e)
-                {
-                    error = $"log-forward '{section.Name}': cannot bind [{listen.Text}]: {e.Message}";
+                    yield return $"log-forward '{section.Name}': {error}";
+                    continue;
                 }
 
-                if (error is not null)
-                {
-                    yield return error;
-                }
+                // Each listener has a thread, which blocks.
+                _ = DataSyscalls.fcntl(fd, DataSyscalls.F_SETFL, 0);
+                _listeners.Add((new Socket(new SafeSocketHandle(fd, ownsHandle: true)), i, listen));
             }
         }
     }
 
     public void Start()
     {
-        foreach (var (socket, section, stream, tls) in _listeners)
+        foreach (var (socket, section, bind) in _listeners)
         {
-            Run(stream ? () => Accept(socket, section, tls) : () => Receive(socket, section));
+            Run(socket.SocketType == SocketType.Stream ? () => Accept(socket, section, bind)
+                : () => Receive(socket, section));
         }
     }
 
     /// <summary>Leaves new senders to the process that follows in a reload.</summary>
     public void StopListening()
     {
-        foreach (var (socket, _, _, _) in _listeners)
+        foreach (var (socket, _, bind) in _listeners)
         {
             // An inherited listener is others' too: it cannot be shut down, so the thread that accepts on it ends with
             // the process.
-            if (!_inherited.Contains(socket))
+            if (bind.Fd is null)
             {
                 socket.Dispose();
             }
@@ -85,46 +82,10 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
         StopListening();
         lock (_connections)
         {
-            foreach (var c in _connections)
+            foreach (int fd in _connections)
             {
-                c.Dispose();
+                _ = DataSyscalls.shutdown(fd, DataSyscalls.SHUT_RDWR);
             }
-        }
-    }
-
-    private Socket Listen(LogListenConfig listen, bool stream)
-    {
-        if (listen.Fd is { } fd)
-        {
-            var inherited = new Socket(new SafeSocketHandle(fd, ownsHandle: true));
-            _inherited.Add(inherited);
-            return inherited;
-        }
-
-        var socket = stream ? new Socket(listen.Address!.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
-            : new Socket(listen.Address!.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-        try
-        {
-            // A reload binds while the process before it still listens.
-            socket.SetRawSocketOption(SocketLevel, ReusePort, BitConverter.GetBytes(1));
-            socket.SetRawSocketOption(IpLevel, FreeBind, BitConverter.GetBytes(listen.IsTransparent ? 1 : 0));
-            if (socket.AddressFamily == AddressFamily.InterNetworkV6)
-            {
-                socket.DualMode = true;
-            }
-
-            socket.Bind(listen.Address);
-            if (stream)
-            {
-                socket.Listen();
-            }
-
-            return socket;
-        }
-        catch (SocketException)
-        {
-            socket.Dispose();
-            throw;
         }
     }
 
@@ -170,19 +131,20 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
         });
     }
 
-    private void Accept(Socket listener, int section, LinkTls? tls)
+    private void Accept(Socket listener, int section, ListenerConfig bind)
     {
         while (true)
         {
-            Socket socket;
+            int fd;
             try
             {
-                socket = listener.Accept();
+                using var accepted = listener.Accept();
+                fd = DataSyscalls.fcntl((int)accepted.Handle, DataSyscalls.F_DUPFD_CLOEXEC, 0);
             }
             catch (SocketException e) when (e.SocketErrorCode is SocketError.TooManyOpenSockets
                 or SocketError.NoBufferSpaceAvailable or SocketError.ConnectionAborted)
             {
-                Thread.Sleep(Linux.EventLoop.AcceptPauseMs);
+                Thread.Sleep(EventLoop.AcceptPauseMs);
                 continue;
             }
 
@@ -190,81 +152,43 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
             _places[section].Wait();
             lock (_connections)
             {
-                _connections.Add(socket);
+                _connections.Add(fd);
             }
 
             Run(() =>
             {
-                try
+                using var stream = new LinkStream(fd, bind);
+                Read(stream, section);
+                lock (_connections)
                 {
-                    using var pipe = tls?.Open();
-                    Read(socket, section, pipe);
+                    _connections.Remove(fd);
                 }
-                finally
-                {
-                    lock (_connections)
-                    {
-                        _connections.Remove(socket);
-                    }
 
-                    socket.Dispose();
-                    _places[section].Release();
-                }
+                _places[section].Release();
             });
         }
     }
 
-    /// <summary>Waits for clear bytes; 0 = the end. Those that do not fit stay in <paramref name="clear"/>.</summary>
-    private static int Decrypt(Socket socket, TlsPipe tls, List<byte> clear, Span<byte> into)
+    private void Read(LinkStream stream, int section)
     {
-        Span<byte> records = stackalloc byte[4096];
-        for (bool good = !tls.HasEnded; good && clear.Count == 0;)
+        List<byte> input = [];
+        var sender = ControlSocket.RemoteEndPoint(stream.Fd);
+        while (input.Count < LongestMessage && !stream.HasEnded && (stream.Receive(input)
+            || ControlSocket.Wait(stream.Fd, PollEvents.Readable, sections[section].ClientTimeout)))
         {
-            int received = socket.Receive(records);
-            good = received > 0 && tls.Receive(records[..received], clear);
-
-            // A sender may be gone before our tickets reach it. Its messages still count.
-            _ = socket.Send(tls.Records.ToArray().AsSpan(), SocketFlags.None, out _);
-            tls.Records.Clear();
-        }
-
-        int count = Math.Min(clear.Count, into.Length);
-        clear[..count].CopyTo(into);
-        clear.RemoveRange(0, count);
-        return count;
-    }
-
-    private void Read(Socket socket, int section, TlsPipe? tls)
-    {
-        List<byte> clear = [];
-        socket.ReceiveTimeout = sections[section].ClientTimeout ?? 0;
-        byte[] buffer = new byte[LongestMessage];
-        int have = 0;
-        while (have < buffer.Length)
-        {
-            int n = tls is null ? socket.Receive(buffer.AsSpan(have))
-                : Decrypt(socket, tls, clear, buffer.AsSpan(have));
-            if (n == 0)
-            {
-                return;
-            }
-
-            have += n;
-            int used = 0;
-            while (Next(buffer.AsSpan(used, have - used), out int start, out int length, out int next,
-                sections[section].ReadsLines))
+            var rest = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(input);
+            while (Next(rest, out int start, out int length, out int next, sections[section].ReadsLines))
             {
                 if (next < 0)
                 {
                     return; // neither framing: nothing behind it can be trusted
                 }
 
-                Pass(section, buffer.AsSpan(used + start, length), socket.RemoteEndPoint);
-                used += next;
+                Pass(section, rest.Slice(start, length), stream.Client ?? sender);
+                rest = rest[next..];
             }
 
-            buffer.AsSpan(used, have - used).CopyTo(buffer);
-            have -= used;
+            input.RemoveRange(0, input.Count - rest.Length);
         }
     }
 

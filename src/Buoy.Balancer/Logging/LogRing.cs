@@ -1,10 +1,9 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Links;
 using Buoy.Linux;
-using Buoy.Tls;
 
 namespace Buoy.Balancer.Logging;
 
@@ -187,7 +186,7 @@ public sealed class LogRing(RingConfig config) : IDisposable
         }
     }
 
-    private readonly ConcurrentDictionary<RingServer, IPEndPoint?> _sources = new();
+    private readonly ConcurrentDictionary<RingServer, IPEndPoint?> _sources = new(ReferenceEqualityComparer.Instance);
 
     public bool SendsFrom(IPEndPoint? source) => source is not null && _sources.Values.Any(own =>
         own?.Port == source.Port && own.Address.MapToIPv6().Equals(source.Address.MapToIPv6()));
@@ -199,10 +198,9 @@ public sealed class LogRing(RingConfig config) : IDisposable
         var batch = new KeptText();
         while (!_closing)
         {
-            var address = server.Locate is null ? server.Address : server.Locate();
-            using var socket = address is null && server.UnixPath is null ? null : Connect(server, address);
-            using var tls = socket is null ? null : server.Tls?.Open();
-            if (socket is null || (tls is not null && !Handshake(socket, tls)))
+            var address = server.Locate is null ? server.Link.Address : server.Locate();
+            using var stream = (server.Link with { Address = address }).Connect();
+            if (stream is null || !Send(stream, [], config.ConnectTimeout ?? config.ServerTimeout))
             {
                 lock (_gate)
                 {
@@ -217,103 +215,36 @@ public sealed class LogRing(RingConfig config) : IDisposable
                 continue;
             }
 
-            try
+            _sources[server] = ControlSocket.LocalEndPoint(stream.Fd);
+            Interlocked.Increment(ref _connected);
+            while (Next(ref number, server, batch) is > 0 and var count
+                && (server.Locate?.Invoke() is not { } present || present.Equals(address))
+                && Send(stream, batch.Bytes, config.ServerTimeout))
             {
-                _sources[server] = socket.LocalEndPoint as IPEndPoint;
-                Interlocked.Increment(ref _connected);
-                while (Next(ref number, server, batch) is > 0 and var count
-                    && (server.Locate?.Invoke() is not { } present || present.Equals(address)))
-                {
-                    ExpectOpen(socket, tls);
-                    Send(socket, tls, batch.Bytes);
-                    number += count; // after a failure the next connection begins with this batch
-                }
+                number += count; // after a failure the next connection begins with this batch
             }
-            catch (SocketException)
-            {
-                // The server is gone; it is connected to anew.
-            }
-            finally
-            {
-                Interlocked.Decrement(ref _connected);
-            }
+
+            Interlocked.Decrement(ref _connected);
         }
     }
 
-    /// <summary>
-    /// Throws where the server has ended the connection: a write would still succeed, and its message be lost. What a
-    /// server says is not of interest.
-    /// </summary>
-    private static void ExpectOpen(Socket socket, TlsPipe? tls)
+    /// <summary>Waits until the connection stands and the data is sent. False: it has failed or timed out.</summary>
+    private static bool Send(LinkStream stream, ReadOnlySpan<byte> data, int? timeout)
     {
-        while (socket.Poll(0, SelectMode.SelectRead))
+        for (List<byte> ignored = []; ; ignored.Clear())
         {
-            Receive(socket, tls);
-        }
-    }
-
-    private static void Receive(Socket socket, TlsPipe? tls)
-    {
-        Span<byte> said = stackalloc byte[1024];
-        int count = socket.Receive(said);
-        if (count == 0 || tls?.Receive(said[..count], []) == false)
-        {
-            throw new SocketException((int)SocketError.ConnectionReset);
-        }
-    }
-
-    private static void Send(Socket socket, TlsPipe? tls, ReadOnlySpan<byte> clear)
-    {
-        if (tls is { IsOpen: true } && !tls.Send(clear))
-        {
-            throw new SocketException((int)SocketError.ConnectionReset);
-        }
-
-        socket.Send(tls is null ? clear : System.Runtime.InteropServices.CollectionsMarshal.AsSpan(tls.Records));
-        tls?.Records.Clear();
-    }
-
-    private bool Handshake(Socket socket, TlsPipe tls)
-    {
-        try
-        {
-            socket.ReceiveTimeout = config.ConnectTimeout ?? config.ServerTimeout ?? 0;
-            for (Send(socket, tls, []); !tls.IsOpen; Send(socket, tls, []))
+            // After the server has closed, a write would still succeed, and its messages would be lost.
+            if (stream.Receive(ignored) && !stream.HasEnded)
             {
-                Receive(socket, tls);
+                continue;
             }
 
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
-    }
-
-    private Socket? Connect(RingServer server, IPEndPoint? address)
-    {
-        EndPoint to = address is not null
-            ? address : new UnixDomainSocketEndPoint(ByteText.ToSystem(server.UnixPath!));
-        var socket = new Socket(to.AddressFamily, SocketType.Stream, ProtocolType.Unspecified)
-        {
-            SendTimeout = config.ServerTimeout ?? 0,
-        };
-        try
-        {
-            socket.Connect(to);
-            if (server.SendProxy > 0)
+            int sent = stream.HasEnded ? -1 : stream.Send(data);
+            if (sent == LinkStream.Again ? !ControlSocket.Wait(stream.Fd, stream.Interest(hasData: true), timeout)
+                : sent < 0 || (data = data[sent..]).IsEmpty)
             {
-                // The connection is the balancer's own, so the header names no client.
-                socket.Send(server.SendProxy == 1 ? "PROXY UNKNOWN\r\n"u8 : "\r\n\r\n\0\r\nQUIT\n \0\0\0"u8);
+                return sent >= 0;
             }
-
-            return socket;
-        }
-        catch (SocketException)
-        {
-            socket.Dispose();
-            return null;
         }
     }
 

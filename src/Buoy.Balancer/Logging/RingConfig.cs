@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Links;
 
 namespace Buoy.Balancer.Logging;
 
@@ -32,14 +33,10 @@ public sealed record RingConfig
 }
 
 /// <summary>Where a ring sends its messages.</summary>
-public sealed record RingServer(
-    string Name, IPEndPoint? Address, string? UnixPath, bool OctetCount, LinkTls? Tls = null)
+public sealed record RingServer(ServerLink Link, bool OctetCount)
 {
     /// <summary>For a server whose address can change: the present one, or null while it has none.</summary>
     public Func<IPEndPoint?>? Locate { get; init; }
-
-    /// <summary>The version of the PROXY header that it expects; 0 = none.</summary>
-    public int SendProxy { get; init; }
 }
 
 /// <summary>A log-forward section (configuration manual 3.10).</summary>
@@ -48,10 +45,10 @@ public sealed record LogForwardConfig
     public required string Name { get; init; }
 
     /// <summary>UDP addresses.</summary>
-    public IReadOnlyList<LogListenConfig> Datagrams { get; init; } = [];
+    public IReadOnlyList<ListenerConfig> Datagrams { get; init; } = [];
 
     /// <summary>TCP addresses.</summary>
-    public IReadOnlyList<LogListenConfig> Streams { get; init; } = [];
+    public IReadOnlyList<ListenerConfig> Streams { get; init; } = [];
 
     public IReadOnlyList<LogTargetConfig> Logs { get; init; } = [];
 
@@ -70,11 +67,4 @@ public sealed record LogForwardConfig
     public string Host { get; init; } = "keep";
 
     public SourcePlace Place { get; init; }
-}
-
-/// <summary>Where a log-forward section listens: an address, or an inherited descriptor.</summary>
-public sealed record LogListenConfig(IPEndPoint? Address, int? Fd, string Text, SourcePlace Place, LinkTls? Tls = null)
-{
-    /// <summary>The address need not be on this machine yet.</summary>
-    public bool IsTransparent { get; init; }
 }

@@ -1,12 +1,10 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using System.Net;
 using System.Runtime.InteropServices;
 using Buoy.Balancer.Language;
-using Buoy.Balancer.Logging;
+using Buoy.Balancer.Links;
 using Buoy.Balancer.StickTables;
 using Buoy.Linux;
-using Buoy.Tls;
 
 namespace Buoy.Balancer.Peers;
 
@@ -37,6 +35,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     private const int MostWaiting = 64 << 20;
 
     private readonly List<Section> _sections = [];
+    private readonly List<byte> _received = [];
 
     /// <summary>A section at work.</summary>
     public sealed class Section(PeersConfig config, List<(StickTable Table, string Name)> tables)
@@ -45,7 +44,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
 
         internal List<(StickTable Table, string Name)> Tables => tables;
 
-        internal List<(int Fd, LinkTls? Tls)> Listeners { get; } = [];
+        internal List<(int Fd, ListenerConfig Bind)> Listeners { get; } = [];
 
         internal List<Peer> Peers { get; } = [.. config.Peers.Select(p => new Peer(p))];
 
@@ -81,19 +80,16 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     }
 
     /// <summary>A connection, from its first byte on.</summary>
-    internal sealed class Link(Section section, int fd, Peer? peer, bool ours)
+    internal sealed class Link(Section section, LinkStream stream, Peer? peer, bool ours)
     {
         public Section Section => section;
 
-        public int Fd => fd;
+        public LinkStream Stream => stream;
 
         public Peer? Peer { get; set; } = peer;
 
         /// <summary>We made it.</summary>
         public bool Ours => ours;
-
-        /// <summary>null = it is not encrypted.</summary>
-        public TlsPipe? Tls { get; init; }
 
         public PeerSession? Session { get; set; }
 
@@ -125,16 +121,15 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
             _sections.Add(section);
             foreach (var bind in config.Binds)
             {
-                int fd = bind.Fd is not { } inherited ? ControlSocket.ListenTcp(bind.Address!, Backlog)
-                    : ControlSocket.Adopt(inherited) is < 0 and var failed ? failed : inherited;
+                int fd = ListenerSocket.Open(bind, Backlog, out string error);
                 if (fd < 0)
                 {
-                    yield return $"Starting peers {config.Name}: cannot bind socket ({ControlSocket.ErrorText(-fd)}) "
-                        + $"for [{bind.Address}]";
+                    yield return $"Starting peers {config.Name}: {error}";
                     continue;
                 }
 
-                section.Listeners.Add((fd, bind.Tls));
+                _ = ControlSocket.Adopt(fd);
+                section.Listeners.Add((fd, bind));
             }
         }
     }
@@ -144,9 +139,9 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     {
         foreach (var section in _sections)
         {
-            foreach (var (fd, tls) in section.Listeners)
+            foreach (var (fd, bind) in section.Listeners)
             {
-                loop.Add(fd, PollEvents.Readable, _ => Accept(section, fd, tls));
+                loop.Add(fd, PollEvents.Readable, _ => Accept(section, fd, bind));
             }
 
             foreach (var (table, _) in section.Tables)
@@ -165,9 +160,9 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     {
         foreach (var section in _sections)
         {
-            foreach (var (fd, tls) in section.Listeners)
+            foreach (var (fd, bind) in section.Listeners)
             {
-                Accept(section, fd, tls);
+                Accept(section, fd, bind);
                 loop.Remove(fd);
                 ControlSocket.Close(fd);
             }
@@ -190,9 +185,10 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
 
         section.Peers.Select(p => p.Link).OfType<Link>().Concat(section.Accepted).ToList().ForEach(End);
         section.Synchronized = true;
-        if (section.Config.Binds is [{ Address: { } address }, ..] && self is not null)
+        if (section.Config.Binds is [var own, ..] && self is not null)
         {
-            Connect(section, self, address);
+            Connect(section, self,
+                new(own.EndPoint) { UnixPath = own.UnixPath, Namespace = own.Namespace, Tls = self.Config.Server.Tls });
         }
     }
 
@@ -269,7 +265,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
             {
                 if (section.Listeners.Count > 0 || section.Config.Binds.Count == 0)
                 {
-                    Connect(section, peer, peer.Config.Address!);
+                    Connect(section, peer, peer.Config.Server);
                 }
             }
             else if (now - link.LastIn > SilenceLimit)
@@ -290,25 +286,24 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         }
     }
 
-    private void Connect(Section section, Peer peer, IPEndPoint address)
+    private void Connect(Section section, Peer peer, ServerLink server)
     {
-        int fd = ControlSocket.ConnectTcp(address);
-        if (fd < 0)
+        if (server.Connect() is not { } stream)
         {
             return;
         }
 
-        var link = peer.Link = new Link(section, fd, peer, ours: true) { Tls = peer.Config.Tls?.Open() };
+        var link = peer.Link = new Link(section, stream, peer, ours: true);
         link.Out.AddRange(ByteText.Bytes(string.Create(CultureInfo.InvariantCulture,
             $"HAProxyS 2.1\n{peer.Config.Name}\n{section.Config.Local} {Environment.ProcessId} 1\n")));
-        loop.Add(fd, PollEvents.Readable | PollEvents.Writable, _ => OnReady(link));
+        loop.Add(stream.Fd, PollEvents.Readable | PollEvents.Writable, _ => OnReady(link));
     }
 
-    private void Accept(Section section, int listener, LinkTls? tls)
+    private void Accept(Section section, int listener, ListenerConfig bind)
     {
         for (int fd = loop.Accept(listener); fd >= 0; fd = loop.Accept(listener))
         {
-            var link = new Link(section, fd, null, ours: false) { Tls = tls?.Open() };
+            var link = new Link(section, new(fd, bind), null, ours: false);
             section.Accepted.Add(link);
             loop.Add(fd, PollEvents.Readable, _ => OnReady(link));
         }
@@ -316,36 +311,21 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
 
     private void OnReady(Link link)
     {
-        Span<byte> buffer = stackalloc byte[16384];
-        for (int i = 0; i < PeerSession.SliceBytes / buffer.Length && !link.Closed; i++)
+        for (int i = 0; i < PeerSession.SliceBytes / LinkStream.Slice && !link.Closed; i++)
         {
-            int n = ControlSocket.Receive(link.Fd, buffer);
-            if (n == -ControlSocket.EAgain)
+            _received.Clear();
+            if (!link.Stream.Receive(_received))
             {
                 break;
             }
 
-            if (n <= 0)
-            {
-                End(link);
-                return;
-            }
-
             link.LastIn = EventLoop.Now;
-            if (link.Tls is not { } tls)
+            if (_received.Count > 0)
             {
-                Take(link, buffer[..n]);
-                continue;
+                Take(link, CollectionsMarshal.AsSpan(_received));
             }
 
-            var clear = new List<byte>();
-            bool good = tls.Receive(buffer[..n], clear);
-            if (clear.Count > 0)
-            {
-                Take(link, CollectionsMarshal.AsSpan(clear));
-            }
-
-            if (!good)
+            if (link.Stream.HasEnded)
             {
                 // A last response, or the alert, tells the peer why.
                 Flush(link);
@@ -474,7 +454,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     {
         if (link.Session is { } session)
         {
-            if (!link.Last && (link.Tls?.Records ?? link.Out).Count < PeerSession.SliceBytes)
+            if (!link.Last && link.Out.Count < PeerSession.SliceBytes)
             {
                 session.TeachMore(EventLoop.Now);
             }
@@ -484,34 +464,15 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
             session.Out.Clear();
         }
 
-        if (link.Tls is { IsOpen: true } tls)
-        {
-            link.Last |= !tls.Send(CollectionsMarshal.AsSpan(link.Out));
-            link.Out.Clear();
-        }
-
-        var wire = link.Tls?.Records ?? link.Out;
-        int sent = wire.Count == 0 ? 0 : ControlSocket.Send(link.Fd, CollectionsMarshal.AsSpan(wire));
-        if (sent < 0 && sent != -ControlSocket.EAgain)
+        int waiting = link.Out.Count;
+        if (!link.Stream.SendFrom(link.Out) || (link.Last && link.Out.Count == 0) || link.Out.Count > MostWaiting)
         {
             End(link);
             return;
         }
 
-        if (sent > 0)
-        {
-            link.LastOut = EventLoop.Now;
-            wire.RemoveRange(0, sent);
-        }
-
-        if ((link.Last && wire.Count == 0) || wire.Count > MostWaiting)
-        {
-            End(link);
-            return;
-        }
-
-        bool hasMore = wire.Count > 0 || link.Session is { IsTeaching: true };
-        loop.Modify(link.Fd, PollEvents.Readable | (hasMore ? PollEvents.Writable : 0));
+        link.LastOut = link.Out.Count < waiting ? EventLoop.Now : link.LastOut;
+        loop.Modify(link.Stream.Fd, link.Stream.Interest(link.Out.Count > 0 || link.Session is { IsTeaching: true }));
     }
 
     private void End(Link link)
@@ -523,9 +484,8 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
 
         link.Closed = true;
         link.Section.Accepted.Remove(link);
-        link.Tls?.Dispose();
-        loop.Remove(link.Fd);
-        ControlSocket.Close(link.Fd);
+        loop.Remove(link.Stream.Fd);
+        link.Stream.Dispose();
         if (link.Peer?.Link == link)
         {
             link.Peer.Link = null;

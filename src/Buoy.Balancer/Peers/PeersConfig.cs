@@ -1,6 +1,5 @@
-using System.Net;
 using Buoy.Balancer.Language;
-using Buoy.Balancer.Logging;
+using Buoy.Balancer.Links;
 using Buoy.Balancer.StickTables;
 
 namespace Buoy.Balancer.Peers;
@@ -14,7 +13,7 @@ internal sealed record PeersConfig(string Name, SourcePlace Place)
     public int Shards { get; init; }
 
     /// <summary>Where the local peer listens: its own line's address, or that of <c>bind</c>.</summary>
-    public IReadOnlyList<LogListenConfig> Binds { get; init; } = [];
+    public IReadOnlyList<ListenerConfig> Binds { get; init; } = [];
 
     public IReadOnlyList<PeerConfig> Peers { get; init; } = [];
 
@@ -27,4 +26,4 @@ internal sealed record PeersConfig(string Name, SourcePlace Place)
 
 /// <summary>A peer. Without an address it is this process, which listens on the section's <c>bind</c>.</summary>
 /// <param name="Shard">The keys that it is sent; 0 = all.</param>
-internal sealed record PeerConfig(string Name, IPEndPoint? Address, LinkTls? Tls = null, int Shard = 0);
+internal sealed record PeerConfig(string Name, ServerLink Server, int Shard = 0);

@@ -1,4 +1,4 @@
-using System.Net;
+using Buoy.Balancer.Links;
 using Buoy.Linux;
 
 namespace Buoy.Balancer.Resolvers;
@@ -12,7 +12,7 @@ internal delegate void DnsMessageHandler(ReadOnlySpan<byte> message);
 /// connection that breaks is only told of.
 /// </summary>
 internal sealed class DnsConnection(
-    EventLoop loop, IPEndPoint address, DnsMessageHandler arrived, Action<bool> closed) : IDisposable
+    EventLoop loop, ServerLink server, DnsMessageHandler arrived, Action<bool> closed) : IDisposable
 {
     /// <summary>Time in ms without traffic after which a connection is closed, as the original's batch does.</summary>
     private const long IdleLimit = 5000;
@@ -23,8 +23,8 @@ internal sealed class DnsConnection(
     private readonly DnsFrames _frames = new();
     private readonly List<byte> _out = [];
     private EventLoop.LoopTimer? _idle;
-    private int _fd = -1;
-    private bool _connected, _owesResponse;
+    private LinkStream? _stream;
+    private bool _owesResponse;
 
     /// <summary>Sends a query, over a new connection where there is none; false where that failed at once.</summary>
     public bool Send(ReadOnlySpan<byte> query)
@@ -35,102 +35,64 @@ internal sealed class DnsConnection(
         }
 
         _out.AddRange(DnsFrames.Frame(query));
-        if (_fd >= 0 && !_owesResponse)
+        if (_stream is not null && !_owesResponse)
         {
             // Only the first unanswered query starts the timer again, or a dead connection would stay.
             Touch();
         }
 
         _owesResponse = true;
-        if (_fd < 0)
+        if (_stream is null)
         {
             return Open();
         }
 
-        return !_connected || Flush();
+        loop.Modify(_stream.Fd, _stream.Interest(hasData: true));
+        return true;
     }
 
     public void Dispose() => Close();
 
     private bool Open()
     {
-        _fd = ControlSocket.ConnectTcp(address);
-        if (_fd < 0)
+        if ((_stream = server.Connect()) is not { } stream)
         {
-            _fd = -1;
             _out.Clear();
             return false;
         }
 
-        _connected = false;
         _frames.Clear();
         Touch();
-        loop.Add(_fd, PollEvents.Writable, _ => OnReady());
+        loop.Add(stream.Fd, PollEvents.Writable, _ => OnReady(stream));
         return true;
     }
 
-    private void OnReady()
+    private void OnReady(LinkStream stream)
     {
-        if (!_connected)
+        List<byte> received = [];
+        if (stream.Receive(received) && received.Count > 0)
         {
-            if (ControlSocket.ConnectError(_fd) != 0)
-            {
-                End(failed: true);
-                return;
-            }
-
-            _connected = true;
-        }
-
-        if (Read() && !Flush())
-        {
-            End(failed: true);
-        }
-    }
-
-    /// <summary>Sends what waits; false where the connection is broken.</summary>
-    private bool Flush()
-    {
-        int n = _out.Count == 0 ? 0
-            : ControlSocket.Send(_fd, System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_out));
-        if (n < 0 && n != -ControlSocket.EAgain)
-        {
-            return false;
-        }
-
-        _out.RemoveRange(0, Math.Max(0, n));
-        loop.Modify(_fd, PollEvents.Readable | (_out.Count > 0 ? PollEvents.Writable : 0));
-        return true;
-    }
-
-    /// <summary>Takes what came; false where the connection is closed by that.</summary>
-    private bool Read()
-    {
-        Span<byte> buffer = stackalloc byte[8192];
-        while (_fd >= 0)
-        {
-            int n = ControlSocket.Receive(_fd, buffer);
-            if (n == -ControlSocket.EAgain)
-            {
-                return true;
-            }
-
-            if (n <= 0)
-            {
-                End(failed: n < 0 || _out.Count > 0);
-                return false;
-            }
-
             Touch();
             _owesResponse = false;
-            _frames.Add(buffer[..n]);
-            while (_fd >= 0 && _frames.Take(out var message))
+            _frames.Add([.. received]);
+        }
+
+        while (_frames.Take(out var message))
+        {
+            arrived(message);
+            if (_stream != stream)
             {
-                arrived(message);
+                return;
             }
         }
 
-        return false;
+        if (stream.HasEnded || !stream.SendFrom(_out))
+        {
+            End(failed: stream.HasFailed || _out.Count > 0);
+            return;
+        }
+
+        loop.Modify(stream.Fd, stream.Interest(_out.Count > 0));
     }
 
     private void Touch()
@@ -150,12 +112,11 @@ internal sealed class DnsConnection(
         _idle?.Cancel();
         _idle = null;
         _out.Clear();
-        _connected = false;
-        if (_fd >= 0)
+        if (_stream is not null)
         {
-            loop.Remove(_fd);
-            ControlSocket.Close(_fd);
-            _fd = -1;
+            loop.Remove(_stream.Fd);
+            _stream.Dispose();
+            _stream = null;
         }
     }
 }

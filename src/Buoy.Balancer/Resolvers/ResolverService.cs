@@ -76,6 +76,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         /// <summary>Asked over TCP only.</summary>
         public bool Stream => config.Stream;
 
+        internal Links.ServerLink Link => config.Link ?? new(Address);
         internal Section Section { get; } = section;
         internal int Index { get; } = index;
         internal int Fd { get; set; } = -1;
@@ -353,7 +354,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
     }
 
     private DnsConnection Connection(NameServer n) => n.Connection ??= new DnsConnection(
-        loop, n.Address, m => Answer(n, m, datagram: false), failed => OnClosed(n, failed));
+        loop, n.Link, m => Answer(n, m, datagram: false), failed => OnClosed(n, failed));
 
     /// <summary>
     /// The connection ended: what was to come over it does not come. A nameserver that has no TCP gave, after all, the

@@ -30,6 +30,9 @@ public sealed record ResolversConfig
 /// </param>
 public sealed record NameServerConfig(string Name, IPEndPoint Address, bool Stream = false)
 {
+    /// <summary>The options of a line with <c>tcp@</c>.</summary>
+    public Links.ServerLink? Link { get; init; }
+
     /// <summary>One that is asked over UDP.</summary>
     public static implicit operator NameServerConfig((string Name, IPEndPoint Address) server) =>
         new(server.Name, server.Address);

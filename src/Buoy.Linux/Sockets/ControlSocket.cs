@@ -87,10 +87,7 @@ public static unsafe partial class ControlSocket
     }
 
     /// <summary>A connected UDP socket, or a negated errno.</summary>
-    public static int ConnectUdp(IPEndPoint to) => ConnectDatagram(to.AddressFamily, Sockaddr(to));
-
-    /// <summary>A connected UDP socket that reports every ICMP error, or a negated errno.</summary>
-    public static int ProbeUdp(IPEndPoint to, OwnAddress? source)
+    public static int ConnectUdp(IPEndPoint to, OwnAddress? source = null, bool reportsIcmp = false)
     {
         const int ReportErrors = 11, ReportErrorsV6 = 25;
         int fd = Open(to.AddressFamily, DataSyscalls.SOCK_DGRAM);
@@ -99,8 +96,8 @@ public static unsafe partial class ControlSocket
             return fd;
         }
 
-        Set(fd, DataSyscalls.IPPROTO_IP, ReportErrors, 1);
-        Set(fd, DataSyscalls.IPPROTO_IPV6, ReportErrorsV6, 1);
+        Set(fd, DataSyscalls.IPPROTO_IP, ReportErrors, reportsIcmp ? 1 : 0);
+        Set(fd, DataSyscalls.IPPROTO_IPV6, ReportErrorsV6, reportsIcmp ? 1 : 0);
         var address = DatagramAddress.Of(to);
         int errno = source is not null && Bind(fd, source) is not 0 and var refusal ? refusal
             : connect(fd, (byte*)&address, (int)address.Length) == 0 ? 0 : Marshal.GetLastPInvokeError();
@@ -109,7 +106,8 @@ public static unsafe partial class ControlSocket
     }
 
     /// <summary>A Unix datagram socket connected to <paramref name="path"/>, or a negated errno.</summary>
-    public static int ConnectUnixDatagram(string path) => ConnectDatagram(AddressFamily.Unix, UnixAddress(path));
+    public static int ConnectUnixDatagram(string path) =>
+        Open(AddressFamily.Unix, DataSyscalls.SOCK_DGRAM) is var fd && fd < 0 ? fd : ConnectUnix(fd, path);
 
     /// <summary>
     /// A socket connected to a Unix path, or to an abstract name behind a NUL; a negated errno.
@@ -210,6 +208,13 @@ public static unsafe partial class ControlSocket
         }
     }
 
+    /// <summary>Blocks until one of the events or a signal. False: the time (ms) is over; null = no limit.</summary>
+    public static bool Wait(int fd, PollEvents events, int? timeout)
+    {
+        PollFd p = new() { Fd = fd, Events = (short)events };
+        return poll(&p, 1, timeout > 0 ? timeout.Value : -1) != 0;
+    }
+
     /// <summary>No more output from our side: shutdown(SHUT_WR).</summary>
     public static void ShutdownWrite(int fd) => _ = shutdown(fd, 1);
 
@@ -247,27 +252,6 @@ public static unsafe partial class ControlSocket
 
     /// <summary>strerror(3).</summary>
     public static string ErrorText(int errno) => Marshal.GetPInvokeErrorMessage(errno);
-
-    private static int ConnectDatagram(AddressFamily family, byte[] address)
-    {
-        int fd = Open(family, 2);
-        if (fd < 0)
-        {
-            return fd;
-        }
-
-        fixed (byte* a = address)
-        {
-            if (connect(fd, a, address.Length) < 0)
-            {
-                int errno = Marshal.GetLastPInvokeError();
-                _ = close(fd);
-                return -errno;
-            }
-        }
-
-        return fd;
-    }
 
     private static int BindListen(int fd, byte[] address, int backlog)
     {

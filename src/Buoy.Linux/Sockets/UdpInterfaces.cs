@@ -13,6 +13,14 @@ public static unsafe partial class UdpInterfaces
 {
     private const int DefaultMtu = 1500;
 
+    public static bool Exists(string name)
+    {
+        fixed (byte* text = System.Text.Encoding.UTF8.GetBytes(name + "\0"))
+        {
+            return if_nametoindex(text) > 0;
+        }
+    }
+
     /// <summary>All of interfaces that are up, in the kernel's order. Throws <see cref="LinuxException"/>.</summary>
     public static IReadOnlyList<UdpInterface> List()
     {

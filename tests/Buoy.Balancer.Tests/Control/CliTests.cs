@@ -198,10 +198,10 @@ public sealed class CliTests
         taken.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         taken.Listen();
         int port = ((IPEndPoint)taken.LocalEndPoint!).Port;
-        StatsSocketConfig[] sockets =
+        BindConfig[] sockets =
         [
-            new("/nonexist/x", "admin", null, null, null, false, Here),
-            new($"127.0.0.1:{port}", "admin", null, null, null, false, Here with { Line = 4 }),
+            new() { Text = "/nonexist/x", UnixPath = "/nonexist/x", Place = Here },
+            new() { Text = "", EndPoint = new(IPAddress.Loopback, port), Place = Here with { Line = 4 } },
         ];
         var config = new BalancerConfig
         {

@@ -16,14 +16,14 @@ internal sealed class ModelBuilder(string log, string socket)
     private readonly List<ServerConfig> _servers = [];
     private readonly List<BindConfig> _binds = [];
     private readonly List<ResolversConfig> _resolvers = [];
-    private readonly List<StatsSocketConfig> _sockets =
-        [new StatsSocketConfig(socket, "admin", 0x180, null, null, false, Here)];
+    private readonly List<BindConfig> _sockets =
+        [new() { Text = socket, UnixPath = socket, Level = "admin", UnixMode = 0x180, Place = Here }];
 
     public List<LogTargetConfig> Logs { get; } = [new LogTargetConfig(log, "", 16, 7, 0, 1024, Here)];
 
     public ModelBuilder Socket(string path, string level)
     {
-        _sockets.Add(new StatsSocketConfig(path, level, 0x180, null, null, false, Here));
+        _sockets.Add(new() { Text = path, UnixPath = path, Level = level, UnixMode = 0x180, Place = Here });
         return this;
     }
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Buoy.Balancer.Engine;
+using Buoy.Balancer.Links;
 using CsCheck;
 
 namespace Buoy.Balancer.Tests.Engine;

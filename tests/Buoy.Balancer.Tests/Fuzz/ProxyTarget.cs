@@ -1,5 +1,6 @@
 using Buoy.Balancer.Engine;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Links;
 
 namespace Buoy.Balancer.Tests.Fuzz;
 

@@ -17,7 +17,7 @@ public sealed class RingServerTests
         using var ring = new LogRing(new RingConfig
         {
             Name = "r", Size = 4096, MaxLength = 100,
-            Servers = [new RingServer("s", (IPEndPoint)listener.LocalEndpoint, null, OctetCount: false)],
+            Servers = [new RingServer(new((IPEndPoint)listener.LocalEndpoint), OctetCount: false)],
         });
         ring.Start();
         foreach (string line in (string[])["one", "two", "three"])

@@ -104,30 +104,10 @@ internal sealed record CliAuthorities(string Word, string Kind)
             return CliReply.Error($"No ongoing transaction! !\nCan't commit {w[3]}!");
         }
 
-        var before = store.Authorities(w[3]);
-        store.SetAuthorities(w[3], [pending.Pem]);
         store.Changes.PendingAuthorities[Word] = null;
-        int renewed = 0;
-        foreach (var entrance in store.Entrances.Where(e => e.Entries.Any(x => Uses(x.Settings, w[3]))))
-        {
-            renewed += entrance.Entries.Where(x => Uses(x.Settings, w[3])).Sum(static x => x.Paths.Count);
-            if (!entrance.Renew(out var wrong))
-            {
-                store.SetAuthorities(w[3], before);
-                store.Entrances.ForEach(static e => e.Renew(out _));
-                return CliReply.Error($"Committing {w[3]}\n{wrong.Problem}\nCan't commit {w[3]}!");
-            }
-        }
-
-        foreach (var server in c.Plane.State.Config.Servers.Where(s => s.Tls.Exit is not null
-            && (Word == "ca-file" ? s.Tls.Authorities : s.Tls.Revocations) == w[3]))
-        {
-            CliCertificates.RenewContext(c, server);
-            renewed++;
-        }
-
-        store.RenewLinks(w[3]);
-        return CliReply.Note($"Committing {w[3]}{new string('.', renewed)}\nSuccess!");
+        return store.ReplaceAuthorities(w[3], pending.Pem, out int users) is { } why
+            ? CliReply.Error($"Committing {w[3]}\n{why}\nCan't commit {w[3]}!")
+            : CliReply.Note($"Committing {w[3]}{new string('.', users)}\nSuccess!");
     }
 
     public CliReply Abort(CliContext c, string[] w)
@@ -195,9 +175,6 @@ internal sealed record CliAuthorities(string Word, string Kind)
     private (string Path, byte[] Pem)? Pending(CertificateStore store) =>
         store.Changes.PendingAuthorities.GetValueOrDefault(Word);
 
-    private bool Uses(TlsServerSettings s, string path) =>
-        Word == "ca-file" ? s.Authorities == path || s.UntoldAuthorities == path : s.Revocations == path;
-
     /// <summary>All files that are known.</summary>
     private HashSet<string> Paths(CliContext c) => [.. Named(c), .. Added(CliCertificates.Store(c))];
 
@@ -209,11 +186,9 @@ internal sealed record CliAuthorities(string Word, string Kind)
             .SelectMany(static e => e.Entries).Select(static e => e.Settings).ToList();
         return Word == "ca-file"
             ? [.. settings.SelectMany(static s => (string?[])[s.Authorities, s.UntoldAuthorities])
-                .Concat(config.Certificates.Links.Select(static l => l.Authorities))
-                .Concat(config.Servers.Select(static s => s.Tls.Authorities)).OfType<string>()]
+                .Concat(config.Certificates.Clients.Select(static s => s.Authorities)).OfType<string>()]
             : [.. settings.Select(static s => s.Revocations)
-                .Concat(config.Certificates.Links.Select(static l => l.Revocations))
-                .Concat(config.Servers.Select(static s => s.Tls.Revocations)).OfType<string>()];
+                .Concat(config.Certificates.Clients.Select(static s => s.Revocations)).OfType<string>()];
     }
 
     private string Line(string path, IReadOnlyList<byte[]> texts) => Word == "ca-file"

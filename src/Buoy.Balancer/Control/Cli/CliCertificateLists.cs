@@ -52,6 +52,7 @@ internal static class CliCertificateLists
         const string Head = "Can't edit the crt-list: ";
         string list = CertificateLines.ListName(w[3]), path = line.Split([' ', '['], 2)[0];
         var config = c.Plane.State.Config;
+        (path, line) = (Resolve(config, path), Resolve(config, path) + line[path.Length..]);
         var binds = Binds(c).Where(b => Has(b, list)).ToList();
         if (binds.Count == 0)
         {
@@ -117,6 +118,7 @@ internal static class CliCertificateLists
         const string Head = "Can't delete the entry: ";
         string list = CertificateLines.ListName(w[3]);
         string[] parts = w[4].Split(':');
+        parts[0] = Resolve(c.Plane.State.Config, parts[0]);
         int line = parts.Length > 1 ? Units.Atoi(parts[1]) : 0;
         var binds = Binds(c).Where(b => Has(b, list)).ToList();
         if (binds.Count == 0)
@@ -146,6 +148,12 @@ internal static class CliCertificateLists
 
         return CliReply.Note($"Entry '{parts[0]}' deleted in crtlist '{list}'!");
     }
+
+    /// <summary>A name that no certificate has is relative to crt-base, as in the list's file.</summary>
+    private static string Resolve(BalancerConfig config, string name) =>
+        config.Certificates.Certificates.ContainsKey(name) ? name
+        : new LoadingContext(static _ => null, config.Certificates) { CertificateBase = config.Global.CrtBase }
+            .CertificateName(name);
 
     private static IEnumerable<BindConfig> Binds(CliContext c) =>
         c.Plane.State.Config.Binds.Where(static b => b.Tls?.Entrance is not null);

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Tls;
 
@@ -56,7 +55,7 @@ internal static class CliCertificates
 
         return changes.Empty.Contains(name) ? new CliReply($"Filename: {name}\nStatus: Empty\nOCSP Response Key: \n")
             : store.Certificates.TryGetValue(name, out var known)
-            ? new CliReply(Details(name, known, Entries(c, name).Any() || Servers(c, name).Any()))
+            ? new CliReply(Details(name, known, store.UsersOf(name) > 0))
             : CliReply.Error("Can't display the certificate: Not found or the certificate is a bundle!");
     }
 
@@ -117,32 +116,8 @@ internal static class CliCertificates
             return CliReply.Error($"{problem}\nCan't commit {w[3]}!");
         }
 
-        // Whoever cannot have it keeps what he had; that is said before anything has changed for good.
-        var before = store.Changes.Commit();
-        var entries = Entries(c, w[3]).ToList();
-        foreach (var entrance in entries.Select(e => e.Entrance).Distinct())
-        {
-            if (!entrance.Renew(out var wrong))
-            {
-                _ = before is null ? null : store.Replace(w[3], before);
-                entries.ForEach(e => e.Entrance.Renew(out _));
-                string why = wrong.Problem == ServerProblem.WeakCertificate
-                    ? "its key or a signature in its chain is too weak for 'ssl-security-level'" : $"{wrong.Problem}";
-                return CliReply.Error($"Committing {w[3]}\n{why}\nCan't commit {w[3]}!");
-            }
-        }
-
-        var servers = Servers(c, w[3]).ToList();
-        store.RenewLinks(w[3]);
-        servers.ForEach(s => RenewContext(c, s));
-        return CliReply.Note($"Committing {w[3]}{new string('.', entries.Count + servers.Count)}\nSuccess!");
-    }
-
-    /// <summary>A file of the server's TLS settings has new content. No connection keeps the old one in use.</summary>
-    public static void RenewContext(CliContext c, Configuration.ServerConfig server)
-    {
-        server.Tls.Exit!.Renew();
-        c.Plane.State.Servers.RetireConnections(server.Index);
+        return store.Changes.Commit() is { } why ? CliReply.Error($"Committing {w[3]}\n{why}\nCan't commit {w[3]}!")
+            : CliReply.Note($"Committing {w[3]}{new string('.', store.UsersOf(w[3]))}\nSuccess!");
     }
 
     public static CliReply Abort(CliContext c, string[] w)
@@ -190,7 +165,7 @@ internal static class CliCertificates
             return CliReply.Error($"{head} doesn't exist!\n");
         }
 
-        if (Entries(c, w[3]).Any() || Servers(c, w[3]).Any())
+        if (Store(c).UsersOf(w[3]) > 0)
         {
             return CliReply.Error($"{head} in use, can't be deleted!\n");
         }
@@ -209,18 +184,6 @@ internal static class CliCertificates
         store.Certificates.ContainsKey(path) || store.Changes.Empty.Contains(path);
 
     internal static CertificateStore Store(CliContext c) => c.Plane.State.Config.Certificates;
-
-    /// <summary>Where a certificate is served.</summary>
-    private static IEnumerable<(TlsEntrance Entrance, CertificateEntry Entry)> Entries(CliContext c, string path) =>
-        from entrance in Store(c).Entrances
-        from entry in entrance.Entries
-        where entry.Paths.Contains(path)
-        select (entrance, entry);
-
-    /// <summary>Servers that are shown it. A deleted one keeps its slot, but is in no backend.</summary>
-    private static IEnumerable<ServerConfig> Servers(CliContext c, string path) =>
-        c.Plane.State.Config.Proxies.SelectMany(static p => p.Servers)
-            .Where(s => s.Tls is { Exit: not null } tls && tls.Certificate == path);
 
     private static string Details(string name, TlsCertificate certificate, bool used)
     {

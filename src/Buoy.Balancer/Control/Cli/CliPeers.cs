@@ -37,7 +37,7 @@ internal static class CliPeers
     {
         bool local = peer.Config.Name == section.Config.Local;
         bool up = peer.Link?.Session is not null;
-        var address = peer.Config.Address ?? section.Config.Binds.FirstOrDefault()?.Address;
+        var address = peer.Config.Server.Address ?? section.Config.Binds.FirstOrDefault()?.EndPoint;
         s.Append(CultureInfo.InvariantCulture,
             $"  0x{Address(peer)}: id={peer.Config.Name}({(local ? "local" : "remote")},")
             .Append(CultureInfo.InvariantCulture, $"{(up ? "active" : "inactive")}) addr={address} ")

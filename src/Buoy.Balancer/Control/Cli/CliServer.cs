@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control.Replication;
-using Buoy.Balancer.Language;
+using Buoy.Balancer.Links;
 using Buoy.Linux;
 
 namespace Buoy.Balancer.Control.Cli;
@@ -19,7 +19,7 @@ public enum CliLevel
 public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
 {
     /// <summary>Sessions at once without <c>stats maxconn</c>; HAProxy's default.</summary>
-    private const int DefaultMaxSessions = 10;
+    internal const int DefaultMaxSessions = 10;
 
     private readonly List<Listener> _listeners = [];
     private readonly HashSet<CliSession> _sessions = [];
@@ -29,7 +29,7 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
     /// <summary>After a failed accept (no descriptors left) the sockets rest for this long, in ms.</summary>
     private const int RestAfterFailure = 100;
 
-    private sealed record Listener(int Fd, StatsSocketConfig Config, string? Path);
+    private sealed record Listener(int Fd, BindConfig Config);
 
     /// <summary>Shares what commands change with the other nodes; null: no cluster runs this balancer.</summary>
     internal RuntimeReplica? Replica { get; private set; }
@@ -42,7 +42,7 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
 
     /// <summary>The sockets as <c>show cli sockets</c> names them, with their level.</summary>
     public IEnumerable<(string Name, string Level)> Sockets => _listeners.Select(l =>
-        (l.Path is not null ? "unix@" + ByteText.FromSystem(l.Path) : l.Config.Address, l.Config.Level));
+        (l.Config.Text.StartsWith('/') ? "unix@" + l.Config.Text : l.Config.Text, l.Config.Level));
 
     /// <summary>Binds every <c>stats socket</c>; returns what failed.</summary>
     public IReadOnlyList<string> Bind()
@@ -50,14 +50,15 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
         var errors = new List<string>();
         foreach (var c in plane.State.Config.Global.StatsSockets)
         {
-            int fd = CliListener.Open(c, plane.Options.Pid, out string? error);
-            if (error is not null)
+            int fd = ListenerSocket.Open(c, DefaultMaxSessions, out string error);
+            if (fd < 0)
             {
                 errors.Add($"Binding [{c.Place}] for frontend GLOBAL: {error}");
                 continue;
             }
 
-            _listeners.Add(new Listener(fd, c, CliListener.PathOf(c)));
+            _ = ControlSocket.Adopt(fd);
+            _listeners.Add(new Listener(fd, c));
         }
 
         return errors;
@@ -115,7 +116,7 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
             foreach (int fd in connections)
             {
                 _ = ControlSocket.Adopt(fd);
-                Start(fd, CliLevel.Admin, exposed: true);
+                Start(new CliSession(loop, plane, fd, CliLevel.Admin) { Exposed = true });
             }
         });
     }
@@ -134,12 +135,8 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
     internal IEnumerable<Stats.StatRow> Rows(long now, bool details) =>
         plane.Statistics.Rows(now, details).Select(row => Replica?.Totals.Complete(row) ?? row);
 
-    private void Start(int fd, CliLevel level, bool exposed, string severity = "none", bool isClusters = false)
+    private void Start(CliSession s)
     {
-        var s = new CliSession(loop, plane, fd, level)
-        {
-            Exposed = exposed, SeverityOutput = severity, IsClusters = isClusters,
-        };
         _sessions.Add(s);
         Taken++;
         s.Begin();
@@ -191,8 +188,12 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
                 return;
             }
 
-            Start(fd, CliListener.LevelOf(l.Config), l.Config.ExposeListeners, l.Config.SeverityOutput,
-                isClusters: l.Config.Address == plane.State.Config.ClusterSocket);
+            Start(new CliSession(loop, plane, fd, Enum.Parse<CliLevel>(l.Config.Level, ignoreCase: true))
+            {
+                Stream = new(fd, l.Config), Exposed = l.Config.ExposeListeners,
+                SeverityOutput = l.Config.SeverityOutput,
+                IsClusters = l.Config.Text == plane.State.Config.ClusterSocket,
+            });
         }
 
         Pause();

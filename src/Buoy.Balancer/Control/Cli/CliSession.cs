@@ -1,5 +1,6 @@
 using System.Text;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Links;
 using Buoy.Balancer.Logging;
 using Buoy.Linux;
 
@@ -51,6 +52,8 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     private EventLoop.LoopTimer? _idle;
     private LogRing? _followed;
     private long _next;
+
+    internal LinkStream Stream { get; init; } = new(fd);
 
     /// <summary>What it may do; can only be lowered.</summary>
     public CliLevel Level { get; set; } = level;
@@ -145,7 +148,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         if (!_closed)
         {
             Leave();
-            ControlSocket.Close(fd);
+            Stream.Dispose();
         }
     }
 
@@ -203,16 +206,13 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     /// <param name="last">The session ends if nothing has come.</param>
     private void Read(bool last)
     {
-        Span<byte> buffer = stackalloc byte[ReadSize];
-        int n = ControlSocket.Receive(fd, buffer);
-        if (n < 0 && (last || n != -ControlSocket.EAgain))
+        if ((!Stream.Receive(_input) && last) || Stream.HasFailed)
         {
             Close();
             return;
         }
 
-        _inputEnded = n == 0;
-        _input.AddRange(buffer[..Math.Max(n, 0)]);
+        _inputEnded = Stream.HasEnded;
         Touch();
 
         // What a client has seen is counted before the next command reads it.
@@ -292,7 +292,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             {
                 if (Exposed && plane.State.Config.Tickets is { } tickets)
                 {
-                    _ = ControlSocket.Send(fd, ByteText.Bytes(Convert.ToBase64String(tickets.Export())));
+                    _ = Stream.Send(ByteText.Bytes(Convert.ToBase64String(tickets.Export())));
                 }
 
                 Close();
@@ -414,7 +414,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
 
         while (_sent < _output.Length)
         {
-            int n = ControlSocket.Send(fd, _output.AsSpan(_sent));
+            int n = Stream.Send(_output.AsSpan(_sent));
             if (n == -ControlSocket.EAgain)
             {
                 if (!_writing)

@@ -1,4 +1,5 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Links;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
 using Buoy.Tls;

@@ -52,7 +52,7 @@ internal sealed unsafe class SpliceDesk : IDisposable
             return null;
         }
 
-        // A daemon of release 6d3d760d gives a connected socket, and speaks another version.
+        // A daemon of release 0.1.0 gives a connected socket, and speaks another version.
         if (TcpNumbers.Option(fd, SOL_SOCKET, IsListening) == 0 || ControlSocket.Adopt(fd) != 0)
         {
             return null;

@@ -1,6 +1,7 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine;
+using Buoy.Balancer.Links;
 using Buoy.Linux;
 using static Buoy.Linux.DataSyscalls;
 
@@ -49,7 +50,8 @@ internal sealed unsafe class QuicListener(BindConfig bind)
         IsInherited = Sockets.Length > 0;
         string error = "";
         while (Sockets.Length < (ListenerFactory.SharesPorts(config) ? shards : 1)
-            && ListenerFactory.Bind(config, bind, bind.Quic!.EndPoint, SOCK_DGRAM, out error) is >= 0 and var fd)
+            && ListenerSocket.Open(bind with { EndPoint = bind.Quic!.EndPoint }, backlog: null, out error,
+                ListenerFactory.SharesPorts(config)) is >= 0 and var fd)
         {
             Sockets = [.. Sockets, fd];
         }

@@ -1,6 +1,8 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control.Cli;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Links;
+using Buoy.Balancer.Loading;
 using Buoy.Linux;
 
 namespace Buoy.Balancer.Host.Master;
@@ -25,46 +27,23 @@ internal sealed class MasterCli(EventLoop loop, MasterProcess master) : IDisposa
     /// <summary>Opens <c>ADDRESS[,option…]</c>, with options as on a bind line; null, or what is wrong.</summary>
     public string? Bind(string text)
     {
-        string[] words = text.Split(',');
-        var config = new StatsSocketConfig(words[0], "admin", null, null, null, false, new SourcePlace("MASTER", 0));
-        for (int i = 1; i + 1 < words.Length; i += 2)
+        var context = new LoadingContext(Environment.GetEnvironmentVariable) { Place = new SourcePlace("MASTER", 0) };
+        string[] words = ByteText.FromSystem(text).Split(',');
+        List<BindConfig> binds = [];
+        if (context.Attempt(() => binds = context.Lines.Bind(
+            LineKind.MasterSocket, "MASTER", words[0], ["level", "admin", .. words[1..]], "'-S'")) is { } problem)
         {
-            string value = words[i + 1];
-            switch (words[i])
-            {
-                case "level" when value is "user" or "operator" or "admin":
-                    config = config with { Level = value };
-                    break;
-                case "mode" when Units.Octal(value) is { } mode:
-                    config = config with { Mode = mode };
-                    break;
-                case "user" or "uid":
-                    config = config with { User = value };
-                    break;
-                case "group" or "gid":
-                    config = config with { Group = value };
-                    break;
-                default:
-                    return $"'{words[i]} {value}': expects 'level', 'mode', 'user', 'uid', 'group' or 'gid' with a "
-                        + "value";
-            }
+            return problem;
         }
 
-        if (words.Length % 2 == 0)
+        if (binds is not [var bind])
         {
-            return $"'{words[^1]}' expects a value";
+            return $"expected one address but got '{words[0]}'";
         }
 
-        _fd = CliListener.Open(config, Environment.ProcessId, out string? error);
-        _level = CliListener.LevelOf(config);
-        InheritedDescriptor = words[0].StartsWith("fd@", StringComparison.Ordinal) ? _fd : null;
-        if (InheritedDescriptor is { } fd)
-        {
-            // Adopting made it close on exec; a successor of this program may still want it.
-            _ = DescriptorPassing.SetInheritable(fd, true);
-        }
-
-        return error;
+        _fd = ListenerSocket.Open(bind, CliServer.DefaultMaxSessions, out string error);
+        (_level, InheritedDescriptor) = (Enum.Parse<CliLevel>(bind.Level, ignoreCase: true), bind.Fd);
+        return _fd < 0 ? error : null;
     }
 
     /// <summary>Begins to accept.</summary>

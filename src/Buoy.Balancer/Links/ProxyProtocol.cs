@@ -1,9 +1,10 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Net;
+using Buoy.Balancer.Engine;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Links;
 
 /// <summary>What reading a PROXY header came to.</summary>
 internal enum ProxyHeaderResult

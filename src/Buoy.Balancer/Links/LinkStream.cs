@@ -1,0 +1,125 @@
+using System.Net;
+using System.Runtime.InteropServices;
+using Buoy.Linux;
+using Buoy.Tls;
+
+namespace Buoy.Balancer.Links;
+
+/// <summary>
+/// A connection of the runtime API, a peer, a log or a nameserver, with its TLS and PROXY header. No call blocks.
+/// </summary>
+internal sealed class LinkStream : IDisposable
+{
+    /// <summary>Bytes that one call reads from the socket, or encrypts.</summary>
+    public const int Slice = 16384;
+    public const int Again = -ControlSocket.EAgain;
+
+    private readonly TlsPipe? _tls;
+    private readonly List<byte> _wire;
+    private bool _expectsHeader;
+
+    /// <summary>Bytes of the caller that are encrypted, and still wait in <see cref="_wire"/>.</summary>
+    private int _encrypted;
+
+    public LinkStream(int fd, ListenerConfig? listener = null)
+        : this(fd, listener?.LinkTls, []) => _expectsHeader = listener is { AcceptProxy: true };
+
+    public LinkStream(int fd, LinkTls? tls, ReadOnlySpan<byte> header)
+    {
+        (Fd, _tls) = (fd, tls?.Open());
+        _wire = _tls?.Records ?? [];
+        _wire.InsertRange(0, header);
+    }
+
+    public int Fd { get; }
+
+    /// <summary>The client that a PROXY header has named.</summary>
+    public IPEndPoint? Client { get; private set; }
+
+    /// <summary>The other side has closed or failed. The call that finds this may still deliver data.</summary>
+    public bool HasEnded { get; private set; }
+
+    /// <summary>It has ended by a reset or by a violation of the protocol.</summary>
+    public bool HasFailed { get; private set; }
+
+    /// <summary>The events to wait for. During a handshake the caller's data cannot be written.</summary>
+    public PollEvents Interest(bool hasData) =>
+        PollEvents.Readable | (_wire.Count > 0 || (hasData && _tls is not { IsOpen: false }) ? PollEvents.Writable : 0);
+
+    /// <summary>Reads once, and adds the clear bytes. False: nothing had arrived.</summary>
+    public unsafe bool Receive(List<byte> clear)
+    {
+        Span<byte> buffer = stackalloc byte[Slice];
+        int count = ControlSocket.Receive(Fd, buffer), start = 0;
+        if (count > 0 && _expectsHeader)
+        {
+            var result = ProxyProtocol.Read(buffer[..count], out start, out var source, out _);
+            _expectsHeader = result is not (ProxyHeaderResult.Addresses or ProxyHeaderResult.Own);
+            (count, Client) = (_expectsHeader ? -ControlSocket.EInvalid : count, Engine.Sockets.Read(&source));
+        }
+
+        if (count <= 0)
+        {
+            HasFailed |= count is not (0 or Again);
+            return HasEnded |= count != Again;
+        }
+
+        if (_tls is null)
+        {
+            clear.AddRange(buffer[start..count]);
+            return true;
+        }
+
+        HasEnded = !_tls.Receive(buffer[start..count], clear);
+        HasFailed = HasEnded && !_tls.IsOpen;
+
+        // A sender may be gone before our tickets reach it. Its data still counts.
+        _ = Flush();
+        return true;
+    }
+
+    /// <summary>Bytes sent, or a negated errno. After <see cref="Again"/> the same data must come first.</summary>
+    public int Send(ReadOnlySpan<byte> data)
+    {
+        if (_tls is { IsOpen: true } && _encrypted == 0 && !data.IsEmpty
+            && !_tls.Send(data[..(_encrypted = Math.Min(data.Length, Slice))]))
+        {
+            return -ControlSocket.ENotConn;
+        }
+
+        if (Flush() is < 0 and var error)
+        {
+            return error;
+        }
+
+        (int sent, _encrypted) = (_encrypted, 0);
+        return _tls is null ? ControlSocket.Send(Fd, data)
+            : _tls.IsOpen ? sent : HasEnded ? -ControlSocket.ENotConn : Again;
+    }
+
+    /// <summary>Sends what the socket takes, and removes it from the list. False: the connection is broken.</summary>
+    public bool SendFrom(List<byte> waiting)
+    {
+        int sent = 0, last = Flush();
+        while (last >= 0 && sent < waiting.Count && (last = Send(CollectionsMarshal.AsSpan(waiting)[sent..])) > 0)
+        {
+            sent += last;
+        }
+
+        waiting.RemoveRange(0, sent);
+        return last is >= 0 or Again;
+    }
+
+    public void Dispose()
+    {
+        _tls?.Dispose();
+        ControlSocket.Close(Fd);
+    }
+
+    private int Flush()
+    {
+        int sent = _wire.Count == 0 ? 0 : ControlSocket.Send(Fd, CollectionsMarshal.AsSpan(_wire));
+        _wire.RemoveRange(0, Math.Max(sent, 0));
+        return sent < 0 ? sent : _wire.Count > 0 ? Again : 0;
+    }
+}

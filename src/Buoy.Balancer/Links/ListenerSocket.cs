@@ -1,0 +1,192 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Buoy.Linux;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Links;
+
+/// <summary>Opens the socket of a <c>bind</c> line, in whatever section. Errors are in HAProxy's words.</summary>
+internal static unsafe class ListenerSocket
+{
+    /// <summary>
+    /// A client that has sent nothing for so long is accepted all the same, seconds: it may wait for the server's first
+    /// word.
+    /// </summary>
+    private const int DeferSeconds = 1;
+    private const int AcceptsConnections = 30, FreeBind = 15;
+
+    /// <summary>A non-blocking descriptor, or -1 and the message.</summary>
+    /// <param name="backlog">Used unless the line has its own; null opens a UDP socket.</param>
+    /// <param name="sharesPort">The next process can bind while this one still listens.</param>
+    /// <param name="tune">Sets the section's options on a new IP socket, before a client can reach it.</param>
+    public static int Open(
+        ListenerConfig bind, int? backlog, out string error, bool sharesPort = true, Action<int>? tune = null)
+    {
+        error = "";
+        if (bind.Fd is int inherited)
+        {
+            int flags = fcntl(inherited, F_GETFL, 0);
+            if (flags < 0 || fcntl(inherited, F_SETFL, flags | SOCK_NONBLOCK) < 0)
+            {
+                return Fail(-1, "cannot use inherited socket", $"fd@{inherited}", out error);
+            }
+
+            // The parent may only have bound it. A socket pair refuses this call, and needs none.
+            _ = backlog is { } first && !IsListening(inherited) && Listen(inherited, bind, first);
+            return inherited;
+        }
+
+        if (bind.EndPoint is not { } end)
+        {
+            return OpenUnix(bind.UnixPath!, bind, bind.Backlog ?? backlog!.Value, out error);
+        }
+
+        var (address, name) = (DatagramAddress.Of(end), $"{end.Address}:{end.Port}");
+        int kind = (backlog is null ? SOCK_DGRAM : SOCK_STREAM) | SOCK_NONBLOCK | SOCK_CLOEXEC;
+        int family = address.IsV6 ? AF_INET6 : AF_INET;
+        int fd = bind.Namespace is { } space ? space.Socket(family, kind) : socket(family, kind, 0);
+        if (fd < 0)
+        {
+            return Fail(-1, "cannot create receiving socket", name, out error);
+        }
+
+        // With UDP it would let any other user take the port.
+        Set(fd, SOL_SOCKET, SO_REUSEADDR, backlog is null ? 0 : 1);
+        Set(fd, SOL_SOCKET, SO_REUSEPORT, sharesPort ? 1 : 0);
+        tune?.Invoke(fd);
+        string? failure = PrepareAddress(fd, bind, end)
+            ?? (DataSyscalls.bind(fd, &address, address.Length) < 0 ? "cannot bind socket"
+                : backlog is { } length && !Listen(fd, bind, length) ? "cannot listen to socket" : null);
+        return failure is null ? fd : Fail(fd, failure, name, out error);
+    }
+
+    /// <summary>Sets the line's TCP options, which accepted sockets inherit, and listens.</summary>
+    public static bool Listen(int fd, ListenerConfig bind, int backlog)
+    {
+        Set(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, bind.DeferAccept ? DeferSeconds : 0);
+        if (bind.Mss is { } mss)
+        {
+            Set(fd, IPPROTO_TCP, TCP_MAXSEG, mss < 0 ? Get(fd, IPPROTO_TCP, TCP_MAXSEG) + mss : mss);
+        }
+
+        if (bind.TcpUserTimeout is { } timeout)
+        {
+            Set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, timeout);
+        }
+
+        if (bind.TcpFastOpen)
+        {
+            Set(fd, IPPROTO_TCP, TCP_FASTOPEN, backlog);
+        }
+
+        return listen(fd, bind.Backlog ?? backlog) == 0;
+    }
+
+    public static bool IsListening(int fd) => Get(fd, SOL_SOCKET, AcceptsConnections) != 0;
+
+    /// <summary>Sets the options that decide what a socket may bind to. Gives what has failed, or null.</summary>
+    private static string? PrepareAddress(int fd, ListenerConfig bind, IPEndPoint end)
+    {
+        bool six = end.AddressFamily == AddressFamily.InterNetworkV6;
+        if (six && bind.V6Only is { } only)
+        {
+            Set(fd, IPPROTO_IPV6, IPV6_V6ONLY, only ? 1 : 0);
+        }
+
+        int level = six ? IPPROTO_IPV6 : IPPROTO_IP;
+        bool lacksPrivilege = bind.Transparent && Set(fd, level, six ? IPV6_TRANSPARENT : IP_TRANSPARENT, 1) < 0;
+
+        // A standby listens before its node has the floating IP.
+        if (lacksPrivilege
+            || Environment.GetEnvironmentVariable("BUOY_FLOATING_IPS")?.Split(',').Contains($"{end.Address}") == true)
+        {
+            Set(fd, IPPROTO_IP, FreeBind, 1);
+        }
+
+        if (bind.Interface is { } device)
+        {
+            byte[] name = Encoding.UTF8.GetBytes(device + "\0");
+            fixed (byte* p = name)
+            {
+                if (setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, p, (uint)name.Length) < 0)
+                {
+                    return $"cannot bind receiver to device '{device}'";
+                }
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Bound under a temporary name and renamed, so that the path always leads to a listener.</summary>
+    private static int OpenUnix(string path, ListenerConfig bind, int backlog, out string error)
+    {
+        const int MaxPath = 107;
+        bool isAbstract = path.StartsWith('\0');
+        string temporary = isAbstract ? path : $"{path}.{Environment.ProcessId}.tmp";
+        if (Encoding.UTF8.GetByteCount(temporary) > MaxPath)
+        {
+            error = $"socket path too long (max {MaxPath}) for [{path}]";
+            return -1;
+        }
+
+        if (!isAbstract && File.Exists(temporary))
+        {
+            File.Delete(temporary);
+        }
+
+        int fd = ControlSocket.ListenUnix(temporary, backlog);
+        error = fd < 0 ? $"cannot bind UNIX socket ({ControlSocket.ErrorText(-fd)}) [{Shown(path)}]" : "";
+        if (isAbstract || fd < 0)
+        {
+            return Math.Max(fd, -1);
+        }
+
+        int owner = bind.UnixUser is null && bind.UnixGroup is null ? 0
+            : ControlSocket.ChangeOwner(temporary, bind.UnixUser ?? -1, bind.UnixGroup ?? -1);
+        if (owner < 0 || (bind.UnixMode is { } mode && (owner = ControlSocket.ChangeMode(temporary, mode)) < 0))
+        {
+            _ = close(fd);
+            File.Delete(temporary);
+            error = $"cannot change UNIX socket ownership ({ControlSocket.ErrorText(-owner)}) [{path}]";
+            return -1;
+        }
+
+        try
+        {
+            File.Move(temporary, path, overwrite: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _ = close(fd);
+            File.Delete(temporary);
+            error = $"cannot switch final and temporary UNIX sockets ({e.Message}) [{path}]";
+            return -1;
+        }
+
+        return fd;
+    }
+
+    private static int Fail(int fd, string what, string where, out string error)
+    {
+        error = $"{what} ({ErrorText(*ErrnoLocation())}) for [{where}]";
+        if (fd >= 0)
+        {
+            _ = close(fd);
+        }
+
+        return -1;
+    }
+
+    private static string Shown(string path) => path is ['\0', .. var name, '\0'] ? "abnsz@" + name
+        : path.StartsWith('\0') ? "abns@" + path[1..] : path;
+
+    private static int Get(int fd, int level, int name)
+    {
+        var (value, size) = (0, (uint)sizeof(int));
+        return getsockopt(fd, level, name, &value, &size) == 0 ? value : 0;
+    }
+
+    private static int Set(int fd, int level, int name, int value) => setsockopt(fd, level, name, &value, sizeof(int));
+}

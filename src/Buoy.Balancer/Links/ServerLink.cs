@@ -1,0 +1,34 @@
+using System.Net;
+using Buoy.Balancer.Language;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Links;
+
+/// <summary>The <c>server</c> line of a peer, a log server or a nameserver.</summary>
+/// <param name="Address">Null for a Unix socket, or while a name has no address.</param>
+public sealed record ServerLink(IPEndPoint? Address)
+{
+    public string? UnixPath { get; init; }
+    public NetworkNamespace? Namespace { get; init; }
+    public OwnAddress? Source { get; init; }
+    public int? TcpUserTimeout { get; init; }
+    public LinkTls? Tls { get; init; }
+
+    /// <summary>The version of the PROXY header that the server expects; 0 = none.</summary>
+    public int SendProxy { get; init; }
+
+    /// <summary>Begins to connect; null if that fails at once.</summary>
+    internal unsafe LinkStream? Connect()
+    {
+        int fd = Address is not null ? ControlSocket.ConnectTcp(Address, Namespace, Source, out _)
+            : UnixPath is not null ? ControlSocket.ConnectUnix(ByteText.ToSystem(UnixPath)) : -1;
+        if (fd >= 0 && TcpUserTimeout is { } ms)
+        {
+            _ = DataSyscalls.setsockopt(fd, DataSyscalls.IPPROTO_TCP, DataSyscalls.TCP_USER_TIMEOUT, &ms, sizeof(int));
+        }
+
+        // The connection is the balancer's own, so the header names no client.
+        var header = SendProxy == 0 ? [] : SendProxy == 1 ? "PROXY UNKNOWN\r\n"u8 : "\r\n\r\n\0\r\nQUIT\n \0\0\0"u8;
+        return fd < 0 ? null : new LinkStream(fd, Tls, header);
+    }
+}

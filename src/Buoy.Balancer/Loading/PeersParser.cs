@@ -1,0 +1,197 @@
+using System.Net;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Links;
+using Buoy.Balancer.Logging;
+using Buoy.Balancer.Peers;
+using Buoy.Balancer.StickTables;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Loading;
+
+/// <summary>A peers section (configuration manual 3.5).</summary>
+internal sealed class PeersParser(LoadingContext context, string name)
+{
+    private readonly List<PeerConfig> _peers = [];
+    private readonly List<ListenerConfig> _binds = [];
+    private readonly List<(string Name, StickTableConfig Table)> _tables = [];
+    private readonly SourcePlace _place = context.Place;
+    private readonly List<string> _bindDefaults = [];
+    private readonly List<string> _serverDefaults = [];
+    private int _shards;
+    private bool _disabled;
+    private bool _hasBind;
+    private bool _hasPeer;
+
+    /// <summary>The local peer's own line has its address.</summary>
+    private List<ListenerConfig>? _own;
+
+    public string Name => name;
+
+    public SourcePlace Place => _place;
+
+    private string Local => context.Variable("HAPROXY_LOCALPEER") ?? HostName.Full;
+
+    public void Parse()
+    {
+        try
+        {
+            ParseLine();
+        }
+        catch (ConfigurationException e) when (context.Keyword is "peer" or "server")
+        {
+            context.Add(Severity.Alert, $"config : [{context.Place}] : 'server {name}/{context[1]}' : {e.Message}");
+        }
+        catch (ConfigurationException e)
+        {
+            context.Alert(e.Message);
+        }
+    }
+
+    private string Head => $"'{context.Keyword} {context[1]}' in section 'peers'";
+
+    private void ParseLine()
+    {
+        switch (context.Keyword)
+        {
+            case "bind":
+                Bind();
+                break;
+            case "peer" or "server":
+                Peer(context.Keyword);
+                break;
+            case "table":
+                if (StickParser.Parse(context, 2, "table") is { } table)
+                {
+                    _tables.Add((context[1], table with { Peers = name }));
+                }
+
+                break;
+            case "shards":
+                if (context.Words.Count != 2 || !int.TryParse(context[1], out _shards) || _shards < 0)
+                {
+                    context.Alert($"'shards' expects one number but got '{context[1]}'.");
+                }
+
+                break;
+            case "disabled" or "enabled":
+                _disabled = context.Keyword == "disabled";
+                break;
+            case "default-bind":
+                _ = context.Lines.BindOptions(LineKind.PeersBind, context.Words.Skip(1), Head);
+                _bindDefaults.AddRange(context.Words.Skip(1));
+                break;
+            case "default-server":
+                _ = context.Lines.ServerOptions(LineKind.Peer, name, "", context.Words.Skip(1));
+                _serverDefaults.AddRange(context.Words.Skip(1));
+                break;
+            case "log":
+                // Of the listener, which has nothing to tell here.
+                _ = LogParser.Parse(context, [], static () => []);
+                break;
+            default:
+                context.Alert($"unknown keyword '{context.Keyword}' in 'peers' section");
+                break;
+        }
+    }
+
+    private void Bind()
+    {
+        if (_hasPeer)
+        {
+            context.Alert("mixing \"peer\" and \"bind\" line is forbidden");
+            return;
+        }
+
+        _hasBind = true;
+        _binds.AddRange(context[1].Length == 0 ? [] : Listeners(context[1], context.Words.Skip(2)));
+    }
+
+    private List<ListenerConfig> Listeners(string address, IEnumerable<string> options)
+    {
+        var binds = context.Lines.Bind(LineKind.PeersBind, name, address, _bindDefaults.Concat(options), Head);
+        if (binds[0] is { Interface: { } device, Namespace: null } && !UdpInterfaces.Exists(device))
+        {
+            // HAProxy starts too.
+            context.Ignored($"interface {device}", "there is no such interface, so the port is open on all of them");
+            return [.. binds.Select(static b => b with { Interface = null })];
+        }
+
+        return [.. binds];
+    }
+
+    private void Peer(string keyword)
+    {
+        if (keyword == "peer" && _hasBind)
+        {
+            context.Alert("mixing \"peer\" and \"bind\" line is forbidden");
+            return;
+        }
+
+        _hasPeer |= keyword == "peer";
+        string peer = context[1];
+        bool self = peer == Local;
+        if (self && _hasBind)
+        {
+            if (context[2].Length > 0 && !Keywords.Server.ContainsKey(context[2]))
+            {
+                context.Add(Severity.Alert,
+                    $"config : [{context.Place}] : 'server {peer}/{peer}' : unknown keyword '{context[2]}'. "
+                    + "Hint: no address was expected for this server.");
+                return;
+            }
+
+            Add(peer, null, 2);
+            return;
+        }
+
+        if (context[2].Length == 0)
+        {
+            // As in the original, which takes the section for incomplete then.
+            return;
+        }
+
+        var a = AddressParser.Parse(
+            context, context[2], range: false, names: false, portNeeded: false, descriptors: false);
+        var address = new IPEndPoint(a.Address
+            ?? throw new ConfigurationException($"the address '{context[2]}' is not supported yet here"), a.Port);
+
+        // Unlike a bind line, this one starts without a port.
+        _own = self ? [Listeners(a.Port > 0 ? context[2] : ":1", [])[0] with { EndPoint = address }] : _own;
+        Add(peer, address, 3);
+    }
+
+    /// <summary>The local peer's options are for the connection to its successor, which gets all keys.</summary>
+    private void Add(string peer, IPEndPoint? address, int first)
+    {
+        var options = _serverDefaults.Concat(context.Words.Skip(first));
+        var line = context.Lines.ServerOptions(LineKind.Peer, name, peer, options);
+        _peers.Add(new PeerConfig(peer, context.Lines.Link(name, line, address), peer == Local ? 0 : line.Shard));
+    }
+
+    /// <summary>The section, null where it has no place for this process: then it is left out, which is told.</summary>
+    public PeersConfig Build()
+    {
+        bool complete = _peers.Exists(p => p.Name == Local);
+        if (!complete && !_disabled)
+        {
+            context.Add(Severity.Warning,
+                $"config : Removing incomplete section 'peers {name}' (no peer named '{Local}').");
+        }
+
+        for (int i = 0; i < _peers.Count; i++)
+        {
+            if (_peers[i].Shard > _shards)
+            {
+                context.Ignored(
+                    $"shard {_peers[i].Shard}", $"there are {_shards}, so '{_peers[i].Name}' gets all keys", _place);
+                _peers[i] = _peers[i] with { Shard = 0 };
+            }
+        }
+
+        return new PeersConfig(name, _place)
+        {
+            Disabled = _disabled || !complete, Local = Local, Peers = _peers, Tables = _tables, Shards = _shards,
+            Binds = _own ?? _binds,
+        };
+    }
+}

@@ -1,0 +1,173 @@
+using System.Net;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Health;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Links;
+using Buoy.Balancer.Loading.CheckParsers;
+using Buoy.Balancer.Loading.TlsParsers;
+using Buoy.Tls;
+
+namespace Buoy.Balancer.Loading;
+
+/// <summary>
+/// Reads the <c>bind</c> and <c>server</c> lines of each <see cref="LineKind"/> with the parsers of proxies. Mistakes
+/// are thrown as <see cref="ConfigurationException"/>.
+/// </summary>
+internal sealed class ServiceLines(LoadingContext context)
+{
+    private readonly List<(LinkTls Link, ProxyBuilder Line)> _encrypted = [];
+
+    private delegate T OptionParser<T>(T line, ref int i);
+
+    /// <param name="head">What messages begin with.</param>
+    public List<BindConfig> Bind(LineKind kind, string section, string text, IEnumerable<string> options, string head)
+    {
+        string[] words = ["bind", text, .. options];
+        var (line, holder) = (BindOptions(kind, words[2..], head), Holder(section));
+        try
+        {
+            if (line.Tls is { IsOn: true })
+            {
+                holder.Binds.Add(With(words, () => BindParser.WithCertificates(context, line with { Text = text })));
+                _encrypted.Add((new LinkTls(), holder));
+                line = line with { LinkTls = _encrypted[^1].Link };
+            }
+
+            bool isUdp = kind == LineKind.Datagrams;
+            List<BindConfig> binds = [.. text.Split(',', StringSplitOptions.RemoveEmptyEntries).DefaultIfEmpty("")
+                .SelectMany(one => BindParser.Addresses(context, line, isUdp ? AsTcp(one) : one)
+                    .Select(b => isUdp ? b with { Text = one } : b))];
+            return binds.Exists(b => b.IsSocketPair || (isUdp && b.UnixPath is not null))
+                ? throw new ConfigurationException($"the address '{text}' is not supported yet here") : binds;
+        }
+        catch (ConfigurationException e)
+        {
+            throw new ConfigurationException($"{head.Split(" in section")[0]} : {e.Message}");
+        }
+    }
+
+    public BindConfig BindOptions(LineKind kind, IEnumerable<string> options, string head)
+    {
+        var line = Read(kind, Keywords.Bind, options, new BindConfig { Text = "", Place = context.Place },
+            (bind, ref i) => BindParser.Option(context, bind, ref i, head));
+        return line.Level is "user" or "operator" or "admin" ? line : throw new ConfigurationException(
+            $"{head} : 'level' only supports 'user', 'operator', and 'admin' (got '{line.Level}')");
+    }
+
+    public ServerConfig ServerOptions(LineKind kind, string section, string name, IEnumerable<string> options)
+    {
+        var holder = Holder(section);
+        return Read(kind, Keywords.Server, options,
+            holder.Settings.DefaultServer with { Name = name, Place = context.Place },
+            (server, ref i) => ServerParser.Option(context, holder, server, isDefault: false, ref i));
+    }
+
+    /// <summary>How to connect to a server that <see cref="ServerOptions"/> has read.</summary>
+    public ServerLink Link(string section, ServerConfig server, IPEndPoint? address)
+    {
+        Check(server, server.Source);
+        if (server.Tls.IsOn)
+        {
+            _encrypted.Add((new LinkTls(), Holder(section)));
+            _encrypted[^1].Line.Servers.Add(server);
+        }
+
+        return LinkOf(server) with { Address = address, Tls = server.Tls.IsOn ? _encrypted[^1].Link : null };
+    }
+
+    /// <summary>Reports the options that need a client's request.</summary>
+    public void Check(ServerConfig server, SourceConfig? source)
+    {
+        if (source is { Use: not UseSource.None })
+        {
+            context.Ignored("usesrc", "the connection is the balancer's own", server.Place);
+        }
+
+        if (server.Tls is { IsOn: true, TrafficName: not (null or { Fetch.Name: "str", Converters: [] }) })
+        {
+            context.AlertAt(server.Place, "'sni' is not supported yet here, except as str(NAME).");
+        }
+    }
+
+    public static ServerLink LinkOf(ServerConfig server) => new(Address: null)
+    {
+        UnixPath = server.UnixPath, Namespace = server.Namespace, Source = server.Source?.Own,
+        TcpUserTimeout = server.TcpUserTimeout, SendProxy = server.SendProxy,
+        Tls = server.Tls.IsOn ? new LinkTls { Opener = shard => Connect(server.Tls, shard) } : null,
+    };
+
+    /// <summary>Makes the TLS contexts, now that the global defaults are known. Mistakes cause alerts.</summary>
+    public void Finish(GlobalConfig global)
+    {
+        foreach (var (link, line) in _encrypted)
+        {
+            new BindTlsFinisher(context, global).Finish(line);
+            new CheckTlsFinisher(context, global).Finish(line);
+            context.Certificates.Register(() => line.Servers.Select(static s => s.Tls.AsClient()));
+            link.Opener = shard =>
+                line.Servers is [var server] ? Connect(server.Tls, shard) : line.Binds[0].Tls!.Entrance!.Open(shard);
+        }
+    }
+
+    private static TlsConnection Connect(CheckTls tls, TlsShard shard)
+    {
+        string? name = tls.TrafficName?.Arguments[0]?.Text;
+        return TlsConnection.Connect(tls.Context!, shard, name, name ?? tls.VerifyName, tls.TrafficWire, earlier: null);
+    }
+
+    private static string AsTcp(string text) => text.Split('@') switch
+    {
+        [("udp" or "udp4" or "udp6") and var kind, var rest] => $"tcp{kind[3..]}@{rest}",
+        ["tcp" or "tcp4" or "tcp6", _] =>
+            throw new ConfigurationException($"stream-type address not acceptable in '{text}'"),
+        _ => text,
+    };
+
+    private T Read<T>(LineKind kind, IReadOnlyDictionary<string, KeywordStatus> known, IEnumerable<string> options,
+        T line, OptionParser<T> parse) => With(["", .. options], () =>
+    {
+        for (int i = 1; i < context.Words.Count; i++)
+        {
+            var (option, changed) = (context[i], line);
+            var status = known.GetValueOrDefault(option.Split('(')[0], KeywordStatus.Refused);
+            bool applies = kind.Applies(option), isStrict = status == KeywordStatus.Refused
+                || (applies && (LineKind.IsTls(option) ? context.Words.Contains("ssl") : !kind.SkipsBadValues));
+            if (isStrict)
+            {
+                line = parse(line, ref i);
+                continue;
+            }
+
+            string? problem = context.Attempt(() => changed = parse(line, ref i));
+            line = applies ? changed : line;
+            if (!applies && status == KeywordStatus.Supported)
+            {
+                problem = !kind.Refuses ? $"it does not apply to {kind.Name}"
+                    : throw new ConfigurationException($"'{option}' is not supported yet for {kind.Name}");
+            }
+
+            if (problem is not null)
+            {
+                context.Ignored(option, problem);
+            }
+        }
+
+        return line;
+    });
+
+    /// <summary>The parsers read the context's line, so other words take its place, defaults included.</summary>
+    private T With<T>(string[] words, Func<T> read)
+    {
+        (var own, context.Words) = (context.Words, [.. words]);
+        try
+        {
+            return read();
+        }
+        finally
+        {
+            context.Words = own;
+        }
+    }
+
+    private ProxyBuilder Holder(string section) => new(section, ProxyKind.Listen, context.Place, -1, new());
+}
