@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Demo;
 using Buoy.Lab;
+using Spectre.Console;
 
 namespace Buoy.LabTests;
 
@@ -133,6 +134,18 @@ public sealed class DemoTests
             DemoSummary.Sentences([new("server", true, server, EndsServer: true), new("crash", true, crash)]));
         Assert.Equal($"The service did not recover from \"crash\": {failed + 1} of 300 requests failed.",
             DemoSummary.Sentences([new("server", true, server, EndsServer: true), new("crash", false, crash)]));
+    }
+
+    [Fact]
+    public void Table_OfABadRun_HasOneLineForEachEventIn80Columns()
+    {
+        var errors = new Dictionary<string, int> { ["refused"] = 1000, ["timeout"] = 234 };
+        var seen = new LabInterval("crash", 12345, 1234, 12345, errors, 1, 2345.6, [], [], 5, 4);
+        var text = new StringWriter();
+        var console = AnsiConsole.Create(new() { Out = new AnsiConsoleOutput(text), Ansi = AnsiSupport.No });
+        console.Profile.Width = 80;
+        console.Write(DemoSummary.Table([new("API server vanishes", true, seen)]));
+        Assert.Matches(@"^event .* delayed *\nAPI server vanishes .*\n""ended.*\n.*refused 1000", text.ToString());
     }
 
     /// <summary>

@@ -6,21 +6,23 @@ namespace Buoy.Demo;
 /// <summary>The end of the demo's output: what the client measured.</summary>
 internal static class DemoSummary
 {
-    public static Table Table(IEnumerable<DemoOutcome> outcomes)
+    public static Rows Table(IEnumerable<DemoOutcome> outcomes)
     {
-        var table = new Table().Border(TableBorder.Rounded);
-        table.AddColumns("event", "outage ms", "requests", "failed", "p99 ms", "streams ended", "delayed");
+        var table = new Table().Border(TableBorder.None);
+        List<string> notes = ["\"ended\" counts streams, and \"delayed\" has the longest request in brackets."];
+        table.AddColumns("event", "outage ms", "requests", "failed", "p99 ms", "ended", "delayed");
         table.Columns[0].NoWrap();
         foreach (var (name, recovered, seen, _) in outcomes)
         {
             string kinds = string.Join(", ", seen.Errors.Select(static e => $"{e.Key} {e.Value}"));
+            notes.AddRange(seen.Failed == 0 ? [] : [$"Failed in \"{name}\": {kinds}."]);
             table.AddRow(
-                recovered ? name : $"[red]{name} (not recovered)[/]", Number(seen.OutageMs), Number(seen.Requests),
-                Markup.Escape(seen.Failed == 0 ? "0" : $"{seen.Failed} ({kinds})"), Number(seen.P99Ms, "0.0"),
+                recovered ? name : $"[red]{name}[/]", Number(seen.OutageMs), Number(seen.Requests),
+                Number(seen.Failed), Number(seen.P99Ms, "0.0"),
                 Number(seen.LongEnded), seen.Delayed == 0 ? "0" : $"{seen.Delayed} ({Number(seen.LongestMs)} ms)");
         }
 
-        return table;
+        return new Rows(table, new Text(string.Join('\n', notes)));
     }
 
     /// <summary>What clients noticed: of the API servers' deaths, and apart from that of the balancers'.</summary>
