@@ -42,5 +42,6 @@ public sealed record AgentParameter(string Name, ParameterType Type, string? Def
 
     /// <summary>What users read about it.</summary>
     public string Explanation => Unavailable is null ? Long
+        : IsForClones ? $"It has no effect, and is refused in a clone: {Unavailable}."
         : $"Not available: {Unavailable}. Only a value that turns it off is taken.";
 }

@@ -119,9 +119,9 @@ public sealed class KubernetesTests
         Assert.EndsWith(section, Plane(Nodes).HaproxyCfg);
         Assert.Equal("", servers.MissingIn(section));
         Assert.Throws<FormatException>(() => servers.MissingIn(section.Replace("4.23", "4.24")));
-        Assert.Contains(string.Join("\n    ", section.Split('\n').Where(static l =>
+        Assert.Contains(string.Join("\n", section.Split('\n').Where(static l =>
                 l != "" && !l.Contains('#') && !l.Contains("cp2") && !l.Contains("cp3"))),
-            File.ReadAllText(Path.Combine(Buoy.Tests.SharedData.Repository, "docs", "kubernetes.md")));
+            File.ReadAllText(Path.Combine(Buoy.Tests.SharedData.Repository, "examples/kubernetes/listener.cfg")));
     }
 
     [Fact]
