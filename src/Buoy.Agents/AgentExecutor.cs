@@ -109,40 +109,6 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
         ReadinessChanged?.Invoke(resource, problem);
     }
 
-    /// <inheritdoc/>
-    public void MetaData(AgentName agent, Action<string?> done)
-    {
-        if (AgentCatalog.BuiltInMetaData(agent) is { } known)
-        {
-            _loop.Post(() => done(known));
-            return;
-        }
-
-        if (KnownMetaData.TryGetValue(agent, out string? cached))
-        {
-            _loop.Post(() => done(cached));
-            return;
-        }
-
-        if (agent.Class is not "ocf" and not "stonith")
-        {
-            _loop.Post(() => done(AgentCatalog.ServiceMetaData(agent, _options)));
-            return;
-        }
-
-        var request = new AgentRequest(
-            agent, agent.ToString(), "meta-data", 0, MetaDataTimeoutMs, 0, new Dictionary<string, string>());
-        Execute(request, r =>
-        {
-            if (r is { Rc: 0, Status: OperationStatus.Done })
-            {
-                KnownMetaData[agent] = r.Output;
-            }
-
-            done(r is { Rc: 0, Status: OperationStatus.Done } ? r.Output : null);
-        });
-    }
-
     /// <summary>
     /// Ends recurring operations and announcements, and aborts what runs. Addresses and balancers stay as they are.
     /// </summary>

@@ -120,7 +120,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             .OfType<BalancerProcess>()];
     }
 
-    /// <summary>A list of processes, and the files in which release 6d3d760d named one each.</summary>
+    /// <summary>A list of processes, and the files in which release 0.1.0 named one each.</summary>
     public string[] Lists(string list) => !Directory.Exists(options.StateDirectory) ? [] :
     [
         list, .. Directory.GetFiles(options.StateDirectory, "balancer-*.kept"),

@@ -121,7 +121,7 @@ internal sealed class BalancerSupervisor(
             Started = found;
         }
 
-        // Release 6d3d760d left one file for each process.
+        // Release 0.1.0 left one file for each process.
         string[] lists = isFirst ? launcher.Lists(WorkersFile) : [];
         foreach (var left in launcher.Adopt(resource, p, lists).Where(Keep))
         {

@@ -109,7 +109,4 @@ public interface IAgentExecutor : IDisposable
 
     /// <summary>Ends all recurring operations of a resource (before it is stopped).</summary>
     void CancelAll(string resourceId);
-
-    /// <summary>The agent's meta-data XML, cached; null where the agent is not installed.</summary>
-    void MetaData(AgentName agent, Action<string?> done);
 }

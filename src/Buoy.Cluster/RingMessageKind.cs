@@ -15,7 +15,7 @@ internal enum RingMessageKind : byte
     /// <summary>A node's MAC addresses.</summary>
     MacAddresses = 2,
 
-    /// <summary>The handover of a floating IP, as release 6d3d760d does it.</summary>
+    /// <summary>The handover of a floating IP, as release 0.1.0 does it.</summary>
     Handover = AddressNode.WordMark,
 
     /// <summary>A reload of the balancer on all nodes.</summary>

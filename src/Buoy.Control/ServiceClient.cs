@@ -155,9 +155,6 @@ public sealed class ServiceClient : IDisposable
     /// <summary>Says that this process is alive; once per interval at least.</summary>
     public void Alive() => Send(ServiceProtocol.Alive, default);
 
-    /// <summary>No longer to be watched: an end that follows is an ordinary one.</summary>
-    public void End() => Send(ServiceProtocol.End, default);
-
     /// <summary>Of a registration: 1 where the process was started by itself, more after restarts.</summary>
     public static int InstanceOf(ServiceEvent e) => BinaryPrimitives.ReadInt32LittleEndian(e.Body);
 

@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 namespace Buoy.Splice;
 
 /// <summary>
-/// Records in one message: first each as release 6d3d760d reads it, then a zero at which that release stops, then the
+/// Records in one message: first each as release 0.1.0 reads it, then a zero at which that release stops, then the
 /// rest of each.
 /// </summary>
 public static class RecordBatch

@@ -1,6 +1,6 @@
 namespace Buoy.Splice;
 
-/// <summary>What a message says of its records. Release 6d3d760d ignores <see cref="Kept"/>.</summary>
+/// <summary>What a message says of its records. Release 0.1.0 ignores <see cref="Kept"/>.</summary>
 public enum RecordKind : byte
 {
     None = 0,

@@ -151,7 +151,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
         _given.Push(place);
     }
 
-    /// <summary>Release 6d3d760d kept this number only during a hand-over.</summary>
+    /// <summary>Release 0.1.0 kept this number only during a hand-over.</summary>
     private static void Upgrade(ref Side side, in Side other) =>
         side.Acked = side.Has(SideFlags.Placed) ? side.Ack : other.Sent;
 

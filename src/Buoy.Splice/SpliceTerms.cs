@@ -25,7 +25,7 @@ public readonly record struct PeerTerms(
 public readonly record struct SpliceTerms(
     PeerTerms Client, PeerTerms Server, ulong ServerKey, long BegunAt, bool StripsEcn = false)
 {
-    /// <summary>The one time-out that nodes of release 6d3d760d know.</summary>
+    /// <summary>The one time-out that nodes of release 0.1.0 know.</summary>
     public uint IdleSeconds => (uint)((Math.Min(Client.TimeoutMs - 1, Server.TimeoutMs - 1) + 1 + 999L) / 1000);
 
     /// <summary>Of a connection that such a node has handed over.</summary>

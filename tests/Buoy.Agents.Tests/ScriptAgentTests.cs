@@ -210,25 +210,6 @@ public sealed class ScriptAgentTests
     }
 
     [Fact]
-    public void MetaData_OfAScript_IsAskedOnceAndKept()
-    {
-        using var bench = new Bench();
-        var agent = bench.Agent("Thing", "echo x >> \"$HA_RSCTMP/asked\"; echo '<resource-agent name=\"Thing\"/>'");
-        var seen = new List<string?>();
-        for (int i = 1; i <= 2; i++)
-        {
-            bench.Executor.MetaData(agent, seen.Add);
-            bench.Loop.Until(() => seen.Count == i);
-        }
-
-        Assert.All(seen, static s => Assert.Equal("<resource-agent name=\"Thing\"/>\n", s));
-        Assert.Single(File.ReadAllLines(Path.Combine(bench.Options.AgentStateDirectory, "asked")));
-        bench.Executor.MetaData(new AgentName("ocf", "test", "None"), seen.Add);
-        bench.Loop.Until(() => seen.Count == 3);
-        Assert.Null(seen[2]);
-    }
-
-    [Fact]
     public void Execute_AnInitScript_TranslatesItsStatus()
     {
         using var bench = new Bench();
@@ -281,9 +262,7 @@ public sealed class ScriptAgentTests
         int[] found = [.. ((string[])["monitor", "start", "monitor", "stop", "monitor", "promote"])
             .Select(task => bench.Run(Bench.Request(dummy, task, attributes: at)).Rc)];
         Assert.Equal([7, 0, 0, 0, 7, 3], found);
-        string? xml = null;
-        bench.Executor.MetaData(dummy, x => xml = x);
-        bench.Loop.Until(() => xml is not null);
+        string? xml = bench.Run(Bench.Request(dummy, "meta-data")).Output;
         Assert.Equal("Dummy", (string?)System.Xml.Linq.XDocument.Parse(xml!).Root!.Attribute("name"));
     }
 

@@ -125,8 +125,6 @@ public sealed partial class DaemonTests : IDisposable
         {
         }
 
-        public void MetaData(AgentName agent, Action<string?> done) => done(null);
-
         public void Dispose()
         {
         }
@@ -481,8 +479,6 @@ public sealed partial class DaemonTests : IDisposable
         public void CancelAll(string resourceId)
         {
         }
-
-        public void MetaData(AgentName agent, Action<string?> done) => done(null);
 
         public void Dispose()
         {

@@ -71,8 +71,6 @@ public sealed class RingDaemonTests : IDisposable
 
         public void CancelAll(string resourceId) => _monitors.Remove(resourceId);
 
-        public void MetaData(AgentName agent, Action<string?> done) => done(null);
-
         public void Dispose()
         {
         }

@@ -42,8 +42,6 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
 
     public void OnMembersChanged() => Failures.LookAtOnce();
 
-    private protected Dictionary<AgentName, string> KnownMetaData { get; } = [];
-
     /// <inheritdoc cref="IAgentExecutor.Execute"/>
     public void Execute(AgentRequest request, Action<AgentResult> done)
     {
@@ -312,7 +310,6 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
             if (r is { Rc: 0, Status: OperationStatus.Done })
             {
                 definition = AgentDefinition.Read(r.Output);
-                KnownMetaData[agent] = r.Output;
             }
 
             if (r.Status != OperationStatus.NotInstalled)

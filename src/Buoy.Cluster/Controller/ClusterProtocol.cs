@@ -17,13 +17,13 @@ internal static class ClusterProtocol
     /// </summary>
     public const int First = 0;
 
-    /// <summary>Release 6d3d760d. It moves a floating IP by lists of connections, and knows no statuses.</summary>
+    /// <summary>Release 0.1.0. It moves a floating IP by lists of connections, and knows no statuses.</summary>
     public const int Second = 1;
 
-    /// <summary>Release b901071d. It accepts fence devices that need an SBD disk.</summary>
+    /// <summary>Release 0.2.0. It accepts fence devices that need an SBD disk.</summary>
     public const int Third = 2;
 
-    /// <summary>Release 44f5f870. Its merge of two CIBs does not ask what would run afterwards.</summary>
+    /// <summary>Release 0.3.0. Its merge of two CIBs does not ask what would run afterwards.</summary>
     public const int Fourth = 3;
 
     /// <summary>This program's.</summary>

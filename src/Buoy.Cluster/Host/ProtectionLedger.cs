@@ -13,7 +13,7 @@ internal sealed class ProtectionLedger
     private const string NoReport = "it reports no connection protection: an earlier release without BUOY_SPLICE=on, "
         + "or one that cannot load BPF programs";
 
-    /// <summary>A node that joins loads its BPF programs first. Release 6d3d760d waits a second more.</summary>
+    /// <summary>A node that joins loads its BPF programs first. Release 0.1.0 waits a second more.</summary>
     private const int PatienceMs = 5000;
 
     private readonly Dictionary<uint, long> _since = [];
@@ -38,7 +38,7 @@ internal sealed class ProtectionLedger
 
     /// <summary>
     /// Some member protects connections. Defaults differ between nodes where only some have BUOY_SPLICE=on, and the
-    /// others must still be ready. Release 6d3d760d sends no note, and figures only when it is on.
+    /// others must still be ready. Release 0.1.0 sends no note, and figures only when it is on.
     /// </summary>
     public bool AnyWants => Members.Any(m => _notes.TryGetValue(m, out var n) ? n.Wants : _figures.ContainsKey(m));
 

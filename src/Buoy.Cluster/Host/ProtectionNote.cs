@@ -20,7 +20,7 @@ internal sealed record ProtectionNote(bool Wants, string? Lack, IReadOnlyList<Pr
     internal readonly record struct Count(IPAddress Address, Unprotected Reason, int Connections);
 
     /// <summary>
-    /// Zero, flags, the length of the lack, the lack, the counts. Release 6d3d760d reads a message of an unknown kind
+    /// Zero, flags, the length of the lack, the lack, the counts. Release 0.1.0 reads a message of an unknown kind
     /// as records, and no record begins with zero.
     /// </summary>
     public byte[] Write()

@@ -20,7 +20,7 @@ public sealed class LeaseApi : IDisposable
     /// <summary>The last few versions that were seen: servers may respond out of order.</summary>
     private JsonObject[] _seen = [];
 
-    /// <summary>The account may not update the Lease: the Role of release 6d3d760d names only get and patch.</summary>
+    /// <summary>The account may not update the Lease: the Role of release 0.1.0 names only get and patch.</summary>
     private volatile bool _mustPatch;
 
     /// <param name="authority">Certificates of the cluster's authority: PEM, in Base64.</param>

@@ -56,9 +56,6 @@ public sealed unsafe class VoteQuorumSession : IDisposable
     /// <summary>corosync-quorumtool -e.</summary>
     public CorosyncStatus SetExpected(uint votes) => (CorosyncStatus)s_functions.SetExpected(_handle, votes);
 
-    /// <summary>corosync-quorumtool -v; node 0 = this one.</summary>
-    public CorosyncStatus SetVotes(uint node, uint votes) => (CorosyncStatus)s_functions.SetVotes(_handle, node, votes);
-
     /// <inheritdoc/>
     public void Dispose()
     {
@@ -82,8 +79,6 @@ public sealed unsafe class VoteQuorumSession : IDisposable
         public readonly delegate* unmanaged<ulong, uint, int> SetExpected =
             (delegate* unmanaged<ulong, uint, int>)Get("votequorum_setexpected");
 
-        public readonly delegate* unmanaged<ulong, uint, uint, int> SetVotes =
-            (delegate* unmanaged<ulong, uint, uint, int>)Get("votequorum_setvotes");
 
         public readonly delegate* unmanaged<ulong, int> Close =
             (delegate* unmanaged<ulong, int>)Get("votequorum_finalize");

@@ -90,9 +90,6 @@ internal static unsafe partial class OpenSslCertificates
     public static partial void X509_NAME_free(nint name);
 
     [LibraryImport(OpenSsl.Crypto)]
-    public static partial nint X509_CRL_get_issuer(nint list);
-
-    [LibraryImport(OpenSsl.Crypto)]
     public static partial nint d2i_OCSP_RESPONSE(nint into, byte** data, nint length);
 
     [LibraryImport(OpenSsl.Crypto)]

@@ -33,9 +33,6 @@ internal static unsafe partial class OpenSslRecords
     public static partial ulong SSL_CTX_set_options(nint context, ulong options);
 
     [LibraryImport(OpenSsl.Ssl)]
-    public static partial ulong SSL_CTX_get_options(nint context);
-
-    [LibraryImport(OpenSsl.Ssl)]
     public static partial int SSL_CTX_set_ex_data(nint context, int index, nint data);
 
     [LibraryImport(OpenSsl.Ssl), SuppressGCTransition]
@@ -88,9 +85,6 @@ internal static unsafe partial class OpenSslRecords
 
     [LibraryImport(OpenSsl.Ssl)]
     public static partial void SSL_set_verify(nint ssl, int mode, nint callback);
-
-    [LibraryImport(OpenSsl.Ssl)]
-    public static partial int SSL_set_session_id_context(nint ssl, byte* id, uint length);
 
     [LibraryImport(OpenSsl.Ssl)]
     public static partial nint SSL_ctrl(nint ssl, int command, nint number, nint pointer);

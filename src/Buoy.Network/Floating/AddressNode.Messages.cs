@@ -8,7 +8,7 @@ namespace Buoy.Network.Floating;
 // A status goes into the ring when it changes. Where early takeovers are allowed, every heartbeat repeats it.
 public sealed partial class AddressNode
 {
-    /// <summary>First bytes of messages in the ring. Release 6d3d760d ignores those of ours with the second.</summary>
+    /// <summary>First bytes of messages in the ring. Release 0.1.0 ignores those of ours with the second.</summary>
     public const byte WordMark = 3, StatusMark = 6;
 
     private const byte KeyKind = 1, StatusKind = 2, FitnessKind = 3, PortsKind = 4;

@@ -167,7 +167,7 @@ public sealed record StatusMessage(string Resource, ulong Number, AddressStatus 
                 Ports = [.. Enumerable.Range(0, r.ReadUInt16()).Select(_ => r.ReadUInt16())],
                 Clients = [.. Enumerable.Range(0, r.ReadByte()).Select(_ => FlowKey.Read(Next(FlowKey.Bytes(false))))],
 
-                // Release b901071d sends none.
+                // Release 0.2.0 sends none.
                 Neighbours = r.BaseStream.Position == r.BaseStream.Length ? []
                     : [.. r.ReadString().Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(IPAddress.Parse)],
             });

@@ -44,7 +44,7 @@ public enum HandoverWordKind : byte
     Dropped,
 }
 
-/// <summary>A message about one floating IP, in the format of the releases up to 6d3d760d.</summary>
+/// <summary>A message about one floating IP, in the format of the releases up to 0.1.0.</summary>
 public sealed record HandoverWord(HandoverWordKind Kind)
 {
     /// <summary>The sender's MAC address.</summary>

@@ -3,7 +3,7 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// Translates between statuses and the handover messages of the releases up to 6d3d760d, so that a pair can be upgraded
+/// Translates between statuses and the handover messages of the releases up to 0.1.0, so that a pair can be upgraded
 /// node by node. Those releases forward old connections by lists, so they get lists. Pure.
 /// </summary>
 /// <param name="flows">Lists this node's connections.</param>

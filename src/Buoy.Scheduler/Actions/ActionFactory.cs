@@ -90,8 +90,6 @@ internal sealed class ActionFactory(Cluster cluster)
         return action;
     }
 
-    public PlannedAction? FindSingle(string key, Node? node) => _singles.GetValueOrDefault(key + "@" + node?.Name);
-
     public PlannedAction Cancel(Resource resource, string task, long intervalMs, Node node, int? callId)
     {
         PlannedAction action = Plan(resource, task, node, optional: false, intervalMs);

@@ -46,9 +46,6 @@ internal sealed class Cluster(ClusterOptions options, DateTimeOffset now)
     public bool FencingOn => Options.FencingEnabled;
     public DateTimeOffset? RecheckBy => _recheckBy;
 
-    /// <summary>The first node that still shuts down or is fenced as DC is ordered by it.</summary>
-    public Node? Dc => DcId is null ? null : Nodes.FirstOrDefault(n => n.Id == DcId);
-
     public void RecheckAt(DateTimeOffset when)
     {
         if (when > Now && (_recheckBy is null || when < _recheckBy))

@@ -9,12 +9,6 @@ public interface IAgentMetadata
     /// agent.</summary>
     /// <param name="name">CLASS:[PROVIDER:]TYPE.</param>
     string? MetaData(string name);
-
-    /// <summary>Names of agents of a class and provider, sorted.</summary>
-    IReadOnlyList<string> List(string cls, string? provider);
-
-    /// <summary>Providers of ocf agents, sorted.</summary>
-    IReadOnlyList<string> Providers { get; }
 }
 
 /// <summary>The parts of an agent's meta-data that the shell checks.</summary>

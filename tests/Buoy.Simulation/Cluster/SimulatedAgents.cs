@@ -31,8 +31,6 @@ internal sealed class SimulatedAgents : QueuedExecutor, IAgentExecutor, IAgent, 
         }
     }
 
-    public void MetaData(AgentName agent, Action<string?> done) => throw new NotSupportedException();
-
     IRunningOperation IAgent.Start(AgentRequest request, Action<Outcome> end)
     {
         _daemon.World.Watch.OnOperation(_daemon, request);

@@ -72,19 +72,6 @@ internal sealed class AttributeTable
         }
     }
 
-    /// <summary>What a node that is gone had ends with it.</summary>
-    public void Forget(string node)
-    {
-        foreach (string name in _held.Keys.ToList())
-        {
-            _held[name].Remove(node);
-            if (_held[name].Count == 0)
-            {
-                _held.Remove(name);
-            }
-        }
-    }
-
     /// <summary>For the others of a new view.</summary>
     public AttributeState Of(string node) => new(
         [.. _rules.Values],
