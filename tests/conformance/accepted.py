@@ -10,6 +10,7 @@ import tomllib
 DIFFERENCES = tomllib.loads(Path(__file__).with_suffix(".toml").read_text())["difference"]
 PAGE = Path(__file__).resolve().parents[2] / "docs/differences.md"
 MARK = "<!-- The rest of this page is printed by tests/conformance/accepted.py. -->\n"
+BROKEN = "the probe broke"
 
 
 class Cell(NamedTuple):
@@ -41,7 +42,7 @@ def ends_worse(cell: Cell) -> bool:
 
 
 def reason_for(cell: Cell) -> str | None:
-    if not passes_more(cell) and not ends_worse(cell):
+    if cell.column != BROKEN and not passes_more(cell) and not ends_worse(cell):
         for difference in DIFFERENCES:
             if all(re.search(pattern, getattr(cell, key)) for key, pattern in difference.items() if key != "reason"):
                 return str(difference["reason"])

@@ -8,6 +8,7 @@ import tables
 from accepted import DIFFERENCES, reason_for
 from endings import table as endings
 from engine import PROGRAMS, RESULTS, prepare
+from probes import table as probes
 
 GROUPS = {
     name: getattr(tables, name)
@@ -15,6 +16,7 @@ GROUPS = {
 }
 GROUPS |= {name: getattr(operation, name) for name in "changes settings options places commands".split()}
 GROUPS["endings"] = lambda: RESULTS.append(endings.compare(**PROGRAMS))
+GROUPS["probes"] = lambda: RESULTS.append(probes.compare())
 
 
 def main(names):
