@@ -21,6 +21,7 @@ ONE = "listen l\n bind 127.0.0.1:8000\n server a 127.0.0.1:9000\n"
 HEAD = """global
  stats socket /run/w/ask level admin expose-fd listeners
  log stdout format raw local0
+ httpclient.ssl.verify none  # HAProxy would read the system's CAs at each start.
  %s
 defaults
  mode http

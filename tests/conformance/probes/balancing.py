@@ -60,6 +60,8 @@ def by_load():
 
 @probe("balance source", "balance uri", "balance url_param", "balance hdr", "balance hash", "hash-type")
 def hashes():
+    """Leaves out use_domain_only, with which HAProxy's choices change from run to run."""
+
     def choices(n):
         return "".join(
             fetch(n, f'{"http://a" * (i % 2)}/{i}/{i * i}?k={i * 7}', f"k: w{i}.d{i // 2}.test\r\n", f"127.0.0.{i}")[-1]
@@ -80,7 +82,6 @@ def hashes():
         "uri path-only",
         "url_param k",
         "hdr(K)",
-        "hdr(k) use_domain_only",
         "hash path,upper",
         "source | hash-type consistent",
     ]
@@ -227,7 +228,9 @@ def allbackups():
         + listen(6, backups, "weight 0")
     )
     for n, kind in enumerate(kinds + ["no", "weight 0"]):
-        say(kind, sorted(collections.Counter(fetch(n, f"/{i}") for i in range(40)).items()))
+        counts = collections.Counter(fetch(n, f"/{i}") for i in range(40))
+        # With leastconn the counts depend on how soon each request's end is noticed.
+        say(kind, sorted(counts if kind == "leastconn" else counts.items()))
     ask("disable server l5/b1")
     say("next", fetch(5))
 

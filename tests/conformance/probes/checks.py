@@ -90,7 +90,7 @@ def check_transport():
         + listen(32, "", "check inter 1s check-ssl verify none")
         + listen(
             33,
-            "option httpchk | http-check connect | http-check send uri / | "
+            "option httpchk | http-check connect | http-check send uri / | http-check expect status 200 | "
             "http-check connect port 1 comment my-step",
             "check inter 1s",
         ),
@@ -343,7 +343,7 @@ def tcp_check_connect():
             listen(
                 n,
                 "mode tcp | option tcp-check | tcp-check comment c | tcp-check set-var(check.a) int(1) | "
-                f"tcp-check connect {form} | tcp-check expect string hi",
+                f"tcp-check connect {form} | tcp-check expect string hi | timeout check 2s",
                 "check inter 900 " + options,
                 f"127.0.0.1:{9000 + n}",
             )

@@ -127,7 +127,7 @@ def tls(n, name="localhost", certificate=None, alpn=None):
     return context.wrap_socket(connect(8000 + n), server_hostname=name)
 
 
-def handshake(n, options="", pattern="New, .*"):
-    output = sh(f"openssl s_client -no-CAfile -no-CApath -connect 127.0.0.1:{8000 + n} {options} </dev/null")
+def handshake(n, options="", pattern="New, .*", openssl="openssl"):
+    output = sh(f"{openssl} s_client -no-CAfile -no-CApath -connect 127.0.0.1:{8000 + n} {options} </dev/null")
     assert "CONNECTED" in output, output
     return re.findall(pattern, output)

@@ -1,12 +1,13 @@
 """Versions, ciphers and protocols of TLS."""
 
+import os
 import ssl
 from contextlib import suppress
 from time import sleep
 
 from engine import ask, put
 
-from .balancer import ONE, balancer, each, each_global, listen, loads, probe, say, stop
+from .balancer import ONE, PROGRAM, balancer, each, each_global, listen, loads, probe, say, stop
 from .clients import connect, content, fetch, handshake, head, raw, request, rest, talk, tls
 from .servers import body, certificate, must, server, tls_server, web
 
@@ -64,6 +65,11 @@ def server_defaults():
 
 @probe("global ssl-dh-param-file", "global tune.ssl.default-dh-param")
 def dh_parameters():
+    # Some systems' OpenSSL has no DHE, so the client and Buoy run on HAProxy's libraries.
+    newest = os.environ["HAPROXY"]
+    openssl = f"NEWEST_PROGRAM=/usr/bin/openssl {newest}"
+    if PROGRAM[0] != newest:
+        PROGRAM[:1] = ["env", f"NEWEST_PROGRAM={PROGRAM[0]}", newest]
     certificate(key="rsa:2048")
     make = "openssl genpkey -genparam -algorithm DH -pkeyopt group:ffdhe"
     must(f"{make}3072 >dh; {make}2048 | cat localhost.pem - >own.pem")
@@ -76,7 +82,7 @@ def dh_parameters():
     each_global(
         forms,
         listen(0, bind="ssl crt localhost.pem") + listen(1, bind="ssl crt own.pem"),
-        lambda: [handshake(n, "-tls1_2 -cipher DHE", "Temp Key.*") for n in (0, 1)],
+        lambda: [handshake(n, "-tls1_2 -cipher kDHE", "Temp Key.*", openssl) for n in (0, 1)],
     )
     say("too small", loads(ONE, "tune.ssl.default-dh-param 512"))
 

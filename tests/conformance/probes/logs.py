@@ -64,14 +64,18 @@ def log_targets():
     server(700, lambda c: lines.append(c.recv(9999)))
 
     def lengths(n):
-        sleep(0.3)
         lines.clear()
         _, printed = logged(lambda: fetch(n, "/" + "x" * 700), "/x.*")
         until(lambda: lines or printed)
         return [len(line) for line in lines + printed]
 
     forms = ["127.0.0.1", "[::1]:514", "/run/w/syslog", "tcp@127.0.0.1:700", "stderr", "fd@1", "stdout len 2000"]
-    each(forms, lengths, lambda n, form: listen(n, f"no log | log {form} format raw user | log-format %HP%HP%B"))
+    # A HAProxy that has logged over IPv4 does not reach an IPv6 target, so each target gets its own process.
+    for target in forms:
+        section = listen(0, f"no log | log {target} format raw user | log-format %HP%HP%B")
+        process = balancer(section)
+        say(target, lengths(0))
+        stop(process)
     say("lengths", [loads(ONE, f"log stdout len {size} user") for size in (79, 80, 65535, 65536)])
 
 

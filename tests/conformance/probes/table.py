@@ -17,6 +17,7 @@ from .balancer import PROBES
 HERE = Path(__file__).parent
 APART = "timeout -s KILL 120 unshare -mnpu --fork --kill-child --mount-proc --propagation private".split()
 SETUP = 'mount -t tmpfs t /run && mkdir /run/w && cd /run/w && ip link set lo up && "$@"; exit'
+BYTECODE = {"PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": os.environ["OUT"] + "/bytecode"}
 
 # Probes mostly wait, but their starts need the CPU. This pace keeps them from delaying each other.
 STARTS_PER_SECOND = 5
@@ -26,7 +27,7 @@ def observe(program, name):
     """Returns {label: (value, note)}. A probe that fails or observes nothing has the label BROKEN."""
     run = subprocess.run(
         [*APART, "sh", "-c", SETUP, "-", sys.executable, "-m", "probes", name],
-        env=dict(os.environ, PROBED=program, PYTHONPATH=str(HERE.parent)),
+        env=dict(os.environ, **BYTECODE, PROBED=program, PYTHONPATH=str(HERE.parent)),
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,
