@@ -109,7 +109,12 @@ def fall():
         checked(9000 + n, verdicts)
     balancer(
         "".join(
-            listen(n, "option httpchk | timeout check 2s | option log-health-checks", "check inter 400 " + form, f"127.0.0.1:{9000 + n}")
+            listen(
+                n,
+                "option httpchk | timeout check 2s | option log-health-checks",
+                "check inter 400 " + form,
+                f"127.0.0.1:{9000 + n}",
+            )
             for n, (form, _) in enumerate(forms)
         )
     )

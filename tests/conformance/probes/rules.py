@@ -9,7 +9,7 @@ from time import sleep
 from engine import put
 
 from .balancer import ONE, balancer, each, listen, loads, log, pair, probe, rows, say, together
-from .clients import connect, content, content, fetch, lasts, login, raw, request, rest, sent, status, talk
+from .clients import connect, content, fetch, lasts, login, raw, request, rest, sent, status, talk
 from .servers import body, mirror, server, web
 
 
