@@ -7,8 +7,8 @@ namespace Buoy.Balancer.Engine;
 /// <summary>A backend's persistence cookie, ready for use: names and values as bytes.</summary>
 internal sealed class CookiePlan
 {
-    private readonly Dictionary<string, int> _servers = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, int>.AlternateLookup<ReadOnlySpan<char>> _lookup;
+    private readonly Dictionary<string, int[]> _servers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int[]>.AlternateLookup<ReadOnlySpan<char>> _lookup;
     private readonly Dictionary<int, byte[]> _values = [];
     private readonly ProxyConfig _backend;
     private readonly DynamicCookies? _dynamic;
@@ -62,7 +62,7 @@ internal sealed class CookiePlan
 
             if (value is not null)
             {
-                _servers.TryAdd(value, s.Index);
+                _servers[value] = [.. _servers.GetValueOrDefault(value, []), s.Index];
                 _values[s.Index] = Encoding.Latin1.GetBytes(value);
             }
         }
@@ -79,17 +79,17 @@ internal sealed class CookiePlan
 
     public bool HasDates => Config.MaxIdle > 0 || Config.MaxLife > 0;
 
-    /// <summary>The server of that value, -1 = none.</summary>
-    public int Find(ReadOnlySpan<byte> value)
+    /// <summary>The servers with that value, in the order of the file.</summary>
+    public int[] Find(ReadOnlySpan<byte> value)
     {
         Span<char> text = stackalloc char[256];
         if (value.Length > text.Length)
         {
-            return -1;
+            return [];
         }
 
         Encoding.Latin1.GetChars(value, text);
-        return _lookup.TryGetValue(text[..value.Length], out int server) ? server : -1;
+        return _lookup.TryGetValue(text[..value.Length], out int[]? servers) ? servers : [];
     }
 
     /// <summary>A server's value, null = it has none.</summary>

@@ -126,21 +126,18 @@ internal sealed unsafe class PersistenceCookies
             return;
         }
 
-        int server = plan.Find(id);
-        if (server < 0)
+        c->RequestCookie = (byte)'I';
+        foreach (int server in plan.Find(id))
         {
-            c->RequestCookie = (byte)'I';
-        }
-        else if (Volatile.Read(ref _servers[server].Eligible) == 1 && _servers[server].Family != 0)
-        {
-            c->RequestCookie = (byte)'V';
-            c->Persist = server;
-        }
-        else
-        {
-            c->RequestCookie = (byte)'D';
-            c->Persist = (plan.Persist || _streams.Of(c) is { ForcePersist: true }) && _servers[server].Family != 0
-                ? server : -1;
+            bool hasAddress = _servers[server].Family != 0;
+            bool isUp = hasAddress && Volatile.Read(ref _servers[server].Eligible) == 1;
+            bool isForced = hasAddress && (plan.Persist || _streams.Of(c) is { ForcePersist: true });
+            c->RequestCookie = (byte)(isUp ? 'V' : 'D');
+            c->Persist = isUp || isForced ? server : -1;
+            if (c->Persist >= 0)
+            {
+                return;
+            }
         }
     }
 
