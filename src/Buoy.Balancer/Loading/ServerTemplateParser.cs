@@ -32,7 +32,7 @@ internal static class ServerTemplateParser
         int dash = context[2].IndexOf('-');
         int low = dash > 0 ? context.Number(context[2][..dash]) : 1;
         int high = context.Number(dash > 0 ? context[2][(dash + 1)..] : context[2]);
-        if (dash == 0 || low <= 0 || high < low || high - low >= MaxServers)
+        if (dash == 0 || low < 0 || high < low || high - low >= MaxServers)
         {
             context.Add(Severity.Alert, $"{place}Wrong server-template number or range arg '{context[2]}'.");
             return;
