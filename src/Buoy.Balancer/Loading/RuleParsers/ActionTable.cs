@@ -388,7 +388,7 @@ internal static class ActionTable
             }
 
             rules.RequestCaptures.Add(new CaptureSlot(null, value));
-            return new CaptureAction(expression, rules.RequestCaptures.Count - 1, value, response: false);
+            return new CaptureAction(expression, rules.RequestCaptures.Count - 1, rules.RequestCaptures[^1], false);
         }
 
         bool response = r.Response;
@@ -403,7 +403,7 @@ internal static class ActionTable
                         + "capture rule.");
         }
 
-        return new CaptureAction(expression, value, 0, response);
+        return new CaptureAction(expression, value, null, response);
     }
 
     private static RuleAction? Address(ActionReader r, bool source, bool port) =>

@@ -58,7 +58,7 @@ internal sealed class UnsetVariableAction(VariableName name) : RuleAction
 }
 
 /// <summary>capture into a slot.</summary>
-internal sealed class CaptureAction(SampleExpression expression, int slot, int length, bool response) : RuleAction
+internal sealed class CaptureAction(SampleExpression expression, int slot, CaptureSlot? own, bool response) : RuleAction
 {
     /// <summary>The slot; known once the frontend is.</summary>
     public int Slot { get; set; } = slot;
@@ -74,16 +74,18 @@ internal sealed class CaptureAction(SampleExpression expression, int slot, int l
         }
 
         var slots = response ? run.Scope.Captures?.Response : run.Scope.Captures?.Request;
-        if (Slot < slots?.Count)
+
+        // A listen section's own slot does not exist in a stream that has come from another frontend.
+        if (Slot < slots?.Count && (own is null || ReferenceEquals(own, Declared(run.Scope))))
         {
-            int most = length > 0 ? length : Declared(run.Scope);
+            int most = Declared(run.Scope)?.Length ?? int.MaxValue;
             slots.Value[Slot].Set(sample.Bytes[..Math.Min(sample.Length, most)]);
         }
 
         return RuleResult.Continue;
     }
 
-    /// <summary>Length of the frontend's slot.</summary>
-    private int Declared(SampleScope scope) => scope.Config?.Proxies[scope.Frontend].Rules is { } rules
-        ? (response ? rules.ResponseCaptures : rules.RequestCaptures)[Slot].Length : int.MaxValue;
+    /// <summary>The frontend's slot.</summary>
+    private CaptureSlot? Declared(SampleScope scope) => scope.Config?.Proxies[scope.Frontend].Rules is { } rules
+        ? (response ? rules.ResponseCaptures : rules.RequestCaptures)[Slot] : own;
 }
