@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.Tests.Vtc;
 using Buoy.Tests;
 
@@ -21,6 +23,27 @@ public sealed class ConformanceTests
     [Fact]
     [Long(Tier.Compare)]
     public void Table_OfEndings_HasOnlyAcceptedDifferences() => Compare("endings");
+
+    [Fact]
+    [Long(Tier.Compare)]
+    public void Probes_HaveOnlyAcceptedDifferences() => Compare("probes");
+
+    [Fact]
+    public void ProbedKeywords_AreThoseThatTheProbesDeclare() => Assert.Equal(
+        Directory.GetFiles(Path.Combine(Tables, "probes"), "*.py")
+            .SelectMany(static file => Regex.Matches(File.ReadAllText(file), @"(?m)^@probe\((?:\s*""(.+?)"",?)+"))
+            .SelectMany(static probe => probe.Groups[1].Captures).Select(static c => c.Value).Distinct().Order(),
+        ProbedKeywords.All.Order());
+
+    [Theory]
+    [InlineData("global|maxconn 9|maxpipes 9 # nice|.if 1|cache c|max-age 1", "cache max-age, global maxpipes")]
+    [InlineData("defaults|no option logasap|timeout client 1|timeout client-hs 1", "option logasap, timeout client-hs")]
+    [InlineData("listen l|bind :80 ssl mss 999|server track \"$A\" check maxqueue 1", "bind mss, server maxqueue")]
+    [InlineData("listen l|tcp-request content track-sc1 src|http-request set-map(a) b c", "action set-map")]
+    [InlineData("listen l|acl a hdr(a,1),lower b|use_backend %[path] if { rand 1 }", "converter lower, fetch rand")]
+    [InlineData("no|\"\"|listen l|bind|server \"", "")]
+    public void Keywords_WithoutAProbe_AreNamed(string lines, string expected) =>
+        Assert.Equal(expected, string.Join(", ", ProbedKeywords.MissingIn(lines.Split('|'))));
 
     [Fact]
     [Long(Tier.Compare)]
