@@ -198,7 +198,8 @@ internal sealed unsafe class HttpExchange<TPoller>(
     /// <summary>The server's connection ended before a complete response head.</summary>
     public Outcome ServerLeft(Stream* c, int have)
     {
-        if (_path.ResendRefused(c, out var next) || _path.Replay(c, RetryOn.EmptyResponse, out next))
+        var failure = have == 0 ? RetryOn.EmptyResponse : RetryOn.JunkResponse;
+        if (_path.ResendRefused(c, out var next) || _path.Replay(c, failure, out next))
         {
             return next;
         }
