@@ -34,6 +34,9 @@ public sealed record CheckTls
     /// <summary>check-ssl, or what <c>ssl</c> means for checks.</summary>
     public bool Always { get; init; }
 
+    /// <summary>no-check-ssl: <c>ssl</c> does not apply to checks.</summary>
+    public bool HasPlainChecks { get; init; }
+
     /// <summary>verify; null = required, unless ssl-server-verify says otherwise.</summary>
     public bool? Verify { get; init; }
 

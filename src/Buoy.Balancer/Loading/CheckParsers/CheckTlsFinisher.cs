@@ -47,7 +47,8 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
     public CheckTls Finish(ServerConfig server, string proxy, ProxyMode mode, bool ruled)
     {
         // Checks go the way of the traffic, unless they go elsewhere.
-        bool apart = server is not { CheckPort: null, CheckAddress: null, CheckAddressPort: null };
+        bool apart = server is not { CheckPort: null, CheckAddress: null, CheckAddressPort: null }
+            || server.Tls.HasPlainChecks;
         var tls = server.Tls with { Always = server.Tls.Always || (server.Tls.IsOn && !apart) };
         bool needed = tls.Always || tls.IsOn || ruled;
         try

@@ -21,7 +21,7 @@ internal static class CheckTlsParser
         switch (o)
         {
             case "check-ssl" or "no-check-ssl":
-                return tls with { Always = o == "check-ssl" };
+                return tls with { Always = o == "check-ssl", HasPlainChecks = o != "check-ssl" };
             case "verify":
                 return context[++i] switch
                 {
