@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Buoy.Agents;
 using Buoy.Agents.OneBalancer;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Catalog;
 using Buoy.Cib;
@@ -57,6 +58,14 @@ internal static partial class InstalledStack
         foreach (string change in Path.Exists(balancerFiles[0]) ? NewerDefaults.OfInstalledHaproxy() : [])
         {
             Console.Error.WriteLine($"{balancerFiles[0]}: note: {change}");
+        }
+
+        // A file that did not load may be unreadable, which must not change the exit status.
+        if (Path.Exists(balancerFiles[0]) && found[0] == 0
+            && ProbedKeywords.MissingIn(Lines(balancerFiles)) is [_, ..] unprobed)
+        {
+            Console.Error.WriteLine($"{balancerFiles[0]}: note: no probe compares these keywords with HAProxy, so "
+                + $"test them before the switch: {string.Join(", ", unprobed)}");
         }
 
         if (keepsHaproxy && found.Max() == 0)
