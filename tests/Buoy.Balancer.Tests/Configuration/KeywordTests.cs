@@ -102,20 +102,35 @@ public sealed class KeywordTests
 
             Printed from `src/Buoy.Balancer/Language/Keywords.cs` by a test.
 
-            - **Supported** keywords are read, checked and acted upon. A few [differ from HAProxy's](differences.md):
+            - **Supported** keywords are read, and Buoy has code for them. Some [differ from HAProxy's](differences.md):
               `close-spread-time`, for instance, takes only `infinite`.
             - **Accepted** ones have no effect. They tune HAProxy's speed or memory, or features that do not run.
             - **Warned** ones have an effect in HAProxy and none here. A warning says what happens instead. It does not
               count for `zero-warning` or `-dW`, so the file still starts.
             - **Refused** ones cause an alert that they are not supported yet.
 
+            A ✓ marks a keyword with [a probe](testing.md#probes), which tries what HAProxy's manual says of it on both
+            programs. An unmarked keyword may lack a detail of that manual, so test it. For options of `bind` and
+            `server`, the mark covers frontends and backends. `buoy migrate` names a file's keywords without a probe.
+
             """.ReplaceLineEndings("\n"));
+        var unmarked = ProbedKeywords.All.ToHashSet();
+        string Marked(string title, string name)
+        {
+            string place = title.Split(' ')[0] switch
+            {
+                "defaults," => "", "Actions" => "action ", "Fetches" => "fetch ", "Converters" => "converter ",
+                var word => $"{word} ",
+            };
+            return unmarked.Remove(place + name) ? $"`{name}`✓" : $"`{name}`";
+        }
+
         foreach (var (title, table) in Keywords.All)
         {
             text.Append($"\n## {title}\n");
             foreach (var status in Enum.GetValues<KeywordStatus>())
             {
-                var words = table.Where(k => k.Value == status).Select(k => $"`{k.Key}`").ToArray();
+                var words = table.Where(k => k.Value == status).Select(k => Marked(title, k.Key)).ToArray();
                 if (words.Length > 0)
                 {
                     text.Append($"\n{status}:\n{Wrap(words)}");
@@ -124,7 +139,7 @@ public sealed class KeywordTests
         }
 
         void List(string title, string note, IEnumerable<string> names) => text.Append(
-            $"\n## {title}\n\n{note}\n\n{Wrap(names.Order(StringComparer.Ordinal).Select(static n => $"`{n}`"))}");
+            $"\n## {title}\n\n{note}\n\n{Wrap(names.Order(StringComparer.Ordinal).Select(n => Marked(title, n)))}");
         var actions = (System.Collections.IDictionary)typeof(ActionTable)
             .GetField("Table", BindingFlags.NonPublic | BindingFlags.Static)!.GetValue(null)!;
         List("Actions", "[Extensions](extensions.md) and bandwidth limits add their own.",
@@ -132,6 +147,7 @@ public sealed class KeywordTests
         List("Fetches", "A few [have no value or another one](differences.md).",
             SampleRegistry.AllFetches.Select(static f => f.Name));
         List("Converters", "Lua scripts can add more.", SampleRegistry.AllConverters.Select(static c => c.Name));
+        List("Further probes", "These keywords have a probe, and no entry of their own above.", [.. unmarked]);
         return text.ToString();
     }
 
