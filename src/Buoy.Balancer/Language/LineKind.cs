@@ -26,9 +26,6 @@ internal sealed record LineKind(string Name, string Options)
         RingServer = new("a ring's server", $"{Connection} log-proto"),
         NameServer = new("a nameserver with TCP", $"{Connection} send-proxy send-proxy-v2 maxconn");
 
-    public static IEnumerable<LineKind> All =>
-        [StatsSocket, MasterSocket, PeersBind, ForwardBind, Datagrams, Peer, RingServer, NameServer];
-
     /// <summary>Other options are errors: a socket must not lack the protection that its line asks for.</summary>
     public bool Refuses { get; init; }
 

@@ -148,6 +148,11 @@ public sealed class KeywordTests
             SampleRegistry.AllFetches.Select(static f => f.Name));
         List("Converters", "Lua scripts can add more.", SampleRegistry.AllConverters.Select(static c => c.Name));
         List("Further probes", "These keywords have a probe, and no entry of their own above.", [.. unmarked]);
+        text.Append("\n## Lines outside of proxies\n\nOnly these options of `bind` and `server` apply in the following "
+            + "places. A message names any other.\n`ssl` stands for all options of TLS.\n\n| place | options |\n"
+            + "| --- | --- |\n");
+        text.AppendJoin("", typeof(LineKind).GetFields().Select(static f => (LineKind)f.GetValue(null)!)
+            .Select(static k => $"| {k.Name} | {k.Options.Replace(" ", ", ")} |\n"));
         return text.ToString();
     }
 
