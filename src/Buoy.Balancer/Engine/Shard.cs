@@ -94,7 +94,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
             _shard, _work, streams, accounts, _sticks, deadlines, stage, _wire, _runQueue);
         var replies = new Replies<TPoller>(_shard, _work, streams, accounts, queue, filters, stage, heads, _wire);
         var local = new LocalAnswers<TPoller>(_shard, _work, streams, accounts, deadlines, stage, filters, _wire);
-        var spliced = _spliced = new SplicedStreams<TPoller>(_shard, streams, deadlines, _wire, destinations,
+        var spliced = _spliced = new SplicedStreams<TPoller>(_shard, streams, deadlines, _wire, accounts,
             new AdoptedStreams<TPoller>(_shard, _acceptor, accounts, _sessions, destinations));
         var exchange = new HttpExchange<TPoller>(
             _shard, _work, streams, accounts, _sticks, pages, _wire, path, http, httpRules);

@@ -148,9 +148,8 @@ internal sealed unsafe partial class LogFormat : IFormatString
             return session(Needs);
         }
 
-        scope.NeedDestination();
         var source = scope.Source;
-        var destination = scope.Destination;
+        var destination = (Needs & LogNeeds.LocalAddress) != 0 && scope.NeedDestination() ? scope.Destination : default;
         var line = scope.Http && scope.Request.MethodLength > 0
             ? scope.Request.WriteRequestLine(scope.ClientMajor, new()) : null;
         return new SessionLog

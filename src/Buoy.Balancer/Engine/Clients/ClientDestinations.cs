@@ -18,18 +18,7 @@ internal sealed unsafe class ClientDestinations(ShardContext shard)
         _kept[c->Client.Index] = destination;
     }
 
-    /// <summary>Its socket is about to go, and the log will ask later.</summary>
-    public void Remember(Stream* c)
-    {
-        if (Of(c) is { } at)
-        {
-            SocketAddressBytes bytes = default;
-            _ = Sockets.Write(at.Address, at.Port, &bytes);
-            Keep(c, bytes);
-        }
-    }
-
-    /// <summary>A new connection, or a new request; all zero = its socket's own address.</summary>
+    /// <summary>A new connection, or a new request; all zero = ask its socket.</summary>
     public void Reset(Stream* c, in SocketAddressBytes destination = default)
     {
         if (c->Client.Index < _kept.Length)
@@ -38,13 +27,16 @@ internal sealed unsafe class ClientDestinations(ShardContext shard)
         }
     }
 
-    /// <summary>As a PROXY header or a rule has it; all zero = its socket's own address.</summary>
+    /// <summary>As a PROXY header or a rule has it; all zero = ask its socket.</summary>
     public SocketAddressBytes Kept(Stream* c) => c->Client.Index < _kept.Length ? _kept[c->Client.Index] : default;
 
-    /// <summary>Where the client connected to: by its PROXY header, else its socket's own address.</summary>
+    /// <summary>Where the client connected to: by its PROXY header or a rule, else by its socket.</summary>
+    public SocketAddressBytes BytesOf(Stream* c) =>
+        Sockets.IsSet(Kept(c)) ? Kept(c) : Sockets.OriginalDestination(c->Client.Fd);
+
     public IPEndPoint? Of(Stream* c)
     {
-        var kept = Kept(c);
-        return Sockets.Read(&kept) ?? Sockets.Local(c->Client.Fd);
+        var destination = BytesOf(c);
+        return Sockets.Read(&destination);
     }
 }

@@ -239,12 +239,6 @@ internal sealed unsafe class SessionStart<TPoller>(
 
         if (Sockets.IsSet(source))
         {
-            if (_streams.Of(c) is { } ruled)
-            {
-                _destinations.Remember(c);
-                ruled.ConnectionDestination = _destinations.Kept(c);
-            }
-
             c->Address = source;
             _destinations.Keep(c, destination);
         }

@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Engine;
 /// is counted, limited and logged of them, until the node's daemon tells that they are over.
 /// </summary>
 internal sealed unsafe class SplicedStreams<TPoller>(
-    ShardContext shard, RuleStreams streams, Deadlines deadlines, Wire<TPoller> wire, ClientDestinations destinations,
+    ShardContext shard, RuleStreams streams, Deadlines deadlines, Wire<TPoller> wire, SessionAccounting accounts,
     AdoptedStreams<TPoller> adopted)
     where TPoller : struct, IPoller
 {
@@ -20,7 +20,6 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     private readonly RuleStreams _streams = streams;
     private readonly Deadlines _deadlines = deadlines;
     private readonly Wire<TPoller> _wire = wire;
-    private readonly ClientDestinations _destinations = destinations;
     private readonly AdoptedStreams<TPoller> _adopted = adopted;
 
     /// <summary>For the census, by a stream's index: the address that its client came to.</summary>
@@ -57,7 +56,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
             return false;
         }
 
-        _destinations.Remember(c);
+        accounts.KeepDestination(c);
         _ = close(c->Client.Fd);
         _ = close(s->Fd);
         c->ServerLink = s->Peer = null;

@@ -315,8 +315,22 @@ internal sealed unsafe class SessionAccounting
         static string Letters(byte first, byte second) => first == 0 ? "--" : $"{(char)first}{(char)second}";
     }
 
-    private LogAddress? LocalOf(Stream* c, LogNeeds needs) => (needs & LogNeeds.LocalAddress) == 0 ? null
-        : LogAddress.Of(_destinations.Kept(c)) ?? LogAddress.Of(c->Client.Fd, remote: false);
+    private LogAddress? LocalOf(Stream* c, LogNeeds needs) =>
+        (needs & LogNeeds.LocalAddress) == 0 ? null : LogAddress.Of(_destinations.BytesOf(c));
+
+    /// <summary>The client's socket is about to be closed, and the log or <c>show sess</c> will ask later.</summary>
+    public void KeepDestination(Stream* c)
+    {
+        bool mayBeLogged = (Needs(c) & (LogNeeds.LocalAddress | LogNeeds.Samples)) != 0;
+        var address = mayBeLogged ? Sockets.OriginalDestination(c->Client.Fd)
+            : LogAddress.Of(c->Client.Fd, remote: false)?.Raw ?? default;
+        if (_streams.Of(c) is { } st && !Sockets.IsSet(st.ConnectionDestination))
+        {
+            st.ConnectionDestination = address;
+        }
+
+        _destinations.Keep(c, Sockets.IsSet(_destinations.Kept(c)) ? _destinations.Kept(c) : address);
+    }
 
     private void Log(Stream* c, long queue, long connect, long response, long total, bool early, LogStep step)
     {
@@ -639,7 +653,7 @@ internal sealed unsafe class SessionAccounting
         var log = new SessionLog
         {
             Frontend = c->Frontend, Bind = c->Bind, Backend = -1, Server = -1, Client = LogAddress.Of(c->Address),
-            Local = LogAddress.Of(c->Client.Fd, remote: false) ?? LogAddress.Of(_destinations.Kept(c)),
+            Local = LogAddress.Of(Sockets.OriginalDestination(c->Client.Fd)) ?? LogAddress.Of(_destinations.Kept(c)),
             Accepted = DateTimeOffset.UtcNow.AddMilliseconds(c->Begin - _shard.Now),
             Termination = c->Has(StreamFlags.Http)
                 ? "PR--" : "PR", RequestMs = -1, QueueMs = -1, ConnectMs = -1, ResponseMs = -1,

@@ -186,11 +186,15 @@ internal unsafe class SampleScope : IDisposable
     {
         if (Family(Destination) == 0 && ClientFd >= 0)
         {
-            Ask(ClientFd, ref Destination);
+            Destination = Sockets.OriginalDestination(ClientFd);
         }
 
         return Family(Destination) != 0;
     }
+
+    /// <summary>Where the connection itself went to, whatever a PROXY header or a rule says.</summary>
+    public SocketAddressBytes NeedConnectionDestination() => Family(ConnectionDestination) != 0 ? ConnectionDestination
+        : ClientFd >= 0 ? Sockets.OriginalDestination(ClientFd) : Destination;
 
     /// <summary>Itself, with the addresses of the server's socket asked for once.</summary>
     public SampleScope NeedServer()
@@ -209,9 +213,10 @@ internal unsafe class SampleScope : IDisposable
         ServerSource = ServerDestination = default;
         if (ServerFd >= 0)
         {
-            Ask(ServerFd, ref ServerSource);
-            SocketAddressBytes peer = default;
+            SocketAddressBytes local = default, peer = default;
             uint length = (uint)sizeof(SocketAddressBytes);
+            ServerSource = Linux.DataSyscalls.getsockname(ServerFd, &local, &length) == 0 ? local : default;
+            length = (uint)sizeof(SocketAddressBytes);
             ServerDestination = Linux.DataSyscalls.getpeername(ServerFd, &peer, &length) == 0 ? peer : default;
         }
     }
@@ -271,15 +276,5 @@ internal unsafe class SampleScope : IDisposable
     {
         GC.SuppressFinalize(this);
         Temporary.Dispose();
-    }
-
-    private static void Ask(int fd, ref SocketAddressBytes into)
-    {
-        SocketAddressBytes address = default;
-        uint length = (uint)sizeof(SocketAddressBytes);
-        if (Linux.DataSyscalls.getsockname(fd, &address, &length) == 0)
-        {
-            into = address;
-        }
     }
 }

@@ -54,7 +54,7 @@ internal sealed class FastCgiAction(FastCgiApplication application) : RuleAction
             [(byte)('0' + scope.ClientMajor), (byte)'.', (byte)('0' + (scope.ClientMajor > 1 ? 0 : request.Minor))]);
         parameters.Add("SERVER_NAME"u8,
             request.Find("host"u8) is >= 0 and var host ? request.Lines[host].ValueBytes : Text(scope, Destination));
-        parameters.Add("SERVER_PORT"u8, BoundPort(scope) is { } port ? Digits(port, digits) : Text(scope, Port));
+        parameters.Add("SERVER_PORT"u8, Text(scope, Port));
         parameters.Add("REMOTE_ADDR"u8, Text(scope, Source));
         parameters.Add("REMOTE_PORT"u8, Text(scope, SourcePort));
         if (Text(scope, User) is [_, ..] user)
@@ -103,10 +103,6 @@ internal sealed class FastCgiAction(FastCgiApplication application) : RuleAction
 
         return value;
     }
-
-    /// <summary>Saves a system call for each request. Null if the client may have asked for another port.</summary>
-    private static int? BoundPort(SampleScope scope) => SampleScope.Family(scope.Destination) == 0
-        && scope.Config!.Binds[scope.Bind] is { Transparent: false, EndPoint.Port: > 0 and var port } ? port : null;
 
     private static ReadOnlySpan<byte> Digits(long number, Span<byte> room) =>
         number.TryFormat(room, out int length, default, NumberFormatInfo.InvariantInfo) ? room[..length] : default;

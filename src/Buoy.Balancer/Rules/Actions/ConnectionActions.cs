@@ -21,11 +21,6 @@ internal sealed unsafe class AddressAction(SampleExpression expression, bool sou
         if (!source)
         {
             scope.NeedDestination();
-            if (SampleScope.Family(scope.ConnectionDestination) == 0)
-            {
-                // fc_dst goes on to tell where the connection went to.
-                scope.ConnectionDestination = run.Stream.ConnectionDestination = scope.Destination;
-            }
         }
 
         var address = source ? scope.Source : scope.Destination;

@@ -25,8 +25,8 @@ internal static unsafe class KernelFetches
         new("dst_is_local", "", SampleType.Bool, SampleSource.ClientAddress,
             (SampleScope c, SampleArguments _, ref Sample s) => c.NeedDestination() && IsLocal(c.Destination, ref s)),
         new("fc_dst_is_local", "", SampleType.Bool, SampleSource.ClientAddress,
-            (SampleScope c, SampleArguments _, ref Sample s) => SampleScope.Family(c.ConnectionDestination) != 0
-                ? IsLocal(c.ConnectionDestination, ref s) : c.NeedDestination() && IsLocal(c.Destination, ref s)),
+            (SampleScope c, SampleArguments _, ref Sample s) => c.NeedConnectionDestination() is var destination
+                && SampleScope.Family(destination) != 0 && IsLocal(destination, ref s)),
         new("fc_rcvd_proxy", "", SampleType.Bool, SampleSource.ClientAddress, ReceivedProxy),
         new("fc_pp_authority", "", SampleType.Str, SampleSource.ClientAddress,
             (SampleScope c, SampleArguments _, ref Sample s) => c.Stream?.ProxyAuthority is { } a && s.SetCopy(c, a)),

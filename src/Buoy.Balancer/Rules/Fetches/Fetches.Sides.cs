@@ -48,14 +48,10 @@ internal static unsafe class SideFetches
 
     /// <summary>The address the connection itself came to.</summary>
     private static bool ClientDestination(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        SampleScope.Family(scope.ConnectionDestination) != 0
-            ? SocketSamples.Address(scope.ConnectionDestination, ref sample)
-            : scope.NeedDestination() && SocketSamples.Address(scope.Destination, ref sample);
+        SocketSamples.Address(scope.NeedConnectionDestination(), ref sample);
 
     private static bool ClientDestinationPort(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        SampleScope.Family(scope.ConnectionDestination) != 0
-            ? SocketSamples.Port(scope.ConnectionDestination, ref sample)
-            : scope.NeedDestination() && SocketSamples.Port(scope.Destination, ref sample);
+        SocketSamples.Port(scope.NeedConnectionDestination(), ref sample);
 
     /// <summary>Files make Alt-Svc depend on it, so a bind that was skipped must not count.</summary>
     private static bool QuicEnabled(SampleScope scope, SampleArguments arguments, ref Sample sample)
