@@ -50,6 +50,9 @@ internal sealed class StreamRules : IDisposable
 
     public VariableStore Session => _connection?.Session ?? (_session ??= new());
 
+    /// <summary>The <c>proto</c> of <c>switch-mode</c>; null = the client's first bytes decide.</summary>
+    public string? SwitchedTo { get; set; }
+
     public VariableStore Transaction { get; } = new();
 
     public VariableStore Request { get; } = new();
@@ -357,6 +360,7 @@ internal sealed class StreamRules : IDisposable
         ConnectionSource = default;
         SessionSource = default;
         ConnectionDestination = SessionDestination = default;
+        SwitchedTo = null;
     }
 
     public void Dispose()

@@ -1,6 +1,7 @@
 """A web server that writes each request that it runs to `seen`, and ends it as its target says.
 
 /die closes without a response, and /reset with a reset. /cut closes within the body. /hang never responds.
+/half closes within the headers.
 After /last the next request meets the close of the idle connection, and is not run.
 """
 
@@ -26,12 +27,14 @@ class Handler(socketserver.StreamRequestHandler):
         if path == "/reset":
             self.request.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             socket.close(self.request.detach())
+        elif path == "/half":
+            self.wfile.write(b"HTTP/1.1 200 OK\r\ncontent")
         elif path not in ("/die", "/hang"):
             close = "connection: close\r\n" * (path == "/close")
             self.wfile.write(f"HTTP/1.1 200 OK\r\n{close}content-length: {2 + (path == '/cut')}\r\n\r\nok".encode())
         if path in ("/last", "/hang"):
             select.select([self.request], [], [])
-        return path not in ("/die", "/reset", "/cut", "/hang", "/last", "/close")
+        return path not in ("/die", "/reset", "/half", "/cut", "/hang", "/last", "/close")
 
 
 socketserver.ThreadingTCPServer.request_queue_size = 99

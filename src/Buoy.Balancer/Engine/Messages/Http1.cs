@@ -91,6 +91,8 @@ internal sealed unsafe class Http1<TPoller>(
             _head.IsForRules = _streams.Of(c) is not null;
             switch (_head.ReadRequest(_scratch, have, _channels.FramingOf(&c->Client)))
             {
+                case ParseResult.Complete when _streams.Of(c)?.SwitchedTo == "h2":
+                    return Outcome.Drop('P', 'R');
                 case ParseResult.Complete when _work.IsTooLong():
                     return new Outcome(Next.BadRequest, status: _work.TooLongStatus(have));
                 case ParseResult.Complete when c->State != StreamState.Held && _chooser.WantsBody(c):
@@ -164,6 +166,7 @@ internal sealed unsafe class Http1<TPoller>(
     private bool MayBeHttp2(Stream* c, int have) =>
         !c->Has(StreamFlags.NotFirst) && !c->Client.Has(LinkFlags.Stream)
         && !_config.Proxies[c->Frontend].RefusesHttp2 && _config.Binds[c->Bind].Protocol is null
+        && _streams.Of(c)?.SwitchedTo != "h1"
         && Http2Connection.Preface.StartsWith(
             new ReadOnlySpan<byte>(_scratch, Math.Min(have, Http2Connection.Preface.Length)));
 
@@ -334,7 +337,8 @@ internal sealed unsafe class Http1<TPoller>(
                 {
                     if (_streams.Of(c) is not { IsWaiting: true } held)
                     {
-                        bool malformed = r == -EPROTO && s->Has(LinkFlags.Stream | LinkFlags.Gateway);
+                        bool malformed = s->Has(LinkFlags.Stream | LinkFlags.Gateway) ? r == -EPROTO
+                            : r == 0 && have > 0;
                         return new Outcome(malformed ? Next.Junk : Next.ServerLeft, have);
                     }
 
@@ -522,7 +526,7 @@ internal sealed unsafe class Http1<TPoller>(
         }
 
         if (c->ResponseBody.Kind == BodyKind.Close
-            || _config.Proxies[c->Frontend].HttpConnection != HttpConnectionMode.KeepAlive
+            || _config.Proxies[c->Frontend].HttpConnection == HttpConnectionMode.ServerClose
             || _config.Proxies[c->Backend].HttpConnection != HttpConnectionMode.KeepAlive)
         {
             s->Flags |= LinkFlags.CloseAfter;

@@ -241,6 +241,8 @@ internal sealed unsafe class HttpExchange<TPoller>(
     /// <summary>An operator, or the fall of its server, ends a stream.</summary>
     public static Outcome Killed(Stream* c, char cause)
     {
+        // An operator wants the client's connection closed, and an error page would keep it alive.
+        c->Client.Flags |= cause == 'K' && c->Has(StreamFlags.Http) ? LinkFlags.CloseAfter : 0;
         if (c->State != StreamState.Joined)
         {
             return Outcome.Fail(503, cause, 'C');

@@ -64,7 +64,7 @@ internal sealed unsafe class HttpHeads(
             // Its Connection field says "upgrade"; with "close" beside it servers refuse. The options count if the
             // server does.
         }
-        else if (!backend.PretendKeepAlive && (frontend.HttpConnection != HttpConnectionMode.KeepAlive
+        else if (!backend.PretendKeepAlive && (frontend.HttpConnection == HttpConnectionMode.ServerClose
             || backend.HttpConnection != HttpConnectionMode.KeepAlive))
         {
             WriteClose(ref w, c->Has(StreamFlags.Http10));
@@ -154,10 +154,10 @@ internal sealed unsafe class HttpHeads(
         bool packed = c->Client.Has(LinkFlags.Stream);
         var w = new HeadWriter(_headOut, packed);
 
-        // HTTP/2 has no reason phrase, and some HTTP/1.1 clients (h2load) fail without one.
+        // Some HTTP/1.1 clients (h2load) fail without a reason phrase.
         w.StatusLine(
             _head.VersionIn(_scratch), _head.Status,
-            packed ? default : _head.IsPacked && _head.TargetLength == 0 ? ReasonOf(_head.Status)
+            packed ? default : _head.TargetLength == 0 ? ReasonOf(_head.Status)
                 : new ReadOnlySpan<byte>(_scratch + _head.Target, _head.TargetLength));
         return w;
     }

@@ -278,6 +278,12 @@ internal sealed unsafe class TcpRules<TPoller>(
     private Outcome Upgrade(Stream* c, StreamRules? st, int backend)
     {
         _accounts.Introduce(c);
+        (c->Backend, c->RequestAt) = (-1, 0);
+        if (_config.Binds[c->Bind].Protocol == "none")
+        {
+            return Outcome.Drop('P', 'R');
+        }
+
         if (st is not null)
         {
             st.Upgraded = backend;
@@ -285,8 +291,6 @@ internal sealed unsafe class TcpRules<TPoller>(
         }
 
         c->Flags = (c->Flags | StreamFlags.Http) & ~StreamFlags.InTransaction;
-        c->Backend = -1;
-        c->RequestAt = 0;
         c->State = StreamState.Request;
         c->Client.Mode = InMode.Head;
         c->StateSince = c->IdleFrom = _shard.Now;

@@ -127,7 +127,11 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
     /// <summary>A connection is not shared, but its client may use it again.</summary>
     private bool IsPrivate(Stream* c) =>
-        c->Has(StreamFlags.Authenticates) || _config.Proxies[c->Backend].HttpReuse == HttpReuse.Never;
+        c->Has(StreamFlags.Authenticates) || _config.Proxies[c->Backend].HttpReuse == HttpReuse.Never
+        || (FollowsDestination(c) && !c->Client.Has(LinkFlags.Stream));
+
+    /// <summary>The client needs a connection for each destination, however few of them are in use at once.</summary>
+    private bool FollowsDestination(Stream* c) => (_servers[c->Server].MapPort | _servers[c->Server].AnyAddress) != 0;
 
     /// <summary>A server's connection is about to be kept.</summary>
     private void NoteBelonging(Link* s, Stream* c)

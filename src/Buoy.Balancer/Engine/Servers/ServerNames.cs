@@ -98,7 +98,10 @@ ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams stre
 
     /// <summary>Was the connection made for the name that the stream wants?</summary>
     public bool Serves(Link* s, Stream* c) =>
-        _wanted.Length == 0 || Of(_given, s->Index) == Of(_wanted, c->Client.Index);
+        _wanted.Length == 0 || InPool(Of(_given, s->Index)) == InPool(Of(_wanted, c->Client.Index));
+
+    /// <summary><c>pool-conn-name</c> takes the place of the SNI.</summary>
+    private static Key InPool(Key key) => key.PoolName is null ? key : key with { Sni = null };
 
     private static Key Of(Key[] names, int index) => index < names.Length ? names[index] : default;
 

@@ -81,6 +81,7 @@ internal static class StreamActionParser
             return r.Fail($"'tcp-request switch-mode' expects a valid mode (got '{mode}').");
         }
 
+        string? protocol = null;
         if (r[0] == "proto")
         {
             r.At++;
@@ -89,7 +90,7 @@ internal static class StreamActionParser
                 return r.Fail("'tcp-request switch-mode': 'proto' expects a protocol as argument.");
             }
 
-            string protocol = r.Take();
+            protocol = r.Take();
             if (!Protocols.Contains(protocol))
             {
                 return r.Fail("'tcp-request switch-mode': 'proto' expects a valid MUX protocol, if specified (got "
@@ -109,7 +110,7 @@ internal static class StreamActionParser
         }
 
         r.Section.Rules.SwitchesMode = true;
-        return new EndAction(RuleResult.Upgrade);
+        return new SwitchModeAction(protocol);
     }
 
     public static RuleAction? ExpectProxy(ActionReader r)

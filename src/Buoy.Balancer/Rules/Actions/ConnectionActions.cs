@@ -180,3 +180,13 @@ internal sealed class WaitForBodyAction(int? time, long atLeast) : RuleAction, I
         return RuleResult.Reply;
     }
 }
+
+/// <summary>switch-mode http. It has no effect on a stream that is in HTTP mode already.</summary>
+internal sealed class SwitchModeAction(string? protocol) : RuleAction
+{
+    public override RuleResult Run(RuleRun run)
+    {
+        run.Stream.SwitchedTo = run.Scope.Http ? null : protocol;
+        return RuleResult.Upgrade;
+    }
+}
