@@ -283,30 +283,16 @@ public sealed unsafe partial class HttpHead
     /// <summary>Content-Length, also as a list of equal numbers: one is passed on.</summary>
     private bool Length10(ReadOnlySpan<byte> value, ref HeaderField f)
     {
-        int first = -1, zeros = 0;
-        while (true)
+        long length = ReadContentLength(value, ContentLength, out var digits);
+        if (length < 0)
         {
-            int comma = value.IndexOf((byte)',');
-            var part = comma < 0 ? value : Trim(value[..comma]);
-            if (!OneLength(part))
-            {
-                Error = "malformed or differing Content-Length";
-                return false;
-            }
-
-            zeros = first < 0 ? part.Length - Math.Max(1, part.TrimStart((byte)'0').Length) : zeros;
-            first = first < 0 ? part.Length : first;
-            if (comma < 0)
-            {
-                break;
-            }
-
-            value = Trim(value[(comma + 1)..]);
+            Error = "malformed or differing Content-Length";
+            return false;
         }
 
-        // Some parsers take leading zeros for octal.
-        f.Value += zeros;
-        f.ValueLength = first - zeros;
+        ContentLength = length;
+        f.Value += digits.Start.Value;
+        f.ValueLength = value[digits].Length;
         for (int i = 0; i < Count - 1; i++)
         {
             if (Fields[i].Known == KnownField.ContentLength)
@@ -320,23 +306,27 @@ public sealed unsafe partial class HttpHead
         return true;
     }
 
-    private bool OneLength(ReadOnlySpan<byte> value)
+    /// <summary>A number, or a list of equal ones; -1 = neither, or it differs from an earlier header's.</summary>
+    /// <param name="digits">The part to forward. It has no leading zeros, which some parsers take for octal.</param>
+    internal static long ReadContentLength(ReadOnlySpan<byte> value, long earlier, out Range digits)
     {
-        long length = 0;
-        bool good = !value.IsEmpty && value.TrimStart((byte)'0').Length <= 18;
-        foreach (byte b in value)
+        digits = default;
+        foreach (var range in value.Split((byte)','))
         {
-            good &= b is >= (byte)'0' and <= (byte)'9';
-            length = unchecked((length * 10) + b - '0');
+            var part = Trim(value[range]);
+            int significant = Math.Max(1, part.TrimStart((byte)'0').Length);
+            if (significant > 18 || part.ContainsAnyExceptInRange((byte)'0', (byte)'9')
+                || !System.Buffers.Text.Utf8Parser.TryParse(part, out long length, out _)
+                || (earlier >= 0 && earlier != length))
+            {
+                return -1;
+            }
+
+            digits = range.Start.Value == 0 ? (part.Length - significant)..part.Length : digits;
+            earlier = length;
         }
 
-        if (!good || (ContentLength >= 0 && ContentLength != length))
-        {
-            return false;
-        }
-
-        ContentLength = length;
-        return true;
+        return earlier;
     }
 
     private void Token(ReadOnlySpan<byte> token)

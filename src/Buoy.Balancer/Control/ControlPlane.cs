@@ -417,7 +417,7 @@ public sealed partial class ControlPlane : IDisposable
         var backend = slash < 0
             ? s.Backend : FindProxy(ProxySide.Backend, track[..slash])!;
         s.Tracked = backend.Servers.First(o => o.Config.Name == track[(slash + 1)..]);
-        s.Tracked.Trackers.Add(s);
+        s.Tracked.Trackers.Insert(0, s);
     }
 
     private void OnErrors(int server, string last) => _loop.Post(() =>

@@ -236,7 +236,7 @@ internal static unsafe class CompressionChoice
         }
 
         int before = last < 0 ? 0 : m.Lines[last].ValueLength;
-        byte* p = before == 0 ? null : scope.Temporary.Take(before + 1 + VaryValue.Length);
+        byte* p = last < 0 ? null : scope.Temporary.Take(before + 1 + VaryValue.Length);
         if (p == null)
         {
             m.Add(VaryName.Data, VaryName.Length, VaryValue.Data, VaryValue.Length);
@@ -247,8 +247,8 @@ internal static unsafe class CompressionChoice
         Buffer.MemoryCopy(line.Value, p, before, before);
         p[before] = (byte)',';
         Buffer.MemoryCopy(VaryValue.Data, p + before + 1, VaryValue.Length, VaryValue.Length);
-        line.Value = p;
-        line.ValueLength += 1 + VaryValue.Length;
+        line.Value = before == 0 ? p + 1 : p;
+        line.ValueLength += (before == 0 ? 0 : 1) + VaryValue.Length;
     }
 
     /// <summary>A strong tag speaks of the very bytes, which change: it becomes a weak one.</summary>

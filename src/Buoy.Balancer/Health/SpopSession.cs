@@ -89,7 +89,7 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
             var (type, isWhole) = (frame.Byte(), frame.Take(4) is [.., var flags] && (flags & 3) == 1);
             (stream, ulong number) = (frame.Number(), frame.Number());
             Status = frame.HasFailed ? SpopStatus.Invalid : type == AgentDisconnect ? ReadDisconnect(frame)
-                : !isWhole ? SpopStatus.Fragmented : (type == AgentHello) == IsOpen ? SpopStatus.Invalid
+                : (type == AgentHello) == IsOpen ? SpopStatus.Invalid : !isWhole ? SpopStatus.Fragmented
                 : type == AgentHello ? ReadHello(frame) : null;
             IsOpen |= Status is null;
             if (Status is null && type == Ack && number == 1)

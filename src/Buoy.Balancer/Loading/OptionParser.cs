@@ -77,7 +77,7 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
             case var check when CheckOptionParser.Knows(check):
                 if (o == "external-check" || !Misplaced(o, false))
                 {
-                    new CheckOptionParser(context, settings).Option(o);
+                    new CheckOptionParser(context, settings, proxy?.Name ?? "").Option(o);
                 }
 
                 break;

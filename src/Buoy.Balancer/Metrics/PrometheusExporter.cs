@@ -203,7 +203,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
 
             Scopes? one = value switch
             {
-                "" => Scopes.None,
+                "" when equals >= 0 => Scopes.None,
                 "*" => Scopes.OfTheOriginal,
                 "global" => Scopes.Global,
                 "frontend" => Scopes.Frontend,

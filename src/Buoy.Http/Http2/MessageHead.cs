@@ -209,11 +209,10 @@ public sealed class MessageHead(int limit)
                     return;
                 }
 
-                bool number = Utf8Parser.TryParse(value, out long length, out int used) && used == value.Length
-                    && !value.ContainsAnyExceptInRange((byte)'0', (byte)'9');
                 bool second = Length >= 0;
-                IsMalformed = !number || (second && length != Length);
-                Length = length;
+                Length = HttpHead.ReadContentLength(value, Length, out var digits);
+                IsMalformed = Length < 0;
+                value = value[digits];
                 if (second)
                 {
                     return;

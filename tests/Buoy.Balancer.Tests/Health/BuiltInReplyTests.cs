@@ -22,7 +22,7 @@ public sealed class BuiltInReplyTests
         Assert.Equal(CheckStatus.L7Ok, BuiltInReplies.Ldap(LongBind, closed: false)!.Status);
     }
 
-    /// <summary>What HAProxy 2.6 says of each frame.</summary>
+    /// <summary>The released text for each frame.</summary>
     [Theory]
     [InlineData("version=1.3", "unsupported version")]
     [InlineData("max-frame-size=#16380 version=1.3", "unsupported version")]
@@ -45,6 +45,10 @@ public sealed class BuiltInReplyTests
         var report = SpopReply.Read([0, 0, 0, (byte)frame.Length, .. frame], closed: false, 16384);
         Assert.Equal(said, report!.Info);
     }
+
+    [Fact]
+    public void Spop_FrameOfAnotherTypeWithoutFlags_IsInvalid() => Assert.Equal(
+        "invalid frame received", SpopReply.Read([0, 0, 0, 7, 9, 0, 0, 0, 0, 0, 0], closed: false, 16384)!.Info);
 
     private static byte[] Pair(string pair)
     {

@@ -23,7 +23,7 @@ public sealed class ProcessInfoTests
         using var rig = new ControlRig(new ModelBuilder(d["log"], d["s"])
             .Proxy("f", Balancer.Configuration.ProxyKind.Frontend).Build()).Start();
         Assert.Equal("\n", CliClient.Ask(d["s"], "experimental-mode on; set var proc.site str(lyon)")[^1..]);
-        Assert.Equal("proc.site: type=str value=<lyon>\n", CliClient.Ask(d["s"], "get var proc.site"));
+        Assert.Equal("proc.site: type=str value=<lyon>\n\n", CliClient.Ask(d["s"], "get var proc.site"));
         Assert.Equal("Variable not found.\n\n", CliClient.Ask(d["s"], "get var proc.other"));
     }
 }

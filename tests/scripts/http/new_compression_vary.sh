@@ -15,7 +15,7 @@ frontend out
 C
 vary() { get --compressed -D - -o /dev/null 127.0.0.1:8002 "$@" | tr -d '\r' | grep -i ^vary | paste -sd'|'; }
 vary; vary -H 'one: Cookie'; vary -H 'one: Cookie' -H 'two: Origin'; vary -H 'one: Cookie, accept-encoding'
-vary -H 'one: Accept-Encoding' -H 'two: Origin'; vary -H 'one: *'
+vary -H 'one: Accept-Encoding' -H 'two: Origin'; vary -H 'one: *'; vary -H 'one;'
 finish
 #> vary: Accept-Encoding
 #> vary: Cookie,Accept-Encoding
@@ -23,3 +23,4 @@ finish
 #> vary: Cookie, accept-encoding
 #> vary: Accept-Encoding|vary: Origin
 #> vary: *,Accept-Encoding
+#> vary: Accept-Encoding

@@ -122,11 +122,9 @@ get $f/passed?port=8010{,,} | uniq | wc -l | say "transparent connections"
 get $f/named?{1,2} | say ids
 get $f/aged{,} | uniq | wc -l | say "answers with a wrong age"
 get 127.0.0.1:8003
-# HAProxy 2.6 has no 431.
-too_long=431; "$HAPROXY" -v | grep -q 'version 2\.6' && too_long=400
 for way in strict lax; do
   get -H "big: $(printf %014500d 0)" -w '%{http_code}\n' $f/full?$way | grep -E '^[0-9]' |
-    sed "s/$too_long/431/" | say "a full buffer, $way"
+    say "a full buffer, $way"
 done
 api show stat typed | grep -E 'wrew.*:[1-9]$' | cut -d. -f1,2 | say "failed rewrites"
 get $f/much >/dev/null
@@ -158,7 +156,7 @@ until_true grep -q 'spop is DOWN' log; grep -o 'reason.*, check' log | sort -u
 #> a full buffer, lax: 431
 #> failed rewrites: F.4 B.13
 #> spliced: F.h1_spliced_bytes_out B.h1_spliced_bytes_in
-#> lines of get var: 1
+#> lines of get var: 2
 #> /much 200 -- waited 60000 0
 #> /held?2 -1 CQ waited 0 0
 #> /held?1 400 CH waited 60000 0

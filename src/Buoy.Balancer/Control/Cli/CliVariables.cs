@@ -25,7 +25,7 @@ internal static unsafe class CliVariables
 
         string type = sample.Type == SampleType.Method ? "meth" : sample.Type.ToString().ToLowerInvariant();
         return SampleCasts.Apply(scope, ref sample, SampleType.Str)
-            ? new CliReply($"{words[2]}: type={type} value=<{Shown(sample)}>")
+            ? new CliReply($"{words[2]}: type={type} value=<{Shown(sample)}>\n")
             : CliReply.Error("Variable not found.");
     }
 

@@ -49,8 +49,7 @@ internal readonly record struct VaryKey(ContentCodings Coding, uint Referer)
             }
         }
 
-        // The original keeps an answer that varies by Referer alone, and never finds it again.
-        return key is { Referer: not 0, Coding: ContentCodings.None } ? null : key;
+        return key;
     }
 
     /// <summary>The Referer of a request as a number that is never 0.</summary>

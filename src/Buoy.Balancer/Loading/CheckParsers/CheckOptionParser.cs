@@ -4,7 +4,7 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Loading.CheckParsers;
 
 /// <summary><c>option httpchk</c> and the other options that choose a check, and <c>external-check</c>.</summary>
-internal sealed class CheckOptionParser(LoadingContext context, ProxySettings settings)
+internal sealed class CheckOptionParser(LoadingContext context, ProxySettings settings, string proxy = "")
 {
     /// <summary>The options read here.</summary>
     public static bool Knows(string option) => option is "httpchk" or "tcp-check" or "ssl-hello-chk" or "mysql-check"
@@ -142,9 +142,23 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
         CheckRuleParser.SetOption(settings, a.Length == 0 ? null
             : new HttpCheckConfig(b.Length == 0 ? "OPTIONS" : a, b.Length == 0 ? a : b, version)
             {
-                Headers = [.. headers.Select(h => (h.Item1, new CheckText(h.Item2)))],
+                Headers = [.. headers.Select(h => (h.Item1, HeaderValue(h.Item2)))],
                 Body = body is null ? null : new CheckText(body),
             });
+    }
+
+    /// <summary>The host is a log format. An invalid one stays a text, because releases started with it.</summary>
+    private CheckText HeaderValue(string text)
+    {
+        try
+        {
+            return text == context[5] ? new CheckFormats(context, proxy).Text(text) : new CheckText(text);
+        }
+        catch (ConfigurationException e)
+        {
+            context.Advise($"config : parsing [{context.Place}] : the host '{text}' is sent as it is: {e.Message}.");
+            return new CheckText(text);
+        }
     }
 
     private static bool Hidden(string text, List<(string, string)> headers, ref string? body)

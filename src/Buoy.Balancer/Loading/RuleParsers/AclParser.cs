@@ -16,15 +16,33 @@ internal static class AclParser
     public static AclExpression? Line(
         RuleSection section, IReadOnlyList<string> words, int index, out string error, out string? warning)
     {
+        // HAProxy applies such a converter behind a fetch, and also takes its name for the first pattern.
+        if (index + 1 < words.Count && words[index].EndsWith(','))
+        {
+            section.Context.Advise($"config : parsing [{section.Place}] : the words behind '{words[index]}' are "
+                + "read as patterns. If a converter follows, remove the blank before it.");
+            if (Line(section, words, index, words.Skip(index + 1), out error, out warning) is { } converted)
+            {
+                return converted;
+            }
+        }
+
+        return Line(section, words, index, [], out error, out warning);
+    }
+
+    private static AclExpression? Line(
+        RuleSection section, IReadOnlyList<string> words, int index, IEnumerable<string> converters, out string error,
+        out string? warning)
+    {
         warning = null;
         string word = index < words.Count ? words[index] : "";
         int end = word.IndexOfAny(EndOfName);
         string keyword = end < 0 ? word : word[..end];
         var criterion = AclKeywords.Find(keyword);
-        string text = criterion is { } c ? c.Fetch + word[keyword.Length..] : word;
+        string[] text = criterion is { } c ? [c.Fetch + word[keyword.Length..]] : [word, .. converters];
         int at = 0;
         var context = section.Samples(SamplePlaces.None, What);
-        var expression = SampleParser.Parse([text], ref at, context, out error);
+        var expression = SampleParser.Parse(text, ref at, context, out error);
         if (expression is null)
         {
             if (criterion is null && error.StartsWith("fetch method ", StringComparison.Ordinal))

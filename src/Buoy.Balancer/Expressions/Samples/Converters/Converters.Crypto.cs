@@ -162,6 +162,8 @@ internal static unsafe class CryptoConverters
                 var padding = name[0] == 'P' ? RSASignaturePadding.Pss : RSASignaturePadding.Pkcs1;
                 good = rsa.VerifyData(signed, signature.AsSpan(0, length), hash, padding);
                 break;
+            case 'E' when v.Public is ECDsa curve && length != 2 * ((curve.KeySize + 7) / 8):
+                return Verdict.Invalid;
             case 'E' when v.Public is ECDsa ec:
                 good = ec.VerifyData(signed, signature.AsSpan(0, length), hash);
                 break;
