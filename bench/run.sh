@@ -56,7 +56,8 @@ fi
 [ -r "$BUOY_BENCH" ] || { echo "buoy bench: cannot read $BUOY_BENCH" >&2; exit 1; }
 [ $# -gt 0 ] || set -- -w crr,echo,bulk -r 5 -s 2
 splice='option splice-request;option splice-response'
+peer="$root/tests/newest.sh -db -f {cfg}"
 echo "== noise: haproxy against itself"
-bash "$BUOY_BENCH" "$@" --defaults "$splice" 'haproxy -db -f {cfg}' 'haproxy -db -f {cfg}'
+bash "$BUOY_BENCH" "$@" --defaults "$splice" "$peer" "$peer"
 echo "== haproxy (A) against buoy (B)"
-bash "$BUOY_BENCH" "$@" --defaults "$splice" 'haproxy -db -f {cfg}' "$root/out/buoy balancer -db -f {cfg}"
+bash "$BUOY_BENCH" "$@" --defaults "$splice" "$peer" "$root/out/buoy balancer -db -f {cfg}"

@@ -281,7 +281,7 @@ public sealed class HaproxyAgentTests
     [Long(Tier.Compare)]
     public void StartMonitorStop_OfARealHaproxy_Work() => NetNamespace.Run(() =>
     {
-        string program = SharedData.RequireProgram("haproxy");
+        string program = NewestOriginal.Require();
         using var bench = new Bench(Balancer);
         const string text = """
             defaults

@@ -110,8 +110,7 @@ public sealed class CheckTests
             Assert.DoesNotContain(
                 "kubernetes-master-nodes", output.ToString().Split("Warnings")[1], StringComparison.Ordinal);
             using var haproxy = System.Diagnostics.Process.Start(new System.Diagnostics.ProcessStartInfo(
-                Buoy.Tests.SharedData.RequireProgram(
-                    "haproxy"), ["-c", "-q", "-f", file]) { RedirectStandardError = true })!;
+                Buoy.Tests.NewestOriginal.Require(), ["-c", "-q", "-f", file]) { RedirectStandardError = true })!;
             string said = haproxy.StandardError.ReadToEnd();
             haproxy.WaitForExit();
             Assert.True(haproxy.ExitCode == 0, said);

@@ -92,5 +92,5 @@ def measure(command, file):
 print("| | start, s | memory, MB | show stat, s |\n| --- | --- | --- | --- |")
 for name, text in CASES.items():
     config = listed("haproxy.cfg", [HEAD, text()])
-    ours, original = measure([OURS, "balancer"], config), measure(["haproxy"], config)
+    ours, original = measure([OURS, "balancer"], config), measure([f"{ROOT}/tests/newest.sh"], config)
     print(f"| {name} | {ours[0]:.2f} / {original[0]:.2f} | {ours[1]} / {original[1]} | {ours[2]:.3f} / {original[2]:.3f} |", flush=True)

@@ -3,7 +3,9 @@
 # The original's master may leave a question unanswered while it starts.
 ask() { echo 'show proc' | socat -t 30 - ./m.sock >processes; test -s processes; }
 show() { until_true ask; awk 'NR > 1 && NF { print $1 == "#" ? $0 : $2 " " $3 }' processes; }
-{ listen 8001 '  setenv WORD word'; cat <<'X'; } > haproxy.cfg
+# Only HAProxy needs this line. Buoy's releases start without it.
+case $HAPROXY in *newest.sh) allow=expose-deprecated-directives ;; esac
+{ listen 8001 "  setenv WORD word\n$allow"; cat <<'X'; } > haproxy.cfg
 program next
   command sh -c 'echo $0 $1 $(id -u):$(id -g) $WORD $HAPROXY_MASTER_CLI; exec sleep 555' next "two words"
   user nobody
@@ -19,9 +21,10 @@ until_true eval '[ "$(pgrep -cx sleep)" = 2 ]'; kill -USR2 $p
 until_true grep -q "Former worker" log; until_true grep -q "Former program 'next'" log
 show
 kill $p; wait $p; echo "exit $?, left: $(pgrep -cx sleep)"
-{ listen 8002; printf "program fails\n  command sh -c 'exit 7'\n"; } > haproxy.cfg
+{ listen 8002 "$allow"; printf "program fails\n  command sh -c 'exit 7'\n"; } > haproxy.cfg
 "$HAPROXY" -W -f haproxy.cfg 2>log; echo "exit $?"
-#> next two words 65534:65534 word unix@./m.sock
+#haproxy> next two words 65534:65534 word
+#buoy> next two words 65534:65534 word unix@./m.sock
 #> master 0
 #> # workers
 #> worker 0
@@ -32,8 +35,10 @@ kill $p; wait $p; echo "exit $?, left: $(pgrep -cx sleep)"
 #> # workers
 #> worker 0
 #> # programs
-#> next 0
-#> # old programs
+#buoy> next 0
+#buoy> # old programs
 #> stays 1
+#haproxy> next 0
 #> exit 0, left: 0
-#> exit 7
+#haproxy> exit 143
+#buoy> exit 7

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs programs of this folder under varnishtest (Debian's package varnish).
-#   tests/vtc/run.sh [-o] [-v] [FILE.vtc …]     all of them without FILE; -o: with the original haproxy; -v: always the log
+#   tests/vtc/run.sh [-o] [-v] [FILE.vtc …]     all of them without FILE; -o: with HAProxy 3.2; -v: always the log
 # The program is BUOY_PROGRAM, else out/buoy, else the one that `dotnet build` made.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
@@ -16,7 +16,7 @@ shift $((OPTIND - 1))
 TMPDIR="$(mktemp -d /tmp/vtc.XXXXXX)"; export TMPDIR
 trap 'rm -rf "$TMPDIR"' EXIT
 if [ -n "$original" ]; then
-  HAPROXY_PROGRAM="$(PATH="$PATH:/usr/sbin" command -v haproxy)"
+  HAPROXY_PROGRAM="$root/tests/newest.sh"
 else
   program="${BUOY_PROGRAM:-$root/out/buoy}"
   [ -x "$program" ] || program="$root/src/Buoy/bin/Debug/net10.0/buoy"

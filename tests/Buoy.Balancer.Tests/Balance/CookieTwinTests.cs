@@ -111,7 +111,7 @@ public sealed partial class CookieTwinTests
             "  server down 127.0.0.1:1 cookie c3 disabled\n";
         using var twin = new Twin(
             $"frontend f\n  bind 127.0.0.1:PORT\n  option httplog\n  default_backend b\nbackend b\n  cookie {cookie}\n "
-                + $" {more}\n{servers}", newest: true);
+                + $" {more}\n{servers}");
         var requests = Requests().ToList();
         twin.Same(side =>
         {

@@ -229,7 +229,13 @@ public sealed class QueueTwinTests
         using var twin = new Twin(Config(
             "  option http-buffer-request\n  timeout http-request 1500ms", farm.Lines())
             .Replace("  option httplog", "  option httplog\n  timeout http-request 1500ms"));
-        twin.Same(side => side.Exchange("POST / HTTP/1.1\r\nhost: h\r\ncontent-length: 10\r\n\r\nhalf").Split('\r')[0]);
+
+        // HAProxy keeps the connection for the rest of the body, so only Buoy's is read to its end.
+        const string Half = "POST / HTTP/1.1\r\nhost: h\r\ncontent-length: 10\r\n\r\nhalf";
+        using var client = twin.Haproxy.Open();
+        string response = twin.Ours.Exchange(Half);
+        Assert.StartsWith("HTTP/1.1 408 Request Time-out\r", response);
+        Assert.Equal(Side.Ask(client, Half).Body, response.Split("\r\n\r\n")[1]);
         twin.Same(side => side.Exchange(
             "POST / HTTP/1.1\r\nhost: h\r\ncontent-length: 4\r\nconnection: close\r\n\r\nhalf").Split('\r')[0]);
     }

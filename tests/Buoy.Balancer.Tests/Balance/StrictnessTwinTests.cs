@@ -141,14 +141,8 @@ public sealed class StrictnessTwinTests
         "\r\n3;ext", "\r\n3 \r\n", "\r\n3\nabc", "a\0b", "POST / HTTP/1.0", "PRI *", "0000003",
     ];
 
-    /// <summary>Both versions take these or both refuse them, but the response is still that of 2.6.</summary>
-    private static readonly string[] AsInOlder =
-        ["Content-Length: 3\r\nContent-Length: 4", "GET http://h HTTP", "CONNECT h:443 "];
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Requests_OfEveryShape_GetTheOriginalsVerdict(bool newest)
+    [Fact]
+    public void Requests_OfEveryShape_GetTheOriginalsVerdict()
     {
         using var server = new Backend(s =>
         {
@@ -171,19 +165,9 @@ public sealed class StrictnessTwinTests
         });
         using var twin =
             new Twin("frontend f\n  bind 127.0.0.1:PORT\n  default_backend b\nbackend b\n  http-reuse never\n"
-            + $"  retries 0\n  timeout server 500ms\n  server s1 127.0.0.1:{server.Port}\n", newest: newest);
-        var wrong = new List<string>();
-        foreach (string r in Requests.Where(r => !Deviations.Any(r.Contains) && AsInOlder.Any(r.Contains) != newest))
-        {
-            string theirs = Ask(twin.Haproxy, r);
-            string ours = Ask(twin.Ours, r);
-            if (theirs != ours)
-            {
-                wrong.Add($"{Short(r)}\n  original: {Short(theirs)}\n  ours:     {Short(ours)}");
-            }
-        }
-
-        Assert.True(wrong.Count == 0, $"{wrong.Count} of {Requests.Count} differ\n{string.Join('\n', wrong)}");
+            + $"  retries 0\n  timeout server 500ms\n  server s1 127.0.0.1:{server.Port}\n");
+        Assert.All(Requests.Where(r => !Deviations.Any(r.Contains)),
+            r => KnownDifferences.Require(Ask(twin.Haproxy, r), Ask(twin.Ours, r), Short(r)));
     }
 
     private static bool Complete(string text)

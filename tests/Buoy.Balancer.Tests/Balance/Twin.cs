@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using System.Text.RegularExpressions;
 using Buoy.Balancer.Control;
 using Buoy.Balancer.Engine;
 using Buoy.Balancer.Loading;
@@ -24,10 +25,8 @@ internal sealed class Twin : IDisposable
     private readonly DataPlane _plane;
 
     /// <param name="alone">HAProxy is not started, and nothing is compared.</param>
-    /// <param name="newest">HAProxy 3.2, not the installed one.</param>
     public Twin(
-        string text, int shards = 1, string global = "", string defaults = "  mode http\n", bool alone = false,
-        bool newest = false)
+        string text, int shards = 1, string global = "", string defaults = "  mode http\n", bool alone = false)
     {
         HaproxyLog = new LogListener(_scratch["hlog"]);
         OurLog = new LogListener(_scratch["olog"]);
@@ -35,7 +34,7 @@ internal sealed class Twin : IDisposable
         Haproxy = new Side(_scratch["hs"], [.. Enumerable.Range(0, ports).Select(_ => Harness.FreePort())]);
         Ours = new Side(_scratch["os"], [.. Enumerable.Range(0, ports).Select(_ => Harness.FreePort())]);
         _haproxy = alone
-            ? null : new HaproxyRig(_scratch, _scratch["hs"], Text(Haproxy, "hlog", text, global, defaults), newest);
+            ? null : new HaproxyRig(_scratch, _scratch["hs"], Text(Haproxy, "hlog", text, global, defaults));
         string file = _scratch["ours.cfg"];
         File.WriteAllText(file, Text(Ours, "olog", text, global, defaults));
         var loaded = ConfigurationLoader.Load([file]);
@@ -74,22 +73,17 @@ internal sealed class Twin : IDisposable
 
         string theirs = scene(Haproxy);
         string ours = scene(Ours);
-        if (theirs != ours)
-        {
-            var a = theirs.Split('\n');
-            var b = ours.Split('\n');
-            int at = 0;
-            while (at < a.Length && at < b.Length && a[at] == b[at])
-            {
-                at++;
-            }
-
-            string Around(string[] lines) => string.Join("\n  ", lines.Skip(Math.Max(0, at - 6)).Take(14));
-            Assert.Fail($"line {at + 1} differs; the original:\n  {Around(a)}\nours:\n  {Around(b)}");
-        }
-
-        return theirs;
+        KnownDifferences.Require(theirs, ours);
+        return ours;
     }
+
+    /// <summary>
+    /// <c>show table</c> without addresses and times. HAProxy lists the keys by their hashes, and has <c>shard</c> in
+    /// the middle of a line, where it would move Buoy's released fields.
+    /// </summary>
+    public static string Table(string text) => Regex.Replace(
+        Regex.Replace(Regex.Replace(text, "0x[0-9a-f]+: | shard=0", ""), @"exp=[1-9]\d*", "exp=N"),
+        @"(?m)^key=.*(\nkey=.*)+", static keys => string.Join('\n', keys.Value.Split('\n').Order()));
 
     /// <summary>A command on both runtime APIs, answers not compared.</summary>
     public void Tell(string command)

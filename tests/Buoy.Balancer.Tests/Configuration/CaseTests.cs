@@ -37,7 +37,7 @@ public sealed class CaseTests
     public void Load_OfCaseFile_SaysWhatTheOriginalSays(string name)
     {
         string path = Path.Combine(ConfigurationCase.Folder, name + ".cfg");
-        Assert.Equal(ConfigurationCase.Original(path), ConfigurationCase.Ours(path));
+        ConfigurationCase.Compare(ConfigurationCase.Original(path), ConfigurationCase.Ours(path), name);
     }
 
     [Fact]
@@ -46,7 +46,7 @@ public sealed class CaseTests
     {
         // HAProxy warns of a name server that it has no route to.
         string text = File.ReadAllText(SharedData.Require("seed/haproxy.cfg")).Replace("192.168.4.1:", "127.0.0.1:");
-        SharedData.RequireProgram("haproxy");
+        NewestOriginal.Require();
         string folder = Directory.CreateTempSubdirectory("buoy-seed").FullName;
         try
         {
@@ -60,7 +60,7 @@ public sealed class CaseTests
             File.WriteAllText(path, string.Join('\n', lines));
             string said = ConfigurationCase.Ours(path);
             Assert.Contains("Falling back to 'option tcplog'", said);
-            Assert.Equal(ConfigurationCase.Original(path), said);
+            ConfigurationCase.Compare(ConfigurationCase.Original(path), said, "the example");
         }
         finally
         {

@@ -22,12 +22,15 @@ public sealed partial class ConditionTests
         "version_before(99)", "version_atleast", "version_before()", "version_before(x)",
         "version_atleast(2.5-dev4) && 1",
         "feature()", "feature(EPOLL)", "feature(NONE)", "streq(a,(b))", "streq(\"$NO_SUCH\",\"\")", "true",
+        "version_atleast(2.7-dev0)", "version_atleast(3.2)", "version_atleast(3.3-dev0)", "version_before(2.8)",
+        "enabled(POLL)", "enabled(KQUEUE)", "enabled(SERVER-SSL-VERIFY-NONE)", "enabled()", "strstr(abc,b)",
+        "strstr(b,abc)", "strstr(a)",
     ];
 
     [Theory, MemberData(nameof(Conditions))]
     public void Evaluate_OfCondition_AgreesWithTheOriginal(string condition)
     {
-        string program = SharedData.RequireProgram("haproxy");
+        string program = NewestOriginal.Require();
         using var process =
             Process.Start(new ProcessStartInfo(program, ["-cc", condition]) { RedirectStandardError = true })!;
         string original = Plain(process.StandardError.ReadToEnd());
@@ -35,32 +38,12 @@ public sealed partial class ConditionTests
         var error = new StringWriter();
         int code = Buoy.Balancer.Host.BalancerProgram.Run(
             ["-cc", condition], new Host.FakeParts(), [], new StringWriter(), error);
-        Assert.Equal($"{original} exit {process.ExitCode}", $"{Plain(error.ToString())} exit {code}");
+        KnownDifferences.Require(
+            $"{original} exit {process.ExitCode}", $"{Plain(error.ToString())} exit {code}", condition);
     }
 
-    /// <summary>The version, and predicates that came after 2.6. HAProxy 3.2 words its errors differently.</summary>
-    [Theory]
-    [InlineData("version_atleast(2.7-dev0)")]
-    [InlineData("version_atleast(3.2)")]
-    [InlineData("version_atleast(3.3-dev0)")]
-    [InlineData("version_before(2.8)")]
-    [InlineData("enabled(POLL)")]
-    [InlineData("enabled(KQUEUE)")]
-    [InlineData("enabled(SERVER-SSL-VERIFY-NONE)")]
-    [InlineData("enabled()")]
-    [InlineData("strstr(abc,b)")]
-    [InlineData("strstr(b,abc)")]
-    [InlineData("strstr(a)")]
-    public void Evaluate_OfNewerCondition_AgreesWithHaproxy32(string condition)
-    {
-        using var process = Process.Start(NewestOriginal.Require(), ["-cc", condition]);
-        process.WaitForExit();
-        Assert.Equal(process.ExitCode, Buoy.Balancer.Host.BalancerProgram.Run(
-            ["-cc", condition], new Host.FakeParts(), [], new StringWriter(), new StringWriter()));
-    }
+    private static string Plain(string messages) => Alert().Match(messages).Groups[1].Value;
 
-    private static string Plain(string messages) => Alert().Match(messages).Value;
-
-    [GeneratedRegex(@"config : .*")]
+    [GeneratedRegex(@"\[ALERT\].*? : (?:config : )?(.*)")]
     private static partial Regex Alert();
 }

@@ -20,7 +20,7 @@ internal static partial class ConfigurationCase
     /// <summary>The original's, or a skip where it is not installed.</summary>
     public static string Original(string path)
     {
-        string program = SharedData.RequireProgram("haproxy");
+        string program = NewestOriginal.Require();
         using var process = Process.Start(new ProcessStartInfo(program, ["-c", "-f", path])
         {
             RedirectStandardError = true, RedirectStandardOutput = true,
@@ -31,6 +31,10 @@ internal static partial class ConfigurationCase
         _ = output.Result;
         return Plain(error, path) + $"exit {process.ExitCode}\n";
     }
+
+    /// <summary>HAProxy has the prefix "config" only in some phases of its start, so that is not compared.</summary>
+    public static void Compare(string haproxy, string buoy, string name) => KnownDifferences.Require(
+        haproxy.Replace("] : config : ", "] : "), buoy.Replace("] : config : ", "] : "), name);
 
     /// <summary>Path of a file of the cases.</summary>
     public static string Folder { get; } =

@@ -14,7 +14,6 @@ public sealed partial class GeneratedTests
     /// </summary>
     private const int Compared = 60;
     private const ulong Stream = 0x9E3779B97F4A7C15;
-    private const int Told = 40;
     private const int Loaded = 2000;
     private static readonly string[] ProxyLines =
     [
@@ -81,11 +80,11 @@ public sealed partial class GeneratedTests
 
     [Fact]
     [Long(Tier.Compare)]
-    public void Load_OfGenerated_AgreesWithTheOriginal() => Compare(Valid);
+    public void Load_OfGenerated_AgreesWithTheOriginal() => Compare(Valid, "valid");
 
     [Fact]
     [Long(Tier.Compare)]
-    public void Load_OfMutated_AgreesWithTheOriginal() => Compare(Mutated);
+    public void Load_OfMutated_AgreesWithTheOriginal() => Compare(Mutated, "mutated");
 
     [Fact]
     public void Load_OfAnyBytes_NeverThrows()
@@ -157,77 +156,21 @@ public sealed partial class GeneratedTests
     /// </summary>
     private static T Sample<T>(Gen<T> gen, int n) => gen.Generate(new PCG((uint)n, Stream), null, out _);
 
-    private static void Compare(Gen<string> texts)
+    private static void Compare(Gen<string> texts, string kind)
     {
+        _ = NewestOriginal.Require();
         int count = int.TryParse(Environment.GetEnvironmentVariable("BUOY_SEEDS"), out int seeds) ? seeds : Compared;
-        var differences = new List<string>();
-        string path = Path.GetTempFileName();
-        try
+        using var scratch = new Control.Scratch();
+        Assert.All(Enumerable.Range(0, count), n =>
         {
-            for (int n = 0; n < count && differences.Count < Told; n++)
+            File.WriteAllText(scratch["cfg"], Sample(texts, n));
+            string ours = Guess().Replace(ConfigurationCase.Ours(scratch["cfg"]), "");
+            if (!ours.Contains("not supported yet", StringComparison.Ordinal))
             {
-                string text = Sample(texts, n);
-                File.WriteAllText(path, text);
-                string ours = Guess().Replace(ConfigurationCase.Ours(path), "");
-                if (ours.Contains("not supported yet", StringComparison.Ordinal))
-                {
-                    continue;
-                }
-
-                string original = Guess().Replace(ConfigurationCase.Original(path), "");
-                if (original != ours)
-                {
-                    differences.Add(Difference(n, text, original, ours));
-                }
+                string original = Guess().Replace(ConfigurationCase.Original(scratch["cfg"]), "");
+                ConfigurationCase.Compare(original, ours, $"{kind} {n}");
             }
-        }
-        finally
-        {
-            File.Delete(path);
-        }
-
-        Assert.True(differences.Count == 0, string.Join('\n', differences));
-    }
-
-    /// <summary>
-    /// What differs from one to the other text, line by line, with the line of the configuration it is about.
-    /// </summary>
-    private static string Difference(int n, string text, string original, string ours)
-    {
-        string[] theirs = original.Split('\n');
-        string[] own = ours.Split('\n');
-        string[] lines = text.Split('\n');
-        int[,] common = new int[theirs.Length + 1, own.Length + 1];
-        for (int i = theirs.Length - 1; i >= 0; i--)
-        {
-            for (int k = own.Length - 1; k >= 0; k--)
-            {
-                common[i, k] = theirs[i] == own[k]
-                    ? common[i + 1, k + 1] + 1 : Math.Max(common[i + 1, k], common[i, k + 1]);
-            }
-        }
-
-        var said = new StringBuilder($"sample {n}:\n");
-        for (int i = 0, k = 0; i < theirs.Length || k < own.Length;)
-        {
-            if (i < theirs.Length && k < own.Length && theirs[i] == own[k])
-            {
-                (i, k) = (i + 1, k + 1);
-                continue;
-            }
-
-            bool first = k == own.Length || (i < theirs.Length && common[i + 1, k] >= common[i, k + 1]);
-            string line = first ? theirs[i++] : own[k++];
-            said.Append($"  {(first ? '-' : '+')} {line}\n");
-            int place = line.IndexOf(".tmp:", StringComparison.Ordinal);
-            string digits = place < 0 ? "" : new string([.. line.Skip(place + 5).TakeWhile(char.IsAsciiDigit)]);
-            if (int.TryParse(digits, out int at) && at <= lines.Length)
-            {
-                said.Append($"      {at}: {lines[at - 1]}\n");
-            }
-        }
-
-        return said.ToString();
+        });
     }
 
     /// <summary>Without the guess at what keyword was meant, which is each program's own.</summary>

@@ -31,7 +31,7 @@ public sealed class KeywordTests
     [Long(Tier.Compare)]
     public async Task Tables_HoldEveryKeywordTheOriginalRegisters()
     {
-        string haproxy = SharedData.RequireProgram("haproxy");
+        string haproxy = NewestOriginal.Require();
         string config = Path.GetTempFileName();
         try
         {

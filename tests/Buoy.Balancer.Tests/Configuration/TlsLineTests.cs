@@ -44,20 +44,20 @@ public sealed partial class TlsLineTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public void Ours_SaysOfEachLine_WhatIsWritten() => Compare(static path =>
+    public void Ours_SaysOfEachLine_WhatIsWritten() => Assert.Equal(File.ReadLines(Lines), Said(static path =>
     {
         var error = new StringWriter();
         int code = Buoy.Balancer.Host.BalancerProgram.Run(
             ["-c", "-f", path], new Host.FakeParts(), [], new StringWriter(), error);
         return (error.ToString(), code);
-    });
+    }));
 
     [Fact]
     [Long(Tier.Reference)]
     public void Original_SaysOfEachLine_WhatIsWritten()
     {
-        string program = SharedData.RequireProgram("haproxy");
-        Compare(path =>
+        string program = NewestOriginal.Require();
+        var said = Said(path =>
         {
             using var process = Process.Start(new ProcessStartInfo(program, ["-c", "-f", path])
             {
@@ -68,9 +68,10 @@ public sealed partial class TlsLineTests : IDisposable
             process.WaitForExit();
             return (error, process.ExitCode);
         });
+        KnownDifferences.Require(said, File.ReadLines(Lines));
     }
 
-    private void Compare(Func<string, (string Error, int Code)> check)
+    private List<string> Said(Func<string, (string Error, int Code)> check)
     {
         string path = Path.Combine(_folder, "f.cfg");
         var said = new List<string>();
@@ -106,12 +107,12 @@ public sealed partial class TlsLineTests : IDisposable
             said.Add($"  = {code}");
         }
 
-        Assert.Equal(File.ReadLines(Lines), said);
+        return said;
     }
 
     [GeneratedRegex(@"\{(.*)\}")]
     private static partial Regex List();
 
-    [GeneratedRegex(@"^\[(ALERT|WARNING)\] *\(\d+\) : config : (.*?)\s*$", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^\[(ALERT|WARNING)\] *\(\d+\) : (?:config : )?(.*?)\s*$", RegexOptions.Multiline)]
     private static partial Regex Message();
 }

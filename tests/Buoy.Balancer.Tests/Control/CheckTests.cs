@@ -98,7 +98,7 @@ public sealed class CheckTests
             [.. servers.Select(
                 s => ModelBuilder.Server(s.Key, s.Value.Port, c => c with { Check = true, Inter = 400 }))]);
         using var rig = new ControlRig(model.Build()).Start();
-        Assert.Equal(Outcomes(d["hs"]), Outcomes(d["os"]));
+        KnownDifferences.Require(Outcomes(d["hs"]), Outcomes(d["os"]));
         foreach (var s in servers.Values)
         {
             s.Dispose();

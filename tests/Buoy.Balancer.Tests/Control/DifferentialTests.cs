@@ -2,16 +2,15 @@ using System.Text.RegularExpressions;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Tests.Engine;
+using static Buoy.Balancer.Tests.Control.CliClient;
 
 namespace Buoy.Balancer.Tests.Control;
 
-/// <summary>The installed HAProxy and our control plane on the same configuration must say the same.</summary>
+/// <summary>HAProxy and our control plane on the same configuration must say the same.</summary>
 [Collection(Alone.Name)]
 [Long(Tier.Compare)]
 public sealed class DifferentialTests
 {
-    private static string Ask(string socket, string command) => NewerOutput.Removed(CliClient.Ask(socket, command));
-
     private const string Defaults = """
         defaults
           log global
@@ -128,12 +127,21 @@ public sealed class DifferentialTests
     public void Descriptions_OfFigures_StandWhereHaproxysDo(string command)
     {
         using var pair = new Pair();
-        Assert.Equal(Described(Ask(pair.Haproxy, command)), Described(Ask(pair.Ours, command)));
+        KnownDifferences.Require(Described(Ask(pair.Haproxy, command)), Described(Ask(pair.Ours, command)));
     }
+
+    /// <summary>
+    /// Buoy's columns from 103 on keep their released positions, and HTTP/3 has none. The two header lines are
+    /// recorded, so the fields are matched by name.
+    /// </summary>
+    private static IEnumerable<string> ByName(string fields) => fields.Split('\n')
+        .Where(l => !Regex.IsMatch(l, @"[."":](h3|quic|q?pack)_"))
+        .Select(l => Regex.Replace(l, @"(?<=\.|""pos"":)(?!10[012])\d{3}(?=\.[a-z]|,)", "#"))
+        .OrderBy(l => l.Contains('#') ? l : "", StringComparer.Ordinal);
 
     /// <summary>Names without values. The descriptions are Buoy's own.</summary>
     private static string[] Described(string text) =>
-        [.. text.Split('\n').Select(l => Regex.Replace(l, @"^(.*?\.1:\w+:\w+):.*:"".+""$", "$1:described"))];
+        [.. ByName(text).Select(l => Regex.Replace(l, @"^(.*?\.1:\w+:\w+):.*:"".+""$", "$1:described"))];
 
     [Theory]
     [InlineData("show stat up")]
@@ -141,7 +149,7 @@ public sealed class DifferentialTests
     public void Stat_WithoutSomeServers_TellsHowManyAreThere(string command)
     {
         using var pair = new Pair();
-        Assert.Equal(States(Ask(pair.Haproxy, command)), States(Ask(pair.Ours, command)));
+        KnownDifferences.Require(States(Ask(pair.Haproxy, command)), States(Ask(pair.Ours, command)));
     }
 
     private static string[] States(string csv) => [.. csv.Split('\n').Where(l => l.Length > 0 && l[0] != '#')
@@ -252,7 +260,7 @@ public sealed class DifferentialTests
     public void Command_OnBoth_AnswersTheSame(string command)
     {
         var pair = Shared.Value;
-        Assert.Equal(State(Resting(pair.Haproxy, command)), State(Resting(pair.Ours, command)));
+        KnownDifferences.Require(State(Resting(pair.Haproxy, command)), State(Resting(pair.Ours, command)));
     }
 
     private static readonly Lazy<Pair> Shared = new(() =>
@@ -268,7 +276,7 @@ public sealed class DifferentialTests
         // HAProxy counts the connections of its checks, we do not: the numbers of connections used are left out.
         static string Lines(string text) => Regex.Replace(text, @" - 5000 \d+ \d+ \d+ ", " - 5000 U U U ");
         var pair = Shared.Value;
-        Assert.Equal(
+        KnownDifferences.Require(
             Lines(Ask(pair.Haproxy, "show servers conn")),
                 Lines(Ask(pair.Ours, "show servers conn")));
     }
@@ -287,7 +295,7 @@ public sealed class DifferentialTests
     public void Command_OfAnUnprivilegedUser_AnswersTheSame(string command)
     {
         var pair = Shared.Value;
-        Assert.Equal(Ask(pair.HaproxyUser, command), Ask(pair.OursUser, command));
+        KnownDifferences.Require(Ask(pair.HaproxyUser, command), Ask(pair.OursUser, command));
     }
 
     [Fact]
@@ -296,10 +304,11 @@ public sealed class DifferentialTests
         using var pair = new Pair();
         string[] expected = Ask(pair.Haproxy, "show stat").Split('\n');
         string[] actual = Ask(pair.Ours, "show stat").Split('\n');
-        Assert.Equal(expected[0], actual[0]);
-        Assert.Equal(expected.Select(Shape), actual.Select(Shape));
+        KnownDifferences.Require(expected[0], actual[0]);
+        KnownDifferences.Require(Filled(expected), Filled(actual));
 
-        static string Shape(string line) => Regex.Replace(line, @"(?<=^|,)[^,]+(?=,)", "x");
+        static IEnumerable<string> Filled(string[] csv) => ByName(string.Join('\n', csv.SelectMany((line, row) =>
+            line.Split(',').Select((cell, i) => $"{row}.{i}.c.{csv[0].Split(',')[i]} {cell.Length > 0}"))));
     }
 
     [Fact]
@@ -309,7 +318,7 @@ public sealed class DifferentialTests
         string[] Of(string socket) =>
             [.. Ask(socket, "show stat").Split('\n').Select(l => Regex.Replace(l, @"\* ", ""))
             .Select(Still)];
-        Assert.Equal(Of(pair.Haproxy), Of(pair.Ours));
+        KnownDifferences.Require(Of(pair.Haproxy), Of(pair.Ours));
 
         // Without what depends on the moment: times, and the connections of checks that HAProxy counts.
         static string Still(string line)
@@ -323,7 +332,7 @@ public sealed class DifferentialTests
                 }
             }
 
-            return string.Join(',', cells.Take(103));
+            return string.Join('\n', cells.Take(103).Select((cell, i) => $"{cells[0]} {i} {cell}"));
         }
     }
 
@@ -332,10 +341,10 @@ public sealed class DifferentialTests
     {
         using var pair = new Pair();
         static IEnumerable<string> Tags(string text) =>
-            text.Split('\n').Select(l => Regex.Replace(l, @"^([^:]*:[^:]*:[^:]*:).*$", "$1"));
-        Assert.Equal(
+            ByName(text).Select(l => Regex.Replace(l, @"^([^:]*:[^:]*:[^:]*:).*$", "$1"));
+        KnownDifferences.Require(
             Tags(Ask(pair.Haproxy, "show stat typed")), Tags(Ask(pair.Ours, "show stat typed")));
-        Assert.Equal(
+        KnownDifferences.Require(
             Tags(Ask(pair.Haproxy, "show info typed")), Tags(Ask(pair.Ours, "show info typed")));
     }
 
@@ -343,10 +352,11 @@ public sealed class DifferentialTests
     public void JsonStatistics_OfBoth_HaveTheSameShape()
     {
         using var pair = new Pair();
-        static string Shape(string text) => Regex.Replace(text, "\"value\":(\"[^\"]*\"|-?\\d+)\\}", "\"value\":V}");
-        Assert.Equal(
+        static IEnumerable<string> Shape(string text) => ByName(Regex.Replace(
+            Regex.Replace(text, "\"value\":(\"[^\"]*\"|-?\\d+)\\}", "\"value\":V}"), @"(?<=\}\}),?|(?<=\[)", "\n"));
+        KnownDifferences.Require(
             Shape(Ask(pair.Haproxy, "show stat json")), Shape(Ask(pair.Ours, "show stat json")));
-        Assert.Equal(
+        KnownDifferences.Require(
             Shape(Ask(pair.Haproxy, "show info json")), Shape(Ask(pair.Ours, "show info json")));
     }
 
@@ -355,7 +365,7 @@ public sealed class DifferentialTests
     {
         var pair = Shared.Value;
         static IEnumerable<string> Keys(string text) => text.Split('\n').Select(l => l.Split(':')[0]);
-        Assert.Equal(Keys(Ask(pair.Haproxy, "show info")), Keys(Ask(pair.Ours, "show info")));
+        KnownDifferences.Require(Keys(Ask(pair.Haproxy, "show info")), Keys(Ask(pair.Ours, "show info")));
     }
 
     [Theory]
@@ -376,8 +386,8 @@ public sealed class DifferentialTests
         pair.WaitForBoth("Server h/w1 is DOWN");
         pair.Web.Status = "204 Mended";
         pair.WaitForBoth("Server h/w1 is UP");
-        Assert.Equal(pair.HaproxyLog.Comparable(), pair.OurLog.Comparable());
-        Assert.Equal(
+        KnownDifferences.Require(pair.HaproxyLog.Comparable(), pair.OurLog.Comparable());
+        KnownDifferences.Require(
             State(Resting(pair.Haproxy, "show servers state")), State(Resting(pair.Ours, "show servers state")));
     }
 
@@ -387,7 +397,7 @@ public sealed class DifferentialTests
         using var pair = new Pair();
         void Both(string command, string? log)
         {
-            Assert.Equal(Ask(pair.Haproxy, command), Ask(pair.Ours, command));
+            KnownDifferences.Require(Ask(pair.Haproxy, command), Ask(pair.Ours, command));
             if (log is not null)
             {
                 int seenH = pair.HaproxyLog.Lines.Count, seenO = pair.OurLog.Lines.Count;
@@ -395,7 +405,7 @@ public sealed class DifferentialTests
                 pair.OurLog.WaitFor(log, seenO);
             }
 
-            Assert.Equal(
+            KnownDifferences.Require(
                 State(Resting(pair.Haproxy, "show servers state h")),
                     State(Resting(pair.Ours, "show servers state h")));
         }
@@ -418,6 +428,6 @@ public sealed class DifferentialTests
         Both("shutdown frontend fe", "Proxy fe stopped");
         Both("enable frontend fe", null);
         Both("shutdown frontend fe", null);
-        Assert.Equal(pair.HaproxyLog.Comparable(), pair.OurLog.Comparable());
+        KnownDifferences.Require(pair.HaproxyLog.Comparable(), pair.OurLog.Comparable());
     }
 }

@@ -122,21 +122,11 @@ public sealed class DynamicServerTests
         using var pair = new ConfigPair(which => Sections.Replace("PORT", port, StringComparison.Ordinal)
             .Replace("never-used", $"never-used-{Environment.ProcessId}-{which}", StringComparison.Ordinal));
         pair.WaitForBoth("Health check for server a/trk succeeded");
-        var problems = new List<string>();
-        foreach (string command in Adding.Concat(Changing))
+        Assert.All(Adding.Concat(Changing), (command, i) =>
         {
             string[] said = [.. pair.Ask(command).Select(Plain).Select(CliClient.WithoutHelpTexts)];
-            if (said[0] != said[1])
-            {
-                string[][] lines = [.. said.Select(s => s.Split('\n'))];
-                problems.Add($"{command}\n   haproxy: {string.Join("\n            ", lines[0].Except(lines[1]))} "
-                    + $"({lines[0].Length} lines)\n"
-                    + $"   ours:    {string.Join("\n            ", lines[1].Except(lines[0]))} ({lines[1].Length} "
-                    + "lines)\n");
-            }
-        }
-
-        Assert.True(problems.Count == 0, $"{problems.Count} differ:\n{string.Join('\n', problems)}");
+            KnownDifferences.Require(said[0], said[1], $"{i:D3} {command}");
+        });
     }
 
     /// <summary>

@@ -113,14 +113,14 @@ internal sealed class ControlRig : IDisposable
     }
 }
 
-/// <summary>The installed HAProxy on a configuration of the test.</summary>
+/// <summary>HAProxy on a configuration of the test.</summary>
 internal sealed class HaproxyRig : IDisposable
 {
     private readonly System.Diagnostics.Process _process;
 
-    public HaproxyRig(Scratch scratch, string socket, string config, bool newest = false)
+    public HaproxyRig(Scratch scratch, string socket, string config)
     {
-        string program = newest ? NewestOriginal.Require() : Buoy.Tests.SharedData.RequireProgram("haproxy");
+        string program = NewestOriginal.Require();
         string file = scratch["haproxy.cfg"];
         File.WriteAllText(file, config);
         _process =

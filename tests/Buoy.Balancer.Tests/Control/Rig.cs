@@ -101,8 +101,8 @@ internal sealed class LogListener : IDisposable
 
     /// <summary>Priority and text of the lines so far, without date and pid; times of checks made equal.</summary>
     public IReadOnlyList<string> Comparable() => [.. Lines.Select(l => Regex.Replace(
-        Regex.Replace(l, @"^(<\d+>)\w{3} [ \d]\d \d\d:\d\d:\d\d haproxy\[\d+\]: ", "$1"), @"duration: \d+ms",
-            "duration: Nms"))];
+        Regex.Replace(l, @"^(<\d+>)\w{3} [ \d]\d \d\d:\d\d:\d\d (haproxy|newest\.sh)\[\d+\]: ", "$1"),
+        @"duration: \d+ms",     "duration: Nms"))];
 
     public void Dispose() => _socket.Dispose();
 }

@@ -145,7 +145,7 @@ public sealed partial class HttpTwinTests
     }
 
     /// <summary>
-    /// Who had its request tried again in vain is told so, on a kept connection too. The original of 2.6 is silent.
+    /// Who had its request tried again in vain is told so, on a kept connection too.
     /// </summary>
     [Fact]
     public void Retries_UsedUpOnAKeptConnection_AreAnswered()

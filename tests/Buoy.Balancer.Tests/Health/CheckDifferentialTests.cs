@@ -19,7 +19,8 @@ public sealed class CheckDifferentialTests
         string Lines, string? Greeting = null, string[]? Replies = null, ScriptEnd End = ScriptEnd.Close,
         string Options = "")
     {
-        public string Name => $"{Lines} {Options} <{Greeting}> <{string.Join('|', Replies ?? [])}> {End}";
+        /// <summary>The same request in lines that HAProxy takes, where it refuses the released ones.</summary>
+        public string? ForHaproxy { get; init; }
     }
 
     private static Case Web(string lines, string reply = Ok, ScriptEnd end = ScriptEnd.Close, string options = "") =>
@@ -84,8 +85,10 @@ public sealed class CheckDifferentialTests
         new("option httpchk GET /foo HTTP/1.1;http-check connect;http-check send hdr Host a", null, [Ok]),
         new("option httpchk GET /foo HTTP/1.1;http-check send uri /bar", null, [Ok]),
         new("option httpchk /foo", null, [Ok]), new("option httpchk GET /x HTTP/1.1", null, [Ok]),
-        new(@"option httpchk GET /x HTTP/1.1\r\nHost:\ foo\r\nX-B:\ 1\r\n\r\nbody", null, [Ok]),
-        new(@"option httpchk GET /foo HTTP/1.1\r\nHost:\ x;http-check send hdr a b", null, [Ok]),
+        new(@"option httpchk GET /x HTTP/1.1\r\nHost:\ foo\r\nX-B:\ 1\r\n\r\nbody", null, [Ok])
+            { ForHaproxy = "option httpchk GET /x HTTP/1.1;http-check send hdr Host foo hdr X-B 1 body body" },
+        new(@"option httpchk GET /foo HTTP/1.1\r\nHost:\ x;http-check send hdr a b", null, [Ok])
+            { ForHaproxy = "option httpchk GET /foo HTTP/1.1 x;http-check send hdr a b" },
         new("option httpchk GET http://a.b:90/foo HTTP/1.1;http-check send hdr host c:8", null, [Ok]),
         Web("", options: "check-send-proxy"), Web("", "HTTP/1.0 200 OK\r\nX-A: a\r\n b\r\n\r\n"),
         Web("http-check expect fhdr name x-a value \"a   b\"", "HTTP/1.0 200 OK\r\nX-A: a\r\n b\r\n\r\n"),
@@ -329,17 +332,16 @@ public sealed class CheckDifferentialTests
     {
         var servers = cases.Select(c => (ScriptedServer[])[Serve(c), Serve(c)]).ToArray();
         var pair = new ConfigPair(which => string.Concat(cases.Select((c, i) =>
-            $"backend c{i}\n" + string.Concat(c.Lines.Split(';').Select(l => $"  {l}\n"))
+            $"backend c{i}\n"
+            + string.Concat((which == 0 ? c.ForHaproxy ?? c.Lines : c.Lines).Split(';').Select(l => $"  {l}\n"))
             + $"  server s 127.0.0.1:{servers[i][which].Port} check inter 500ms fall 1 {c.Options}\n")));
-        var problems = new List<string>();
+        var results = new List<(string Haproxy, string Buoy)>();
         for (int i = 0; i < cases.Length; i++)
         {
             string[] said = [.. Enumerable.Range(0, 2).Select(w => First(pair, w, $"Health check for server c{i}/s "))];
             string[] heard = [.. servers[i].Select(s => Plain(s.Heard.Count > 0 ? s.Heard[0] : "", s.Port))];
-            if (said[0] != said[1] || !SameHeard(cases[i], heard[0], heard[1]))
-            {
-                problems.Add($"{cases[i].Name}\n   haproxy: {said[0]} {heard[0]}\n   ours:    {said[1]} {heard[1]}\n");
-            }
+            heard = SameHeard(cases[i], heard[0], heard[1]) ? ["", ""] : heard;
+            results.Add(($"{said[0]}\n{heard[0]}", $"{said[1]}\n{heard[1]}"));
         }
 
         // The checkers first: a port given back while it is still checked may be another test's by then.
@@ -349,7 +351,7 @@ public sealed class CheckDifferentialTests
             s.Dispose();
         }
 
-        Assert.True(problems.Count == 0, $"{problems.Count} differ:\n{string.Join('\n', problems)}");
+        Assert.All(results, static r => KnownDifferences.Require(r.Haproxy, r.Buoy));
     }
 
     /// <summary>A server that closes after what came first may not hear what comes behind a PROXY line.</summary>

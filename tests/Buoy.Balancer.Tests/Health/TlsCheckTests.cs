@@ -100,17 +100,14 @@ public sealed class TlsCheckTests
             + c.Options.Replace("CA", authority.File, StringComparison.Ordinal).Replace(
                 "CLIENT", authority.Client, StringComparison.Ordinal)
             + "\n")));
-        var problems = new List<string>();
+        var results = new List<(string Haproxy, string Buoy)>();
         var ours = new string[cases.Length];
         for (int i = 0; i < cases.Length; i++)
         {
             string[] said = [.. Enumerable.Range(0, 2).Select(w => pair.First(w, $"Health check for server c{i}/s "))];
             ours[i] = said[1];
             string[] heard = [.. servers[i].Select(s => s is TlsServer t && t.Heard.Count > 0 ? t.Heard[0] : "")];
-            if (said[0] != said[1] || heard[0] != heard[1])
-            {
-                problems.Add($"{cases[i]}\n   haproxy: {said[0]} {heard[0]}\n   ours:    {said[1]} {heard[1]}\n");
-            }
+            results.Add(($"{said[0]}\n{heard[0]}", $"{said[1]}\n{heard[1]}"));
         }
 
         pair.Dispose();
@@ -119,7 +116,7 @@ public sealed class TlsCheckTests
             s?.Dispose();
         }
 
-        Assert.True(problems.Count == 0, $"{problems.Count} differ:\n{string.Join('\n', problems)}");
+        Assert.All(results, static r => KnownDifferences.Require(r.Haproxy, r.Buoy));
         return ours;
 
         IDisposable? Serve(Peer peer) => peer switch

@@ -40,7 +40,7 @@ public sealed class ProcessTests : IDisposable
     [Long(Tier.Compare)]
     public void Run_StoppedBySignal_EndsAsTheOriginal(int signal)
     {
-        string original = SharedData.RequireProgram("haproxy");
+        string original = NewestOriginal.Require();
         string config = Config();
         using var ours = Start(config, "-db");
         Assert.Equal('R', _ready!.ReadByte());

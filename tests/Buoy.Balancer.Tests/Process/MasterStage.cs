@@ -41,14 +41,14 @@ internal sealed partial class MasterStage : IDisposable
 
     public static MasterStage Ours() => new(null);
 
-    public static MasterStage Original() => new(SharedData.RequireProgram("haproxy"));
+    public static MasterStage Original() => new(NewestOriginal.Require());
 
     /// <summary>The same scene with both programs; what it tells must be the same.</summary>
     public static void Compare(Func<MasterStage, string> scene)
     {
         using var original = Original();
         using var ours = Ours();
-        Assert.Equal(scene(original), scene(ours));
+        KnownDifferences.Require(scene(original), scene(ours));
     }
 
     public void WriteConfig(string global = "", string backend = "") => File.WriteAllText(Config, $"""
@@ -143,6 +143,11 @@ internal sealed partial class MasterStage : IDisposable
                 },
                 Patience),
             $"the master does not say '{reloads}' but: {seen}\n{string.Join('\n', Lines())}");
+        if (_original is not null && reloads.Split(' ') is [var count, _, "0]"])
+        {
+            // HAProxy lists a worker before it has read its files.
+            WaitForLine("Loading success.", int.Parse(count, CultureInfo.InvariantCulture) + 1);
+        }
     }
 
     /// <summary>Waits until a line was said <paramref name="times"/> times.</summary>
@@ -165,10 +170,11 @@ internal sealed partial class MasterStage : IDisposable
     {
         Assert.True(p.WaitForExit(Patience), "the process did not end:\n" + string.Join('\n', Lines()));
         Assert.True(_readers.TrueForAll(r => r.Join(Patience)), "a worker outlived its master");
-        var said = Lines().Select(l => Number().Replace(l, "(N)").Replace("/usr/sbin/haproxy.main", "haproxy.main")
-                .Replace(Folder, "DIR"))
+        var said = Lines().Select(l => Number().Replace(l, "(N)")
+                .Replace("newest.sh.main", "haproxy.main").Replace(Folder, "DIR"))
             .Where(l => !l.StartsWith("[NOTICE]") || l.Contains("worker") || l.Contains("Loading")
                 || l.Contains("Reload"))
+            .Where(l => _original is null || l.StartsWith('[')) // HAProxy's report of a crash names the machine.
             .Where(l => !l.Contains("HTTPCLIENT")).Order(StringComparer.Ordinal);
         return $"{string.Join('\n', said)}\nexit {p.ExitCode}";
     }
@@ -274,7 +280,7 @@ internal sealed partial class MasterStage : IDisposable
         }
     }
 
-    [GeneratedRegex(@"\(\d+\)")]
+    [GeneratedRegex(@"\(\d+\)|(?<=Process )\d+")]
     private static partial Regex Number();
 
     [GeneratedRegex(@"\d+ +((master|worker) .*?) +0d00h\d\dm\d\ds .*\n")]

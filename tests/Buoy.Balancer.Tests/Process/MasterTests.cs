@@ -71,7 +71,7 @@ public sealed class MasterTests
             "@1 show stat -1 0 0\n@1 get weight bb/s1", "@1", "@master show cli level", "user\n@1 show cli level\n",
             "@1 set weight nosuch/none 3", "show cli sockets", "reloa",
         ];
-        string told = string.Concat(commands.Select(c => $"== {c}\n{NewerOutput.Removed(stage.Master(c))}"));
+        string told = string.Concat(commands.Select(c => $"== {c}\n{stage.Master(c)}"));
         ProcessControl.Kill(p.Id, ProcessControl.SigTerm);
         stage.End(p);
         return Control.CliClient.WithoutHelpTexts(told).Replace(worker.ToString(CultureInfo.InvariantCulture), "W");
@@ -125,7 +125,7 @@ public sealed class MasterTests
         ProcessControl.Kill(p.Id, ProcessControl.SigTerm);
         Next("STOPPING");
         stage.End(p);
-        return string.Join('\n', told);
+        return System.Text.RegularExpressions.Regex.Replace(string.Join('\n', told), @"(?<=USEC=)\d+", "N");
     });
 
     [Fact]

@@ -6,8 +6,8 @@ namespace Buoy.Balancer.Tests.RealProcess;
 
 /// <summary>
 /// The scripts of tests/scripts: what an operator types, with ours and with the original. Each prints what its lines
-/// that begin with <c>#></c> say; <c>ours_…</c> has what the original cannot,
-/// <c>new_…</c> what 3.2 can. By hand:
+/// that begin with <c>#></c> say. <c>#buoy></c> and <c>#haproxy></c> are lines of one program only, and
+/// scripts named <c>ours_*</c> run only with Buoy. By hand:
 /// <c>HAPROXY=… tests/scripts/run.sh NAME</c>.
 /// </summary>
 public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
@@ -78,14 +78,11 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
     [Long(Tier.Reference)]
     public void Original(string script)
     {
-        // The first three pin texts of earlier releases, which are those of 2.6. In 3.2 "program" is deprecated.
-        static bool IsNew(string name) =>
-            name is not ("http/small_rules" or "tls/tls_files" or "tls/tls_runtime" or "programs");
         RequireTools();
         RequireCiphers(script);
         RequirePackages(script);
-        string haproxy = IsNew(script) ? NewestOriginal.Require() : SharedData.RequireProgram("haproxy");
-        runs.Require(haproxy, Common.Where(s => IsNew(s) == IsNew(script)), script, s => Difference(s, haproxy));
+        string haproxy = NewestOriginal.Require();
+        runs.Require(haproxy, Common, script, s => Difference(s, haproxy));
     }
 
     private static void RequireTools()
@@ -145,9 +142,9 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
         var errors = p.StandardError.ReadToEndAsync();
         string said = p.StandardOutput.ReadToEnd();
         p.WaitForExit();
-        string expected = string.Concat(
-            File.ReadLines(Files[script]).Where(static l => l.StartsWith("#> ")).Select(
-                static l => l[3..] + "\n"));
+        string own = Path.GetFileName(haproxy) == "newest.sh" ? "#haproxy>" : "#buoy>";
+        string expected = string.Concat(File.ReadLines(Files[script]).Select(static l => l.Split(' ', 2))
+            .Where(l => l.Length == 2 && (l[0] == "#>" || l[0] == own)).Select(static l => l[1] + "\n"));
         return said == expected ? "" : $"expected:\n{expected}\nsaid:\n{said}\n{errors.Result}";
     }
 }

@@ -76,7 +76,7 @@ public sealed partial class SeedTests
         said.AppendJoin(' ', servers).Append('\n');
         said.Append(Session().Replace(s.WaitForLog("] kubernetes-apiserver-https "), " SERVER A/B/C BYTES CONNS "));
         said.Append(WithoutFraming(Stage.Talk(s.StatsPort, "GET / HTTP/1.0\r\n\r\n")));
-        string csv = NewerOutput.Removed(Stage.Talk(s.StatsPort, $"GET /;csv HTTP/1.0\r\n{Login}\r\n"));
+        string csv = Stage.Talk(s.StatsPort, $"GET /;csv HTTP/1.0\r\n{Login}\r\n");
         said.Append(WithoutFraming(csv.Split("\r\n\r\n")[0]));
         said.AppendJoin(
             '\n', csv.Split('\n').Where(l => l.Count(c => c == ',') > 80).Select(l => l[0] == '#' ? l : Names(l)));
@@ -119,7 +119,7 @@ public sealed partial class SeedTests
 
         Stage.Names.ToList().ForEach(n => s.Answers[n + ".buoy.invalid"] = true);
         s.WaitForStatus("UP UP UP");
-        said.Append(s.WaitForLog("kube-mast02 changed its IP"));
+        said.Append(s.WaitForLog(s.IsOurs ? "kube-mast02 changed its IP" : "kube-mast02: IP changed"));
         said.Append(s.WaitForLog("is UP/READY (resolves again)"));
         return Active().Replace(said.ToString(), "N active"); // three names, answered in any order
     });
@@ -186,7 +186,7 @@ public sealed partial class SeedTests
     public void Foreground_Stopped_EndsByTheSignal(int signal) => Stage.Compare(s =>
     {
         using var process = s.Start("-db", "-f", s.Config);
-        _ = s.WaitForLog("kube-mast02 administratively READY");
+        _ = s.WaitForLog("administratively READY");
         ProcessControl.Kill(process.Id, signal);
         string said = s.End(process);
         return said[said.LastIndexOf("exit", StringComparison.Ordinal)..];

@@ -96,8 +96,10 @@ internal sealed partial class Stage : IDisposable
         return new Stage(program, ["balancer"]);
     }
 
+    public bool IsOurs => _first.Length > 0;
+
     /// <summary>A stage for the original, or a skip where it is not installed.</summary>
-    public static Stage Original() => new(SharedData.RequireProgram("haproxy"), []);
+    public static Stage Original() => new(NewestOriginal.Require(), []);
 
     /// <summary>Runs a scene on both stages and compares what it tells.</summary>
     public static void Compare(Func<Stage, string> scene)
@@ -119,7 +121,7 @@ internal sealed partial class Stage : IDisposable
             Task.WaitAny(theirs);
         }
 
-        Assert.Equal(theirs.GetAwaiter().GetResult(), said);
+        KnownDifferences.Require(theirs.GetAwaiter().GetResult(), said);
     }
 
     /// <summary>Runs to the end: exit code, output and messages, made comparable.</summary>
@@ -383,13 +385,13 @@ internal sealed partial class Stage : IDisposable
         return [.. head, .. question[Header..end], .. record];
     }
 
-    [GeneratedRegex(@"\[[^\] ]*haproxy\.main\(\)\]")]
+    [GeneratedRegex(@"\[[^\] ]*(haproxy|newest\.sh)\.main\(\)\]")]
     private static partial Regex Caller();
 
-    [GeneratedRegex(@" *\(\d+\)(?= : )")]
+    [GeneratedRegex(@" *\(\d+\)(?= : )|(?<=Process) \d+")]
     private static partial Regex ProcessId();
 
-    [GeneratedRegex(@"(<\d+>)\w+ +\d+ [\d:]+ haproxy\[\d+\]:\s")]
+    [GeneratedRegex(@"(<\d+>)\w+ +\d+ [\d:]+ (?:haproxy|newest\.sh)\[\d+\]:\s")]
     private static partial Regex LogHead();
 
     [GeneratedRegex(@"127\.0\.0\.1:\d+ \[[^\]]*\]")]

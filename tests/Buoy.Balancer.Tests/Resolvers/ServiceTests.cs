@@ -166,7 +166,7 @@ public sealed class ServiceTests
         pair.WaitForBoth("b/a2 is going DOWN for maintenance (entry removed from SRV record)");
         string[][] lines = [.. Enumerable.Range(0, 2).Select(w => pair.Log[w].Lines.Select(ConfigPair.Comparable)
             .Where(l => l.Contains("b/a", StringComparison.Ordinal)).ToArray())];
-        Assert.Equal(lines[0].Order(), lines[1].Order());
+        KnownDifferences.Require(lines[0].Order(), lines[1].Order());
     }
 
     private static string Section(ServiceDns dns) => $"""

@@ -167,7 +167,7 @@ public sealed class TcpTests
         using var two = new StreamDns { Piece = 1 };
         using var pair = new ConfigPair(which => Sections($"tcp@{(which == 0 ? one : two).Address}"));
         pair.WaitForBoth("administratively READY thanks to valid DNS answer");
-        Assert.Equal(pair.First(0, "b/s1 changed its IP"), pair.First(1, "b/s1 changed its IP"));
+        KnownDifferences.Require(pair.First(0, "b/s1: IP changed"), pair.First(1, "b/s1 changed its IP"));
         foreach (string answer in pair.Ask("show servers state b"))
         {
             Assert.Contains(" s1 127.0.0.7 2 0 ", answer);

@@ -21,7 +21,14 @@ public sealed unsafe class ExpressionTests
     public void Expressions_InTheOriginal_GiveWhatTheFileSays(string name)
     {
         var file = ExpressionFile.Open(name);
-        var results = new OriginalEvaluator(newest: name != "released").Evaluate(file.Cases, file.Request);
+        var results = new OriginalEvaluator().Evaluate(file.Cases, file.Request);
+        if (name == "released")
+        {
+            Assert.All(file.Cases.Zip(results),
+                x => KnownDifferences.Require(x.Second, x.First.Result ?? "", x.First.Text));
+            return;
+        }
+
         if (Environment.GetEnvironmentVariable("BUOY_REWRITE") == "1")
         {
             file.Rewrite(results);

@@ -12,10 +12,10 @@ namespace Buoy.Balancer.Tests.Rules;
 /// <summary>
 /// Asks the installed HAProxy what expressions and ACLs make of a request: one process, one request for all.
 /// </summary>
-internal sealed partial class OriginalEvaluator(bool newest = false)
+internal sealed partial class OriginalEvaluator
 {
     private const int Chunk = 40;
-    private readonly string _program = newest ? NewestOriginal.Require() : SharedData.RequireProgram("haproxy");
+    private readonly string _program = NewestOriginal.Require();
 
     /// <summary>One result per case, as <see cref="ExpressionCase"/> writes them.</summary>
     public IReadOnlyList<string> Evaluate(IReadOnlyList<ExpressionCase> cases, string request)

@@ -14,30 +14,14 @@ public sealed class RuleLineTests
     [Long(Tier.Compare)]
     public void Load_OfEachLine_SaysWhatTheOriginalSays()
     {
-        SharedData.RequireProgram("haproxy");
-        string folder = Directory.CreateTempSubdirectory("buoy-lines").FullName;
-        string[] lines = Lines();
-        string[] wrong = new string[lines.Length];
-        try
+        NewestOriginal.Require();
+        using var scratch = new Control.Scratch();
+        string path = scratch["cfg"];
+        Assert.All(Lines().Where(l => !l.StartsWith("ours:", StringComparison.Ordinal)), line =>
         {
-            Parallel.For(0, lines.Length, new ParallelOptions { MaxDegreeOfParallelism = 4 }, i =>
-            {
-                string path = Path.Combine(folder, $"{i}.cfg");
-                wrong[i] = Compare(lines[i], path);
-            });
-        }
-        finally
-        {
-            Directory.Delete(folder, recursive: true);
-        }
-
-        string all = string.Concat(wrong);
-        if (all.Length > 0 && Environment.GetEnvironmentVariable("BUOY_TRANSCRIPTS") is { Length: > 0 } transcripts)
-        {
-            File.WriteAllText(Path.Combine(transcripts, "lines"), all);
-        }
-
-        Assert.Equal("", all);
+            File.WriteAllText(path, Configuration(line));
+            ConfigurationCase.Compare(ConfigurationCase.Original(path), ConfigurationCase.Ours(path), line);
+        });
     }
 
     [Fact]
@@ -46,26 +30,16 @@ public sealed class RuleLineTests
         using var scratch = new Control.Scratch();
         string[] lines = [.. Lines().Where(l => l.StartsWith("ours:", StringComparison.Ordinal))];
         Assert.NotEmpty(lines);
-        Assert.All(lines, line => Assert.Equal("", Compare(line, scratch["cfg"])));
+        Assert.All(lines, line =>
+        {
+            File.WriteAllText(scratch["cfg"], Configuration(line[5..]));
+            Assert.Contains("is not supported yet", ConfigurationCase.Ours(scratch["cfg"]));
+        });
     }
 
     private static string[] Lines() =>
         [.. File.ReadLines(Path.Combine(Path.GetDirectoryName(RulePair.Folder)!, "lines.txt"))
             .Where(l => l.Trim().Length > 0 && l[0] != '#')];
-
-    private static string Compare(string line, string path)
-    {
-        bool own = line.StartsWith("ours:", StringComparison.Ordinal);
-        File.WriteAllText(path, Configuration(own ? line[5..] : line));
-        string ours = ConfigurationCase.Ours(path);
-        if (own)
-        {
-            return ours.Contains("is not supported yet") ? "" : $"> {line}\n  ours refuses no more: {ours}\n";
-        }
-
-        string original = ConfigurationCase.Original(path);
-        return ours == original ? "" : $"> {line}\n  original: {original}  ours:     {ours}";
-    }
 
     private static string Configuration(string text)
     {

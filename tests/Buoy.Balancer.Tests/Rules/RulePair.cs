@@ -51,7 +51,7 @@ internal sealed partial class RulePair
     /// <summary>What both programs made of the scenario: ours and the original's transcript.</summary>
     public static (string Ours, string Original) Play(string name)
     {
-        string haproxy = SharedData.RequireProgram("haproxy");
+        string haproxy = NewestOriginal.Require();
         var pair = new RulePair(File.ReadAllText(Path.Combine(Folder, name + ".txt")));
         return (pair.PlayOurs(), pair.PlayOriginal(haproxy));
     }

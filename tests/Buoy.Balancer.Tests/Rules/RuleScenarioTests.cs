@@ -19,6 +19,6 @@ public sealed class RuleScenarioTests
             File.WriteAllText(Path.Combine(folder, name + ".original"), original);
         }
 
-        Assert.Equal(original, ours);
+        KnownDifferences.Require(original, ours);
     }
 }

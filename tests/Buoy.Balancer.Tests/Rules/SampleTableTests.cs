@@ -14,22 +14,17 @@ public sealed class SampleTableTests
     {
         var printed = Printed("smp").Where(l => l.StartsWith("[ ", StringComparison.Ordinal))
             .ToDictionary(l => l[48..].Split('(', ':')[0].Trim());
-        var wrong = new List<string>();
-
-        // "query" and the parameters take an option, as in 3.2.
-        foreach (var f in SampleRegistry.AllFetches.Where(f => printed.ContainsKey(f.Name)
-            && f.Name is not ("query" or "url_param" or "urlp" or "urlp_val" or "req.body_param")))
+        List<string> theirs = [], own = [];
+        foreach (var f in SampleRegistry.AllFetches.Where(f => printed.ContainsKey(f.Name)))
         {
             string columns = string.Join(' ', Enumerable.Range(0, 22)
                 .Select(i => ((uint)f.Source.Places() >> i & 1) != 0 ? "Y" : "."));
             string ours = $"[ {columns} ] {f.Name}{(f.Signature.Length > 0 ? $"({f.Signature})" : "")}: {Name(f.Type)}";
-            if (printed.GetValueOrDefault(f.Name) != ours)
-            {
-                wrong.Add($"{ours}\n  original: {printed.GetValueOrDefault(f.Name)}");
-            }
+            theirs.Add(printed[f.Name]);
+            own.Add(ours);
         }
 
-        Assert.Empty(wrong);
+        KnownDifferences.Require(theirs, own);
         Assert.True(printed.Count > 200, "the original lists no fetches");
     }
 
@@ -37,31 +32,27 @@ public sealed class SampleTableTests
     public void Converters_HaveTheSignaturesOfTheOriginal()
     {
         var printed = Printed("cnv").Where(l => l.Contains(" => ")).ToDictionary(l => l.Split('(', ':')[0].Trim());
-        var wrong = new List<string>();
-
-        // "bytes" takes variables too, as in 3.2.
-        foreach (var c in SampleRegistry.AllConverters.Where(c => printed.ContainsKey(c.Name) && c.Name != "bytes"))
+        List<string> theirs = [], own = [];
+        foreach (var c in SampleRegistry.AllConverters.Where(c => printed.ContainsKey(c.Name)))
         {
             string ours =
                 $"{c.Name}{(c.Signature.Length > 0 ? $"({c.Signature})" : "")}: {Name(c.Output)} => {Name(c.Input)}";
-            if (printed.GetValueOrDefault(c.Name) != ours)
-            {
-                wrong.Add($"{ours}\n  original: {printed.GetValueOrDefault(c.Name)}");
-            }
+            theirs.Add(printed[c.Name]);
+            own.Add(ours);
         }
 
-        Assert.Empty(wrong);
+        KnownDifferences.Require(theirs, own);
         Assert.True(printed.Count > 100, "the original lists no converters");
     }
 
     [Fact]
-    public void Keywords_ThatCameLater_TakeTheArgumentsOfTheNewestOriginal()
+    public void Keywords_TakeTheArgumentsOfTheOriginal()
     {
-        var printed = Printed("smp,cnv", NewestOriginal.Require()).Concat(Printed("smp,cnv"))
+        var printed = Printed("smp,cnv")
             .Select(l => l[(l.StartsWith('[') ? 48 : 0)..].Split(':')[0].TrimEnd(')'));
         var ours = SampleRegistry.AllFetches.Select(f => $"{f.Name}({f.Signature}")
             .Concat(SampleRegistry.AllConverters.Select(c => $"{c.Name}({c.Signature}"));
-        Assert.Empty(ours.Select(o => o.TrimEnd('(')).Except(printed));
+        KnownDifferences.Require([], ours.Select(o => o.TrimEnd('(')).Except(printed));
     }
 
     private static string Name(SampleType type) => type switch
@@ -69,9 +60,9 @@ public sealed class SampleTableTests
         SampleType.Address => "addr", SampleType.Method => "meth", _ => type.ToString().ToLowerInvariant(),
     };
 
-    private static string[] Printed(string what, string? haproxy = null)
+    private static string[] Printed(string what)
     {
-        haproxy ??= SharedData.RequireProgram("haproxy");
+        string haproxy = NewestOriginal.Require();
         string config = Path.GetTempFileName();
         try
         {

@@ -24,7 +24,7 @@ public sealed partial class PrometheusTests
     [InlineData("/metrics?scope=*&scope=server")]
     [InlineData("/metrics?scope=server&scope=")]
     [InlineData("/metrics?scope=nonsense")]
-    [InlineData("/metrics?other&extra-counters&scope=frontend")]
+    [InlineData("/metrics?other&scope=frontend")]
     [InlineData("/metrics?scope=sticktable")]
     [Long(Tier.Compare)]
     public void Metrics_OfAConfiguration_AreTheOriginals(string target)
@@ -68,7 +68,7 @@ public sealed partial class PrometheusTests
         var config = ConfigurationLoader.Load([file]).Config!;
         using var ours = new ControlRig(config, maxConn: 100).Start();
         CliClient.AskUntil(scratch["o.sock"], "show stat bb 4 1", a => a.Contains("DOWN"));
-        Assert.Equal(Comparable(Get(port, target)), Comparable(NewerOutput.Removed(Ask(ours, target))));
+        KnownDifferences.Require(Comparable(Get(port, target)), Comparable(Ask(ours, target)));
     }
 
     [Fact]

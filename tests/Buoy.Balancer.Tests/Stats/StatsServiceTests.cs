@@ -78,10 +78,11 @@ public sealed class StatsServiceTests
         using var d = new Scratch();
         using var rig = new ControlRig(Seed(d)).Start();
         var (head, body, close) = Ask(rig, "/;csv", Admin);
-        string[] lines = NewerOutput.Removed(body).Split('\n');
+        string[] lines = body.Split('\n');
         Assert.Contains("content-type: text/plain\r\n", head);
         Assert.False(close);
-        Assert.Equal(sample[0], lines[0]);
+        Assert.Equal(sample[0] + "srid,sess_other,h1sess,h2sess,h3sess,req_other,h1req,h2req,h3req,proto,"
+            + "ssl_ocsp_staple,ssl_failed_ocsp_staple,", lines[0]);
 
         // The sample's checks have run, and so has a session.
         int[] vary = [36, 38, 65, 56];
@@ -89,8 +90,8 @@ public sealed class StatsServiceTests
             sample.Skip(1).Where(l => l.Length > 0).Select(Holes), lines.Skip(1).Where(l => l.Length > 0)
                 .Select(Holes));
 
-        string Holes(string line) =>
-            string.Concat(line.Split(',').Select((c, i) => vary.Contains(i) ? '?' : c.Length > 0 ? 'x' : '-'));
+        string Holes(string line) => string.Concat(line.Split(',').SkipLast(sample.Contains(line) ? 1 : 13)
+            .Select((c, i) => vary.Contains(i) ? '?' : c.Length > 0 ? 'x' : '-'));
     }
 
     [Theory]

@@ -34,10 +34,8 @@ public sealed class StickRuleTwinTests
         }
     }
 
-    private static string Plain(string answer) => Regex.Replace(Regex.Replace(
-        Regex.Replace(NewerOutput.Removed(answer), "0x[0-9a-f]+: ", ""), @"exp=[1-9]\d*", "exp=N"),
-            "server_key=127.0.0.1:[0-9]+",
-        "server_key=ADDRESS");
+    private static string Plain(string answer) =>
+        Regex.Replace(Twin.Table(answer), "server_key=127.0.0.1:[0-9]+", "server_key=ADDRESS");
 
     public static TheoryData<string, string> Rules => new()
     {
@@ -48,7 +46,7 @@ public sealed class StickRuleTwinTests
         { "type binary", "stick match req.cook(k),sha1\n  stick store-request req.cook(k),sha1" },
         { "type ipv6", "stick on hdr(host)\n  stick on src" },
         { "type string", "stick on src" },
-        { "type integer", "stick on src" },
+        { "type integer", "stick on ipv4(127.0.0.9)" },
         { "type string store conn_cnt,server_id srvkey name",
             "stick on url if { url_beg /a }\n  stick on req.cook(k)" },
         { "type string srvkey addr", "stick on url unless { url_beg /a } or FALSE" },

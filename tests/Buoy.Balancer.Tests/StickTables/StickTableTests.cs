@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Buoy.Balancer.StickTables;
 using Buoy.Balancer.Tests.Balance;
 using CsCheck;
@@ -155,9 +154,6 @@ public sealed class StickTableTests
         session.Release(1000);
     }
 
-    private static string Plain(string answer) =>
-        Regex.Replace(Regex.Replace(NewerOutput.Removed(answer), "0x[0-9a-f]+", "0xP"), @"exp=[1-9]\d*", "exp=N");
-
     [Theory]
     [InlineData("stick on src", 1)]
     [InlineData("stick on src", 4)]
@@ -180,14 +176,14 @@ public sealed class StickTableTests
             return Side.Ask(s, Get).Body + Side.Ask(s, Get).Body;
         }));
         twin.Same(Run);
-        twin.Same(s => Plain(s.Cli("show table b")));
-        twin.Same(s => Plain(s.Cli("show table other")));
+        twin.Same(s => Twin.Table(s.Cli("show table b")));
+        twin.Same(s => Twin.Table(s.Cli("show table other")));
         twin.Tell("disable server b/s2");
         twin.Same(Run);
         twin.Tell("enable server b/s2");
-        twin.Same(s => Plain(s.Cli("show table b")));
+        twin.Same(s => Twin.Table(s.Cli("show table b")));
         twin.Tell("clear table b");
-        twin.Same(s => Plain(s.Cli("show table")));
+        twin.Same(s => Twin.Table(s.Cli("show table")));
     }
 
     [Fact]
@@ -257,7 +253,7 @@ public sealed class StickTableTests
             "set table v6 key 1.2.3.4", "show table v6", "clear table b", "show table",
             ])
         {
-            twin.Same(s => command + "\n" + Plain(s.Cli(command)));
+            twin.Same(s => command + "\n" + Twin.Table(s.Cli(command)));
         }
     }
 }

@@ -73,13 +73,20 @@ public sealed partial class TrackingTwinTests
             : $"HTTP/1.1 {(path.Length == 4 ? path[1..] : "200")} X\r\ncontent-length: 0\r\n\r\n";
     }
 
+    /// <summary>After its 408 HAProxy waits for the rest of the body, so that client closes first.</summary>
+    private static string Response(Side side, string request, int port)
+    {
+        using var client = request.StartsWith("POST /wait", StringComparison.Ordinal) ? side.Open(port: port) : null;
+        return client is null ? side.Exchange(request, port: port) : Side.Ask(client, request).Head;
+    }
+
     /// <summary>A table's entries when nothing is tracked any more.</summary>
     private static string Settled(Side side, string table)
     {
         string text = "";
         Assert.True(SpinWait.SpinUntil(() => !Tracked().IsMatch(text = side.Cli($"show table {table}")),
             TimeSpan.FromSeconds(10)), text);
-        return Plain(text);
+        return Twin.Table(text);
     }
 
     /// <summary>The connection that asked whether a side accepts is waited for, and no part of what follows.</summary>
@@ -95,9 +102,6 @@ public sealed partial class TrackingTwinTests
             side.Cli($"clear table {table}");
         }
     }
-
-    private static string Plain(string text) =>
-        Regex.Replace(Regex.Replace(NewerOutput.Removed(text), "0x[0-9a-f]+: | shard=0", ""), @"exp=[1-9]\d*", "exp=N");
 
     [Theory]
     [InlineData(1)]
@@ -122,7 +126,7 @@ public sealed partial class TrackingTwinTests
             {
                 twin.Same(side =>
                 {
-                    string status = side.Exchange(request, port: side.Ports[i]).Split("\r\n")[0];
+                    string status = Response(side, request, side.Ports[i]).Split("\r\n")[0];
                     string tables = Settled(side, "t") + Settled(side, "u") + Settled(side, "i");
                     side.Cli("clear table t");
                     side.Cli("clear table u");
@@ -143,8 +147,8 @@ public sealed partial class TrackingTwinTests
               tcp-request connection track-sc0 src
               stick-table type ip size 10 store conn_cur,conn_cnt,sess_cnt
               http-request return status 200 content-type text/plain lf-string "%[sc0_conn_cur] %[sc0_trackers] %[src_conn_cur] %[src,table_trackers]"
-            """, newest: true);
-        string Table(Side side) => Plain(side.Cli("show table f"));
+            """);
+        string Table(Side side) => Twin.Table(side.Cli("show table f"));
         Begin(twin, "f");
         twin.Same(side =>
         {

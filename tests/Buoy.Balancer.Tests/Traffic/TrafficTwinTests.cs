@@ -7,11 +7,9 @@ namespace Buoy.Balancer.Tests.Traffic;
 
 /// <summary>
 /// Generated traffic through generated configurations, the original beside ours: the same server for each request, the
-/// same heads and bodies at server and client, the same connections kept and closed, the same fields in the log. Of the
-/// first 80 seeds 75 are equal. The others: whether a kept connection to a server is used again (37, 71, 75); a GET
-/// with the client's end right behind it, on a kept connection, is sometimes closed without an answer (26); chunks in
-/// HTTP/1.0 (73). <c>BUOY_TRAFFIC=SEED</c> plays one seed, <c>BUOY_TRAFFIC=FROM-TO</c> many and tells of all that
-/// differ.
+/// same heads and bodies at server and client, the same connections kept and closed, the same fields in the log.
+/// <c>BUOY_TRAFFIC=SEED</c> runs one seed, and <c>BUOY_TRAFFIC=FROM-TO</c> many. Seed 4 has a recorded difference:
+/// <c>leastconn</c> takes idle servers in another order.
 /// </summary>
 [Long(Tier.Compare)]
 public sealed partial class TrafficTwinTests
@@ -23,23 +21,12 @@ public sealed partial class TrafficTwinTests
     public void GeneratedTraffic_IsTreatedAsByTheOriginal()
     {
         string[] range = (Environment.GetEnvironmentVariable("BUOY_TRAFFIC") ?? $"1-{Seeds}").Split('-');
-        int to = int.Parse(range[^1]);
-        var wrong = new List<string>();
-        int count = 0;
-        for (int seed = int.Parse(range[0]); seed <= to; seed++)
-        {
-            if (Differences(seed) is { Length: > 0 } text)
-            {
-                wrong.Add(text);
-            }
-
-            count++;
-        }
-
-        Assert.True(wrong.Count == 0, $"{wrong.Count} of {count} seeds differ\n{string.Join('\n', wrong)}");
+        int from = int.Parse(range[0]);
+        _ = NewestOriginal.Require();
+        Assert.All(Enumerable.Range(from, int.Parse(range[^1]) - from + 1), Compare);
     }
 
-    private static string Differences(int seed)
+    private static void Compare(int seed)
     {
         var plan = new TrafficPlan(seed);
         using var farm = new TrafficFarm(plan);
@@ -47,24 +34,8 @@ public sealed partial class TrafficTwinTests
         var theirs = Play(twin.Haproxy, twin.HaproxyLog, plan, farm);
         farm.Reset();
         var ours = Play(twin.Ours, twin.OurLog, plan, farm);
-        farm.Reset();
-
-        // HAProxy 2.6 also closes where a server has died over the request. There only 3.2 is the reference.
-        using var newest = new Twin(farm.Fill(plan.Configuration), newest: true);
-        var corrected = Play(newest.Haproxy, newest.HaproxyLog, plan, farm);
-        theirs = [.. theirs.Select((result, i) => result.Contains("(closed)") ? corrected[i] : result)];
-        var text = new StringBuilder();
-        int differ = 0;
-        for (int i = 0; i < theirs.Count; i++)
-        {
-            if (theirs[i] != ours[i] && differ++ < 3)
-            {
-                text.Append($"--- request {i}; the original:\n{theirs[i]}--- ours:\n{ours[i]}");
-            }
-        }
-
-        return differ == 0
-            ? "" : $"=== seed {seed}, {differ} of {theirs.Count} requests differ\n{plan.Configuration}{text}";
+        TestContext.Current.TestOutputHelper?.WriteLine($"seed {seed}:\n{plan.Configuration}");
+        KnownDifferences.Require(theirs, ours, $"seed {seed}");
     }
 
     /// <summary>What each request came to: sent, seen by servers, answered, logged.</summary>

@@ -13,7 +13,11 @@ public sealed class VtcTests(SideBySide runs) : IClassFixture<SideBySide>
 
     public static TheoryData<string> Programs => Files.Rows;
 
-    public static TheoryData<string> Names => [.. Files.Names];
+    public static TheoryData<string> Names => [.. Common];
+
+    /// <summary>A line <c># Only Buoy: REASON</c> says what HAProxy does instead.</summary>
+    private static IEnumerable<string> Common => Files.Names.Where(
+        static name => !File.ReadAllText(Files[name]).Contains("\n# Only Buoy: ", StringComparison.Ordinal));
 
     [Theory, MemberData(nameof(Programs))]
     public void Ours(string program) =>
@@ -22,7 +26,7 @@ public sealed class VtcTests(SideBySide runs) : IClassFixture<SideBySide>
     [Theory, MemberData(nameof(Names))]
     [Long(Tier.Reference)]
     public void Original(string program) =>
-        Require("haproxy", Files.Names, program, SharedData.RequireProgram("haproxy"));
+        Require("haproxy", Common, program, NewestOriginal.Require());
 
     private void Require(string group, IEnumerable<string> programs, string program, string balancer)
     {
@@ -91,6 +95,7 @@ internal static class VtcRuns
         };
         start.Environment["TMPDIR"] = folder;
         start.Environment["HAPROXY_PROGRAM"] = balancer;
+        start.Environment["BUOY_ORIGINALS"] = NewestOriginal.Root;
         start.Environment["HAPROXY_ARGS"] = "-dM";
         using var process = Process.Start(start)!;
         var error = process.StandardError.ReadToEndAsync();

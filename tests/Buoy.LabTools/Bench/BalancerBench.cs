@@ -72,7 +72,7 @@ internal static class BalancerBench
         var other = new Option<string>("--other")
         {
             HelpName = "COMMAND", Description =
-                "what to compare with; {cfg} is the configuration's path (default: haproxy where it is installed)",
+                "what to compare with; {cfg} is the configuration's path (default: the HAProxy of --newest)",
         };
         var own = new Option<string>("--ours")
         {
@@ -95,8 +95,7 @@ internal static class BalancerBench
             string? loader = p.GetValue(other) is null ? p.GetValue(newest) : null;
             string Loaded(string program) => loader is null ? program : $"env NEWEST_PROGRAM={program} {loader}";
             var commands = Peers(
-                p.GetValue(other) ?? (loader is not null ? $"{loader} -db -f {{cfg}}"
-                    : InPath("haproxy") ? "haproxy -db -f {cfg}" : null),
+                p.GetValue(other) ?? (loader is not null ? $"{loader} -db -f {{cfg}}" : null),
                 p.GetValue(noNginx) ? null : Loaded("/usr/sbin/nginx"));
             commands.Add((
                 BenchTable.Ours, p.GetValue(own) ?? $"{Loaded(LabTools.Measured)} balancer -db -f {{cfg}}"));

@@ -33,12 +33,12 @@ internal static class SiteBench
         {
             var chosen = p.GetValue(rows)!.Split(',').Select(name => Array.Find(all, r => r.Name == name)
                 ?? throw new LabException($"no workload '{name}'; --help lists them")).ToList();
-            string? loader = p.GetValue(newest), peer = loader ?? (BalancerBench.InPath("haproxy") ? "haproxy" : null);
+            string? loader = p.GetValue(newest);
             string ours = p.GetValue(own) ?? (loader is null ? "" : "env NEWEST_PROGRAM=")
                 + $"{LabTools.Measured} {loader} balancer -db -f {{cfg}}";
-            string[] commands = [ours, .. Enumerable.Repeat($"{peer} -db -f {{cfg}}", peer is null ? 0 : 2)];
+            string[] commands = [ours, .. Enumerable.Repeat($"{loader} -db -f {{cfg}}", loader is null ? 0 : 2)];
             int cpus = Environment.ProcessorCount, n = p.GetValue(threads);
-            Console.WriteLine($"HAProxy: {peer ?? "not installed"}. Pairs are Buoy / HAProxy.\n\n"
+            Console.WriteLine($"HAProxy: {loader ?? "not installed"}. Pairs are Buoy / HAProxy.\n\n"
                 + "| workload | CPU ratio | (noise) | CPU µs | p99.9 µs | memory MB | requests/s |\n"
                 + "| --- | --- | --- | --- | --- | --- | --- |");
             foreach (var row in chosen)

@@ -96,6 +96,7 @@ kill $p; wait $p
 #> 1
 #> # Certificate IDs
 #> Certificate ID key : KEY
+#haproxy> Certificate path : one.pem
 #>  Certificate ID:
 #>    Issuer Name Hash
 #>    Issuer Key Hash
@@ -115,7 +116,8 @@ kill $p; wait $p
 #> OCSP Response Data:
 #>     OCSP Response Status: successful (0x0)
 #> OCSP Response Key: KEY
-#> Certificate ID does not match any certificate.
+#haproxy> Certificate ID or path does not match any certificate.
+#buoy> Certificate ID does not match any certificate.
 #> OCSP Response updated!
 #> 'set ssl ocsp-response' received invalid base64 encoded response.
 #> 'set ssl ocsp-response' expects response in base64 encoding.

@@ -32,6 +32,10 @@ kill $p; wait $p
 #> one.pem
 #> two.pem
 #> Filename: one.pem
+#haproxy> Crt filename: one.pem
+#haproxy> Key filename: one.pem
+#haproxy> OCSP filename: one.pem.ocsp
+#haproxy> SCTL filename: one.pem.sctl
 #> Status: Used
 #> Serial
 #> notBefore
@@ -62,7 +66,8 @@ kill $p; wait $p
 #> CN=three.test RSA-PSS
 #> CN=three.test RSA-PSS
 #> CN=two.test ECDSA
-#> unable to load certificate from file 'one.pem'.
+#haproxy> unable to load certificate from file 'one.pem': no start line.
+#buoy> unable to load certificate from file 'one.pem'.
 #> Can't load the payload
 #> Can't update one.pem!
 #> Can't replace a certificate which is not referenced by the configuration!

@@ -1,6 +1,4 @@
-using Buoy.Tests;
-
-namespace Buoy.Balancer.Tests;
+namespace Buoy.Tests;
 
 /// <summary>The haproxy in the root that <c>tests/originals.sh</c> makes.</summary>
 internal static class NewestOriginal

@@ -1,0 +1,13 @@
+# Texts that scripts read stay those of the releases, where HAProxy's differ.
+# shellcheck shell=bash
+serve <<'X'
+backend t
+  stick-table type string size 9 store gpc0
+X
+"$HAPROXY" -c -f haproxy.cfg 2>&1
+api 'set table t key /b data.gpc0 2; set table t key /a data.gpc0 1; show table t' | grep -o 'key=.*'
+api nonsense | sed -n 1p
+#> Configuration file is valid
+#> key=/a use=0 exp=0 gpc0=1 shard=0
+#> key=/b use=0 exp=0 gpc0=2 shard=0
+#> Unknown command, but maybe one of the following ones is a better match:
