@@ -13,9 +13,9 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
 {
     /// <summary>
     /// Bytes that may wait for a peer: more than a turn's worth would only lie here. A frame is written whole, so there
-    /// may be one more. It leaves room for frame headers in four TLS records, which go out in one call.
+    /// may be one more. With the headers of frames and TLS records it still fits one call and one GSO packet.
     /// </summary>
-    private const int SendBuffer = 65536 - 128;
+    private const int SendBuffer = 63 << 10;
 
     private int _turn;
     private List<Http2Channel>? _unsettled;
