@@ -29,8 +29,11 @@ ROWS = {
 RIVAL, NOISE, PLAIN, PROTECTED, SLOW_RIVAL = "HAProxy with keepalived", "noise", "Buoy", "protected", "advert_int 1"
 # The rows of README's table, by their rates.
 HEADLINES = {5000: PLAIN, 1500: PLAIN, 30: PROTECTED, 500: PROTECTED}
-# From this rate on the pairs take turns. Below it they run together, or a row would take seven minutes.
-BUSY = 1000
+
+
+def at_once(traffic: Traffic) -> int:
+    """So many pairs get their load together. One by one, a row at a low rate would take seven minutes."""
+    return 1 if traffic.per_second >= 1000 else 2 if traffic.per_second >= 100 else 8
 
 
 def one_in(traffic: Traffic) -> int:
@@ -62,13 +65,12 @@ def count_cpu(sides: list[Side], seconds: float, is_pair: bool = True) -> None:
         side.percents.append(100 * (side.cpu_seconds(is_pair) - earlier) / elapsed)
 
 
-def run(sides: list[Side], traffic: Traffic, rounds: int, seconds: float) -> None:
+def run(sides: list[Side], traffic: Traffic, seconds: float) -> None:
     """Counts once as many connections end as begin, and the watches are protected."""
-    clients, warm_up = [side.cluster.request(traffic) for side in sides], 5 if traffic.watches else 0.3 + traffic.lasts
+    clients, warm_up = [side.cluster.request(traffic) for side in sides], 4 if traffic.watches else 0.3 + traffic.lasts
     time.sleep(warm_up)
-    for _ in range(rounds):
-        count_cpu(sides, seconds)
-    first, count = round(warm_up * traffic.per_second), round(rounds * seconds * traffic.per_second)
+    count_cpu(sides, seconds)
+    first, count = round(warm_up * traffic.per_second), round(seconds * traffic.per_second)
     time.sleep(0.1)
     for side, result in zip(sides, map(load.finish, clients)):
         side.result.seconds += result.seconds[first:first + count]
@@ -113,8 +115,8 @@ def report(title: str, sides: dict[str, Side]) -> None:
 
 
 def measure(options: argparse.Namespace) -> None:
-    site, fair = Site(), (stack.Keepalived(), "advert_int 0.1")
-    setups = {RIVAL: fair, NOISE: fair, PLAIN: (stack.Stack(PROGRAM), ""),
+    site, fair = Site(), (stack.Keepalived(), "version 3\nadvert_int 0.1")
+    setups = {RIVAL: fair, NOISE: fair, PLAIN: (stack.Stack(PROGRAM), "protection=off"),
               PROTECTED: (stack.Stack(PROGRAM), "protection=auto")}
     if options.before:
         setups["before"] = stack.Stack(options.before.resolve()), "protection=off"
@@ -130,12 +132,11 @@ def measure(options: argparse.Namespace) -> None:
             continue
         sides = [Side(*item) for item in clusters.items() if item[0] != PROTECTED or traffic.port == TCP]
         seconds = options.seconds or max(2, 30 * one_in(traffic) / traffic.per_second / options.rounds)
-        if traffic.per_second < BUSY and not options.by_turns:
-            run(sides, traffic, options.rounds, seconds)
-        else:
-            for number in range(options.rounds):
-                for side in sides[::-1] if number % 2 else sides:
-                    run([side], traffic, 1, seconds)
+        size = 1 if options.by_turns else at_once(traffic)
+        groups = [sides[first:first + size] for first in range(0, len(sides), size)]
+        for number in range(options.rounds):
+            for group in groups[::-1] if number % 2 else groups:
+                run(group, traffic, seconds)
         report(title, {side.name: side for side in sides})
 
 
