@@ -10,6 +10,9 @@ import tomllib
 DIFFERENCES = tomllib.loads(Path(__file__).with_suffix(".toml").read_text())["difference"]
 PAGE = Path(__file__).resolve().parents[2] / "docs/differences.md"
 MARK = "<!-- The rest of this page is printed by tests/conformance/accepted.py. -->\n"
+TOPICS = {"rules": "Details of rules and samples", "servers": "Details of servers and checks",
+          "http": "Details of HTTP and time-outs", "process": "Details of listeners and the process",
+          "api": "Details of the runtime API", "logs": "Details of logs and statistics"}
 BROKEN = "the probe broke"
 
 
@@ -44,14 +47,16 @@ def ends_worse(cell: Cell) -> bool:
 def reason_for(cell: Cell) -> str | None:
     if cell.column != BROKEN and not passes_more(cell) and not ends_worse(cell):
         for difference in DIFFERENCES:
-            if all(re.search(pattern, getattr(cell, key)) for key, pattern in difference.items() if key != "reason"):
+            if all(re.search(difference[key], getattr(cell, key)) for key in difference.keys() - {"topic", "reason"}):
                 return str(difference["reason"])
     return None
 
 
 if __name__ == "__main__":
-    print(PAGE.read_text().partition(MARK)[0] + MARK)
-    for entry in DIFFERENCES:
-        print(
-            textwrap.fill("- " + " ".join(entry["reason"].split()), 120, subsequent_indent="  ", break_on_hyphens=False)
-        )
+    print(PAGE.read_text().partition(MARK)[0] + MARK, end="")
+    topic = None
+    for entry in sorted(DIFFERENCES, key=lambda entry: list(TOPICS).index(entry["topic"])):
+        if topic != (topic := entry["topic"]):
+            print(f"\n### {TOPICS[topic]}")
+        text = "- " + " ".join(entry["reason"].split())
+        print(textwrap.fill(text, 120, subsequent_indent="  ", break_on_hyphens=False))
