@@ -18,6 +18,9 @@ frontend closing
 backend shared
   http-reuse always
   server s 127.0.0.1:9001 pool-purge-delay 1h
+listen offset
+  bind 127.0.0.1:8006
+  server s 127.0.0.1:+995 pool-purge-delay 1h
 listen waiting
   bind 127.0.0.1:8005
   server s 127.0.0.1:9000
@@ -28,6 +31,11 @@ frontend behind
 X
 connections() { get "127.0.0.1:$1" | grep ' 900' | sort | uniq -c | awk '{ print $1 }' | xargs; } # requests on each
 connections '8002/?tenant[1-6]'; connections '8003/[1-4]?[9001-9003]'; connections '8004/[1-3]'
+# A server that follows the client's port does not get an idle connection for each idle client.
+for _ in $(seq 30); do
+  exec {idle}<>/dev/tcp/127.0.0.1/8006; printf 'GET / HTTP/1.1\r\nhost: a\r\n\r\n' >&$idle; read -r _ <&$idle
+done
+[ "$(ss -Htn state established dport 9001 | wc -l)" -gt 15 ] || echo few
 exec 3<>/dev/tcp/127.0.0.1/8005
 printf 'GET /hang HTTP/1.1\r\nhost: a\r\n\r\n' >&3; until_true is 1 held /hang
 api "shutdown session $(api show sess | grep fe=waiting | cut -d: -f1)"
@@ -35,4 +43,5 @@ timeout 30 cat <&3 >/dev/null; [ $? = 124 ] || echo closed
 #> 6
 #> 4 4 4
 #> 3
+#> few
 #> closed

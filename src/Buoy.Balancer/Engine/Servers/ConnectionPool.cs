@@ -131,7 +131,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         || (FollowsDestination(c) && !c->Client.Has(LinkFlags.Stream));
 
     /// <summary>The client needs a connection for each destination, however few of them are in use at once.</summary>
-    private bool FollowsDestination(Stream* c) => (_servers[c->Server].MapPort | _servers[c->Server].AnyAddress) != 0;
+    private bool FollowsDestination(Stream* c) => _servers[c->Server].AnyAddress != 0;
 
     /// <summary>A server's connection is about to be kept.</summary>
     private void NoteBelonging(Link* s, Stream* c)
