@@ -34,6 +34,10 @@ internal sealed class StreamScope : SampleScope, ILoggedScope
     /// <summary>What rules keep of the current stream; null outside of one.</summary>
     public StreamRules? Stream { get; set; }
 
+    /// <summary>It takes up to three system calls, so later stages and requests get the same result.</summary>
+    protected override Engine.SocketAddressBytes AskDestination() =>
+        Stream is null ? base.AskDestination() : Stream.ConnectionDestination = base.AskDestination();
+
 }
 
 /// <summary>

@@ -1,4 +1,4 @@
-# An IPv6 socket also gives the address before the NAT. A conntrack entry that our own packet made is not believed.
+# An IPv6 socket gives its own address, as in HAProxy. A conntrack entry that our own packet made is not believed.
 # shellcheck shell=bash
 # shellcheck source=lib.bash
 . "$0/verdicts/lib.bash"
@@ -26,7 +26,7 @@ client.recv(1)
 P
 get 127.0.0.5; get '[::1]'; get '[::1]:8002'
 finish; cat lines
-#> ::ffff:127.0.0.5 80
-#> ::1 80
+#> ::ffff:127.0.0.1 8002
+#> ::1 8002
 #> ::1 8002
 #> 8003 1

@@ -85,34 +85,19 @@ internal static unsafe class Sockets
         const int SoOriginalDst = 80;
         SocketAddressBytes local = default, original = default, peer = default;
         uint length = (uint)sizeof(SocketAddressBytes);
-        if (fd < 0 || getsockname(fd, &local, &length) != 0 || Bytes(&local).IsEmpty)
-        {
-            return local;
-        }
 
-        // An IPv4 client of a dual-stack socket has an IPv4 conntrack entry.
-        bool isMapped = Bytes(&local) is [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, _, _, _, _];
-        int level = isMapped || Bytes(&local).Length == 4 ? IPPROTO_IP : IPPROTO_IPV6;
-        if (getsockopt(fd, level, SoOriginalDst, &original, &length) != 0 || IsSame(&local, &original))
+        // HAProxy does not ask on IPv6 sockets either, so rules there name the listener's address.
+        if (fd < 0 || getsockname(fd, &local, &length) != 0 || Bytes(&local).Length != 4
+            || getsockopt(fd, IPPROTO_IP, SoOriginalDst, &original, &length) != 0 || IsSame(&local, &original))
         {
             return local;
         }
 
         // If conntrack first saw one of our packets, as after a flush, its entry has the client as the destination.
-        if (getpeername(fd, &peer, &length) == 0 && IsSame(&peer, &original))
-        {
-            return local;
-        }
+        return getpeername(fd, &peer, &length) == 0 && IsSame(&peer, &original) ? local : original;
 
-        if (isMapped && Read(&original) is { } ipv4)
-        {
-            _ = Write(ipv4.Address.MapToIPv6(), ipv4.Port, &original);
-        }
-
-        return original;
-
-        static bool IsSame(SocketAddressBytes* end, SocketAddressBytes* entry) =>
-            ((ushort*)end)[1] == ((ushort*)entry)[1] && Bytes(end).EndsWith(Bytes(entry));
+        // Family, port and address.
+        static bool IsSame(SocketAddressBytes* a, SocketAddressBytes* b) => *(ulong*)a == *(ulong*)b;
     }
 
     /// <summary>The address in network order, 4 or 16 bytes; none for a Unix socket.</summary>

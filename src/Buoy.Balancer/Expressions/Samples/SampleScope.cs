@@ -186,7 +186,7 @@ internal unsafe class SampleScope : IDisposable
     {
         if (Family(Destination) == 0 && ClientFd >= 0)
         {
-            Destination = Sockets.OriginalDestination(ClientFd);
+            Destination = NeedConnectionDestination();
         }
 
         return Family(Destination) != 0;
@@ -194,7 +194,9 @@ internal unsafe class SampleScope : IDisposable
 
     /// <summary>Where the connection itself went to, whatever a PROXY header or a rule says.</summary>
     public SocketAddressBytes NeedConnectionDestination() => Family(ConnectionDestination) != 0 ? ConnectionDestination
-        : ClientFd >= 0 ? Sockets.OriginalDestination(ClientFd) : Destination;
+        : ClientFd >= 0 ? ConnectionDestination = AskDestination() : Destination;
+
+    protected virtual SocketAddressBytes AskDestination() => Sockets.OriginalDestination(ClientFd);
 
     /// <summary>Itself, with the addresses of the server's socket asked for once.</summary>
     public SampleScope NeedServer()
