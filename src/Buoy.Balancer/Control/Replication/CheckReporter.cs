@@ -31,8 +31,10 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
             return;
         }
 
-        // A pass that changes nothing waits for the report of each second.
-        bool isNews = server.CheckResult == CheckResult.Failed || !_hasPassed || _failed.ContainsKey(server.Backend);
+        // A pass that changes nothing waits for the report of each second. A standby's does not, because a
+        // failover may be waiting for it.
+        bool isNews = server.CheckResult == CheckResult.Failed || !_hasPassed || !isActive()
+            || _failed.ContainsKey(server.Backend);
         if (server.CheckResult == CheckResult.Failed)
         {
             _failed[server.Backend] = EventLoop.Now - durationMs;
