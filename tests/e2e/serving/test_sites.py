@@ -109,6 +109,32 @@ def test_newest_clients_get_their_reset(addressing, service):
     assert all(client.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) for client in waiting)
 
 
+@pytest.mark.parametrize("protection", ["auto", "off"])
+def test_recent_idle_clients_continue_or_get_their_reset(protection):
+    """They arrive over 4 s, so some are in the nodes' list, some only announced, and some protected."""
+    def connect():
+        time.sleep(0.05)
+        client = site.client.socket(site.floating[0])
+        client.settimeout(10)
+        client.connect((site.floating[0], PORTS["tcp"]))
+        client.sendall(b"echo 0\nx")
+        client.recv(1)
+        return client
+
+    _, site, active, _ = start(protocol="tcp", files="init")
+    active.shell(f"crm -w resource param address set protection {protection}")
+    clients = [connect() for _ in range(80)]
+    active.shell("crm_node -l")
+    active.cut_power()
+    until(6, lambda: len(select.select(clients, [], [], 0)[0]) == len(clients))
+    silent = [client for client in clients if not client.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)]
+    print(f"{len(clients) - len(silent)} got a reset, and {len(silent)} must continue")
+    assert bool(silent) == (protection == "auto")
+    for client in silent:
+        client.sendall(b"x")
+        assert client.recv(1) == b"x"
+
+
 def test_remedy_of_buoy_check_protects_servers_on_a_second_interface():
     _, site, active, _ = start(network="two")
     advice = active.shell("buoy check").replace("ADDRESS", site.address(BACK, FLOATING))
