@@ -1,4 +1,3 @@
-using System.Security;
 using Buoy.Catalog;
 
 namespace Buoy.Agents;
@@ -63,34 +62,6 @@ public static class AgentCatalog
         string template = at < 0 ? unit : unit[..(at + 1)] + Path.GetExtension(unit);
         return [.. UnitFolders.SelectMany(f => (string[])[Path.Combine(f, unit), Path.Combine(f, template)])
             .Distinct()];
-    }
-
-    /// <summary>Meta-data of a unit or init script, which have none of their own; null: not installed.</summary>
-    internal static string? ServiceMetaData(AgentName agent, AgentExecutorOptions options)
-    {
-        if (!IsInstalled(agent, options))
-        {
-            return null;
-        }
-
-        string name = SecurityElement.Escape(agent.Type);
-        return $"""
-            <?xml version="1.0"?>
-            <resource-agent name="{name}" version="1.0">
-              <version>1.1</version>
-              <longdesc lang="en">{agent.Class} service {name}</longdesc>
-              <shortdesc lang="en">{agent.Class} service {name}</shortdesc>
-              <parameters/>
-              <actions>
-                <action name="start" timeout="100s"/>
-                <action name="stop" timeout="100s"/>
-                <action name="status" timeout="100s"/>
-                <action name="monitor" timeout="100s" interval="60s"/>
-                <action name="meta-data" timeout="5s"/>
-              </actions>
-            </resource-agent>
-
-            """;
     }
 
     private static IEnumerable<string> Units() => UnitFolders

@@ -189,9 +189,6 @@ public static unsafe partial class DataSyscalls
     [LibraryImport("libc"), SuppressGCTransition]
     public static partial int clock_gettime(int clock, Timespec* time);
 
-    [LibraryImport("libc"), SuppressGCTransition]
-    public static partial int sched_getaffinity(int pid, nint size, ulong* mask);
-
     /// <summary>
     /// CLOCK_MONOTONIC in milliseconds, the same clock as <see cref="EventLoop.Now"/>; through the vDSO.
     /// </summary>
@@ -204,27 +201,4 @@ public static unsafe partial class DataSyscalls
 
     /// <summary>strerror(3) of an errno.</summary>
     public static string ErrorText(int errno) => Marshal.GetPInvokeErrorMessage(errno);
-
-    /// <summary>CPUs this process may run on, in order.</summary>
-    public static int[] AllowedCpus()
-    {
-        const int Words = 64;
-        var mask = stackalloc ulong[Words];
-        new Span<ulong>(mask, Words).Clear();
-        if (sched_getaffinity(0, Words * sizeof(ulong), mask) < 0)
-        {
-            return [];
-        }
-
-        var cpus = new List<int>();
-        for (int i = 0; i < Words * 64; i++)
-        {
-            if ((mask[i >> 6] & (1ul << (i & 63))) != 0)
-            {
-                cpus.Add(i);
-            }
-        }
-
-        return [.. cpus];
-    }
 }

@@ -31,12 +31,12 @@ internal sealed class LogBackend : ILogBackend
         string name = $"{_proxy.Name}/{server.Name}";
         Func<IPEndPoint?>? locate = server.UnixPath is not null ? null : () =>
             _state.Servers.AddressOf(server.Index) is { } ip ? new(ip, _state.Servers[server.Index].Port) : null;
-        var link = Loading.ServiceLines.LinkOf(server with { Source = server.Source ?? _proxy.Source });
         if (server.TakesDatagrams)
         {
-            return new(locate is null ? $"unix@{server.UnixPath}" : name, null, locate, link.Source);
+            return new(locate is null ? $"unix@{server.UnixPath}" : name, null, locate);
         }
 
+        var link = Loading.ServiceLines.LinkOf(server with { Source = server.Source ?? _proxy.Source });
         return new(name, Locate: null, Ring: new RingConfig
         {
             Name = name, Size = server.LogBuffer ?? 1 << 20, MaxLength = SessionLine.Longest,

@@ -32,10 +32,10 @@ internal static class LogBackendFinisher
             foreach (var server in proxy.IsForLogs ? proxy.Servers : [])
             {
                 context.Lines.Check(server, server.Source ?? proxy.Source);
-                if (server is { Socks4: not null } or { TakesDatagrams: true, Namespace: not null })
+                if ((server.Socks4 is not null ? "socks4" : !server.TakesDatagrams ? null
+                    : server.Source is not null ? "source" : server.Namespace is null ? null : "namespace") is { } word)
                 {
-                    context.Ignored(server.Socks4 is null ? "namespace" : "socks4",
-                        "it does not apply to this log server", server.Place);
+                    context.Ignored(word, "it does not apply to this log server", server.Place);
                 }
 
                 string? error = server switch

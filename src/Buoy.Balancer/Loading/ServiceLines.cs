@@ -131,7 +131,8 @@ internal sealed class ServiceLines(LoadingContext context)
             var (option, changed) = (context[i], line);
             var status = known.GetValueOrDefault(option.Split('(')[0], KeywordStatus.Refused);
             bool applies = kind.Applies(option), isStrict = status == KeywordStatus.Refused
-                || (applies && (LineKind.IsTls(option) ? context.Words.Contains("ssl") : !kind.SkipsBadValues));
+                || (applies && (LineKind.IsTls(option) ? context.Words.Contains("ssl")
+                    : !kind.SkipsBadValues && option is not ("id" or "name" or "backlog")));
             if (isStrict)
             {
                 line = parse(line, ref i);
@@ -139,6 +140,7 @@ internal sealed class ServiceLines(LoadingContext context)
             }
 
             string? problem = context.Attempt(() => changed = parse(line, ref i));
+            i += problem is not null && context[i] == option && !known.ContainsKey(context[i + 1]) ? 1 : 0;
             line = applies ? changed : line;
             if (!applies && status == KeywordStatus.Supported)
             {

@@ -5,8 +5,7 @@ namespace Buoy.Balancer.Logging;
 /// <param name="Address">What names it as a target.</param>
 /// <param name="Ring">Where lines wait for a TCP server.</param>
 /// <param name="Locate">A UDP server's present address.</param>
-internal sealed record LogServer(string Address, RingConfig? Ring, Func<IPEndPoint?>? Locate,
-    Linux.OwnAddress? Source = null);
+internal sealed record LogServer(string Address, RingConfig? Ring, Func<IPEndPoint?>? Locate);
 
 /// <summary>The servers behind <c>log backend@NAME</c>.</summary>
 internal interface ILogBackend

@@ -71,14 +71,14 @@ public sealed class LogSink : ILogSink, IDisposable
 
         LogTarget[] Of(IEnumerable<LogTargetConfig> lines) => [.. lines.Select(l => One(l, null))];
 
-        LogTarget One(LogTargetConfig l, LogServer? server)
+        LogTarget One(LogTargetConfig l, Func<IPEndPoint?>? locate)
         {
             var key = l with { Place = default };
             return known.TryGetValue(key, out var t) ? t
                 : known[key] = new LogTarget(l, identity, Ring(l.Address), Descriptor(l.Address))
                 {
                     Balanced = l.Backend is { } name ? Members(l, backends!(name)) : null,
-                    Index = known.Count, Locate = server?.Locate, Source = server?.Source,
+                    Index = known.Count, Locate = locate,
                 };
         }
 
@@ -89,7 +89,7 @@ public sealed class LogSink : ILogSink, IDisposable
                 _ = _hidden.TryAdd(ring.Name, new LogRing(ring));
             }
 
-            return (backend, [.. backend.Servers.Select(s => One(l with { Address = s.Address }, s))]);
+            return (backend, [.. backend.Servers.Select(s => One(l with { Address = s.Address }, s.Locate))]);
         }
 
         _routes = [new(null, Of(config.GlobalLogs)), .. config.Sections.Select(p => new LogRoute(p, Of(p.Logs))),

@@ -63,8 +63,6 @@ internal sealed class LogTarget(
     /// <summary>The present address of a backend's UDP server, which DNS and the runtime API change.</summary>
     public Func<IPEndPoint?>? Locate { get; init; }
 
-    public OwnAddress? Source { get; init; }
-
     /// <summary>Where that line goes. Null if it is dropped, since no server is up.</summary>
     public LogTarget? For(ReadOnlySpan<byte> line)
     {
@@ -196,7 +194,7 @@ internal sealed class LogTarget(
         string a = config.Address;
         var to = Locate is null ? EndPointOf(a) : Locate();
         int fd = IsUnix ? ControlSocket.ConnectUnixDatagram(ByteText.ToSystem(a.StartsWith('/') ? a : a[5..]))
-            : to is not null ? ControlSocket.ConnectUdp(to, Source) : -1;
+            : to is not null ? ControlSocket.ConnectUdp(to) : -1;
         lock (_connecting)
         {
             _located = fd < 0 ? _located : to;

@@ -9,6 +9,9 @@ public sealed class ServiceLineTests
 
     [Theory]
     [InlineData("stats socket :1 ssl crt missing.pem", "ssl")]
+    [InlineData("stats socket :1 id 0", "id")]
+    [InlineData("peers p\n bind :1 quic-cc-algo cubic\n server me", "quic-cc-algo")]
+    [InlineData("backend b\n mode log\n server s udp@127.0.0.1:2 source 127.0.0.5", "source")]
     [InlineData("stats socket :1 maxconn 3", "maxconn")]
     [InlineData("peers p\n bind :1 accept-proxy\n server me", "accept-proxy")]
     [InlineData("peers p\n bind :1 interface missing0\n server me", "interface missing0")]

@@ -28,7 +28,7 @@ ROWS = {
 }
 RIVAL, NOISE, PLAIN, PROTECTED, SLOW_RIVAL = "HAProxy with keepalived", "noise", "Buoy", "protected", "advert_int 1"
 # The rows of README's table, by their rates.
-HEADLINES = {5000: PLAIN, 1500: PLAIN, 30: PROTECTED, 500: PROTECTED}
+HEADLINES = {5000: PLAIN, 1500: PLAIN, 30: PROTECTED, 500: PLAIN}
 
 
 def at_once(traffic: Traffic) -> int:

@@ -2,10 +2,10 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using System.Numerics;
 using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Links;
 using Buoy.Linux;
 using Buoy.Tls;
 
@@ -212,31 +212,5 @@ internal static class ProxyProtocolWriter
             ? "TCP6" : "TCP4";
         return System.Text.Encoding.ASCII.GetBytes(from is null || to is null ? "PROXY UNKNOWN\r\n"
             : FormattableString.Invariant($"PROXY {family} {from.Address} {to.Address} {from.Port} {to.Port}\r\n"));
-    }
-}
-
-/// <summary>CRC-32C (Castagnoli), RFC 4960 appendix B.</summary>
-internal static class Crc32C
-{
-    /// <summary>The checksum of the parts with that many zero bytes between them.</summary>
-    public static uint Of(ReadOnlySpan<byte> before, int zeros, ReadOnlySpan<byte> after)
-    {
-        uint crc = uint.MaxValue;
-        foreach (byte b in before)
-        {
-            crc = BitOperations.Crc32C(crc, b);
-        }
-
-        for (int i = 0; i < zeros; i++)
-        {
-            crc = BitOperations.Crc32C(crc, (byte)0);
-        }
-
-        foreach (byte b in after)
-        {
-            crc = BitOperations.Crc32C(crc, b);
-        }
-
-        return ~crc;
     }
 }
