@@ -42,6 +42,7 @@ public sealed class Journal(int origin)
 
     /// <summary>An object that a command has changed was also changed in the files.</summary>
     public bool HasEditedObject => Below(KeyOf(VersionsPart))
+        .DistinctBy(static e => e.Key[..(e.Key.LastIndexOf('@') + 1)])
         .CountBy(static e => e.Key[..(e.Key.LastIndexOf(Separator, e.Key.Length - 2) + 1)])
         .Any(static o => o.Value > 1);
 

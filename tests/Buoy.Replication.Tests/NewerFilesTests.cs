@@ -45,6 +45,19 @@ public sealed class NewerFilesTests : IDisposable
     }
 
     [Fact]
+    public void Command_OutlivesAnEarlierEdit_ThatReachesTheStandbyLate()
+    {
+        WriteFile("second");
+        _c.Restart(0);
+        _c.Settle();
+        Assert.Equal(["k first"], Lines(1));
+        _c[0].Run($"set map {_map} k command");
+        Write("second");
+        Assert.Equal(["k command"], Lines(1));
+        Assert.False(_c.Hubs[0][""].HasEditedObject);
+    }
+
+    [Fact]
     public void Commit_ThatAFileHasBeaten_StillNumbersLaterCommands()
     {
         Array.ForEach([$"prepare map {_map}", $"add map @1 {_map} k command", $"commit map @1 {_map}"],

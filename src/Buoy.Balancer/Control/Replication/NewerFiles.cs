@@ -21,11 +21,11 @@ internal sealed class NewerFiles(
     {
         if (SourceOf(change) is { } source && !IsHealth(change.Key))
         {
-            Record(source, source.Version);
+            Record(source);
         }
     }
 
-    /// <summary>The object's file was written after the entry, and its definition there has not always been this one.
+    /// <summary>The object's file was written after the entry, and its definition there has been another one since.
     /// </summary>
     public bool Supersede(Change change, long stamp)
     {
@@ -39,21 +39,33 @@ internal sealed class NewerFiles(
         {
             // A release up to 0.4.0 has made the entry, so only the time can decide. That is no reason to drop
             // what may deny a client, but a renewed certificate must win.
-            Record(source, UnknownVersion);
+            Record(source with { Version = UnknownVersion, ChangedAt = 0 });
         }
 
         Note(change);
-        return isNewer && journal.Below(source.Key).Any(e => e.Key != source.Key + Journal.KeyOf(source.Version));
+
+        // A version that was outdated before the command does not count: its node has only got the files late.
+        return isNewer && ((VersionAt(source, stamp) ?? source.Version) != source.Version
+            || Versions(source).Any(v => v.WrittenAt > stamp && v.Version != source.Version));
     }
 
     private static bool IsList(string key) => key.Split(Journal.Separator) is ["list", ..];
 
     private static bool IsHealth(string key) => key.Split(Journal.Separator) is ["server", _, "health", _];
 
-    private void Record(Source source, string version)
+    private IEnumerable<(string Version, long WrittenAt)> Versions(Source source) =>
+        from entry in journal.Below(source.Key)
+        let words = entry.Key[source.Key.Length..].Split('@', Journal.Separator)
+        select (words[0], long.TryParse(words.ElementAtOrDefault(1), out long at) ? at : 0);
+
+    private string? VersionAt(Source source, long time) =>
+        Versions(source).Where(v => v.WrittenAt <= time).OrderBy(static v => v.WrittenAt).LastOrDefault().Version;
+
+    private void Record(Source source)
     {
-        string key = source.Key + Journal.KeyOf(version);
-        if (journal[key] is null)
+        string key = source.Key + Journal.KeyOf($"{source.Version}@{source.ChangedAt}");
+        bool isEdit = VersionAt(source, source.ChangedAt) is { } before && before != source.Version;
+        if (journal[key] is null && (isEdit || !Versions(source).Any()))
         {
             // With the earliest stamp since the last reload, a new process gets it before any command.
             mark(key, (journal[""]?.Stamp ?? 0) + 1);
@@ -80,7 +92,7 @@ internal sealed class NewerFiles(
     }
 
     /// <summary>Where an object is defined.</summary>
-    /// <param name="Key">Below it the journal has each version that a process has loaded since the first command.
-    /// </param>
+    /// <param name="Key">Below it the journal has each version that a process has loaded since the first command,
+    /// with the time of its file.</param>
     private sealed record Source(string Key, string Version, long ChangedAt, bool IsOwnFile = false);
 }
