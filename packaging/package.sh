@@ -10,7 +10,7 @@ while [ $# -gt 0 ]; do
   case "$1" in
   --version) version="${2:?--version wants a version}"; shift 2 ;;
   --arch) target="${2:?--arch wants amd64 or arm64}"; shift 2 ;;
-  --fast) pack=(-Zgzip -z1) level=1; shift ;;
+  --fast) pack=(-Znone) level=1; shift ;;
   --out) out="${2:?--out wants a folder}"; shift 2 ;;
   *) echo "unknown option $1; usage: ./buoy package [--version VERSION] [--arch amd64|arm64] [--out DIR] [--fast]" >&2; exit 2 ;;
   esac

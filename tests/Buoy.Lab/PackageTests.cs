@@ -130,7 +130,10 @@ public sealed class PackageTests
 
     private static string[] Make(string folder)
     {
-        string program = LabCluster.Binary();
+        // To compress the real symbols would take half of the time.
+        string program = Path.Combine(Directory.CreateDirectory(Path.Combine(folder, "program")).FullName, "buoy");
+        File.Copy(LabCluster.Binary(), program);
+        File.WriteAllText(program + ".dbg", "symbols");
         _ = Buoy.Tests.SharedData.RequireProgram("dpkg-deb");
         _ = Buoy.Tests.SharedData.RequireProgram("rpmbuild");
         string script = Path.Combine(Buoy.Tests.SharedData.Repository, "packaging", "package.sh");
