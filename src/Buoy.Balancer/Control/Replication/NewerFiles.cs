@@ -45,8 +45,8 @@ internal sealed class NewerFiles(
         Note(change);
 
         // A version that was outdated before the command does not count: its node has only got the files late.
-        return isNewer && ((VersionAt(source, stamp) ?? source.Version) != source.Version
-            || Versions(source).Any(v => v.WrittenAt > stamp && v.Version != source.Version));
+        return isNewer && (Versions(source).Any(v => v.WrittenAt > stamp && v.Version != source.Version)
+            || (VersionAt(source, stamp) ?? source.Version) != source.Version);
     }
 
     private static bool IsList(string key) => key.Split(Journal.Separator) is ["list", ..];
@@ -64,8 +64,8 @@ internal sealed class NewerFiles(
     private void Record(Source source)
     {
         string key = source.Key + Journal.KeyOf($"{source.Version}@{source.ChangedAt}");
-        bool isEdit = VersionAt(source, source.ChangedAt) is { } before && before != source.Version;
-        if (journal[key] is null && (isEdit || !Versions(source).Any()))
+        if (journal[key] is null && (!Versions(source).Any()
+            || (VersionAt(source, source.ChangedAt) ?? source.Version) != source.Version))
         {
             // With the earliest stamp since the last reload, a new process gets it before any command.
             mark(key, (journal[""]?.Stamp ?? 0) + 1);
