@@ -19,7 +19,7 @@ internal static unsafe class ListenerSocket
     /// <summary>A non-blocking descriptor, or -1 and the message.</summary>
     /// <param name="backlog">Used unless the line has its own; null opens a UDP socket.</param>
     /// <param name="sharesPort">The next process can bind while this one still listens.</param>
-    /// <param name="tune">Sets the section's options on a new IP socket, before a client can reach it.</param>
+    /// <param name="tune">Sets the section's options before the socket listens.</param>
     public static int Open(
         ListenerConfig bind, int? backlog, out string error, bool sharesPort = true, Action<int>? tune = null)
     {
@@ -31,6 +31,9 @@ internal static unsafe class ListenerSocket
             {
                 return Fail(-1, "cannot use inherited socket", $"fd@{inherited}", out error);
             }
+
+            tune?.Invoke(inherited);
+            SetLineOptions(inherited, bind);
 
             // The parent may only have bound it. A socket pair refuses this call, and needs none.
             _ = backlog is { } first && !IsListening(inherited) && Listen(inherited, bind, first);
@@ -64,17 +67,7 @@ internal static unsafe class ListenerSocket
     /// <summary>Sets the line's TCP options, which accepted sockets inherit, and listens.</summary>
     public static bool Listen(int fd, ListenerConfig bind, int backlog)
     {
-        Set(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, bind.DeferAccept ? DeferSeconds : 0);
-        if (bind.Mss is { } mss)
-        {
-            Set(fd, IPPROTO_TCP, TCP_MAXSEG, mss < 0 ? Get(fd, IPPROTO_TCP, TCP_MAXSEG) + mss : mss);
-        }
-
-        if (bind.TcpUserTimeout is { } timeout)
-        {
-            Set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, timeout);
-        }
-
+        SetLineOptions(fd, bind);
         if (bind.TcpFastOpen)
         {
             Set(fd, IPPROTO_TCP, TCP_FASTOPEN, backlog);
@@ -84,6 +77,16 @@ internal static unsafe class ListenerSocket
     }
 
     public static bool IsListening(int fd) => Get(fd, SOL_SOCKET, AcceptsConnections) != 0;
+
+    /// <summary>Clears what the line had before a reload, but not what a parent has set.</summary>
+    private static void SetLineOptions(int fd, ListenerConfig bind)
+    {
+        Put(TCP_DEFER_ACCEPT, bind.DeferAccept ? DeferSeconds : 0);
+        Put(TCP_MAXSEG, bind.Mss ?? 0);
+        Put(TCP_USER_TIMEOUT, bind.TcpUserTimeout ?? 0);
+
+        void Put(int name, int value) => _ = value > 0 || bind.Fd is null ? Set(fd, IPPROTO_TCP, name, value) : 0;
+    }
 
     /// <summary>Sets the options that decide what a socket may bind to. Gives what has failed, or null.</summary>
     private static string? PrepareAddress(int fd, ListenerConfig bind, IPEndPoint end)

@@ -231,6 +231,9 @@ internal static class BindParser
                 int backlog = context.Number(value);
                 return backlog >= 0 ? bind with { Backlog = backlog > 0 ? backlog : null }
                     : throw new ConfigurationException($"{head} : 'backlog' : invalid value {backlog}, must be > 0");
+            case "mss" when Units.Atoi(value) is < 0 and >= -65535:
+                context.Ignored($"mss {value}", "give the size itself, not its distance from the client's");
+                return bind;
             case "mss":
                 int mss = context.Number(value);
                 return Math.Abs(mss) is >= 1 and <= 65535 ? bind with { Mss = mss } : throw new ConfigurationException(

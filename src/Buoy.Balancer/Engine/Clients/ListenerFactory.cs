@@ -108,9 +108,15 @@ internal static unsafe class ListenerFactory
     private static void Tune(int fd, BalancerConfig config, BindConfig bind)
     {
         Set(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-        KeepAlive(fd, config.Proxies[bind.Proxy].TcpKeepAliveClient, config.Proxies[bind.Proxy].ClientKeepAlive);
         Buffers(fd, config.Global.Tuning.ClientReceive, config.Global.Tuning.ClientSend);
-        Linger(fd, config.Proxies[bind.Proxy].NoLinger);
+        var proxy = config.Proxies[bind.Proxy];
+        Linger(fd, proxy.NoLinger);
+
+        // An inherited socket keeps what its unit's KeepAlive= has set.
+        if (bind.Fd is null || proxy.TcpKeepAliveClient)
+        {
+            KeepAlive(fd, proxy.TcpKeepAliveClient, proxy.ClientKeepAlive);
+        }
     }
 
     /// <summary>A socket of <c>dgram-bind</c>, or -1 and the message.</summary>

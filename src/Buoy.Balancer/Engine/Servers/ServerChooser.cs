@@ -292,7 +292,7 @@ internal sealed unsafe class ServerChooser
     /// <summary>Is a server to be chosen anew for this retry?</summary>
     public bool Redispatches(Stream* c, ProxyConfig proxy)
     {
-        if (proxy.Redispatch == 0)
+        if (proxy.Redispatch == 0 || _streams.Of(c) is { ForcePersist: true })
         {
             return false;
         }

@@ -27,11 +27,8 @@ internal sealed unsafe class AddressAction(SampleExpression expression, bool sou
         var b = (byte*)&address;
         if (port)
         {
-            if (*(ushort*)b is AF_INET or AF_INET6)
-            {
-                b[2] = (byte)(sample.Integer >> 8);
-                b[3] = (byte)sample.Integer;
-            }
+            _ = *(ushort*)b is AF_INET or AF_INET6 ? 0 : Sockets.Write(System.Net.IPAddress.Any, 0, &address);
+            (b[2], b[3]) = ((byte)(sample.Integer >> 8), (byte)sample.Integer);
         }
         else
         {

@@ -69,7 +69,7 @@ internal static unsafe class KernelFetches
     private static string? CheckUnit(SampleArguments arguments, SampleContext context) =>
         arguments[0]?.Text is null or "" or "ms" or "us" ? null : $"expects 'us' or 'ms', got '{arguments[0]!.Text}'";
 
-    /// <summary>An address is local where a socket can be bound to it; those of Unix sockets always are.</summary>
+    /// <summary>An address is local if it reaches itself. With ip_nonlocal_bind, any can be bound.</summary>
     private static bool IsLocal(in SocketAddressBytes address, ref Sample sample)
     {
         bool local = true;
@@ -79,7 +79,12 @@ internal static unsafe class KernelFetches
             var own = address;
             ((byte*)&own)[2] = ((byte*)&own)[3] = 0;
             int fd = socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-            local = fd >= 0 && bind(fd, &own, (uint)sizeof(SocketAddressBytes)) == 0;
+            var (chosen, size) = (own, (uint)sizeof(SocketAddressBytes));
+
+            // IPv4 has no route from a foreign source. IPv6 has, so there the kernel must choose the source.
+            bool isV4 = family == AF_INET || Sockets.Bytes(&own) is [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 255, 255, ..];
+            local = fd >= 0 && (!isV4 || bind(fd, &own, size) == 0) && connect(fd, &own, size) == 0
+                && getsockname(fd, &chosen, &size) == 0 && Sockets.Bytes(&chosen).SequenceEqual(Sockets.Bytes(&own));
             _ = fd >= 0 ? close(fd) : 0;
         }
 
