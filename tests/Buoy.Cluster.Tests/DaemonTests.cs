@@ -133,6 +133,7 @@ public sealed partial class DaemonTests : IDisposable
     /// <summary>Runs a daemon on a thread of its own, the body with its socket, then stops it in order.</summary>
     private void WithDaemon(Action body, Network.Floating.AddressNode? early = null)
     {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "to stop the daemon needs root");
         int status = -1;
         using var ready = new ManualResetEventSlim();
         var thread = new Thread(() => status = ClusterDaemon.Run(

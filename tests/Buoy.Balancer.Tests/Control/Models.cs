@@ -23,7 +23,8 @@ internal sealed class ModelBuilder(string log, string socket)
 
     public ModelBuilder Socket(string path, string level)
     {
-        _sockets.Add(new() { Text = path, UnixPath = path, Level = level, UnixMode = 0x180, Place = Here });
+        int? fd = path.Split('@') is ["fd", var number] ? int.Parse(number, provider: null) : null;
+        _sockets.Add(new() { Text = path, UnixPath = path, Fd = fd, Level = level, UnixMode = 0x180, Place = Here });
         return this;
     }
 

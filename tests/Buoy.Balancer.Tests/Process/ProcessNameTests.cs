@@ -18,6 +18,7 @@ public sealed class ProcessNameTests
     [InlineData("-db")]
     public void Processes_StartedAsHaproxy_AreCalledHaproxy(string mode)
     {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "chroot needs root");
         using var s = Stage.Ours();
         string pidFile = Path.Combine(s.Folder, "pid");
         var info = s.AsHaproxy([.. mode.Split(' '), "-f", s.Config, "-p", pidFile]);

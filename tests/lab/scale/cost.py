@@ -106,7 +106,7 @@ def report(title: str, sides: dict[str, Side]) -> None:
         row = title + ("" if traffic.port == HTTP else ", protected" if name == PROTECTED else ", unprotected")
         for column, values in {"CPU time": ratios, "its noise": sides[NOISE].ratios(rival), "tail": [tail],
                                "the tail's noise": [sides[NOISE].slowest_ms(part) / rival.slowest_ms(part)],
-                               "failed requests": [len(side.result.failed)]}.items():
+                               "failed requests": [float(len(side.result.failed))]}.items():
             record("pair", row, column, values)
         for column, shown in ((RIVAL, rival), (PLAIN, side)) if HEADLINES.get(traffic.per_second) == name else ():
             record("cost", f"{row}, % of a core", column, shown.percents)
