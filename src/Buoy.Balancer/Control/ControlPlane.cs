@@ -97,6 +97,10 @@ public sealed partial class ControlPlane : IDisposable
         _client = new Outbound.OutboundClient(_loop, state);
         state.Config.Certificates.Register(() => state.Config.Proxies.SelectMany(static p => p.Servers)
             .Select(s => s.Tls.AsClient() with { Renewed = () => state.Servers.RetireConnections(s.Index) }));
+
+        // A deleted server's CA file stays known, for the server that takes its place.
+        state.Config.Certificates.Register(
+            () => state.Config.Servers.Select(static s => s.Tls.AsClient() with { Context = null }));
         Acme = new Balancer.Acme.AcmeService(_loop, state, _client);
         Statuses = new Outbound.StatusUpdates(state.Config, _client, text => _logs.Message(-1, level: 5, text));
         _operations = new ServerOperations(

@@ -139,9 +139,9 @@ internal static class BindParser
                 IsSocketPair = a.IsSocketPair,
                 Text = port == a.Port && last == a.Port ? text : $"{a.Host}:{port}",
                 EndPoint = a.Address is null ? null : new IPEndPoint(a.Address, port),
-                UnixMode = a.UnixPath is null ? null : line.UnixMode ?? context.UnixBind.Mode,
-                UnixUser = a.UnixPath is null ? null : line.UnixUser ?? context.UnixBind.User,
-                UnixGroup = a.UnixPath is null ? null : line.UnixGroup ?? context.UnixBind.Group,
+                UnixMode = a.UnixPath is null ? null : context.UnixBind.Mode,
+                UnixUser = a.UnixPath is null ? null : context.UnixBind.User,
+                UnixGroup = a.UnixPath is null ? null : context.UnixBind.Group,
             };
         }
     }

@@ -17,38 +17,47 @@ internal sealed class ServiceLines(LoadingContext context)
 {
     private readonly List<(LinkTls Link, ProxyBuilder Line)> _encrypted = [];
 
+    private BindConfig Blank => new() { Text = "", Place = context.Place };
+
     private delegate T OptionParser<T>(T line, ref int i);
 
     /// <param name="head">What messages begin with.</param>
     public List<BindConfig> Bind(LineKind kind, string section, string text, IEnumerable<string> options, string head)
     {
         string[] words = ["bind", text, .. options];
-        var (line, holder) = (BindOptions(kind, words[2..], head), Holder(section));
-        try
+        var (isUdp, holder) = (kind == LineKind.Datagrams, Holder(section));
+        var binds = Named(() => text.Split(',', StringSplitOptions.RemoveEmptyEntries).DefaultIfEmpty("")
+            .SelectMany(one => BindParser.Addresses(context, Blank, isUdp ? AsTcp(one) : one)
+                .Select(b => b.IsSocketPair || (isUdp && b.UnixPath is not null)
+                    ? throw new ConfigurationException($"the address '{text}' is not supported yet here")
+                    : isUdp ? b with { Text = one } : b)).ToList())
+            .ConvertAll(address => BindOptions(kind, words[2..], head, address));
+        if (binds[0].Tls is not { IsOn: true })
         {
-            if (line.Tls is { IsOn: true })
-            {
-                holder.Binds.Add(With(words, () => BindParser.WithCertificates(context, line with { Text = text })));
-                _encrypted.Add((new LinkTls(), holder));
-                line = line with { LinkTls = _encrypted[^1].Link };
-            }
-
-            bool isUdp = kind == LineKind.Datagrams;
-            List<BindConfig> binds = [.. text.Split(',', StringSplitOptions.RemoveEmptyEntries).DefaultIfEmpty("")
-                .SelectMany(one => BindParser.Addresses(context, line, isUdp ? AsTcp(one) : one)
-                    .Select(b => isUdp ? b with { Text = one } : b))];
-            return binds.Exists(b => b.IsSocketPair || (isUdp && b.UnixPath is not null))
-                ? throw new ConfigurationException($"the address '{text}' is not supported yet here") : binds;
+            return binds;
         }
-        catch (ConfigurationException e)
+
+        var line = binds[0] with { Text = text };
+        holder.Binds.Add(Named(() => With(words, () => BindParser.WithCertificates(context, line))));
+        _encrypted.Add((new LinkTls(), holder));
+        return binds.ConvertAll(b => b with { LinkTls = _encrypted[^1].Link });
+
+        T Named<T>(Func<T> read)
         {
-            throw new ConfigurationException($"{head.Split(" in section")[0]} : {e.Message}");
+            try
+            {
+                return read();
+            }
+            catch (ConfigurationException e)
+            {
+                throw new ConfigurationException($"{head.Split(" in section")[0]} : {e.Message}");
+            }
         }
     }
 
-    public BindConfig BindOptions(LineKind kind, IEnumerable<string> options, string head)
+    public BindConfig BindOptions(LineKind kind, IEnumerable<string> options, string head, BindConfig? address = null)
     {
-        var line = Read(kind, Keywords.Bind, options, new BindConfig { Text = "", Place = context.Place },
+        var line = Read(kind, Keywords.Bind, options, address ?? Blank,
             (bind, ref i) => BindParser.Option(context, bind, ref i, head));
         return line.Level is "user" or "operator" or "admin" ? line : throw new ConfigurationException(
             $"{head} : 'level' only supports 'user', 'operator', and 'admin' (got '{line.Level}')");

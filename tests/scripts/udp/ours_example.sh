@@ -37,8 +37,8 @@ for f in bad incomplete; do "$HAPROXY" -c -f $f 2>&1 | grep -o "\[$f:.*"; done
 #> DOWN DOWN x x
 #> a line
 #> [bad:2] : 'bind' does not apply in a 'udp-lb' section; use 'dgram-bind'.
-#> [bad:3] : 'dgram-bind' : 'tcp@:53' is no UDP address
-#> [bad:4] : 'dgram-bind' : expected 'transparent', 'v4v6', 'v6only' or 'interface NAME' but got 'ssl'.
+#> [bad:3] : 'dgram-bind' : stream-type address not acceptable in 'tcp@:53'
+#> [bad:4] : 'ssl' is not supported yet for 'dgram-bind'
 #> [bad:5] : 'proxy-requests' expects one number, 0 or more, but got 'many'.
 #> [bad:6] : 'balance uri' does not apply in a 'udp-lb' section.
 #> [bad:7] : 'tcp-request' does not apply in a 'udp-lb' section.
