@@ -22,14 +22,16 @@ public sealed class ReplicaProperties
     /// BUOY_SEED_FROM with which to begin.
     /// </summary>
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void RandomLife_OfThreeNodes_ReplicasAreEqualAndAtRest(bool realScheduler)
+    [InlineData(false, 0, 3)]
+    [InlineData(false, 1, 3)]
+    [InlineData(false, 2, 3)]
+    [InlineData(true, 0, 1)]
+    public void RandomLife_OfThreeNodes_ReplicasAreEqualAndAtRest(bool realScheduler, int part, int parts)
     {
         int from = Number("BUOY_SEED_FROM", 0);
         // The real scheduler takes fifty times as long as the scripted one.
         int count = Number("BUOY_SEEDS", realScheduler ? 100 : 400);
-        for (int seed = from; seed < from + count; seed++)
+        for (int seed = from + part; seed < from + count; seed += parts)
         {
             var steps = Lives.Generate(new PCG(7, (ulong)seed), null, out _);
             if (Failure(steps, realScheduler) is { } failure)

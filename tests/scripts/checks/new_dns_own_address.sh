@@ -1,14 +1,15 @@
 # Names are still resolved after the machine's own address has changed.
 # shellcheck shell=bash
 cat >dns.py <<'P'
-import socket
+import contextlib, socket
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); s.bind(("192.0.2.53", 5353))
 while True:
     query, client = s.recvfrom(512)
     question = query[12:query.index(0, 12) + 5]
     records = [b"\xc0\x0c\0\1\0\1\0\0\0\1\0\4" + socket.inet_aton(a) for a in open("addresses").read().split()]
     head = query[:2] + b"\x81\x80\0\1\0" + bytes([len(records), 0, 0, 0, 0])
-    s.sendto(head + question + b"".join(records), client)
+    with contextlib.suppress(OSError):  # The query may be from the address that has just gone.
+        s.sendto(head + question + b"".join(records), client)
 P
 publish() { echo "$@" >next; mv next addresses; }
 at() { api show servers state b | grep -qF " $1 2 0 "; }
