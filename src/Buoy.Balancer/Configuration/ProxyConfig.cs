@@ -146,12 +146,6 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     /// <summary>option originalto: as <see cref="ForwardFor"/>, of the address that the client connected to.</summary>
     public ForwardForConfig? OriginalTo { get; init; }
 
-    /// <summary>Clients whose addresses are not told: they count for a frontend in TCP mode, too.</summary>
-    public AddressNetwork? ForwardForExcept { get; init; }
-
-    /// <inheritdoc cref="ForwardForExcept"/>
-    public AddressNetwork? OriginalToExcept { get; init; }
-
     /// <summary>http-send-name-header: the field that tells the server its name; null = none.</summary>
     public string? SendNameHeader { get; init; }
 

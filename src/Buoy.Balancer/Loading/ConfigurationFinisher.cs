@@ -378,7 +378,7 @@ internal sealed class ConfigurationFinisher(
 
         foreach (string option in (string[])["forwardfor", "originalto"])
         {
-            if ((option == "forwardfor" ? s.ForwardFor : s.OriginalTo) is not null)
+            if ((option == "forwardfor" ? s.ForwardFor : s.OriginalTo) is not null && !_byName.MaySeeHttp(proxy))
             {
                 context.Add(Severity.Warning,
                     $"config : 'option {option}' ignored for {proxy.TypeName} '{proxy.Name}' as it "

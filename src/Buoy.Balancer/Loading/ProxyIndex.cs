@@ -1,3 +1,5 @@
+using Buoy.Balancer.Configuration;
+
 namespace Buoy.Balancer.Loading;
 
 /// <summary>Sections by name. A frontend and a backend may share one; a listen section is both.</summary>
@@ -29,6 +31,16 @@ internal sealed class ProxyIndex
         (var f, null) => f,
         var (f, b) => f.Index < b.Index ? f : b,
     };
+
+    /// <summary>A TCP frontend's HTTP rules apply once a rule or the backend has changed the mode.</summary>
+    public bool MaySeeHttp(ProxyBuilder proxy)
+    {
+        var s = proxy.Settings;
+        return s.Mode == ProxyMode.Http || s.Rules.SwitchesMode || (proxy.HasFrontend
+            && (IsHttp(s.DefaultBackend) || s.Rules.Backends.Any(r => r.Format is not null || IsHttp(r.Name))));
+
+        bool IsHttp(string? name) => name is not null && Backend(name)?.Settings.Mode == ProxyMode.Http;
+    }
 
     /// <summary>Of several of the same name the first counts.</summary>
     public void Add(ProxyBuilder proxy)

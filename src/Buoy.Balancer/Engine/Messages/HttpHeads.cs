@@ -50,8 +50,7 @@ internal sealed unsafe class HttpHeads(
 
         if ((backend.OriginalTo ?? frontend.OriginalTo) is { } original && _destinations.Of(c) is { } destination)
         {
-            WriteAddress(ref w, original, frontend.OriginalTo, frontend.OriginalToExcept,
-                destination.Address.GetAddressBytes());
+            WriteAddress(ref w, original, frontend.OriginalTo, destination.Address.GetAddressBytes());
         }
 
         if (_head.Close && _streams.Of(c) is not null)
@@ -114,20 +113,18 @@ internal sealed unsafe class HttpHeads(
     {
         if (Sockets.Bytes(&c->Address) is [_, ..] client)
         {
-            WriteAddress(ref w, forward, frontend.ForwardFor, frontend.ForwardForExcept, client);
+            WriteAddress(ref w, forward, frontend.ForwardFor, client);
         }
     }
 
     /// <param name="w">The head.</param>
     /// <param name="forward">The backend's option, else the frontend's.</param>
-    /// <param name="first">The frontend's: if-none holds where both say so.</param>
-    /// <param name="except">What the frontend leaves out, besides what <paramref name="forward"/> does.</param>
+    /// <param name="first">The frontend's: its exception applies too, and if-none holds where both say so.</param>
     /// <param name="address">What is told.</param>
     private void WriteAddress(
-        ref HeadWriter w, ForwardForConfig forward, ForwardForConfig? first, AddressNetwork? except,
-        ReadOnlySpan<byte> address)
+        ref HeadWriter w, ForwardForConfig forward, ForwardForConfig? first, ReadOnlySpan<byte> address)
     {
-        if (forward.Except?.Contains(address) == true || except?.Contains(address) == true)
+        if (forward.Except?.Contains(address) == true || first?.Except?.Contains(address) == true)
         {
             return;
         }

@@ -35,7 +35,7 @@ internal sealed class RuleFinisher(
 
         foreach (var proxy in proxies)
         {
-            Mode(context, proxy);
+            WarnOfHttpRules(proxy);
             Backends(proxy);
             Servers(proxy);
             ErrorGroups(proxy);
@@ -52,10 +52,10 @@ internal sealed class RuleFinisher(
         }
     }
 
-    private static void Mode(LoadingContext context, ProxyBuilder proxy)
+    private void WarnOfHttpRules(ProxyBuilder proxy)
     {
         var r = proxy.Settings.Rules;
-        if (proxy.Settings.Mode == ProxyMode.Http)
+        if (_byName.MaySeeHttp(proxy))
         {
             return;
         }
@@ -70,7 +70,7 @@ internal sealed class RuleFinisher(
             ("http-request", r.Request.Count), ("http-response", r.Response.Count),
             ("http-after-response", r.AfterResponse.Count), ("redirect", r.Redirect.Count)])
         {
-            if (count > 0 && !r.SwitchesMode)
+            if (count > 0)
             {
                 context.Add(Severity.Warning,
                     $"config : '{name}' rules ignored for {proxy.TypeName} '{proxy.Name}' as they "
