@@ -79,6 +79,11 @@ internal sealed class PeersParser(LoadingContext context, string name)
             case "default-bind":
                 _ = context.Lines.BindOptions(LineKind.PeersBind, context.Words.Skip(1), Head);
                 _bindDefaults.AddRange(context.Words.Skip(1));
+                if (_hasBind || _own is not null)
+                {
+                    context.Ignored("default-bind", "it must stand before the line with the local address");
+                }
+
                 break;
             case "default-server":
                 _ = context.Lines.ServerOptions(LineKind.Peer, name, "", context.Words.Skip(1));

@@ -37,6 +37,7 @@ public sealed class IgnoredKeywordTests
     [InlineData("global\n stats calculate-max-counters off", "stats calculate-max-counters")]
     [InlineData("option use-small-buffers", "use-small-buffers")]
     [InlineData("bind :2 ktls on", "ktls")]
+    [InlineData("peers p\n disabled\n bind :2\n default-bind backlog 5", "default-bind")]
     [InlineData("http-request set-header a %[term_events]", "term_events")]
     public void Line_WithoutItsEffect_LoadsWithOneWarning(string line, string named)
     {
@@ -55,6 +56,7 @@ public sealed class IgnoredKeywordTests
     [InlineData("global\n tune.quic.listen off\n tune.quic.fe.max-idle-timeout 10s\n tune.lua.openlibs none")]
     [InlineData("acme a\n directory http://127.0.0.1:1\n eab-key-id /dev/null\n eab-mac-key /dev/null")]
     [InlineData("quic-initial reject")]
+    [InlineData("frontend t\n mode tcp\n bind :2\n option forwardfor\n http-request deny\n use_backend %[src]")]
     [InlineData("server s ${BUOY_UNSET}:${BUOY_UNSET} check")]
     [InlineData("unique-id-format %[be_name]")]
     [InlineData("http-request redirect location %[hdr(to)] ignore-empty\n http-request return status 200")]

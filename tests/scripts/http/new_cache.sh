@@ -22,6 +22,7 @@ n=0
 for origin in http://a http://b '' http://a http://b ''; do ask $((++n)) max-age=600 "$origin" page; done | xargs
 for n in 1 2; do ask $n max-age=0,s-maxage=600 http://a shared; done | xargs
 for n in 1 2; do ask $n max-age=0 http://a stale; done | xargs
+for age in max-age s-maxage; do for n in 1 2; do ask $n $age=0,$age=600 http://a $age; done; done | xargs
 ask 1 max-age=2 http://a brief
 has_expired() { [ "$(ask 2 max-age=2 http://a brief)" = 2 ]; }
 until_true has_expired
@@ -29,4 +30,5 @@ finish
 #> 1 2 3 1 2 3
 #> 1 1
 #> 1 2
+#> 1 2 1 2
 #> 1

@@ -37,6 +37,20 @@ internal static class Base64Text
             return -1;
         }
 
+        // Any group of four may end in padding.
+        int n = 0;
+        while (!url && text.IndexOf((byte)'=') is >= 0 and var at && (at | 3) + 1 is var end && end < text.Length)
+        {
+            int part = Decode(text[..end], into[n..], url);
+            if (part < 0)
+            {
+                return -1;
+            }
+
+            n += part;
+            text = text[end..];
+        }
+
         int pad = 0;
         while (pad < 2 && pad < text.Length && text[text.Length - 1 - pad] == '=')
         {
@@ -51,7 +65,6 @@ internal static class Base64Text
             return -1;
         }
 
-        int n = 0;
         int bits = 0;
         for (int i = 0; i < text.Length; i++)
         {

@@ -54,8 +54,9 @@ internal static class Freshness
                     return false;
                 }
 
-                shared = Seconds(token, "s-maxage="u8) ?? shared;
-                plain = Seconds(token, "max-age="u8) ?? plain;
+                // Of conflicting values, 0 forbids reuse wherever it stands (RFC 9111, 4.2.1).
+                shared = shared == 0 ? 0 : Seconds(token, "s-maxage="u8) ?? shared;
+                plain = plain == 0 ? 0 : Seconds(token, "max-age="u8) ?? plain;
             }
         }
 

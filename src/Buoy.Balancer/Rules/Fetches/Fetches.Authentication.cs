@@ -66,8 +66,16 @@ internal static unsafe class AuthenticationFetches
 
         var encoded = value[scheme..].Trim((byte)' ');
         byte* p = scope.Temporary.Take(Math.Max(4, encoded.Length));
-        if (p == null || Base64.DecodeFromUtf8(encoded, new Span<byte>(p, encoded.Length), out _, out int n)
-            != System.Buffers.OperationStatus.Done)
+        if (p == null)
+        {
+            return false;
+        }
+
+        // A deny rule must see whatever a lenient server decodes. The first decoder takes spare bits and inner
+        // padding, and the second takes blanks.
+        var decoded = new Span<byte>(p, encoded.Length);
+        int n = Base64Text.Decode(encoded, decoded, url: false);
+        if (n < 0 && Base64.DecodeFromUtf8(encoded, decoded, out _, out n) != System.Buffers.OperationStatus.Done)
         {
             return false;
         }
