@@ -1,5 +1,5 @@
 """
-Runs benchmarks and writes their tables into docs/figures.md and README.md. All of them take about 30 minutes, and need
+Runs benchmarks and writes their tables into docs/figures.md and README.md. All of them take about 45 minutes, and need
 root and a machine that does nothing else.
 """
 import argparse

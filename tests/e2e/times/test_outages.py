@@ -17,14 +17,16 @@ from lab.system import now, require, until
 pytestmark = pytest.mark.prepare(call=container.debian)
 LIMITS = {"example/move": OUTAGE_WHEN_PLANNED, "example/powercut": OUTAGE, "witness/powercut": OUTAGE_WITH_WITNESS,
           "example/kill-balancer": OUTAGE}
-TITLES = {"example/move": "a planned move", "example/powercut": "a power cut",
-          "witness/powercut": "a power cut, with a witness", "example/kill-balancer": "the balancer is killed"}
+# The manual takes the plain power cut from the chart, which has the rivals too.
+TITLES = {"example/move": "a planned move", "witness/powercut": "a power cut, with a witness",
+          "example/kill-balancer": "the balancer is killed"}
 ROUNDS = 5
 # A node that has just joined takes over early only when it knows its neighbours and has the witness's vote.
 WARM_UP = 3.5
 
 
 def outage(site, event):
+    """What the client saw, and the least that this proves."""
     site.start_client()
     time.sleep(WARM_UP if event.fault == "powercut" else 1)
     require(30, lambda: "a failover would work" in site.active.attempt("buoy status")[1], "a standby is ready")
@@ -39,7 +41,7 @@ def outage(site, event):
     figures = measure(seen, began, site.configuration.protects, 0)
     assert not figures.wrong_bytes and (event.kind == "crash" or not figures.failed), figures
     # The client sees each end of an outage up to one interval off.
-    return max(0, figures.outage - 2 * seen.interval)
+    return figures.outage, max(0, figures.outage - 2 * seen.interval)
 
 
 @pytest.mark.parametrize("name", LIMITS)
@@ -50,8 +52,9 @@ def test_median(name, record_property):
         if event == "kill-balancer":
             # Each round is a restart in place. By default the third within a minute would move the floating IP.
             site.nodes[0].shell("crm_attribute --type rsc_defaults --name migration-threshold --update INFINITY")
-        outages = [outage(site, EVENTS[event]) for _ in range(ROUNDS)]
-        record("outages", TITLES[name], "outage, s", outages)
+        seen, outages = zip(*(outage(site, EVENTS[event]) for _ in range(ROUNDS)))
+        if name in TITLES:
+            record("outages", TITLES[name], "outage, s", seen)
         predicted = prediction(site.next_to(site.active).attempt("buoy check")[1], EVENTS[event])
         median, limit = statistics.median(outages), min(LIMITS[name], predicted or NO_SERVICE)
         figures = f"median {median:.2f} s ({min(outages):.2f} to {max(outages):.2f}), limit {limit} s"
