@@ -71,8 +71,8 @@ internal static unsafe class AuthenticationFetches
             return false;
         }
 
-        // A deny rule must see whatever a lenient server decodes. The first decoder takes spare bits and inner
-        // padding, and the second takes blanks.
+        // A deny rule must not miss these spellings. The first decoder takes spare bits and inner padding, as HAProxy
+        // does, and the second takes blanks.
         var decoded = new Span<byte>(p, encoded.Length);
         int n = Base64Text.Decode(encoded, decoded, url: false);
         if (n < 0 && Base64.DecodeFromUtf8(encoded, decoded, out _, out n) != System.Buffers.OperationStatus.Done)
