@@ -89,18 +89,32 @@ public static class SmokeTests
 
         public void Dispose() => Directory.Delete(_state, recursive: true);
 
-        [Fact]
-        public void Partition_WithAWitness_OneNodeHasQuorumAndServes()
+        /// <summary>A new witness grants nothing for a token, so either node may win if both reach it.</summary>
+        [Theory]
+        [InlineData(false)]
+        [InlineData(true)]
+        public void Partition_WithAWitness_OneNodeHasQuorumAndServes(bool activeLoses)
         {
             using var c = new SmokeCluster();
             WitnessTests.Begin(c.Lab, _state);
+            var net = c.World.Network;
+            var client = c.World.StartInHost(
+                "client", ["bash", "-c", $"exec 3<>/dev/tcp/{net.Vip}/{net.Port} && echo connected && read"]);
+            Assert.Equal("connected", client.StandardOutput.ReadLine());
+            if (activeLoses)
+            {
+                c.World.InNode(c.Active, ["ip", "route", "add", "blackhole", net.Dns]).Require("route");
+            }
+
             c.World.Split(true);
             c.Await(() => c.World.Nodes.All(n => c.Lab.Online(n).Length == 1), "each node is alone");
             string[] quorate = [];
             c.Await(() => (quorate = [.. c.World.Nodes.Where(
                 n => c.Lab.Status(n).Contains("partition with quorum", StringComparison.Ordinal))]).Length == 1,
                 "one node has quorum");
-            c.AwaitServedBy(quorate);
+
+            // A node without quorum keeps the floating IP for its open connections, but must not answer for it.
+            c.AwaitServedBy(c.Answering, quorate);
         }
     }
 }

@@ -52,10 +52,31 @@ internal sealed class SmokeCluster : IDisposable
     /// Waits until one of the nodes runs both resources and alone has the floating IP, and a new request is answered.
     /// </summary>
     /// <returns>That node.</returns>
-    public string AwaitServedBy(params IReadOnlyList<string> nodes)
+    public string AwaitServedBy(params IReadOnlyList<string> nodes) => AwaitServedBy(World.Holders, nodes);
+
+    /// <summary>The nodes that answer the client's ARP request for the floating IP.</summary>
+    public IReadOnlyList<string> Answering()
+    {
+        string[] macs = World.InHost("client", ["python3", "-c", """
+            import select, socket, sys, time
+            s = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(0x806))
+            s.bind(("eth0", 0x806))
+            address = socket.inet_aton(sys.argv[1])
+            request = bytes.fromhex("0001080006040001") + s.getsockname()[4] + bytes(10) + address
+            s.sendto(request, ("eth0", 0x806, 0, 0, bytes([255] * 6)))
+            time.sleep(0.2)
+            while select.select([s], [], [], 0)[0]:
+                reply = s.recv(64)
+                if reply[7] == 2 and reply[14:18] == address:
+                    print(reply[8:14].hex(":"))
+            """, $"{World.Network.Vip}"]).Require("ARP").Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        return [.. World.Nodes.Where(n => macs.Any(World.InNode(n, ["ip", "link"]).Require("link").Output.Contains))];
+    }
+
+    public string AwaitServedBy(Func<IReadOnlyList<string>> owners, IReadOnlyList<string> nodes)
     {
         string active = "";
-        Await(() => World.Holders() is [var only] && nodes.Contains(active = only)
+        Await(() => owners() is [var only] && nodes.Contains(active = only)
             && Lab.Status(only).Split($"Started {only}").Length == 3, $"{string.Join(" or ", nodes)} alone is active");
         if (!_client.WaitUp(PatienceMs))
         {
