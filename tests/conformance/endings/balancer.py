@@ -35,7 +35,8 @@ class Balancer:
         Path("endings.cfg").write_text(HEAD + sections)
         with open("endings.log", "w") as log, open("endings.err", "w") as errors:
             self.process = subprocess.Popen([*program, "-db", "-f", "endings.cfg"], stdout=log, stderr=errors)
-        self.barrier = threading.Barrier(max(1, stoppers), lambda: self.process.send_signal(signal.SIGUSR1))
+        self.is_stopping = False
+        self.barrier = threading.Barrier(max(1, stoppers), self.stop)
         while self.process.poll() is None:
             with contextlib.suppress(OSError):
                 if "Pid" in self.ask("show info"):
@@ -50,15 +51,22 @@ class Balancer:
             api.sendall(command.encode() + b"\n")
             return api.makefile().read()
 
+    def stop(self) -> None:
+        """A second signal would kill a HAProxy that is just exiting."""
+        if not self.is_stopping:
+            self.is_stopping = True
+            self.process.send_signal(signal.SIGUSR1)
+
     def stop_together(self) -> None:
         """The soft stop begins when all its cases have reached their phase."""
         self.barrier.wait(60)
 
     def finish(self) -> dict[str, list[str]]:
         """Gives the logged termination states by proxy. A stream that never ends makes this fail."""
-        self.process.send_signal(signal.SIGUSR1)
-        if self.process.wait(40) or "Internal error" in Path("endings.err").read_text():
-            raise SystemExit(Path("endings.err").read_text()[-2000:])
+        self.stop()
+        status, errors = self.process.wait(40), Path("endings.err").read_text()
+        if status or "Internal error" in errors:
+            raise SystemExit(f"{self.process.args!r} has exited with {status}:\n{errors[-2000:]}")
         states = collections.defaultdict(list)
         for words in map(str.split, Path("endings.log").read_text().splitlines()):
             if len(words) == 3:
