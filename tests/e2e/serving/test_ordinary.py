@@ -11,6 +11,7 @@ CASES = {
     "runtime-outlives-files": Plan("web", "certificate both; map socket; certificate reboots"),
     "passive-command-stops-service": Plan("web", "own_server"),
     "change-taken-back": Plan("web", "server both; server apply; map both; map reboots"),
+    "change-just-after-an-apply": Plan("database", "rule apply; server both; server reboots"),
 }
 
 

@@ -1,5 +1,6 @@
 """An operator's steps on a pair. Each waits for events, and never for what the clients are then asked about."""
 import contextlib
+import re
 import select
 import socket
 from collections.abc import Callable, Iterator
@@ -93,10 +94,7 @@ class Operator:
 
     def touch(self) -> None:
         """A tool copies the same files again."""
-        with self._idle_client(self.passive) as idle:
-            self._write(*files.render(self.name, self.intent.files))
-            # The standby follows these files too. The next step must not take that for the loading of its own edit.
-            select.select([idle], [], [], 0 if self.is_rival else FOLLOWING)
+        self._write(*files.render(self.name, self.intent.files))
         self.intent.doubtful |= self.written | ({"maintenance"} if "server" in self.written else set())
 
     def deploy(self) -> None:
@@ -142,17 +140,23 @@ class Operator:
             self.written.clear()
             self._load(files.PATHS[subject], applies=way == "apply" and not self.is_rival)
             return
-        with self._idle_client(self.passive) as idle:
-            if way != "socket":
-                self.written.add(subject)
-                self._write(files.PATHS[subject])
-            if way in BY_SOCKET:
-                self._command(*files.commands(self.name, subject, self.intent.value(subject)))
-            if way == "both" and not self.is_rival:
-                select.select([idle], [], [], FOLLOWING)
+        if way != "socket":
+            self.written.add(subject)
+            self._write(files.PATHS[subject])
+        earlier = set(self.passive.processes()) if way == "both" else set()
+        if way in BY_SOCKET:
+            self._command(*files.commands(self.name, subject, self.intent.value(subject)))
+        if way == "both" and not self.is_rival:
+            # A soft stop proves nothing: the previous step may have caused it, with the previous files.
+            until(FOLLOWING, lambda: self._standby_pids() - earlier, 0.05)
         if way == "reboots":
             self.reboot_passive()
             self.reboot_active()
+
+    def _standby_pids(self) -> set[int]:
+        with contextlib.suppress(OSError):
+            return set(map(int, re.findall(r"(?m)^Pid: (\d+)", runtime(self.passive, "show info"))))
+        return set()
 
     def _write(self, *paths: str, only_active: bool = False) -> None:
         for node in [self.active] if only_active else self.site.nodes:
