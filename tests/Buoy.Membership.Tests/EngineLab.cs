@@ -164,6 +164,8 @@ internal sealed class EngineLab : IDisposable
         return node;
     }
 
+    public string SpareFile(uint id) => Path.Combine(_folder, $"state{id}", "spare_link");
+
     /// <summary>Where a node listens on link 0.</summary>
     public UdpEndpoint Endpoint(uint id) => new(UdpAddress.Parse(Address((int)id))!.Value, (ushort)_port);
 

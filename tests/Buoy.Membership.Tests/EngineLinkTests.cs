@@ -183,6 +183,27 @@ public sealed class EngineLinkTests(ITestOutputHelper output)
         Assert.All(nodes.Take(2), n => Assert.Contains((3u, "connected"), n.Engine.Status.Links[0].Peers));
     }
 
+    /// <summary>With a name in the node list, 0.5.0 stored such a file, and then never opened link 0 again.</summary>
+    [Theory]
+    [InlineData("localhost")]
+    [InlineData("127.0.0.1")]
+    public void SpareLink_StoredWithTheAddressesOfLink0_IsForgotten(string first)
+    {
+        using var lab = new EngineLab(2) { Transport = "knet", FirstHost = first, TotemKeys = "ip_version: ipv4" };
+        string key = new('0', 64);
+        foreach (uint id in (uint[])[1, 2])
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(lab.SpareFile(id))!);
+            File.WriteAllText(lab.SpareFile(id),
+                $"floating 10.0.0.1\nnode 1 127.0.0.1 {key}\nnode 2 {lab.Endpoint(2).Address} {key}\n");
+        }
+
+        var nodes = new[] { lab.Start(1), lab.Start(2) };
+        lab.Until(() => nodes.All(n => n.Sees(1, 2) && n.Engine.Status.SpareLink is null), "a ring over link 0");
+        lab.Until(() => nodes.All(n => File.ReadAllText(lab.SpareFile(n.Id)) == "floating 10.0.0.1\n"), "healed files");
+        Assert.DoesNotContain(lab.Log, line => line.Contains("in use", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void SpareLink_TurnedOff_NoneIsOpened()
     {

@@ -30,6 +30,9 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     private bool _hasListened;
     private int _refusals;
 
+    /// <summary>This node could not choose its address for the spare link, because a name was not resolved.</summary>
+    private bool _spareAwaitsNames;
+
     /// <summary>Null until the node knows its id and has the ring's port.</summary>
     private Parts? _parts;
 
@@ -53,15 +56,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         {
             Interfaces = options.Interfaces,
             Readable = () => _parts?.Totem.Turn(timers: false),
-            Resolved = () =>
-            {
-                // Not at the next check: a ring can form before it, and would stop everything for lack of quorum.
-                if (Running is { } parts)
-                {
-                    UpdateDeafness();
-                    parts.Totem.Links.Poll();
-                }
-            },
+            Resolved = OnResolved,
         };
         Identify();
     }
@@ -246,7 +241,9 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
 
                 break;
             case EngineChannel.SpareAddress when parts.IsSynced && SpareAddress.TryDecode(message, out var address):
-                if (_spare.Take(sender, address))
+                // A member of version 0.5.0 may offer the address of a configured link.
+                bool isUsable = address is not null && !_transport.IsConfigured(address.Address);
+                if (_spare.Take(sender, isUsable ? address : null))
                 {
                     UseLinks();
                     parts.Totem.UpdateMtu();
@@ -271,6 +268,28 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     {
         (_node.Id, _node.Self) = _transport.Identify(_hostName);
         _node.Name = _node.Self is { Name.Length: > 0 } named ? named.Name : _hostName;
+    }
+
+    private void OnResolved()
+    {
+        if (Running is not { } parts)
+        {
+            return;
+        }
+
+        if (_spare.Forget(_transport.IsConfigured))
+        {
+            UseLinks();
+            parts.Totem.UpdateMtu();
+        }
+
+        // Not at the next check: a ring can form before it, and would stop everything for lack of quorum.
+        UpdateDeafness();
+        parts.Totem.Links.Poll();
+        if (_spareAwaitsNames && _transport.OwnAddresses is not null)
+        {
+            SendSpareAddress();
+        }
     }
 
     /// <summary>Every downcheck ms, looks for what is missing: the interface, a name, the id.</summary>
@@ -362,9 +381,16 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         var all = _spare.Extend(Config, _node.Id, _node.Self);
         _transport.Use(all, all.Nodes.FirstOrDefault(n => n.NodeId == _node.Id) ?? _node.Self);
         _transport.Check();
+        if (_spare.Forget(_transport.IsConfigured))
+        {
+            UseLinks();
+        }
     }
 
-    /// <summary>Sends this node's address on the segment of a floating IP, if it has or had one.</summary>
+    /// <summary>
+    /// Sends this node's address on the segment of a floating IP, or that it has none: another member may have stored
+    /// an earlier one.
+    /// </summary>
     private void SendSpareAddress()
     {
         if (Running is not { IsSynced: true } parts)
@@ -372,13 +398,15 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
             return;
         }
 
-        var ring = _transport.Links.Where(l => l is { IsOpen: true, IsSpare: false }).Select(l => l.Local).ToList();
+        var ring = _transport.OwnAddresses;
+        _spareAwaitsNames = ring is null;
         var known = _spare.AddressOf(_node.Id);
         var address = !Config.HasSpareLink || _spare.Floating.Count == 0 ? null
             : _node.Options.SpareAddress
-            ?? AddressSegment.Find(_spare.Floating, _transport.Interfaces(), ring, Uplinks.Names())
+            ?? (ring is null ? null
+                : AddressSegment.Find(_spare.Floating, _transport.Interfaces(), ring, Uplinks.Names()))
             ?? known?.Address;
-        if (address is not null || known is not null)
+        if (_spare.Floating.Count > 0 || known is not null)
         {
             parts.Totem.Queue(EngineChannel.SpareAddress,
                 address is { } own ? new SpareAddress(own, known?.Key ?? SpareSeal.NewKey()).Encode() : [0]);

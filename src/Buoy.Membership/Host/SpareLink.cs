@@ -66,6 +66,23 @@ internal sealed class SpareLink
         return true;
     }
 
+    /// <summary>
+    /// Drops the addresses that a configured link uses. Version 0.5.0 stored such ones, and a link may have been added
+    /// since. True: there were some.
+    /// </summary>
+    public bool Forget(Func<UdpAddress, bool> isConfigured)
+    {
+        uint[] nodes = [.. _addresses.Where(a => isConfigured(a.Value.Address)).Select(static a => a.Key)];
+        if (nodes.Length == 0)
+        {
+            return false;
+        }
+
+        Array.ForEach(nodes, node => _addresses.Remove(node));
+        Save();
+        return true;
+    }
+
     /// <summary>A member's address as it told it last.</summary>
     public SpareAddress? AddressOf(uint node) => _addresses.GetValueOrDefault(node);
 

@@ -76,8 +76,36 @@ internal sealed class RingTransport : IDisposable
     /// one.
     /// </summary>
     public string? Refusal =>
-        _links.Exists(l => l.IsOpen && !l.IsSpare) || _links.Find(l => l.Refusal is not null) is not { } link ? null
+        _links.Exists(l => l.IsOpen && !l.IsSpare)
+        || _links.Find(l => l is { Refusal: not null, IsSpare: false }) is not { } link ? null
         : $"link {link.Number}: {link.Refusal}";
+
+    /// <summary>This node's addresses on the configured links, open or not. Null: a name is not resolved yet.</summary>
+    public IReadOnlyList<UdpAddress>? OwnAddresses
+    {
+        get
+        {
+            var own = new List<UdpAddress>();
+            foreach (var link in _links.Where(l => l is { IsSpare: false, IsAbsent: false }))
+            {
+                if (link.IsOpen)
+                {
+                    own.Add(link.Local);
+                }
+                else if (_self?.Addresses.ElementAtOrDefault(link.Number) is { Length: > 0 } name)
+                {
+                    if (_book.Find(name) is not { } address)
+                    {
+                        return null;
+                    }
+
+                    own.Add(address);
+                }
+            }
+
+            return own;
+        }
+    }
 
     /// <summary>Changes whenever <see cref="Everybody"/> does.</summary>
     public long Generation => ((long)_links.Count << 32) + _links.Sum(l => (long)l.Generation);
@@ -165,14 +193,29 @@ internal sealed class RingTransport : IDisposable
         var self = _self;
         _book.Resolve();
         var here = Interfaces();
+
+        // The spare link may have opened before a name was resolved. Its port is the configured link's.
+        if (_links[^1] is { IsSpare: true, IsOpen: true } spare && IsConfigured(spare.Local))
+        {
+            spare.Release();
+        }
+
         foreach (var link in _links.Where(l => !l.IsAbsent))
         {
             UdpAddress? listed = self is not null && link.Number < self.Addresses.Count
                 ? _book.Find(self.Addresses[link.Number]) : null;
-            link.Check(here, listed);
+            bool staysClosed = link.IsSpare && listed is { } address && IsConfigured(address);
+            if (!staysClosed)
+            {
+                link.Check(here, listed);
+            }
+
             Monitor.OnLocal(EventLoop.Now, link.Number, link.IsOpen, link.Mtu);
         }
     }
+
+    /// <summary>Whether a link of corosync.conf uses this address, on any node.</summary>
+    public bool IsConfigured(UdpAddress address) => _links.Exists(l => !l.IsSpare && l.Uses(address));
 
     /// <summary>False for a datagram whose address no listed node has (block_unlisted_ips).</summary>
     public bool IsListed(int link, UdpEndpoint from) =>

@@ -118,6 +118,10 @@ internal sealed class UdpLink(
     /// <summary>Does a listed node have this address?</summary>
     public bool IsListed(UdpEndpoint from) => _listed.Contains(from);
 
+    /// <summary>Whether some node has this address on the link, as far as names are resolved.</summary>
+    public bool Uses(UdpAddress address) =>
+        (IsOpen && Local.IsSame(address)) || _listed.Any(listed => listed.Address.IsSame(address));
+
     /// <summary>Opens what can be opened and finds out what is gone. True: something changed.</summary>
     public bool Check(IReadOnlyList<UdpInterface> here, UdpAddress? listed)
     {
