@@ -1,3 +1,4 @@
+using Buoy.Agents.Systemd;
 using Buoy.Catalog;
 
 namespace Buoy.Agents;

@@ -1,4 +1,5 @@
 using Buoy.Agents.Operations;
+using Buoy.Agents.Systemd;
 using Buoy.Linux;
 
 namespace Buoy.Agents;
@@ -60,8 +61,8 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
         _check = new CheckAgent(loop, _options);
         _notify = new NotifyAgent(loop, _options, _check.HasFailed);
         _ocf = new OcfAgent(loop, _options);
-        _lsb = new LsbAgent(loop, _options);
         _systemd = new SystemdAgent(loop, _options);
+        _lsb = new LsbAgent(loop, _options, _systemd);
         _fence = new FenceAgent(loop, _options);
         _alert = new AlertAgent(loop, _options);
         foreach (var leftover in Leftover.Find(_options.StateDirectory))

@@ -1,3 +1,4 @@
+using Buoy.Agents.Systemd;
 using Buoy.Linux;
 
 namespace Buoy.Agents;
@@ -79,7 +80,7 @@ internal sealed class OcfAgent(EventLoop loop, AgentExecutorOptions options) : I
 }
 
 /// <summary>An init script (LSB Core, "Init Script Actions"): start, stop, status.</summary>
-internal sealed class LsbAgent(EventLoop loop, AgentExecutorOptions options) : IAgent
+internal sealed class LsbAgent(EventLoop loop, AgentExecutorOptions options, SystemdAgent systemd) : IAgent
 {
     public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
     {
@@ -91,9 +92,14 @@ internal sealed class LsbAgent(EventLoop loop, AgentExecutorOptions options) : I
         }
 
         string path = Path.Combine(options.LsbRoot, request.Agent.Type);
+        var endWatch = status ? null : systemd.WatchJobOf(request.Agent.Type);
         return ProgramRunner.Run(
             loop, options, request, path, [status ? "status" : request.Task], AgentEnvironment.Inherited(),
-            r => new Outcome(status ? Status(r.End.Code) : r.End.Code, r.ExitReason), end);
+            r => new Outcome(status ? Status(r.End.Code) : r.End.Code, r.ExitReason), outcome =>
+            {
+                endWatch?.Invoke();
+                end(outcome);
+            });
     }
 
     /// <summary>0 running; 1 and 2 dead with files left; 3 stopped; 4 unknown.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Buoy.Agents.Systemd;
 using Buoy.Tests;
 
 namespace Buoy.Agents.Tests;
@@ -225,7 +226,7 @@ public sealed class ScriptAgentTests
     [InlineData("loaded", "active", 0, OperationStatus.Done)]
     [InlineData("loaded", "inactive", 7, OperationStatus.Done)]
     [InlineData("loaded", "failed", 7, OperationStatus.Done)]
-    [InlineData("loaded", "activating", 1, OperationStatus.Done)]
+    [InlineData("loaded", "refreshing", 0, OperationStatus.Done)]
     [InlineData("not-found", "inactive", 5, OperationStatus.NotInstalled)]
     public void Execute_AUnit_TranslatesItsState(string load, string active, int rc, OperationStatus status)
     {
@@ -246,6 +247,24 @@ public sealed class ScriptAgentTests
         Assert.Equal(
             ["show --property=LoadState,ActiveState nginx.service", "start nginx.service", "stop nginx.service"],
             asked);
+    }
+
+    [Theory]
+    [InlineData("echo 'Failed to connect to bus' >&2; exit 1")]
+    [InlineData("echo LoadState=loaded; echo ActiveState=activating; exit")]
+    public void Monitor_OfAUnitWithoutAClearState_AsksAgainUntilItsTimeout(string unclear)
+    {
+        using var bench = new Bench();
+        string program = bench.Script("systemctl", $$"""
+            if rmdir {{bench.Folder}}/once 2>/dev/null || test -e {{bench.Folder}}/always; then {{unclear}}; fi
+            echo LoadState=loaded; echo ActiveState=active
+            """);
+        bench.Executor = new AgentExecutor(bench.Loop, bench.Options with { Systemctl = program, SystemBus = null });
+        var agent = new AgentName("systemd", null, "nginx");
+        Directory.CreateDirectory(Path.Combine(bench.Folder, "once"));
+        Assert.Equal(0, bench.Run(Bench.Request(agent, "monitor")).Rc);
+        Directory.CreateDirectory(Path.Combine(bench.Folder, "always"));
+        Assert.Equal(1, bench.Run(Bench.Request(agent, "monitor", timeoutMs: 700)).Rc);
     }
 
     [Fact]

@@ -58,6 +58,40 @@ public sealed class SystemdBusTests
         Assert.Equal(0, result!.Rc);
     }
 
+    [Theory]
+    [InlineData("start")]
+    [InlineData("monitor")]
+    [InlineData("stop")]
+    public void Execute_WhileSystemdExecutesItselfAgain_AsksAgain(string task)
+    {
+        using var bench = new Bench();
+        using var bus = new PrivateBus(bench.Folder);
+        using var systemd = Systemd.Start(bus.Address);
+        bench.Executor = new AgentExecutor(bench.Loop, bench.Options with { SystemBus = bus.Address });
+        var web = new AgentName("systemd", null, "web");
+        Assert.Equal(0, bench.Run(Bench.Request(web, "start")).Rc);
+        systemd.Unanswered = 2;
+        Assert.Equal(0, bench.Run(Bench.Request(web, task)).Rc);
+
+        systemd.Unanswered = int.MaxValue;
+        Assert.Equal(1, bench.Run(Bench.Request(web, task, timeoutMs: 300)).Rc);
+    }
+
+    [Fact]
+    public void Stop_AfterPacemakerAndWithALostSignal_EndsAndLeavesNoDropIn()
+    {
+        using var bench = new Bench();
+        using var bus = new PrivateBus(bench.Folder);
+        using var systemd = Systemd.Start(bus.Address);
+        bench.Executor = new AgentExecutor(bench.Loop, bench.Options with { SystemBus = bus.Address });
+        string dropIns = Path.Combine(bench.Options.SystemdRunFolder, "web.service.d");
+        File.WriteAllText(Path.Combine(Directory.CreateDirectory(dropIns).FullName, "50-pacemaker.conf"), "");
+        systemd.Set("web.service", "active");
+        systemd.LosesSignals = true;
+        Assert.Equal(0, bench.Run(Bench.Request(new AgentName("systemd", null, "web"), "stop")).Rc);
+        Assert.Equal((false, 1), (Directory.Exists(dropIns), systemd.ReloadsBeforeStop));
+    }
+
     /// <summary>A dbus-daemon that only this test knows.</summary>
     private sealed class PrivateBus : IDisposable
     {
@@ -115,6 +149,11 @@ public sealed class SystemdBusTests
         /// <summary>A stop job that is still ordered after buoy.service would wait for the daemon's exit.</summary>
         public int ReloadsBeforeStop { get; private set; }
 
+        /// <summary>So many further requests get the bus's error for a recipient that has left.</summary>
+        public int Unanswered { get; set; }
+
+        public bool LosesSignals { get; set; }
+
         public string Path => Root;
 
         public bool HandlesChildPaths => true;
@@ -167,6 +206,27 @@ public sealed class SystemdBusTests
         {
             Reader body = call.Request.GetBodyReader();
             string method = call.Request.MemberAsString!;
+            if (method == "GetUnitByPID")
+            {
+                call.ReplyError("org.freedesktop.systemd1.NoUnitForPID", "The test runs in no unit.");
+                return default;
+            }
+
+            if (Unanswered > 0)
+            {
+                Unanswered--;
+                call.ReplyError("org.freedesktop.DBus.Error.NoReply", "Message recipient disconnected");
+                return default;
+            }
+
+            if (method == "ListJobs")
+            {
+                using MessageWriter none = call.CreateReplyWriter("a(usssoo)");
+                none.WriteArrayEnd(none.WriteArrayStart(DBusType.Struct));
+                call.Reply(none.CreateMessage());
+                return default;
+            }
+
             ReloadsBeforeStop = method == "StopUnit" ? Reloads : ReloadsBeforeStop;
             if (method is "Subscribe" or "Reload")
             {
@@ -223,6 +283,11 @@ public sealed class SystemdBusTests
             {
                 bool fails = name == "broken.service";
                 Set(name, fails ? "failed" : method == "StartUnit" ? "active" : "inactive");
+                if (LosesSignals)
+                {
+                    return default;
+                }
+
                 using MessageWriter w = connection.GetMessageWriter();
                 w.WriteSignalHeader(null, Root, Manager, "JobRemoved", "uoss");
                 w.WriteUInt32(_job);

@@ -1,4 +1,4 @@
-namespace Buoy.Agents;
+namespace Buoy.Agents.Systemd;
 
 /// <summary>
 /// The drop-in that a unit has while the cluster runs it: systemd does not restart it on its own, and at the machine's
@@ -24,16 +24,17 @@ internal sealed class ManagedUnit(string folder, string unit)
         return true;
     }
 
-    /// <summary>Removes it; false: there is none.</summary>
+    /// <summary>Removes it, and the one that Pacemaker wrote before a switch. False: there is none.</summary>
     public bool Remove()
     {
-        if (!File.Exists(_file))
+        string own = Path.GetDirectoryName(_file)!, pacemakers = Path.Combine(own, "50-pacemaker.conf");
+        if (!File.Exists(_file) && !File.Exists(pacemakers))
         {
             return false;
         }
 
         File.Delete(_file);
-        string own = Path.GetDirectoryName(_file)!;
+        File.Delete(pacemakers);
         if (!Directory.EnumerateFileSystemEntries(own).Any())
         {
             Directory.Delete(own);

@@ -2,7 +2,7 @@ using Buoy.Agents.OneBalancer;
 using Buoy.Linux;
 using Tmds.DBus.Protocol;
 
-namespace Buoy.Agents;
+namespace Buoy.Agents.Systemd;
 
 /// <summary>A systemd unit: over D-Bus where there is a bus, else through systemctl(1).</summary>
 internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options) : IAgent, IDisposable
@@ -33,13 +33,35 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
                     environment,
                     r => Changed(request.Task, unit, r), end);
             case "monitor" or "status":
-                return ProgramRunner.Run(
-                    loop, options, request, path, ["show", "--property=LoadState,ActiveState", unit], environment,
-                    r => State(unit, r), end);
+                return new RepeatedQuery(loop, request.TimeoutMs, (ms, ended) => ProgramRunner.Run(
+                    loop, options, request with { TimeoutMs = ms }, path,
+                    ["show", "--property=LoadState,ActiveState", unit], environment, r => State(unit, r), ended),
+                    end).Start();
             default:
                 end(new Outcome(Ocf.Unimplemented, $"systemd units have no action {request.Task}"));
                 return null;
         }
+    }
+
+    /// <summary>
+    /// For a start or stop by an init script, which hands its work to systemd: until the result is called, the unit's
+    /// job does not wait for the daemon's exit.
+    /// </summary>
+    public Action WatchJobOf(string script)
+    {
+        if (_bus is null)
+        {
+            return static () => { };
+        }
+
+        var watching = new CancellationTokenSource();
+        var token = watching.Token;
+        _ = Task.Run(() => _bus.KeepFromWaitingForDaemon(UnitName(script), token), token);
+        return () =>
+        {
+            watching.Cancel();
+            watching.Dispose();
+        };
     }
 
     /// <summary>The unit that a resource's type names, as Pacemaker reads it.</summary>
@@ -59,9 +81,7 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
         _ => new Outcome(Ocf.Error, string.Join("; ", r.Errors)),
     };
 
-    /// <summary>
-    /// A unit that is starting or stopping by itself is reported as failed: it is not what was asked for.
-    /// </summary>
+    /// <summary>No response, and a unit that is starting or stopping, are errors if they last.</summary>
     private static Outcome State(string unit, ProcessResult r)
     {
         string[] lines = r.Output.Split('\n');
@@ -81,7 +101,7 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
         ("not-found", _) => NotInstalled(unit),
         // Left from a built-in balancer that this resource replaces. It serves nobody.
         _ when BalancerUnit.IsHandle(unit) => new Outcome(Ocf.NotRunning),
-        (_, "active" or "reloading") => new Outcome(Ocf.Ok),
+        (_, "active" or "reloading" or "refreshing") => new Outcome(Ocf.Ok),
         // A unit that failed is one that does not run: on a node that joins, not a second instance.
         (_, "inactive" or "failed") =>
             new Outcome(Ocf.NotRunning, active == "failed" ? $"systemd unit {unit} has failed" : ""),
@@ -91,9 +111,13 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
     /// <summary>An operation whose answer comes over the bus; it ends on the loop.</summary>
     private sealed class BusOperation : IRunningOperation
     {
+        private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
         private readonly CancellationTokenSource _stop = new();
         private readonly EventLoop.LoopTimer _limit;
-        private bool _timedOut;
+        private bool _timedOut, _mustReload;
+
+        /// <summary>Why the last request got no response.</summary>
+        private string? _unanswered;
 
         public BusOperation(
             EventLoop loop, SystemdBus bus, AgentRequest request, string unit, AgentExecutorOptions options,
@@ -130,7 +154,7 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
                 Outcome outcome;
                 try
                 {
-                    outcome = await Answer(bus, request.Task, unit, Drop, _stop.Token).ConfigureAwait(false);
+                    outcome = await AskUntilAnswered(bus, request.Task, unit, Drop).ConfigureAwait(false);
                 }
                 catch (OperationCanceledException)
                 {
@@ -143,23 +167,58 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
                 catch (Exception e)
                 {
                     // Whatever it was: the operation has an end.
-                    outcome = new Outcome(Ocf.Error, $"cannot query systemd: {e.Message}", OperationStatus.Error,
-                        Transient: TransientFailure.Unknown);
+                    outcome = CannotQuery(e.Message);
                 }
 
                 loop.Post(() =>
                 {
                     _limit.Cancel();
+
+                    // This also ends the watch on the unit's job.
+                    _stop.Cancel();
                     _stop.Dispose();
-                    end(_timedOut ? ProgramRunner.TimedOut(request.TimeoutMs) : outcome);
+                    if (_timedOut)
+                    {
+                        outcome = _unanswered is { } why ? CannotQuery(why) : ProgramRunner.TimedOut(request.TimeoutMs);
+                    }
+
+                    end(outcome);
                 });
             }
         }
 
         public void Abort() => _stop.Cancel();
 
-        private static async Task<Outcome> Answer(
-            SystemdBus bus, string task, string unit, Func<bool, bool> drop, CancellationToken stop)
+        private static Outcome CannotQuery(string why) => new(
+            Ocf.Error, $"cannot query systemd: {why}", OperationStatus.Error, Transient: TransientFailure.Unknown);
+
+        /// <summary>No response says nothing about the unit, so the request is repeated until the timeout.</summary>
+        private async Task<Outcome> AskUntilAnswered(SystemdBus bus, string task, string unit, Func<bool, bool> drop)
+        {
+            var stop = _stop.Token;
+            if (task is "start" or "stop")
+            {
+                // The drop-in goes before the stop, because it orders the unit before the daemon.
+                _mustReload = drop(task == "start");
+                _ = bus.KeepFromWaitingForDaemon(unit, stop);
+            }
+
+            while (true)
+            {
+                try
+                {
+                    return await Answer(bus, task, unit, stop).ConfigureAwait(false);
+                }
+                catch (Exception e) when (SystemdBus.IsUnanswered(e))
+                {
+                    _unanswered = e.Message;
+                    await Task.Delay(RetryPause, stop).ConfigureAwait(false);
+                    _unanswered = null;
+                }
+            }
+        }
+
+        private async Task<Outcome> Answer(SystemdBus bus, string task, string unit, CancellationToken stop)
         {
             if (task is "monitor" or "status")
             {
@@ -167,11 +226,10 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
                 return State(unit, load, active);
             }
 
-            // The drop-in goes before the stop. While buoy.service itself stops, systemd would hold the unit's stop
-            // job back until the daemon has exited, and the daemon waits for that job.
-            if (drop(task == "start"))
+            if (_mustReload)
             {
                 await bus.Reload(stop).ConfigureAwait(false);
+                _mustReload = false;
             }
 
             string method = task != "start" ? "StopUnit" : BalancerUnit.IsHandle(unit) ? "RestartUnit" : "StartUnit";

@@ -1,20 +1,30 @@
 using System.Threading.Channels;
 using Tmds.DBus.Protocol;
 
-namespace Buoy.Agents;
+namespace Buoy.Agents.Systemd;
 
 /// <summary>What systemd is asked for over D-Bus (org.freedesktop.systemd1(5)). One connection, opened when it is first
 /// needed and again when it was lost. Runs on threads of its own.</summary>
-internal sealed class SystemdBus(string address) : IDisposable
+internal sealed partial class SystemdBus(string address) : IDisposable
 {
     private const string Service = "org.freedesktop.systemd1", Root = "/org/freedesktop/systemd1";
     private const string Manager = Service + ".Manager", Unit = Service + ".Unit";
-    private const string Properties = "org.freedesktop.DBus.Properties";
+    private const string Properties = "org.freedesktop.DBus.Properties", Errors = "org.freedesktop.DBus.Error.";
 
     private static readonly TimeSpan LookAgain = TimeSpan.FromSeconds(1);
 
     private readonly SemaphoreSlim _opening = new(1);
     private DBusConnection? _connection;
+
+    /// <summary>
+    /// Whether a request has only gone unanswered, as it does while systemd executes itself again or the bus restarts.
+    /// </summary>
+    public static bool IsUnanswered(Exception e) => e is DBusConnectionException or DBusOwnerChangedException
+        or DBusErrorReplyException
+    {
+        ErrorName: Errors + "NoReply" or Errors + "ServiceUnknown" or Errors + "NameHasNoOwner"
+            or Errors + "Disconnected" or Errors + "Timeout" or Errors + "TimedOut" or Errors + "LimitsExceeded",
+    };
 
     /// <summary>Starts or stops a unit and waits until systemd has done it.</summary>
     /// <param name="method">StartUnit or StopUnit.</param>
@@ -33,17 +43,32 @@ internal sealed class SystemdBus(string address) : IDisposable
             r.ReadString();
             return (job, r.ReadString());
         }).ConfigureAwait(false);
-        string mine = await c.CallMethodAsync(Call(c, Root, Manager, method, unit, "replace"),
-            static (m, _) => m.GetBodyReader().ReadObjectPathAsString()).WaitAsync(stop).ConfigureAwait(false);
-        await foreach ((string job, string result) in ended.Reader.ReadAllAsync(stop).ConfigureAwait(false))
+        string mine = await PathOf(c, Call(c, Root, Manager, method, unit, "replace"), stop).ConfigureAwait(false);
+        bool isGone = false;
+        while (true)
         {
-            if (job == mine)
+            while (ended.Reader.TryRead(out var removed))
             {
-                return result;
+                if (removed.Job == mine)
+                {
+                    return removed.Result;
+                }
+            }
+
+            if (isGone)
+            {
+                // The signal was lost while systemd was off the bus, so the unit's state must tell.
+                (_, string active) = await State(unit, stop).ConfigureAwait(false);
+                bool isStopped = active is "inactive" or "failed";
+                return isStopped == (method == "StopUnit") ? "done" : "failed";
+            }
+
+            if (!await Arrives(ended.Reader, stop).ConfigureAwait(false))
+            {
+                var jobs = await Jobs(c, Call(c, Root, Manager, "ListJobs"), stop).ConfigureAwait(false);
+                isGone = !jobs.Exists(job => job.Path == mine);
             }
         }
-
-        throw new DBusConnectionClosedException("systemd's bus was closed");
     }
 
     /// <summary>Has systemd read its units' files again.</summary>
@@ -58,8 +83,7 @@ internal sealed class SystemdBus(string address) : IDisposable
     public async Task<(string Load, string Active)> State(string unit, CancellationToken stop)
     {
         DBusConnection c = await Open(stop).ConfigureAwait(false);
-        string path = await c.CallMethodAsync(Call(c, Root, Manager, "LoadUnit", unit),
-            static (m, _) => m.GetBodyReader().ReadObjectPathAsString()).WaitAsync(stop).ConfigureAwait(false);
+        string path = await PathOf(c, Call(c, Root, Manager, "LoadUnit", unit), stop).ConfigureAwait(false);
         var changed = Channel.CreateUnbounded<bool>();
         using IDisposable watch = await Listen(
             c, path, Properties, "PropertiesChanged", changed.Writer, static (_, _) => true).ConfigureAwait(false);
@@ -72,14 +96,9 @@ internal sealed class SystemdBus(string address) : IDisposable
                 return (load, active);
             }
 
-            try
+            if (await Arrives(changed.Reader, stop).ConfigureAwait(false))
             {
-                await changed.Reader.WaitToReadAsync(stop).AsTask().WaitAsync(LookAgain, stop).ConfigureAwait(false);
                 changed.Reader.TryRead(out _);
-            }
-            catch (TimeoutException)
-            {
-                // A signal that was lost costs a moment, not the operation.
             }
         }
     }
@@ -96,6 +115,23 @@ internal sealed class SystemdBus(string address) : IDisposable
         ChannelWriter<T> to, MessageValueReader<T> read) =>
         c.WatchSignalAsync(Service, path, of, signal, read, (Notification<T> n) => _ = n.HasValue
             ? to.TryWrite(n.Value) : to.TryComplete(n.CompletionReason), ObserverFlags.EmitOnConnectionClosed, false);
+
+    /// <summary>Waits a moment for a signal. One that was lost then costs that moment, not the operation.</summary>
+    private static async Task<bool> Arrives<T>(ChannelReader<T> signals, CancellationToken stop)
+    {
+        try
+        {
+            return await signals.WaitToReadAsync(stop).AsTask().WaitAsync(LookAgain, stop).ConfigureAwait(false)
+                ? true : throw new DBusConnectionClosedException("systemd's bus was closed");
+        }
+        catch (TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    private static Task<string> PathOf(DBusConnection c, MessageBuffer call, CancellationToken stop) =>
+        c.CallMethodAsync(call, static (m, _) => m.GetBodyReader().ReadObjectPathAsString()).WaitAsync(stop);
 
     private static Task<string> Get(DBusConnection c, string path, string property, CancellationToken stop) =>
         c.CallMethodAsync(Call(c, path, Properties, "Get", Unit, property),
@@ -124,11 +160,19 @@ internal sealed class SystemdBus(string address) : IDisposable
             }
 
             var c = new DBusConnection(address);
-            await c.ConnectAsync().AsTask().WaitAsync(stop).ConfigureAwait(false);
+            try
+            {
+                await c.ConnectAsync().AsTask().WaitAsync(stop).ConfigureAwait(false);
 
-            // Without this systemd sends no signals.
-            await c.CallMethodAsync(Call(c, Root, Manager, "Subscribe")).WaitAsync(stop).ConfigureAwait(false);
-            return _connection = c;
+                // Without this systemd sends no signals.
+                await c.CallMethodAsync(Call(c, Root, Manager, "Subscribe")).WaitAsync(stop).ConfigureAwait(false);
+                return _connection = c;
+            }
+            catch
+            {
+                c.Dispose();
+                throw;
+            }
         }
         finally
         {
