@@ -113,7 +113,8 @@ public static class SmokeTests
                 n => c.Lab.Status(n).Contains("partition with quorum", StringComparison.Ordinal))]).Length == 1,
                 "one node has quorum");
 
-            // A node without quorum keeps the floating IP for its open connections, but must not answer for it.
+            // A node without quorum keeps its open connections, but must neither list the floating IP nor answer.
+            c.AwaitServedBy(quorate);
             c.AwaitServedBy(c.Answering, quorate);
         }
     }

@@ -46,6 +46,28 @@ public sealed class AddressHostTests
     });
 
     [Fact]
+    public void QuorumLost_OnlyALocalRouteKeepsTheAddress_UntilItIsStartedAgain() => Run(Vip, t =>
+    {
+        bool IsListed() => NetNamespace.Ip("address").Contains(" 10.9.0.20/", StringComparison.Ordinal);
+        t.Take();
+        t.Node.SetDenied("no quorum");
+        t.Host.OnGuardEvent(new RightChanged("no quorum", AtOnce: true));
+        t.Host.Stop(new StopAsked(Moves: true, IsInPlace: true));
+        t.Loop.Until(() => !IsListed());
+        Assert.True(t.Host.Machine!.AwaitsQuorum);
+        Assert.Contains("local 10.9.0.20", NetNamespace.Ip("route show table all"), StringComparison.Ordinal);
+        using var asker = new AddressAsker(Vip);
+        Assert.False(asker.Answers());
+
+        t.Node.SetDenied(null);
+        t.Take();
+        Assert.True(IsListed());
+        t.Loop.Until(() => t.Host.Answers);
+        t.Host.Stop(new StopAsked(Moves: false));
+        Assert.DoesNotContain("10.9.0.20", NetNamespace.Ip("route show table all"), StringComparison.Ordinal);
+    });
+
+    [Fact]
     public void AddressRemoved_IsPutBack_AndAStopLeavesNothing() => Run(Vip, t =>
     {
         t.Take();

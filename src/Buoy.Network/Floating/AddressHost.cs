@@ -24,6 +24,9 @@ public sealed partial class AddressHost
     private Parts? _parts;
     private Action<string?>? _started;
     private bool _isTurning, _isOpen, _isLocal, _isWatching, _ownsSpliced, _isStopping, _wasActive, _awaitsRepair;
+
+    /// <summary>The node has lost quorum, and only a local route keeps the address for its connections.</summary>
+    private bool _isUnlisted;
     private long _closingUntil, _decidedAt;
     private int _leaseAtOpen;
     private (string What, string Error) _lastError;
@@ -191,6 +194,7 @@ public sealed partial class AddressHost
     {
         _parts?.Kernel.Dispose();
         (_parts, _forwarder.Plan, _isOpen, _isLocal, _isWatching) = (null, null, false, false, false);
+        _isUnlisted = false;
     }
 
     /// <summary>A packet about the address, a daemon's response, or a change of the interface.</summary>
@@ -411,12 +415,27 @@ public sealed partial class AddressHost
 
     private void Route(Parts p)
     {
-        bool isLocal = _isOpen && (p.Machine.Drains
+        // Scripts find the active node by "ip address". So the address stays off the interface until the cluster has
+        // started it here again, or this node answers for it.
+        bool wasUnlisted = _isUnlisted;
+        bool isSilentOffer = _isOpen && p.Machine.IsOffering && p.Guard.State != GuardState.Held;
+        _isUnlisted = isSilentOffer && (wasUnlisted || p.Machine.AwaitsQuorum);
+        if (wasUnlisted && !_isUnlisted && p.Machine.Role == AddressRole.Active)
+        {
+            Try("address", () => p.Kernel.SetAddress(true));
+        }
+
+        bool isLocal = _isOpen && (p.Machine.Drains || _isUnlisted
             || (p.Machine.Role == AddressRole.Active ? SharesInterface : Now < _closingUntil));
         if (isLocal != _isLocal)
         {
             _isLocal = isLocal;
             Try("local route", () => p.Kernel.SetLocal(isLocal));
+        }
+
+        if (_isUnlisted && !wasUnlisted)
+        {
+            Try("address", () => p.Kernel.SetAddress(false));
         }
 
         _forwarder.Route(p.Machine, p.Kernel, isLocal);

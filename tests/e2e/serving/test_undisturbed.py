@@ -72,9 +72,11 @@ def test_lost_quorum_only_silences_the_node(choices):
     with site.front.dropping("ip protocol udp"):
         require(30, lambda: not re.search(r"Started", active.shell("crm status")), "the resources are stopped")
         assert site.owners() == []
+        require(2, lambda: f" {site.floating[0]}/" not in active.run("ip", "address"), "the address is not listed")
         assert "still answers" not in active.attempt("buoy drain; buoy status")[1]
     time.sleep(15)
     assert_kept(client, may_fail=True)
+    assert [node for node in site.nodes if f" {site.floating[0]}/" in node.run("ip", "address")] == site.owners()
 
 
 def test_node_that_stalls_again_does_not_get_the_address_back():
