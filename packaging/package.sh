@@ -1,18 +1,20 @@
 #!/usr/bin/env bash
 # Makes the packages from what `buoy install` writes: out/buoy_VERSION_ARCH.deb (all of it), buoy-balancer_… and buoy-cluster_…
 # (for machines that keep the other half of the originals), buoy-VERSION-linux-ARCH.tar.gz, buoy_VERSION_ARCH.oci.tar.gz, an rpm and SHA256SUMS.
-#   packaging/package.sh [--version VERSION] [--arch amd64|arm64] [--out DIR] [--fast]
+#   packaging/package.sh [--version VERSION] [--arch amd64|arm64] [--out DIR] [--fast] [--deb]
 # --arch: for that processor and for glibc from 2.31 on, instead of for this machine. --fast: compressed less.
+# --deb: only the three Debian packages.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"; root="$(dirname "$here")"
-program="${BUOY_PROGRAM:-$root/out/buoy}"; out="$root/out"; version="$("$program" --version | cut -d' ' -f2)"; pack=(-Zxz) level=9 target=
+program="${BUOY_PROGRAM:-$root/out/buoy}"; out="$root/out"; version="$("$program" --version | cut -d' ' -f2)"; pack=(-Zxz) level=9 target= only_deb=
 while [ $# -gt 0 ]; do
   case "$1" in
   --version) version="${2:?--version wants a version}"; shift 2 ;;
   --arch) target="${2:?--arch wants amd64 or arm64}"; shift 2 ;;
   --fast) pack=(-Znone) level=1; shift ;;
+  --deb) only_deb=1; shift ;;
   --out) out="${2:?--out wants a folder}"; shift 2 ;;
-  *) echo "unknown option $1; usage: ./buoy package [--version VERSION] [--arch amd64|arm64] [--out DIR] [--fast]" >&2; exit 2 ;;
+  *) echo "unknown option $1; usage: ./buoy package [--version VERSION] [--arch amd64|arm64] [--out DIR] [--fast] [--deb]" >&2; exit 2 ;;
   esac
 done
 [[ "$version" =~ ^[0-9][0-9A-Za-z.+~]*$ ]] || { echo "'$version' is no version: expected digits first, as in 1.2.3" >&2; exit 2; }
@@ -68,6 +70,7 @@ deb() { # deb PACKAGE PART
 deb buoy all
 deb buoy-balancer balancer
 deb buoy-cluster cluster
+[ -z "$only_deb" ] || exit 0
 
 # For other systems: the program, which installs itself, and the manual.
 name="buoy-$version-linux-$arch"; mkdir -p "$work/$name/examples"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# bare.sh [--new] COMMAND...: runs a command in this checkout as on a new machine, in a minimal Debian 12 with only the
-# .NET SDK. Nothing beside the checkout is there, and only changes of the checkout and of NuGet's cache last.
+# bare.sh [--debian-13] [--new] COMMAND...: runs a command in this checkout as on a new machine, in a minimal Debian 12
+# or 13 with only the .NET SDK.
+# Nothing beside the checkout is there, and only changes of the checkout and of NuGet's cache last.
 # The root has what "./buoy test" installs. That layer is kept until the list of packages changes; --new leaves it out.
 # Needs root and debootstrap.
 set -euo pipefail
@@ -26,12 +27,14 @@ if [ "${1:-}" = --enter ]; then # --enter LOWER-LAYERS DIRECTORY COMMAND...
   exit
 fi
 
+suite=bookworm
+if [ "${1:-}" = --debian-13 ]; then suite=trixie cache=$cache-trixie; shift; fi
 mkdir -p "$cache"; exec 9>"$cache/lock"; flock 9
 if [ ! -d "$cache/base" ]; then
   # shellcheck disable=SC2016
   mirror=$(apt-get indextargets --format '$(REPO_URI)' "Origin: Debian" "Label: Debian" | sed -n 1p)
   rm -rf --one-file-system "$cache/new"
-  "${apart[@]}" debootstrap --variant=minbase bookworm "$cache/new" ${mirror:+"$mirror"} >/dev/null
+  "${apart[@]}" debootstrap --variant=minbase "$suite" "$cache/new" ${mirror:+"$mirror"} >/dev/null
   # It reaches the mirror and NuGet as this machine does.
   apt-config dump | grep -iE '^Acquire::(Check-|https?::Proxy)' >"$cache/new/etc/apt/apt.conf.d/90host" || true
   [ ! -d /usr/local/share/ca-certificates ] || cp -r /usr/local/share/ca-certificates "$cache/new/usr/local/share/"

@@ -11,11 +11,8 @@ public sealed class PackageTests
         string folder = Directory.CreateTempSubdirectory("buoy-package-").FullName;
         try
         {
-            string[] made = Make(folder);
-            Assert.Equal(7, made.Length);
-            LabProcess.Run(["sh", "-c", $"cd {folder} && sha256sum -c SHA256SUMS"]).Require("checksums");
-            Assert.Contains(".dbg.gz", File.ReadAllText(Path.Combine(folder, "SHA256SUMS")));
-
+            string[] made = Make(folder, "--deb");
+            Assert.Equal(3, made.Length);
             string all = Files(made[0]), balancer = Files(made[1]), cluster = Files(made[2]);
             foreach (string file in (string[])["usr/bin/buoy", "usr/sbin/haproxy", "usr/sbin/crm",
                 "usr/lib/systemd/system/buoy.service", "usr/lib/sysusers.d/buoy.conf", "usr/lib/tmpfiles.d/buoy.conf",
@@ -32,7 +29,26 @@ public sealed class PackageTests
             Assert.DoesNotMatch(@"haproxy(\.service|\.1|\.8| ->)", cluster);
             Assert.DoesNotContain("buoy-balancer.service", cluster);
 
-            Assert.All(made[..3], p => Assert.Contains("libpcre2-8-0", LabProcess.Run(["dpkg-deb", "-f", p]).Output));
+            Assert.All(made, p => Assert.Contains("libpcre2-8-0", LabProcess.Run(["dpkg-deb", "-f", p]).Output));
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    [Fact]
+    [Long(Tier.Soak)]
+    public void ArchiveImageAndRpm_OfThisProgram_HaveTheirParts()
+    {
+        _ = SharedData.RequireProgram("rpmbuild");
+        string folder = Directory.CreateTempSubdirectory("buoy-package-").FullName;
+        try
+        {
+            string[] made = Make(folder);
+            Assert.Equal(7, made.Length);
+            LabProcess.Run(["sh", "-c", $"cd {folder} && sha256sum -c SHA256SUMS"]).Require("checksums");
+            Assert.Contains(".dbg.gz", File.ReadAllText(Path.Combine(folder, "SHA256SUMS")));
             LabProcess.Run(["zgrep", "-cae", @"-linux-gnu/libpcre2-8\.so\.0", made[4]]).Require("PCRE2 in the image");
 
             string rpm = LabProcess.Run(["rpm", "--dbpath", folder, "-qpc", "--requires", "--conflicts", made[5]])
@@ -54,7 +70,7 @@ public sealed class PackageTests
         string folder = Directory.CreateTempSubdirectory("buoy-package-").FullName;
         try
         {
-            Assert.DoesNotMatch("(?m)^E:", LabProcess.Run([lintian, Make(folder)[0]], null, 600_000).Output);
+            Assert.DoesNotMatch("(?m)^E:", LabProcess.Run([lintian, Make(folder, "--deb")[0]], null, 600_000).Output);
         }
         finally
         {
@@ -128,18 +144,17 @@ public sealed class PackageTests
         Assert.DoesNotContain("TEXTREL", elf);
     }
 
-    private static string[] Make(string folder)
+    private static string[] Make(string folder, params string[] options)
     {
         // To compress the real symbols would take half of the time.
         string program = Path.Combine(Directory.CreateDirectory(Path.Combine(folder, "program")).FullName, "buoy");
         File.Copy(LabCluster.Binary(), program);
         File.WriteAllText(program + ".dbg", "symbols");
         _ = Buoy.Tests.SharedData.RequireProgram("dpkg-deb");
-        _ = Buoy.Tests.SharedData.RequireProgram("rpmbuild");
         string script = Path.Combine(Buoy.Tests.SharedData.Repository, "packaging", "package.sh");
         return LabProcess.Run(
-            ["env", $"BUOY_PROGRAM={program}", script, "--out", folder, "--version", "1.2.3", "--fast"], null, 300_000)
-            .Require("package").Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+            ["env", $"BUOY_PROGRAM={program}", script, "--out", folder, "--version", "1.2.3", "--fast", .. options],
+            null, 300_000).Require("package").Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 
     private static string Files(string package) =>

@@ -36,6 +36,7 @@ The lab's areas take --list, --filter NAME and --jobs N (docs/lab.md):
   routed    floating IPs behind BGP routers and at a cloud provider
   failover  moves, crashes, drains and rolling upgrades under load, with figures
   manual    the manual's commands, packages and upgrades on booted machines
+  year      each way into Buoy, and an ordinary year after it
   http3     curl, ngtcp2's client and Chromium over QUIC; reloads under load
   pair      runtime state and files follow the floating IP
   scale     hundreds of floating IPs, 16 nodes, 200,000 connections

@@ -2,6 +2,7 @@
 import ctypes
 import functools
 import os
+import platform
 import re
 import socket
 import subprocess
@@ -69,18 +70,27 @@ def rules():
     return _rows("allowed-skips.txt")
 
 
+def unavailable():
+    """The packages that install.sh has not found for this system."""
+    file = Path(f"/var/cache/buoy/unavailable-{platform.freedesktop_os_release().get('VERSION_CODENAME', '')}")
+    return file.read_text().split() if file.exists() else []
+
+
 def _package(reason):
-    """Names the Debian package of a program that is not installed."""
-    for _, row in _rows("packages.txt"):
+    """The Debian package of a program that is not installed."""
+    for row in [*(row for _, row in _rows("packages.txt")), "aioquic", "libngtcp2-16", "ngtcp2-client"]:
         package, *programs = row.split()
-        if any(re.search(rf"(^|[ /]){re.escape(name)} (is|are) not installed", reason)
+        if any(re.search(rf"(^|[ /]){re.escape(name)} (is|are) (not installed|missing)", reason)
                for name in [package, *programs]):
-            return f"\ninstall the Debian package {package}"
-    return ""
+            return package
+    return None
 
 
-def judge(result, holds=holds):
+def judge(result, holds=holds, unavailable=unavailable):
     if result.status != "skipped" or any(re.search(reason, result.message) and holds(condition)
                                          for condition, reason in rules()):
         return result
-    return replace(result, status="failed", message=f"unexpected skip: {result.message}{_package(result.message)}")
+    if (package := _package(result.message)) in unavailable():
+        return result
+    advice = f"\ninstall the Debian package {package}" if package else ""
+    return replace(result, status="failed", message=f"unexpected skip: {result.message}{advice}")

@@ -11,6 +11,7 @@ from projects import ROOT
 STAND_INS = {
     "bin/id": 'echo "$USER_ID"',
     "bin/dpkg-query": "cat installed",
+    "bin/apt-cache": 'shift; for p; do [ "$p" = "$LACKED" ] || echo "$p | 1.0 | mirror"; done',
     "bin/apt-get": '[ "$1" = install ] || exit 0; usr/sbin/policy-rc.d; echo $? >>policies\n'
                    'for p; do [ "$p" != "$BROKEN" ] || exit 100; echo "$p installed" >>installed; done',
     "bin/dotnet": "echo 10.0.100; mkdir -p out",
@@ -31,9 +32,9 @@ class PackageTests(unittest.TestCase):
             file.write_text(f"#!/bin/sh\n{text}\n")
             file.chmod(0o755)
 
-    def launch(self, user, broken=""):
+    def launch(self, user, broken="", lacked=""):
         environment = {"PATH": f"{self.root}/bin:{os.environ['PATH']}", "DPKG_ROOT": str(self.root),
-                       "USER_ID": str(user), "BROKEN": broken}
+                       "USER_ID": str(user), "BROKEN": broken, "LACKED": lacked}
         return subprocess.run(["./buoy", "test"], cwd=self.root, env=environment, text=True, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT)
 
@@ -42,9 +43,17 @@ class PackageTests(unittest.TestCase):
         self.assertEqual("the tests run\n", self.launch(0).stdout)
         installed = (self.root / "installed").read_text().split()
         self.assertEqual([1, 1, 0], [installed.count(name) for name in ("gcc", "php-fpm", "chromium")])
-        self.assertTrue((self.root / "http3").exists())
+        self.assertEqual("ID=debian\n" in Path("/etc/os-release").read_text(), (self.root / "http3").exists())
         self.assertEqual("101\n101\n", (self.root / "policies").read_text())
         self.assertIn("exit 0", (self.root / "usr/sbin/policy-rc.d").read_text())
+
+    def test_package_that_apt_lacks_is_named_once_and_left_out(self):
+        self.assertRegex(self.launch(0, lacked="clang-14").stdout, "(?s)has no clang-14.*the tests run")
+        self.assertEqual("the tests run\n", self.launch(0).stdout)
+        self.assertNotIn("clang-14", (self.root / "installed").read_text())
+
+    def test_empty_package_lists_end_the_run(self):
+        self.assertEqual(1, self.launch(0, lacked="dpkg").returncode)
 
     def test_another_user_first_gets_the_command(self):
         self.assertIn(f"sudo {self.root}/tests/runner/install.sh", self.launch(1000).stdout.splitlines()[0])

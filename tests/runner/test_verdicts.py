@@ -116,6 +116,11 @@ class Skips(unittest.TestCase):
         self.assertEqual("failed", result.status)
         self.assertIn("package nftables", result.message)
 
+    def test_program_that_the_system_lacks_is_skipped(self):
+        for reason, status in ("clang-14 is not installed", "skipped"), ("nft is not installed", "failed"):
+            result = skips.judge(Result("a", "skipped", reason), unavailable=lambda: ["clang-14"])
+            self.assertEqual(status, result.status)
+
     def test_every_listed_condition_is_known(self):
         for condition, _ in skips.rules():
             self.assertIn(skips.holds(condition), (True, False))
