@@ -12,7 +12,7 @@ from .system import REPOSITORY
 
 SCENARIOS = REPOSITORY / "tests/e2e"
 # Scenarios side by side, where they bear it.
-JOBS = {"serving": 6, "known": 6, "network": 4, "switch": 4, "promise": 6, "manual": 2}
+JOBS = {"serving": 6, "known": 6, "network": 4, "switch": 4, "promise": 6, "manual": 2, "year": 3}
 
 
 def main(tier: str, *words: str) -> int:

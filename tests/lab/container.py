@@ -18,6 +18,7 @@ from .system import CACHE, LOGS, PROGRAM, REPOSITORY, require, sh, until
 
 DEBIAN_PACKAGES = "systemd,systemd-sysv,dbus,ifupdown,iproute2,ca-certificates,kmod,logrotate,procps,nftables"
 NSPAWN_REBOOTS, DAY = 133, 86400
+DEBIAN_12, DEBIAN_13 = "bookworm", "trixie"
 
 
 def once(directory: Path, script: str) -> Path:
@@ -31,19 +32,19 @@ def once(directory: Path, script: str) -> Path:
     return directory
 
 
-def debian() -> Path:
-    """Debian 12 with ifupdown. HAProxy and BIRD are only downloaded. The first call must be outside a sandbox."""
+def debian(suite: str = DEBIAN_12) -> Path:
+    """Debian with ifupdown. HAProxy and BIRD are only downloaded. The first call must be outside a sandbox."""
     download = "chroot root apt-get install -y --download-only --no-install-recommends"
-    return once(CACHE / "failover-bookworm", f"""rm -rf --one-file-system root
-        debootstrap --variant=minbase --include={DEBIAN_PACKAGES} bookworm root
+    return once(CACHE / f"failover-{suite}", f"""rm -rf --one-file-system root
+        debootstrap --variant=minbase --include={DEBIAN_PACKAGES} {suite} root
         chroot root apt-get clean; chroot root apt-get update; mkdir -p root/bird/partial
         {download} haproxy; {download} -o Dir::Cache::archives=/bird bird2""") / "root"
 
 
-def layer(directory: Path, script: str, *files: Path) -> Path:
+def layer(directory: Path, script: str, *files: Path, suite: str = DEBIAN_12) -> Path:
     """What a script changes in Debian, for all machines to share. It finds the files in /root."""
     return once(directory, f"""rm -rf layer work; mkdir -p layer work root
-        mount -t overlay image -o lowerdir={debian()},upperdir=layer,workdir=work root; mount -t proc proc root/proc
+        mount -t overlay image -o lowerdir={debian(suite)},upperdir=layer,workdir=work root; mount -t proc proc root/proc
         {''.join(f'cp {file} root/root; ' for file in files)}chroot root sh -ec {shlex.quote(script)}""") / "layer"
 
 
@@ -80,8 +81,8 @@ class Container(Machine):
     """`power_on` returns before the machine is up. It can also power itself off, or reboot."""
 
     def __init__(self, name: str, number: int, wire: Callable[[Machine], None], layers: Sequence[Path] = (),
-                 bpf: bool = True) -> None:
-        super().__init__(name, number, wire, layers, debian())
+                 bpf: bool = True, suite: str = DEBIAN_12) -> None:
+        super().__init__(name, number, wire, layers, debian(suite))
         self.options = ["--capability=CAP_NET_ADMIN,CAP_NET_RAW", f"--system-call-filter={'' if bpf else '~'}bpf"]
         self._powered = threading.Thread()
 

@@ -20,7 +20,7 @@ from typing import Any
 from .network import Host
 from .system import CACHE, HERE, WORK, Failure, now, require
 
-PORTS = {"tcp": 6443, "http": 8080, "tls": 8443, "h2": 8444, "h3": 8445, "udp": 5353}
+PORTS = {"tcp": 6443, "api": 6443, "http": 8080, "tls": 8443, "h2": 8444, "h3": 8445, "udp": 5353}
 PERIOD = 1_000_003
 PATTERN = random.Random(1).randbytes(PERIOD) * 2
 # Time for one lost SYN, which TCP sends again after a second.
@@ -36,6 +36,8 @@ USUAL = ("echo", "bulk", "watch", "idle")
 PORTION = 20_000
 # While this file exists, servers let each new connection wait: longer than a health check does, but not a client.
 SLOW, SLOW_SECONDS = WORK / "slow", 1.3
+# If this file exists when the servers start, their TCP port is a Kubernetes API's: it has TLS and responds to /readyz.
+API_PEM = WORK / "api.pem"
 COMMAND = ["env", f"PYTHONPATH={HERE.parent}", sys.executable, "-B", "-m", "lab.traffic"]
 WITH_AIOQUIC = str(CACHE / "aioquic/bin/python")
 Reader = asyncio.StreamReader
@@ -86,7 +88,11 @@ async def _flow(reader: Reader, writer: Writer, kind: str, offset: int) -> None:
 
 
 async def _serve_tcp(reader: Reader, writer: Writer) -> None:
-    kind, offset = (await reader.readline()).decode().split()
+    if (line := await reader.readline()).startswith(b"GET /"):
+        while (await reader.readline()).strip():
+            pass
+        return writer.write(b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok")
+    kind, offset = line.decode().split()
     if kind in FLOWS and kind != "upload":
         return await _flow(reader, writer, kind, int(offset))
     while data := await reader.read(1 << 18):
@@ -119,8 +125,12 @@ async def _servers(tcp_port: str, http_port: str, *addresses: str) -> None:
             await handler(reader, writer)
         writer.close()
 
-    for handler, port in (_serve_tcp, tcp_port), (_serve_http, http_port):
-        await asyncio.start_server(functools.partial(guarded, handler), addresses or None, int(port), backlog=1024)
+    api = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER) if API_PEM.exists() else None
+    if api:
+        api.load_cert_chain(API_PEM)
+    for handler, port, tls in (_serve_tcp, tcp_port, api), (_serve_http, http_port, None):
+        await asyncio.start_server(functools.partial(guarded, handler), addresses or None, int(port), backlog=1024,
+                                   ssl=tls)
     for address in addresses:
         server = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM)
         server.bind((address, int(tcp_port)))
@@ -147,7 +157,7 @@ class Tcp:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         context.set_alpn_protocols(["h2"] * (protocol == "h2"))
-        return context if protocol in ("tls", "h2") else None
+        return context if protocol in ("tls", "h2", "api") else None
 
     async def connect(self) -> None:
         self.reader, self.writer = await asyncio.open_connection(

@@ -2,7 +2,7 @@
 from collections.abc import Sequence
 from pathlib import Path
 
-from ..container import Container
+from ..container import DEBIAN_12, Container
 from ..machine import Machine
 from ..network import Host, Switch
 from ..owners import Probe
@@ -14,7 +14,7 @@ PREFIX6, GATEWAY, ASKER = "fd00:4::", "192.168.4.1", 2
 
 class Network:
     def __init__(self, interfaces: int = 1, ipv6: bool = False) -> None:
-        self.is_bare, self.node_prefix = False, "hapx-node0"
+        self.is_bare, self.node_prefix, self.suite = False, "hapx-node0", DEBIAN_12
         self.segments, self.ipv6 = list(SEGMENTS.items())[:interfaces], ipv6
         self.switches = [Switch(f"switch{i}") for i in range(interfaces)]
         self.client, self.servers, self._asker = Host("client"), Host("servers"), Host("asker")
@@ -30,7 +30,7 @@ class Network:
 
     def machine(self, number: int, layers: Sequence[Path] = (), bpf: bool = True) -> Container:
         """It is off."""
-        node = Container(f"{self.node_prefix}{number}", number, self._wire, layers, bpf)
+        node = Container(f"{self.node_prefix}{number}", number, self._wire, layers, bpf, self.suite)
         node.write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(
             f"192.168.{4 + self.is_bare}.1{i} {self.node_prefix}{i}\n192.168.4.2{i} kube-mast0{i}\n"
             for i in (1, 2, 3)))

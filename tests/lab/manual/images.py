@@ -2,24 +2,24 @@
 import hashlib
 from pathlib import Path
 
-from ..container import layer
+from ..container import DEBIAN_12, layer
 from ..system import CACHE
 
 
-def _offering(offered: str, installed: str, more: str) -> Path:
-    """What the `offered` packages depend on is installed already."""
+def _offering(offered: str, installed: str, more: str, suite: str = DEBIAN_12, kept: str = "") -> Path:
+    """What the `offered` packages depend on is installed already. The `kept` ones are both installed and offered."""
     script = f"""printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
         echo 'APT::Install-Recommends false; APT::Get::Assume-Yes true;' >/etc/apt/apt.conf.d/50lab
         echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/lab
         apt-get update; DEBIAN_FRONTEND=noninteractive apt-get install {offered} {installed} curl
-        mkdir /srv/debs; cd /srv/debs; apt-get download {offered}
+        mkdir /srv/debs; cd /srv/debs; apt-get download {offered} {kept}
         for deb in *.deb; do
             dpkg-deb -f $deb
             printf 'Filename: ./%s\\nSize: %s\\nSHA256: %.64s\\n\\n' $deb $(stat -c%s $deb) "$(sha256sum $deb)"
         done >Packages
         dpkg --purge {offered}; rm /usr/sbin/policy-rc.d
         echo 'deb [trusted=yes] file:/srv/debs ./' >/etc/apt/sources.list; apt-get clean; apt-get update; {more}"""
-    return layer(CACHE / f"manual-{hashlib.sha256(script.encode()).hexdigest()[:12]}", script)
+    return layer(CACHE / f"manual-{suite}-{hashlib.sha256(script.encode()).hexdigest()[:12]}", script, suite=suite)
 
 
 def plain() -> Path:
@@ -38,3 +38,9 @@ def with_rivals() -> Path:
     """apt can install the programs that Buoy replaces, and pcs."""
     return _offering("haproxy corosync pacemaker pacemaker-cli-utils crmsh keepalived pcs",
                      "fence-agents psmisc python3-apt", "systemctl mask pcsd pcsd-ruby")
+
+
+def for_a_year(suite: str) -> Path:
+    """apt can install the services and the programs that Buoy replaces, and reinstall libc6 and systemd."""
+    return _offering("haproxy nginx keepalived corosync pacemaker pacemaker-cli-utils crmsh pcs", "psmisc openssl", "",
+                     suite, kept="libc6 systemd")

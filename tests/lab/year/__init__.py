@@ -1,0 +1,1 @@
+"""Each way into Buoy, and the same ordinary year after it."""

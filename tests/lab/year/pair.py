@@ -1,0 +1,154 @@
+"""A pair in use: what it runs, what its clients get during a step, and what must hold after each."""
+import contextlib
+import enum
+import re
+import shutil
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from .. import traffic
+from ..booted import verdict
+from ..container import DEBIAN_13, Container, packages
+from ..manual import images
+from ..manual.pages import await_status
+from ..manual.site import FLOATING, IDLE, Site, on
+from ..system import WORK, Failure, certificate, now, require, sh, until
+
+INTERVAL, WATCHES = 0.05, 3
+
+
+class Runner(enum.Enum):
+    """Who runs the service behind the floating IP."""
+    CLUSTER = "the built-in balancer is a resource"
+    SYSTEMD = "the unit runs on both nodes, and the cluster checks it"
+    RESOURCE = "the unit is a resource, so a move stops and starts it"
+
+
+@dataclass(frozen=True)
+class Promise:
+    """`outage`: the seconds for which requests may fail. `keeps`: "all" connections, the "protected" ones, or "none"."""
+    outage: float = 0
+    keeps: str = "all"
+
+
+@dataclass(frozen=True)
+class Way:
+    enter: Callable[["Pair"], None]
+    runner: Runner = Runner.CLUSTER
+    protocols: tuple[str, ...] = ("tcp",)
+    # A connection to port 6443 outlives its node.
+    protects: bool = False
+    suite: str = DEBIAN_13
+    poller: str = "epoll"
+    threads: int = 16
+    interfaces: int = 1
+
+
+class Pair(Site):
+    """A way sets the attributes that the later steps need."""
+
+    def __init__(self, way: Way) -> None:
+        super().__init__(images.for_a_year(way.suite), way.interfaces)
+        self.way, self.suite, self.runner, self.protects = way, way.suite, way.runner, way.protects
+        self.node_prefix, self.has_router = "lb", way.interfaces == 1
+        self.addresses, self.findings, self.figures = [FLOATING], dict[str, str](), list[str]()
+        # The Debian package of a service that is not Buoy's balancer, and the package of Buoy that the nodes run.
+        self.service, self.deb = "", self.built("buoy")
+        # The resources that a further floating IP is tied to.
+        self.address_id, self.balancer_id = "address", "haproxy"
+        # Debian's HAProxy was there before, so the operator's scripts call its init script.
+        self.reload = "systemctl reload haproxy"
+        self.files: dict[str, str] = {}
+
+    @staticmethod
+    def built(package: str) -> Path:
+        return next(packages().glob(f"{package}_*.deb"))
+
+    def machine(self, number: int, layers: Sequence[Path] = (), bpf: bool = True) -> Container:
+        node = super().machine(number, layers, bpf)
+        node.write("/etc/systemd/system.conf.d/machine.conf", "[Manager]\nDefaultEnvironment="
+                   f"BUOY_POLLER={self.way.poller} DOTNET_PROCESSOR_COUNT={self.way.threads}\n")
+        return node
+
+    def serve(self) -> None:
+        if "api" in self.way.protocols:
+            traffic.API_PEM.write_text(certificate("kubernetes"))
+        super().serve()
+
+    def write(self, path: str, text: str) -> None:
+        """A file of the operator's, on both nodes. A later machine gets it too, unless the cluster sends it."""
+        self.files[path] = text
+        for node in self.nodes:
+            node.write(path, text)
+
+    def install(self, node: Container) -> None:
+        shutil.copy(self.deb, node.file("/root/next.deb"))
+        on(node, "apt install ./next.deb; status=$?; rm next.deb; exit $status")
+
+    def make_newer_package(self) -> None:
+        """This checkout's program, with a version above the installed one."""
+        source = self.built(self.deb.name.partition("_")[0])
+        version = on(self.nodes[0], f"dpkg-query -Wf '${{Version}}' {source.name.partition('_')[0]}")
+        is_release = sh(f"dpkg-deb -f {source} Version").strip() != version.partition("+")[0]
+        self.deb = source if is_release else WORK / source.name
+        if not is_release:
+            sh(f"""cd {WORK}; dpkg-deb -R {source} newer; sed -i 's/^Version: .*/Version: {version}+1/' newer/DEBIAN/control
+                dpkg-deb --root-owner-group -Znone -b newer {self.deb}; rm -r newer""")
+
+    def roles(self) -> tuple[Container, Container]:
+        """The active node and the passive one."""
+        active, = require(30, lambda: self.owners() if len(self.owners()) == 1 else None, "one node has the floating IP")
+        return active, next(node for node in self.nodes if node is not active)
+
+    def await_ready(self, seconds: float = 60) -> None:
+        """What the manual has an operator wait for before the next node's turn."""
+        await_status(self.nodes[0], seconds=seconds)
+        on(self.nodes[0], f"{IDLE} --timeout=60")
+        for node in self.nodes:
+            await_status(node)
+
+    @contextlib.contextmanager
+    def clients(self, step: str, promise: Promise) -> Iterator[None]:
+        """A broken promise is noted, and the year goes on. Times are not judged, because other years run beside it."""
+        targets = [f"{protocol}@{address}" for protocol in self.way.protocols for address in self.addresses]
+        client = traffic.Client(self.client, targets, INTERVAL)
+        client.open(["watch"] * WATCHES)
+        if promise.keeps == "protected" and self.protects:
+            self._await_protection(WATCHES * len(self.addresses))
+        began = now()
+        yield
+        require(promise.outage + 10, lambda: client.unserved() < 0.5 and client.faultless() > 1, "clients are served")
+        seen = client.end(10)
+        f = verdict.measure(seen, began, lambda protocol: protocol in ("tcp", "api") and self.protects, 0)
+        self.figures.append(figures := f"{step}: outage {f.outage:.2f} s, {f.failed} failed, "
+                                       f"{f.ended} of {f.connections} ended")
+        print(figures, seen.failed[:5])
+        broken = {"failed": f.outage > promise.outage if promise.outage else f.failed,
+                  "ended": {"all": f.ended, "protected": f.ended_protected, "none": 0}[promise.keeps],
+                  # A client that only listens learns nothing of a node that has lost power with Debian's HAProxy.
+                  "hanging": promise.keeps != "none" and any(c.why == "hangs" for c in seen.connections),
+                  "wrong-bytes": f.wrong_bytes}
+        self.findings |= {f"{step}: {name}": figures for name, is_broken in broken.items() if is_broken}
+
+    def _await_protection(self, count: int) -> None:
+        def protected() -> int:
+            metrics = self.roles()[0].shell("buoy metrics")
+            return sum(map(int, re.findall(r"(?m)^buoy_protected_connections\S* (\d+)", metrics)))
+
+        require(20, lambda: protected() >= count, "the watches are protected", 0.3)
+
+    def check(self, step: str) -> None:
+        """What holds after every step."""
+        self.await_ready()
+        active, _ = self.roles()
+        for node in self.nodes:
+            await_status(node, rf"\AOK: clients are served by {active.name}\b", 10)
+            if not until(30, lambda: not node.shell("systemctl list-jobs --no-legend").strip(), 0.5):
+                raise Failure(f"{node.name} has waiting jobs:\n{node.shell('systemctl list-jobs')}")
+            if failed := node.shell("systemctl --failed --no-legend --plain").strip():
+                self.findings[f"{step}: failed unit"] = f"{node.name}: {failed}"
+                node.shell("systemctl reset-failed")
+            listed = [address for address in self.addresses if f" {address}/" in node.run("ip", "address")]
+            if listed != (self.addresses if node is active else []):
+                self.findings[f"{step}: listed"] = f"{active.name} is active, and {node.name} lists {listed}"
