@@ -92,6 +92,11 @@ public sealed class ProtectionSettingTests
         AssertProtects(c, ProtectionMode.Auto);
     }
 
+    [Fact]
+    public void ClusterOfTheSixthRelease_KeepsKubernetes() => AssertProtects(Cluster(New(),
+        File.ReadAllText(Path.Combine(SharedData.Repository, "tests/released/f1068cb9/state/cib/cib.xml"))),
+        ProtectionMode.Kubernetes);
+
     [Theory]
     [InlineData("state")]
     [InlineData("6d3d760d/state")]

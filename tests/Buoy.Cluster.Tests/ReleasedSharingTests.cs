@@ -17,6 +17,7 @@ public sealed class ReleasedSharingTests
     [InlineData("b901071d", Third, null)]
     [InlineData("44f5f870", Fourth, 1798717589992182374)]
     [InlineData("33c0b20d", Fourth, 1798784574108053323)]
+    [InlineData("f1068cb9", Fourth, 1798832086053325782)]
     public void Journal_OpensWhole(string release, string version, long? packed)
     {
         using var loop = new EventLoop();
@@ -38,6 +39,7 @@ public sealed class ReleasedSharingTests
     [InlineData("b901071d", Third, false)]
     [InlineData("44f5f870", Fourth, true)]
     [InlineData("33c0b20d", Fourth, true)]
+    [InlineData("f1068cb9", Fourth, true)]
     public void Files_OpenWhole(string release, string version, bool hasLayout)
     {
         var set = FileSet.Read(File.ReadAllBytes(Stored(release, $"files/{version}")));

@@ -202,4 +202,16 @@ public abstract class RecordedStateTests : IDisposable
             Assert.Equal(next, key.Next);
         }
     }
+
+    /// <summary>Its journal, files and run directory are opened in the cluster's tests.</summary>
+    public sealed class SixthRelease() : RecordedStateTests(
+        new("f1068cb9", ["vip", "lb"], 69, "MpGed8rRiWUsjH4rJ7k/DXNcwwDPbX/rmEB8SBTLZsM=", 1_798_832_084))
+    {
+        [Fact]
+        public void Clients_OpenWhole() => AssertClientIsKnown();
+
+        [Fact]
+        public Task AcmeState_OfABalancerWithoutACluster_GivesItTheStoredCertificate() =>
+            AssertCertificateIsTaken("acme-alone.cfg", "account.key.state", null);
+    }
 }

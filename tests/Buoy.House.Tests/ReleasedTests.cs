@@ -15,7 +15,10 @@ public sealed class ReleasedTests
     private static readonly string Folder = Path.Combine(SharedData.Repository, "tests", "released");
 
     private static readonly string[] Later =
-        [.. ((string[])["6d3d760d", "b901071d", "44f5f870", "33c0b20d"]).Select(static r => Path.Combine(Folder, r))];
+    [
+        .. ((string[])["6d3d760d", "b901071d", "44f5f870", "33c0b20d", "f1068cb9"])
+            .Select(static r => Path.Combine(Folder, r)),
+    ];
 
     private static readonly string[] Releases = [Folder, .. Later];
 

@@ -18,13 +18,16 @@ public sealed class ReleasedRunDirectoryTests : IDisposable
         new ParameterFiles(Run, Assert.Fail).Load()
             .Select(static s => $"{s.Resource.Id} {s.Resource.Type} {s.Parameters.Single()}").Order());
 
-    [Fact]
-    public void LoadedFiles_OpenWithTheirChecksums()
+    [Theory]
+    [InlineData("44f5f870")]
+    [InlineData("f1068cb9")]
+    public void LoadedFiles_OpenWithTheirChecksums(string release)
     {
-        var list = FileList.Read($"{Run}/balancer-lb.loaded")!;
+        string stored = $"{Run.Replace("44f5f870", release)}/balancer-lb.loaded";
+        var list = FileList.Read(stored)!;
         Assert.Equal(["/run/work/lb/haproxy.cfg", "/run/work/lb/paths.map"], list.Paths);
         list.Write($"{_copy}/again");
-        Assert.Equal(File.ReadAllText($"{Run}/balancer-lb.loaded"), File.ReadAllText($"{_copy}/again"));
+        Assert.Equal(File.ReadAllText(stored), File.ReadAllText($"{_copy}/again"));
     }
 
     [Fact]
