@@ -1,4 +1,5 @@
 using System.Text;
+using Buoy.Agents.Fitness;
 using Buoy.Catalog;
 using Buoy.Linux;
 
@@ -14,7 +15,7 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
     private readonly Dictionary<string, State> _states = [];
 
     /// <summary>Whether a check's attribute is 0 on this node.</summary>
-    public bool HasFailed(string resource) => _states.GetValueOrDefault(resource)?.IsGood == false;
+    public bool HasFailed(string resource) => _states.GetValueOrDefault(resource)?.Results.IsGood == false;
 
     public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
     {
@@ -53,6 +54,7 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
             state.Published = null;
         }
 
+        long began = EventLoop.Now;
         return Look(request, p, outcome =>
         {
             if (outcome.Status == OperationStatus.Cancelled)
@@ -61,9 +63,25 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
                 return;
             }
 
-            state.Count(outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done }, p);
+            Count(request, state.Results, p, outcome, began);
             Publish(request, state, outcome.Reason, () => end(new Outcome(state.IsStarted ? Ocf.Ok : Ocf.NotRunning)));
         });
+    }
+
+    private void Count(AgentRequest request, CheckResults results, Parameters p, Outcome outcome, long began)
+    {
+        if (!CheckResults.IsUnanswered(outcome, p.Script))
+        {
+            results.Answered();
+        }
+        else if (results.Excuse(began, EventLoop.Now))
+        {
+            options.Log(new AgentLogLine(request.ResourceId, request.Task, false,
+                $"the check got no answer, so its last result stands: {outcome.Reason}"));
+            return;
+        }
+
+        results.Count(outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done }, p.Rise, p.Fall, p.BeginsFailed);
     }
 
     private IRunningOperation? Look(AgentRequest request, Parameters p, Action<Outcome> end)
@@ -77,8 +95,13 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
 
         // Beside the loop: a machine may have many thousand processes.
         _ = Task.Run(() => Runs(p.Process!)).ContinueWith(
-            found => loop.Post(() => end(found is { IsCompletedSuccessfully: true, Result: true } ? new Outcome(Ocf.Ok)
-                : new Outcome(Ocf.Error, $"no process {p.Process}"))), TaskScheduler.Default);
+            found => loop.Post(() => end(found switch
+            {
+                { IsCompletedSuccessfully: false } =>
+                    new Outcome(Ocf.Error, "cannot list the processes", Transient: TransientFailure.Unknown),
+                { Result: true } => new Outcome(Ocf.Ok),
+                _ => new Outcome(Ocf.Error, $"no process {p.Process}"),
+            })), TaskScheduler.Default);
         return null;
     }
 
@@ -104,8 +127,7 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
     /// <summary>Sets the attribute if it has changed. If that fails, the next monitor tries again.</summary>
     private void Publish(AgentRequest request, State state, string reason, Action done)
     {
-        bool isGood = state.IsGood == true;
-        if (state.Published == isGood)
+        if (state.Results.IsGood is not { } isGood || state.Published == isGood)
         {
             done();
             return;
@@ -129,25 +151,12 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
 
     private sealed class State
     {
-        /// <summary>Results in a row that contradict <see cref="IsGood"/>.</summary>
-        private int _contrary;
+        public CheckResults Results { get; } = new();
 
         public bool IsStarted { get; set; }
 
         public long DampenMs { get; set; }
 
-        public bool? IsGood { get; private set; }
-
         public bool? Published { get; set; }
-
-        public void Count(bool succeeded, Parameters p)
-        {
-            IsGood ??= succeeded && !p.BeginsFailed;
-            _contrary = succeeded == IsGood ? 0 : _contrary + 1;
-            if (_contrary >= (succeeded ? p.Rise : p.Fall))
-            {
-                (IsGood, _contrary) = (succeeded, 0);
-            }
-        }
     }
 }

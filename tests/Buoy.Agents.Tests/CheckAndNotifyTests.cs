@@ -68,6 +68,40 @@ public sealed class CheckAndNotifyTests : IDisposable
         Assert.Equal("r=0", Told);
     }
 
+    [Theory]
+    [InlineData("systemctl is-active --quiet nginx", 1, "Check=1 Check=1")]
+    [InlineData("systemctl -q is-active a && systemctl status b.service >/dev/null 2>&1", 1, "Check=1 Check=1")]
+    [InlineData("systemctl is-active --quiet nginx", 3, "Check=1 Check=0")]
+    [InlineData("systemctl is-active nginx || exit 1", 3, "Check=1 Check=0")]
+    public void Check_ThatSystemdDoesNotAnswer_KeepsItsResult(string command, int status, string told)
+    {
+        var script = ("script", command.Replace("systemctl", In("systemctl"), StringComparison.Ordinal));
+        _bench.Script("systemctl", $"[ ! -e {In("changed")} ] || exit {status}");
+        Run(Check, "start", script);
+        File.WriteAllText(In("changed"), "");
+        Run(Check, "monitor", script);
+        Assert.Equal(told, Told);
+    }
+
+    [Fact]
+    public void Check_ThatCannotBeStarted_HasNoResult()
+    {
+        // The kernel starts no program with so long a variable.
+        Assert.Equal(0, Run(Check, "start", ("script", $"true {new string('x', 200_000)}")));
+        Assert.Equal("", Told);
+    }
+
+    [Fact]
+    public void LastResult_StandsOnlyForABoundedTime()
+    {
+        var results = new Fitness.CheckResults();
+        Assert.True(results.Excuse(began: 0, now: 100));
+        Assert.True(results.Excuse(began: 14_000, now: 14_999));
+        Assert.False(results.Excuse(began: 15_000, now: 15_000));
+        results.Answered();
+        Assert.True(results.Excuse(began: 16_000, now: 16_100));
+    }
+
     [Fact]
     public void Check_FindsAProcessByALongName()
     {
