@@ -151,14 +151,14 @@ internal static class JoinCommand
             Console.WriteLine($"wrote {NodeFiles.Balancer}");
         }
 
-        if (answer.Environment is { } environment && !File.Exists(NodeFiles.Environment))
+        if (answer.Environment is { Length: > 0 } environment && !File.Exists(NodeFiles.Environment))
         {
             Write(NodeFiles.Environment, environment);
             Console.WriteLine($"wrote {NodeFiles.Environment}");
         }
 
-        // A machine's own values, such as its address, stay.
-        if (answer.BalancerVariables is { } variables && UnitVariables.OfBalancer().Count == 0)
+        // A machine's own values, such as its address, stay. A file that was not sent arrives as an empty one.
+        if (answer.BalancerVariables is { Length: > 0 } variables && UnitVariables.OfBalancer().Count == 0)
         {
             Write(NodeFiles.BalancerVariables, variables);
             Console.WriteLine($"wrote {NodeFiles.BalancerVariables}");
