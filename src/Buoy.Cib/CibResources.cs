@@ -80,6 +80,9 @@ public sealed class CibPrimitive
     /// <summary>Its agent is the built-in one of the balancer, whichever program that starts.</summary>
     public bool IsBalancer => IsHeartbeat("haproxy");
 
+    /// <summary>Its agent keeps the result of a health check in the node attribute that has its id.</summary>
+    public bool IsCheck => this is { Class: "ocf", Provider: "buoy", Type: "Check" };
+
     /// <summary>It is the balancer as a system service.</summary>
     public bool IsBalancerService => Class is "systemd" or "service" or "lsb"
         && Type is "haproxy" or "haproxy.service" or "buoy-balancer" or "buoy-balancer.service";
@@ -100,6 +103,10 @@ public sealed class CibPrimitive
 
     /// <summary>The <see cref="Values"/> of each name.</summary>
     public ILookup<string, ResourceParameter> Parameters => field ??= Pairs("instance_attributes");
+
+    /// <summary>Whether it has this id, or its group or clone has.</summary>
+    public bool IsWithin(string? id) =>
+        id is not null && Element.AncestorsAndSelf().Any(e => (string?)e.Attribute("id") == id);
 
     /// <summary>The first of <see cref="Values"/>; null: not set.</summary>
     public string? Value(string name) => Values(name).Select(static p => p.Value).FirstOrDefault();

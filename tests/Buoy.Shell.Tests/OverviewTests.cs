@@ -105,6 +105,49 @@ public sealed class OverviewTests
     public void Takeover_ByANodeWhoseCheckFails_SaysSo() =>
         Says(Of(WithFailedCheck(Cluster(), "b")), "b is ready", "if a fails, but the check well fails on b");
 
+    /// <param name="mark">Empty: as 0.5.0 has stored it.</param>
+    [Theory]
+    [InlineData("ip", "b", ServiceState.Warning, "clients are served by a, but a failover would not work now")]
+    [InlineData("", "b", ServiceState.Warning, "clients are served by a, but a failover would not work now")]
+    [InlineData("ip", "a b", ServiceState.Critical, "some or all clients are not served")]
+    [InlineData("", "a b", ServiceState.Critical, "some or all clients are not served")]
+    [InlineData("", "a", ServiceState.Critical, "some or all clients are not served")]
+    [InlineData("none", "b", ServiceState.Ok, "clients are served by a, and a failover would work")]
+    [InlineData("none", "a", ServiceState.Warning, "clients are served by a, and a failover would work")]
+    public void DeadService_ShowsInStatusAndMetrics_WhateverTheWeight(
+        string mark, string nodes, ServiceState state, string text)
+    {
+        var cib = WithOwnService(mark, nodes.Split(' '));
+        var (summary, metrics) = (ServiceSummary.Of(Of(cib), []), new Buoy.Metrics.MetricText());
+        new ClusterMetrics(Of(cib).Facts, DateTimeOffset.UnixEpoch).Write(metrics);
+        Assert.Equal(state, summary.State);
+        Assert.StartsWith(text, summary.Summary);
+        Assert.All(nodes.Split(' '), node => Assert.Equal((mark != "none", mark != "none"), (
+            $"{metrics}".Contains($$"""buoy_node_can_take_over{node="{{node}}"} 0"""),
+            $"{metrics}".Contains($$"""buoy_node_lacks{node="{{node}}",resource="ip",kind="service"} 1"""))));
+    }
+
+    [Fact]
+    public void SecondAddress_ThatFollowsNoCheck_IsNamed()
+    {
+        var cib = WithOwnService("ip");
+        cib.Root.Descendants("resources").Single().Add(System.Xml.Linq.XElement.Parse(
+            """<primitive id="ip2" class="ocf" provider="heartbeat" type="IPaddr2"/>"""));
+        cib.Root.Descendants("lrm_resources").Single().Add(System.Xml.Linq.XElement.Parse(Started("ip2", "IPaddr2")));
+        Assert.EndsWith("colocation ip2-with-ip inf: ip2 ip", Assert.Single(Of(cib).Problems).Advice);
+    }
+
+    [Fact]
+    public void Node_ThatWasCutOffWhileItHadClients_DoesNotKnowWhoServes()
+    {
+        var facts = Troubled("quorum");
+        facts.Cib.Root.Descendants("lrm").Single().Remove();
+        TrafficReport stale = new("ip", "192.0.2.9", "a", [new(80, PortState.Served, 1, 1, 1)],
+            new Dictionary<string, bool>(), null);
+        Assert.EndsWith("unknown here: whether they reach b",
+            ServiceSummary.Of(Of(facts.Cib, facts.Membership with { Traffic = [stale] }), []).Summary);
+    }
+
     [Fact]
     public void Summary_WithoutAHolder_NamesTheFailedChecks()
     {
@@ -230,6 +273,19 @@ public sealed class OverviewTests
         cib.Root.Descendants("resources").Single().Add(System.Xml.Linq.XElement.Parse(
             """<clone id="all"><primitive id="well" class="ocf" provider="buoy" type="Check"/></clone>"""));
         Array.ForEach(nodes, node => cib.SetTransientAttribute(node == "a" ? "1" : "2", node, "well", "0"));
+        return cib;
+    }
+
+    private static CibDocument WithOwnService(string mark, params string[] dead)
+    {
+        var cib = WithFailedCheck(Cluster("""
+            <rsc_location id="w" rsc="ip"><rule id="r" score="200">
+            <expression id="e" attribute="well" operation="eq" value="1"/></rule></rsc_location>
+            """), dead);
+        cib.Root.Descendants().Where(static e => (string?)e.Attribute("id") == "lb").ToList()
+            .ForEach(static e => e.Remove());
+        cib.Root.Descendants("clone").Single().Add(System.Xml.Linq.XElement.Parse(
+            $"""<meta_attributes id="m"><nvpair id="s" name="service-of" value="{mark}"/></meta_attributes>"""));
         return cib;
     }
 

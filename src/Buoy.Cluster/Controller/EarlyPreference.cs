@@ -8,7 +8,7 @@ namespace Buoy.Cluster.Controller;
 /// <summary>
 /// Breaks a tie in favour of the node that serves a floating IP already. After a crash the address may run nowhere as
 /// the cluster sees it, and after a split brain on two nodes. The first node by name would get it: a needless move.
-/// It also adds the scores of <see cref="FittestNode"/>.
+/// It also adds the scores of <see cref="FittestNode"/>, and the results of <see cref="CheckAssumptions"/>.
 /// </summary>
 /// <param name="serverOf">The id of the member that serves a resource's address.</param>
 /// <param name="balancerOf">The balancer that is tied to it. A probe that fails makes that count as running.</param>
@@ -17,6 +17,44 @@ public sealed class EarlyPreference(
 {
     /// <inheritdoc/>
     public Transition Compute(XElement cib, DateTimeOffset now)
+    {
+        var resources = new CibResources(cib);
+        if (!resources.Primitives.Any(static p => p.IsCheck))
+        {
+            return Place(cib, cib, now);
+        }
+
+        // A check without a result moves nothing that runs. A rule may also reward a failure, so both are tried.
+        var pending = CheckAssumptions.WithoutResult(cib, resources);
+        var input = CheckAssumptions.With(cib, pending, ServiceChecks.Passed);
+        var plan = Place(cib, input, now);
+        if (!KeepsAll(plan, cib, pending))
+        {
+            var failing = CheckAssumptions.With(cib, pending, ServiceChecks.Failed);
+            if (Place(cib, failing, now) is var other && KeepsAll(other, cib, pending))
+            {
+                (input, plan) = (failing, other);
+            }
+        }
+
+        // A failed check of the service stops no floating IP that no other node would start.
+        var states = cib.Elements("status").Elements("node_state");
+        var stranded = CheckAssumptions.WithoutService(cib, resources)
+            .FindAll(c => !states.Any(s => RunsAfter(plan, cib, c.Resource, s)));
+        if (stranded.Count == 0)
+        {
+            return plan;
+        }
+
+        var kept = Place(cib, CheckAssumptions.With(input, stranded, ServiceChecks.Passed), now);
+        return stranded.Exists(c => RunsAfter(kept, cib, c.Resource, c.Node)) ? kept : plan;
+    }
+
+    private static bool KeepsAll(Transition plan, XElement cib, List<CheckedResource> running) =>
+        running.TrueForAll(c => RunsAfter(plan, cib, c.Resource, c.Node));
+
+    /// <param name="input">What the scheduler gets: the CIB, or a copy with assumed results of checks.</param>
+    private Transition Place(XElement cib, XElement input, DateTimeOffset now)
     {
         var states = cib.Element("status")?.Elements("node_state") ?? [];
         var scores = FittestNode.Scores(cib, serverOf).ToList();
@@ -31,7 +69,7 @@ public sealed class EarlyPreference(
             from fit in scores
             where fit.Score > 0
             select Prefer("can-serve", fit.Address, fit.Node, fit.Score)).ToList();
-        var plan = scheduler.Compute(With(cib, preferences), now);
+        var plan = scheduler.Compute(With(input, preferences), now);
         var bans = scores.FindAll(static s => s.Score == FittestNode.Ban);
         if (!bans.Exists(b => RunsAfter(plan, cib, b.Address, b.Node)))
         {
@@ -40,7 +78,8 @@ public sealed class EarlyPreference(
 
         // A score of INFINITY keeps a floating IP on a node that serves nobody.
         var forced = scheduler.Compute(
-            With(cib, [.. preferences, .. bans.Select(static b => Prefer("serves-none", b.Address, b.Node, b.Score))]),
+            With(input,
+                [.. preferences, .. bans.Select(static b => Prefer("serves-none", b.Address, b.Node, b.Score))]),
             now);
         return new CibResources(cib).Primitives.Any(p => states.Any(s => RunsAfter(plan, cib, p.Id, s))
             && !states.Any(s => RunsAfter(forced, cib, p.Id, s))) ? plan : forced;

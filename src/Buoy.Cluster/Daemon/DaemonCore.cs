@@ -1,4 +1,5 @@
 using Buoy.Agents;
+using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Containment;
 using Buoy.Cluster.Controller.Fitness;

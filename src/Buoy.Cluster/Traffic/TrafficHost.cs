@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using Buoy.Agents;
+using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Control;
 using Buoy.Linux;

@@ -18,7 +18,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
         "local-variables", "maintenance",
         "migration-threshold", "multiple-active", "priority", "requires", "resource-stickiness", "restart-type",
         "target-role", "remote-node", "remote-addr", "remote-port", "remote-connect-timeout", "remote-allow-migrate",
-        "description", "provides",
+        "description", "provides", ServiceChecks.Mark,
     ];
 
     private static readonly HashSet<string> CloneAttributes =

@@ -232,6 +232,15 @@ public sealed partial class ConfigureSession
     /// <summary>Constraints that named one resource name another.</summary>
     private void Renamed(string old, string name)
     {
+        foreach (XAttribute mark in SectionOf("resources").Descendants("meta_attributes").Elements("nvpair")
+            .Where(static p => (string?)p.Attribute("name") == ServiceChecks.Mark).Attributes("value"))
+        {
+            if (ServiceChecks.NamesIn(mark.Value).Contains(old))
+            {
+                mark.Value = string.Join(',', ServiceChecks.NamesIn(mark.Value).Select(id => id == old ? name : id));
+            }
+        }
+
         foreach (XElement c in SectionOf("constraints").Elements())
         {
             bool changed = false;

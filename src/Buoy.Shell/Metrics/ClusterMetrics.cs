@@ -62,7 +62,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             "node"),
         NodeLacks = Gauge("buoy_node_lacks",
             "1 for each thing that a node lacks for serving: gateway, segment, loss, port, route, servers, "
-                + "descriptors, restarts, clients, disk, quic or start.",
+                + "descriptors, restarts, clients, disk, quic, service or start.",
             "node", "resource", "kind"),
         PortServed = Gauge("buoy_clients_served",
             "Whether real clients were served at a port in the last ten seconds.", "address", "port", "node"),
@@ -227,8 +227,12 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         }
 
         to.Add(Conflicts, facts.Membership.Conflicts?.Count ?? 0);
-        var lacks = Control.NodeLack.All(facts.Cib.Root).ToList();
-        lacks.ForEach(l => to.Add(NodeLacks, 1, l.Node, l.Resource, l.Kind));
+        var lacks = NodeLack.All(facts.Cib.Root).ToList();
+        foreach (var (node, resource, kind) in lacks.Select(static l => (l.Node, l.Resource, l.Kind)).Distinct())
+        {
+            to.Add(NodeLacks, 1, node, resource, kind);
+        }
+
         ForeignListener.All(facts.Cib.Root).ToList().ForEach(l => to.Add(ForeignListeners, 1, l.Node, l.Resource));
         var unready = lacks.Where(static l => l.PreventsTakeover).Select(static l => l.Node)
             .Concat(Failures().Where(static f => double.IsPositiveInfinity(f.Count)).Select(static f => f.Node))

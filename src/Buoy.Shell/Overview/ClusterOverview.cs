@@ -28,7 +28,7 @@ public sealed class ClusterOverview
             .DefaultIfEmpty(new(Health.Neutral, "Nothing to take over", "No online node holds an address."))];
         Clients = new(facts.Membership.Traffic ?? []);
         Problems = [.. RingProblems().Concat(ResourceProblems()).Concat(Clients.Problems)
-            .Concat(FaultFindings.Problems(facts, now)).Concat(StrayAddresses())
+            .Concat(FaultFindings.Problems(facts, now)).Concat(StrayAddresses()).Concat(UncheckedAddresses())
             .OrderByDescending(static p => p.Health)];
     }
 
@@ -134,7 +134,7 @@ public sealed class ClusterOverview
         : View.Nodes.Where(static n => n.Online).ToList() is [var first, ..] online
             && online.TrueForAll(static n => n.Standby || n.Maintenance) ? Facts.BringBack(first) : null;
 
-    private string? FailingChecks() => TakeoverForecast.FailedChecks(Facts.Cib).GroupBy(static c => c.Check)
+    private string? FailingChecks() => ServiceChecks.Failures(Facts.Cib.Root).GroupBy(static c => c.Check)
         .Select(static g => $"The check {g.Key} fails on {string.Join(" and ", g.Select(static c => c.Node))}. "
             + TakeoverForecast.CheckAdvice(g.Key)).FirstOrDefault();
 
@@ -209,6 +209,28 @@ public sealed class ClusterOverview
                };
     }
 
+    /// <summary>Beside a service of your own, a floating IP without any constraint follows no check.</summary>
+    private IEnumerable<Finding> UncheckedAddresses()
+    {
+        var cib = Facts.Cib.Root;
+        var watched = ServiceChecks.Of(cib, new CibResources(cib)).ConvertAll(static c => c.Address.Id);
+        if (watched.Count == 0)
+        {
+            return [];
+        }
+
+        var ties = new ResourceTies(cib);
+        var placed = cib.Descendants("rsc_location").Attributes("rsc").Select(static a => a.Value).ToList();
+        return from r in View.Resources
+               where r.Kind == "primitive" && IsAddress(r) && r.On.Count > 0
+               where ties.Of(r.Id).Count == 1 && !placed.Contains(r.Id) && !watched.Contains(r.Id)
+               select new Finding(Health.Warning, $"No check watches the service of {AddressOf(r.Id)}", "")
+               {
+                   Advice = "If that is intended, give it a location constraint. "
+                       + $"If not: crm configure colocation {r.Id}-with-{watched[0]} inf: {r.Id} {watched[0]}",
+               };
+    }
+
     private IEnumerable<Finding> ResourceProblems() =>
     [
         .. View.Resources.Where(static r => r.Kind is "primitive" or "group").SelectMany(static r => r.Primitives())
@@ -220,7 +242,7 @@ public sealed class ClusterOverview
         .. ForeignListener.All(Facts.Cib.Root).Select(static l => new Finding(Health.Warning,
             $"{l.Resource} shares its ports on {l.Node}", "") { Quote = l.Text, Advice = ForeignListener.Advice }),
         .. ReadinessSection.Grouped(Facts.Cib).Where(g => Takeover.All(t => t.Quote != g.First.Reason)).Select(
-            static g => new Finding(Health.Warning, g.First is { Kind: Control.NodeLack.Start } n
+            static g => new Finding(Health.Warning, g.First is { Kind: NodeLack.Start } n
                 ? $"{n.Node} could not start {n.Resource} now" : g.Title, "")
             { Quote = g.First.Reason, Advice = ReadinessSection.Advice(g.First) }),
         .. (Facts.Membership.Conflicts ?? []).Select(c => new Finding(Health.Warning,

@@ -99,8 +99,8 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
 
         // A node that is cut off cannot tell that from the death of the others, so it still raises the alarm.
         string absent = string.Join(" and ", o.View.Nodes.Where(static n => !n.Online).Select(static n => n.Name));
-        bool isUnknown = ips.Count > 0 && absent != "" && (!o.Clients.AreServed || Lacks(o, active).Any())
-            && (!isServed || !o.Facts.Membership.Quorate);
+        bool hasClients = active.Count > 0 && o.Clients.AreServed && !Lacks(o, active).Any();
+        bool isUnknown = ips.Count > 0 && absent != "" && !hasClients && (!isServed || !o.Facts.Membership.Quorate);
         string unwatched = configured.Primitives.All(static p => p.IsFloatingIp || p.Type == "Notify")
             ? ", and no check watches the service, so Buoy cannot know whether it responds" : "";
         string summary = ips.Count == 0 ? "no floating IP is configured"
@@ -149,8 +149,12 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
 
     /// <summary>The checks by which an active node serves nobody.</summary>
     private static IEnumerable<NodeLack> Lacks(ClusterOverview o, List<string> active) => NodeLack.All(o.Facts.Cib.Root)
-        .Where(l => active.Contains(l.Node)
+        .Where(l => active.Contains(l.Node) && (l.Check is null || HasAddress(o, l))
             && l is { ServesNobody: true, Kind: not (NodeLack.Start or NodeLack.Restarts or NodeLack.Stalls) });
+
+    /// <summary>A node may be active for another floating IP than the one whose service it lacks.</summary>
+    private static bool HasAddress(ClusterOverview o, NodeLack lack) =>
+        o.Resources.Any(r => r.Id.Split(':')[0] == lack.Resource && Owners(o, r).Contains(lack.Node));
 
     /// <summary>Why a node that has the floating IP still does not serve.</summary>
     private static IEnumerable<ServiceProblem> Outages(
@@ -181,10 +185,11 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         ];
     }
 
-    /// <summary>On a standby a failed check can be normal, as that for a database's primary is.</summary>
+    /// <summary>The failed checks that are preferences. On a standby that can be normal.</summary>
     private static IEnumerable<ServiceProblem> FailedChecks(ClusterOverview o, List<string> active) =>
-        from failed in TakeoverForecast.FailedChecks(o.Facts.Cib)
-        where active.Contains(failed.Node!)
+        from failed in ServiceChecks.Failures(o.Facts.Cib.Root)
+            .Except(NodeLack.All(o.Facts.Cib.Root).Select(static l => (l.Node, Check: l.Check ?? "")))
+        where active.Contains(failed.Node)
         select new ServiceProblem(ServiceState.Warning,
             $"The check {failed.Check} fails on the active node {failed.Node}.",
             TakeoverForecast.CheckAdvice(failed.Check));

@@ -47,21 +47,23 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
             .SelectMany(static r => r.Primitives())
             .Where(r => r.On.Any(o => o.Node.Name == holder) && !IsFenceDevice(r)).ToList();
         var stuck = moving.FindAll(r => !starts.Exists(s => s.Id == r.Id));
+        var failures = ServiceChecks.Failures(facts.Cib.Root).ToList();
         if (stuck.Exists(ClusterOverview.IsAddress))
         {
             return No(Why(cib, stuck, holder), !quorate && !tie && facts.Cib.Property("no-quorum-policy") != "ignore"
                     ? ring.TotalVotes < ring.ExpectedVotes ? "Bring the missing nodes back."
                         : "Add a witness or a node, so that the others keep quorum."
-                : FailedChecks(facts.Cib).FirstOrDefault(c => c.Node != holder) is ({ } node, var check)
+                : failures.Find(c => c.Node != holder) is ({ } node, var check)
                     ? $"The check {check} fails on {node}. {CheckAdvice(check)}"
                 : Release(stuck, holder));
         }
 
         // A node that only cannot serve would pass the floating IP on to a third one.
-        var lacks = NodeLack.All(facts.Cib.Root).Where(static l => l.PreventsTakeover).ToList();
+        var lacks = NodeLack.All(facts.Cib.Root)
+            .Where(l => l.PreventsTakeover && (l.Check is null || moving.Exists(r => r.Id == l.Resource))).ToList();
         bool hasFitNode = others.Exists(n => n is { Online: true, Standby: false, Maintenance: false }
             && !lacks.Exists(l => l.Node == n.Name));
-        if (lacks.Find(l => l.Kind == NodeLack.Start ? starts.Contains((l.Resource, l.Node))
+        if (lacks.Find(l => l.Kind == NodeLack.Start || l.IsPresumed ? starts.Contains((l.Resource, l.Node))
             : !hasFitNode && starts.Exists(s => s.Node == l.Node)) is { } lack)
         {
             return No($"{ReadinessSection.Title(lack)}.", ReadinessSection.Advice(lack)) with { Quote = lack.Reason };
@@ -70,23 +72,14 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
         var heirs = starts.Where(s => moving.Exists(r => r.Id == s.Id)).Select(static s => s.Node).Distinct().ToList();
         string names = string.Join(" and ", heirs);
 
-        // A check with a weight bans no node, so the heir takes over although its service may be down.
-        string failing = string.Concat(FailedChecks(facts.Cib).Where(c => heirs.Contains(c.Node!)).Take(1)
+        // A preference with a weight bans no node.
+        string failing = string.Concat(failures.Where(c => heirs.Contains(c.Node)).Take(1)
             .Select(static c => $", but the check {c.Check} fails on {c.Node}"));
         return stuck.Count > 0 ? new(Health.Warning, "Partly ready", Why(cib, stuck, holder))
             : tie ? new(Health.Warning, "Uncertain", $"Without {holder}, auto_tie_breaker decides about quorum.")
             : heirs.Count == 0 ? new(Health.Neutral, "Nothing would move", $"{holder} runs only clones.")
             : new(Health.Good, $"{names} {(heirs.Count == 1 ? "is" : "are")} ready",
                 $"to take over if {holder} fails{failing}");
-    }
-
-    public static IEnumerable<(string? Node, string Check)> FailedChecks(CibDocument cib)
-    {
-        var all = new CibResources(cib.Root);
-        return from state in cib.Root.Descendants("node_state")
-               from attribute in NodeLack.AttributesOf(state)
-               where attribute.Value == "0" && all.Find(attribute.Key) is { Provider: "buoy", Type: "Check" }
-               select ((string?)state.Attribute("uname"), attribute.Key);
     }
 
     public static string CheckAdvice(string check) =>

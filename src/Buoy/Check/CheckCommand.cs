@@ -74,7 +74,7 @@ internal static class CheckCommand
                 + $"{Buoy.Shell.Status.TakeoverSection.Wait(takeover)}: {takeover.Obstacle}");
         }
 
-        List<Trap> traps = [.. Traps.Of(facts), .. SpliceTraps.Of(facts, daemon)];
+        List<Trap> traps = [.. Traps.Of(facts), .. ServiceTraps.Of(facts), .. SpliceTraps.Of(facts, daemon)];
         output.WriteLine();
         output.WriteLine(traps.Count == 0 ? "No warnings." : "Warnings");
         foreach (var trap in traps)
@@ -107,7 +107,7 @@ internal static class CheckCommand
         }
 
         Buoy.Shell.Status.ConflictSection.Print(output, folder is null ? daemon : null);
-        bool isUnready = unready.Count > 0 && Control.NodeLack.All(cib!.Root).Any(static l => l.PreventsTakeover);
+        bool isUnready = unready.Count > 0 && NodeLack.All(cib!.Root).Any(static l => l.PreventsTakeover);
         return isUnready || (hasBalancer && balancer is null) || ring is null || (folder is not null && cib is null)
             ? 1 : 0;
     }

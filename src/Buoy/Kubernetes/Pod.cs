@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
+using Buoy.Cib;
 using Buoy.Composition;
 using Buoy.Control;
 using Buoy.Linux;

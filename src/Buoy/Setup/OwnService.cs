@@ -46,7 +46,7 @@ internal static partial class OwnService
     public static string Resources(IReadOnlyList<string> units) => $"""
         primitive alive ocf:buoy:Check op monitor interval=1s \
           params script="{string.Join(" && ", units.Select(static u => $"systemctl is-active --quiet {u}"))}"
-        clone alive-clone alive
+        clone alive-clone alive meta {Cib.ServiceChecks.Mark}=address
         location address-alive address rule -inf: not_defined alive or alive eq 0
 
         """;

@@ -1,3 +1,4 @@
+using Buoy.Cib;
 using Buoy.Control;
 
 namespace Buoy.Simulation.Cluster;

@@ -22,7 +22,7 @@ internal static class FittestNode
     public static IEnumerable<(string Address, XElement Node, int Score)> Scores(
         XElement cib, Func<string, uint?> serverOf)
     {
-        var lacks = NodeLack.All(cib).ToList();
+        var lacks = NodeLack.All(cib).Where(static l => !l.IsPresumed).ToList();
         var states = cib.Elements("status").Elements("node_state").ToDictionary(static s => s, NodeLack.AttributesOf);
         if (lacks.Count == 0 && !states.Values.Any(static a => a.Keys.Any(NodeLack.IsChecked)))
         {
@@ -39,13 +39,17 @@ internal static class FittestNode
             var together = colocations.Of(first.Id);
             var addresses = left.FindAll(p => together.Contains(p.Id));
             _ = left.RemoveAll(addresses.Contains);
+            bool mayMove = addresses.TrueForAll(static p => EarlyPolicy.IsOn(p, Parameter));
             bool isOn = EarlyPolicy.Refusal(cib, resources, ties.Of(first.Id), out string balancer) is null
-                && addresses.TrueForAll(static p => EarlyPolicy.IsWanted(p) && EarlyPolicy.IsOn(p, Parameter));
+                && mayMove && addresses.TrueForAll(EarlyPolicy.IsWanted);
+
+            // A check's mark declares that the service has no data, whatever else is tied to the floating IP.
+            bool Counts(NodeLack l) => isOn || l.Kind == NodeLack.Start || (mayMove && l.Kind == NodeLack.Service);
             HashSet<string> concerned = [.. addresses.Select(p => p.Id), .. isOn ? ["", balancer] : (string[])[]];
             var active = EarlyPolicy.HoldersOf(cib, first.Id).ToList() is [var one] ? one
                 : states.Keys.FirstOrDefault(s => (string?)s.Attribute("id") == $"{serverOf(first.Id)}");
             var nodes = states.Select(s => new Candidate(s.Key, balancer,
-                lacks.FindAll(l => l.Node == (string?)s.Key.Attribute("uname") && (isOn || l.Kind == NodeLack.Start)
+                lacks.FindAll(l => l.Node == (string?)s.Key.Attribute("uname") && Counts(l)
                     && concerned.Contains(l.Resource.Split(':')[0])),
                 isOn && concerned.Any(r => s.Value.ContainsKey(NodeLack.FitterName(r))))).ToList();
             var owner = nodes.Find(n => n.State == active);
@@ -55,7 +59,7 @@ internal static class FittestNode
                     && n.ServesMoreThan(node)) : owner.YieldsTo(node);
                 yield return (first.Id, node.State, node == owner ? SoundScore : !node.CanServe ? 0
                     : (isFitter ? FitterScore : 0) + (node.IsImpaired ? 0 : SoundScore));
-                if (isOn && node.IsChecked && nodes.Exists(n => n is { IsOnline: true, CanServe: true }
+                if (node.IsChecked && nodes.Exists(n => n is { IsOnline: true, CanServe: true }
                     && n.ServesMoreThan(node) && node.HasProofOf(n)))
                 {
                     yield return (first.Id, node.State, Ban);
@@ -64,11 +68,29 @@ internal static class FittestNode
         }
     }
 
+    /// <summary>
+    /// Whether a floating IP leaves a sick service for a better one. A drain would then keep clients on the sick one,
+    /// because only the built-in balancer can send them away.
+    /// </summary>
+    public static bool LeavesSickService(XElement cib, string address, string? from, string to)
+    {
+        var lacks = NodeLack.All(cib).Where(static l => l.Kind == NodeLack.Service).ToList();
+        if (lacks.Count == 0)
+        {
+            return false;
+        }
+
+        var (resources, together) = (new CibResources(cib), new ResourceTies(cib, onOneNode: true).Of(address));
+        var failed = lacks.Where(l => together.Contains(l.Resource)).ToLookup(static l => l.Node, static l => l.Check);
+        return failed[from ?? ""].Except(failed[to]).Any()
+            && !new ResourceTies(cib).Of(address).Any(id => resources.Find(id) is { IsBalancer: true });
+    }
+
     private sealed class Candidate(XElement state, string balancer, List<NodeLack> lacks, bool isRecovering)
     {
         /// <summary>A broken file does not harm a running balancer, so that is no reason to leave a node.</summary>
         private readonly HashSet<(string Resource, string Kind)> _total = [.. lacks
-            .Where(static l => l.ServesNobody).Select(static l => (l.Resource.Split(':')[0], l.Kind))
+            .Where(static l => l.ServesNobody).Select(static l => (l.Check ?? l.Resource.Split(':')[0], l.Kind))
             .Where(l => l != (balancer, NodeLack.Start))];
 
         public XElement State => state;

@@ -183,7 +183,8 @@ internal sealed class TransitionDispatcher(
     /// </summary>
     private GraphAction WithSuccessor(GraphAction action) =>
         (_run!.SuccessorOf(action) ?? (AwaitsQuorum(action) ? action.Node : null)) is not { } to
-        || Fitness.ServiceChecks.ForbidDrain(desk.Cib.Root, action.Resource!.Id, action.Node) ? action : action with
+        || Fitness.FittestNode.LeavesSickService(desk.Cib.Root, action.Resource!.Id, action.Node, to)
+        ? action : action with
         {
             Attributes = new Dictionary<string, string>(action.Attributes) { [AddressMove.Successor] = to },
         };

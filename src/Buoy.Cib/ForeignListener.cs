@@ -1,6 +1,6 @@
 using System.Xml.Linq;
 
-namespace Buoy.Control;
+namespace Buoy.Cib;
 
 /// <summary>Another process listens on a balancer's ports. It is a node attribute, and moves nothing.</summary>
 public sealed record ForeignListener(string Node, string Resource, string Text)

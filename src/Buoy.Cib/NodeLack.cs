@@ -1,10 +1,10 @@
 using System.Xml.Linq;
 
-namespace Buoy.Control;
+namespace Buoy.Cib;
 
 /// <summary>
-/// Something that a node lacks for serving. Each is an attribute of that node, whose value is the reason. The status,
-/// the metrics and the placement of floating IPs all read this one list.
+/// Something that a node lacks for serving. Each is an attribute of that node, whose value is the reason, or a failed
+/// check of the service. The status, the metrics and the placement of floating IPs all read this one list.
 /// </summary>
 /// <param name="Resource">Empty: it concerns the whole node.</param>
 /// <param name="Fitter">Ids of the nodes that have proved to have something that this one lacks for the resource.
@@ -23,6 +23,9 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     /// <summary>Another node had to take over again and again, although this one lives.</summary>
     public const string Stalls = "stalls";
 
+    /// <summary>A check of the service behind a floating IP has failed: <see cref="ServiceChecks"/>.</summary>
+    public const string Service = "service";
+
     /// <summary>The value of <see cref="FitterName"/> on a node that has just recovered.</summary>
     public const string Nobody = "none";
 
@@ -35,10 +38,16 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     /// </summary>
     public IReadOnlyList<string>? Partial { get; init; }
 
+    /// <summary>The resource that has found a lack of the kind <see cref="Service"/>; null for other kinds.</summary>
+    public string? Check { get; init; }
+
+    /// <summary>That check has no mark. The lack is reported, but only the check's rule moves a floating IP.</summary>
+    public bool IsPresumed { get; init; }
+
     public bool ServesNobody => Partial is null && !IsMinor;
 
     /// <summary>A failover to this node would make things worse.</summary>
-    public bool PreventsTakeover => Kind == Clients || (ServesNobody && (Kind == Start || Fitter.Count > 0));
+    public bool PreventsTakeover => Kind is Clients or Service || (ServesNobody && (Kind == Start || Fitter.Count > 0));
 
     public bool IsMinor => Kind is Disk or Quic;
 
@@ -55,7 +64,9 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
         || name.StartsWith(PartialPrefix, StringComparison.Ordinal);
 
     /// <summary>What the nodes lack for the resources that are still configured.</summary>
-    public static IEnumerable<NodeLack> All(XElement cib)
+    public static IEnumerable<NodeLack> All(XElement cib) => Published(cib).Concat(ServiceChecks.Lacks(cib));
+
+    private static IEnumerable<NodeLack> Published(XElement cib)
     {
         var resources = new Lazy<HashSet<string>>(() =>
             ["", .. cib.Elements("configuration").Elements("resources").Descendants().Attributes("id")

@@ -1,0 +1,70 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+
+namespace Buoy.Cluster.Controller.Fitness;
+
+/// <summary>A check on a node that runs a resource, where the check's result must not stop that resource.</summary>
+/// <param name="Node">The node's state in the CIB.</param>
+internal sealed record CheckedResource(string Resource, XElement Node, string Check);
+
+/// <summary>
+/// Results of checks that the scheduler is given in place of the real ones. That overrides a location rule without
+/// knowing what it says. fitness.md, "Your own service", has the two cases.
+/// </summary>
+internal static class CheckAssumptions
+{
+    /// <summary>What runs on a node where a check that its location rules name has no result yet.</summary>
+    public static List<CheckedResource> WithoutResult(XElement cib, CibResources resources) =>
+    [
+        .. from location in cib.Elements("configuration").Elements("constraints").Elements("rsc_location")
+           from check in location.Descendants("expression").Attributes("attribute").Select(static a => a.Value)
+           where resources.Find(check) is { IsCheck: true }
+           from placed in resources.Primitives
+           where placed.IsWithin((string?)location.Attribute("rsc"))
+           from node in EarlyPolicy.HoldersOf(cib, placed.Id)
+           where !NodeLack.AttributesOf(node).ContainsKey(check)
+           select new CheckedResource(placed.Id, node, check),
+    ];
+
+    /// <summary>The floating IPs that run on a node where a marked check of their service has failed.</summary>
+    public static List<CheckedResource> WithoutService(XElement cib, CibResources resources) =>
+    [
+        .. from lack in NodeLack.All(cib)
+           where lack is { Check: not null, IsPresumed: false }
+               && resources.Find(lack.Resource) is { IsSharedFloatingIp: false }
+           from node in EarlyPolicy.HoldersOf(cib, lack.Resource)
+           where (string?)node.Attribute("uname") == lack.Node
+           select new CheckedResource(lack.Resource, node, lack.Check!),
+    ];
+
+    /// <summary>A copy of the CIB in which these checks have this result; the CIB itself if there are none.</summary>
+    public static XElement With(XElement cib, List<CheckedResource> checks, string result)
+    {
+        if (checks.Count == 0)
+        {
+            return cib;
+        }
+
+        var copy = new XElement(cib);
+        foreach (var (id, check) in checks.Select(static c => ((string?)c.Node.Attribute("id"), c.Check)).Distinct())
+        {
+            var state = copy.Elements("status").Elements("node_state").First(s => (string?)s.Attribute("id") == id);
+            var set = Child(Child(state, "transient_attributes", id), "instance_attributes", $"status-{id}");
+            set.Elements("nvpair").Where(pair => (string?)pair.Attribute("name") == check).Remove();
+            set.Add(new XElement("nvpair", new XAttribute("id", $"status-{id}-{check}"),
+                new XAttribute("name", check), new XAttribute("value", result)));
+        }
+
+        return copy;
+    }
+
+    private static XElement Child(XElement parent, string name, string? id)
+    {
+        if (parent.Element(name) is null)
+        {
+            parent.Add(new XElement(name, new XAttribute("id", id ?? "")));
+        }
+
+        return parent.Element(name)!;
+    }
+}

@@ -1,0 +1,18 @@
+using Buoy.Cib;
+
+namespace Buoy.Check;
+
+/// <summary>Checks of your own service that do less than they could.</summary>
+internal static class ServiceTraps
+{
+    public static IEnumerable<Trap> Of(CheckedFiles f) => f.Cib is null ? [] :
+        from service in ServiceChecks.Of(f.Cib.Root, f.Resources!)
+        where service.IsPresumed && !UnmarkedChecks.MayHaveData(service.Address)
+        group service.Address.Id by service.Check.Id into addresses
+        let set = $"crm resource meta {addresses.Key} set {ServiceChecks.Mark}"
+        select new Trap(addresses.Key,
+            "it is not marked as the check of the service, so only its location rule decides: a dead service can "
+            + "keep the floating IP, or a check that fails on all nodes can stop it",
+            $"'{set} {string.Join(',', addresses)}' if it checks a service without data; "
+            + $"'{set} {ServiceChecks.None}' if it is only a preference");
+}

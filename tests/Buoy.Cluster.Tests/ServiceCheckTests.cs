@@ -1,0 +1,165 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Cluster.Controller;
+using Buoy.Cluster.Controller.Fitness;
+
+namespace Buoy.Cluster.Tests;
+
+/// <summary>
+/// Where checks put a floating IP that runs on node a. Results are written as one character for each of a and b:
+/// 1, 0, or - for none yet.
+/// </summary>
+public sealed class ServiceCheckTests
+{
+    private const string Known = "-INFINITY not_defined", Fault = "-INFINITY not_defined eq:0",
+        Plus = Known + ",200 eq:1", Minus = Known + ",-20 eq:0", Reversed = "-INFINITY not_defined eq:1";
+
+    private const string Moved = "<rsc_location id='cli-prefer-vip' rsc='vip' node='a' score='INFINITY'/>",
+        Banned = "<rsc_location id='cli-ban-vip' rsc='vip' node='b' score='-INFINITY'/>",
+        Notified = "<rsc_colocation id='c' rsc='told' with-rsc='vip' score='INFINITY'/>";
+
+    [Theory]
+    [InlineData(Plus, "01", "", "b")]
+    [InlineData(Minus, "01", "", "b")]
+    [InlineData(Plus, "01", Moved, "b")]
+    [InlineData(Minus, "01", Moved + Notified, "b")]
+    [InlineData(Fault, "01", Moved, "b")]
+    [InlineData(Plus, "10", "", "a")]
+    [InlineData(Plus, "00", "", "a")]
+    [InlineData(Fault, "00", "", "a")]
+    [InlineData(Fault, "00", Moved, "a")]
+    [InlineData(Fault, "0-", "", "a")]
+    [InlineData(Fault, "01", Banned, "a")]
+    [InlineData(Plus, "01", Moved + Banned, "a")]
+    public void ServiceCheck_MovesTheAddressToABetterNode_AndNeverStopsIt(
+        string rules, string results, string more, string to) =>
+        Assert.Equal(to, Place(Cib(more, new Check("alive", rules, results, "vip"))));
+
+    [Theory]
+    [InlineData(Minus, "01", "", "a")]
+    [InlineData(Plus, "01", "", "b")]
+    [InlineData(Plus, "01", Moved, "a")]
+    [InlineData(Fault, "00", "", "")]
+    public void OtherCheck_MovesOnlyAsItsRuleSays(string rules, string results, string more, string to) =>
+        Assert.All(["", "none"], mark => Assert.Equal(to, Place(Cib(more, new Check("alive", rules, results, mark)))));
+
+    [Fact]
+    public void ServiceCheck_MovesNothing_IfThatIsTurnedOff()
+    {
+        var cib = Cib("", new Check("alive", Minus, "01", "vip"));
+        cib.Descendants("primitive").First().Add(Pair("instance_attributes", "move_to_fittest", "false"));
+        Assert.Equal("a", Place(cib));
+    }
+
+    [Fact]
+    public void CheckThatFailsEverywhere_HidesNoOtherOne() => Assert.Equal("b",
+        Place(Cib(Moved, new Check("broken", Minus, "00", "vip"), new Check("alive", Minus, "01", "vip"))));
+
+    [Theory]
+    [InlineData(Fault, "--")]
+    [InlineData(Fault, "-1")]
+    [InlineData(Plus, "-1")]
+    [InlineData(Reversed, "-0")]
+    public void CheckWithoutAResult_MovesNothing(string rules, string results) =>
+        Assert.All(["", "vip"], mark => Assert.Equal("a", Place(Cib("", new Check("slow", rules, results, mark)))));
+
+    [Fact]
+    public void CheckWithoutAResult_DelaysNoFailover() => Assert.Equal("b",
+        Place(Cib("", new Check("slow", Fault, "-1", ""), new Check("alive", Fault, "01", "vip"))));
+
+    [Theory]
+    [InlineData("vip", "pgrep nginx", "01", true)]
+    [InlineData("vip", "pgrep nginx", "00", false)]
+    [InlineData("vip", "pgrep nginx", "10", false)]
+    [InlineData("none", "pgrep nginx", "01", false)]
+    [InlineData("", "pgrep nginx", "01", true)]
+    [InlineData("", "/usr/bin/test ! -e /run/maintenance", "01", false)]
+    public void Move_EndsConnections_OnlyToLeaveASickService(string mark, string script, string results, bool ends) =>
+        Assert.Equal(ends,
+            FittestNode.LeavesSickService(Cib("", new Check("alive", Fault, results, mark, script)), "vip", "a", "b"));
+
+    [Theory]
+    [InlineData(Fault, "killall -0 haproxy", true)]
+    [InlineData(Plus, "/etc/keepalived/check.sh", true)]
+    [InlineData(Minus, "test -e /run/nginx.pid", true)]
+    [InlineData(Minus, "redis-cli ping", true)]
+    [InlineData(Minus, "test ! -e /run/down && curl -s localhost", true)]
+    [InlineData(Minus, "</dev/tcp/127.0.0.1/80", true)]
+    [InlineData(Reversed, "pgrep backup", false)]
+    [InlineData(Minus, "[[ -f /etc/nginx/down ]] && exit 1 || exit 0", false)]
+    [InlineData(Minus, "/bin/bash -c 'if [ -f /run/down ]; then exit 1; fi'", false)]
+    [InlineData(Minus, "! grep -Eqs '^[[:space:]]*[-+]?0*[1-9]' /run/offline", false)]
+    [InlineData(Minus, "grep -qx 1 /sys/class/net/eth1/carrier", false)]
+    [InlineData(Minus, "ping -c 1 192.0.2.1 >/dev/null 2>&1", false)]
+    public void UnmarkedCheck_IsPresumedToWatchTheService_UnlessItCannot(string rules, string script, bool isLack) =>
+        Assert.Equal(isLack ? [("b", "vip", true)] : [], NodeLack.All(Cib("", new Check("c", rules, "10", "", script)))
+            .Select(static l => (l.Node, l.Resource, l.IsPresumed)));
+
+    [Fact]
+    public void UnmarkedCheck_BesideAMarkedOne_IsAPreference() =>
+        Assert.Empty(NodeLack.All(Cib("", new Check("alive", Plus, "11", "vip"), new Check("other", Plus, "00", ""))));
+
+    [Fact]
+    public void CheckForADatabasesPrimary_MayFailOnTheStandby()
+    {
+        var cib = Cib("", new Check("c", Plus, "10", "", "curl -f localhost:8008/primary"));
+        cib.Descendants("primitive").First().Add(Pair("instance_attributes", "early_takeover", "false"));
+        Assert.Empty(NodeLack.All(cib));
+    }
+
+    /// <summary>The node of the floating IP after the transition; empty: none.</summary>
+    private static string Place(XElement cib)
+    {
+        var tasks = new EarlyPreference(new ClusterScheduler(), static _ => null)
+            .Compute(cib, DateTimeOffset.UnixEpoch.AddDays(20_000)).Synapses.Select(static s => s.Action)
+            .Where(static a => a.Resource?.Id == "vip").ToList();
+        return tasks.Find(static a => a.Task == "start")?.Node ?? (tasks.Exists(static a => a.Task == "stop") ? "" : "a");
+    }
+
+    private static XElement Pair(string kind, string name, string value) => new(kind,
+        new XElement("nvpair", new XAttribute("name", name), new XAttribute("value", value)));
+
+    private static XElement Cib(string constraints, params Check[] checks) => XElement.Parse($"""
+        <cib have-quorum="1" dc-uuid="1"><configuration><crm_config><cluster_property_set id="o">
+          <nvpair id="o1" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>
+          <nodes><node id="1" uname="a"/><node id="2" uname="b"/></nodes>
+          <resources><primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2"/>
+            <primitive id="told" class="ocf" provider="buoy" type="Notify"/>
+            {string.Concat(checks.Select(static c => c.Clone))}</resources>
+          <constraints>{constraints}<rsc_location id="priority" rsc="vip" node="a" score="100"/>
+            {string.Concat(checks.SelectMany(static c => c.Locations))}</constraints></configuration>
+          <status>{State(0, checks)}{State(1, checks)}</status></cib>
+        """);
+
+    private static string State(int node, Check[] checks)
+    {
+        var (task, rc) = node == 0 ? ("start", 0) : ("monitor", 7);
+        var results = checks.Where(c => c.Results[node] != '-')
+            .Select(c => $"<nvpair id='{c.Id}{node}' name='{c.Id}' value='{c.Results[node]}'/>");
+        return $"""
+            <node_state id="{node + 1}" uname="{"ab"[node]}" in_ccm="true" crmd="online" join="member"
+              expected="member"><transient_attributes id="t{node}"><instance_attributes id="s{node}">
+              {string.Concat(results)}</instance_attributes></transient_attributes><lrm id="{node + 1}"><lrm_resources>
+              <lrm_resource id="vip" class="ocf" provider="heartbeat" type="IPaddr2"><lrm_rsc_op id="vip_last_0"
+                operation_key="vip_{task}_0" operation="{task}" rc-code="{rc}" op-status="0" interval="0" call-id="1"
+                transition-key="1:1:{rc}:x" transition-magic="0:{rc};1:1:{rc}:x"/></lrm_resource>
+            </lrm_resources></lrm></node_state>
+            """;
+    }
+
+    /// <param name="Rules">Separated by commas. Each has a score, and tests of which one must hold.</param>
+    private sealed record Check(string Id, string Rules, string Results, string Mark, string Script = "pgrep nginx")
+    {
+        public string Clone => $"<clone id='{Id}-clone'>{Pair("meta_attributes", ServiceChecks.Mark, Mark)}"
+            + $"<primitive id='{Id}' class='ocf' provider='buoy' type='Check'>"
+            + $"{Pair("instance_attributes", "script", Script)}</primitive></clone>";
+
+        public IEnumerable<string> Locations => Rules.Split(',').Select(static rule => rule.Split(' '))
+            .Select((words, i) => $"<rsc_location id='{Id}-{i}' rsc='vip'>"
+                + $"<rule id='{Id}-rule-{i}' score='{words[0]}' boolean-op='or'>"
+                + $"{string.Concat(words.Skip(1).Select(Expression))}</rule></rsc_location>");
+
+        private string Expression(string test) =>
+            $"<expression attribute='{Id}' operation='{test.Replace(":", "' value='", StringComparison.Ordinal)}'/>";
+    }
+}
