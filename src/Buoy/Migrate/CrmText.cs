@@ -1,11 +1,9 @@
-using System.Text;
-
 namespace Buoy.Migrate;
 
 /// <summary>Lines for <c>crm configure</c>, with valid and unique ids and with users' text kept as text.</summary>
 internal sealed class CrmText
 {
-    private readonly StringBuilder _text = new();
+    private readonly List<string> _lines = [];
 
     /// <summary>Begins with words of the crm language that cannot name a resource.</summary>
     private readonly HashSet<string> _ids = ["meta", "params", "op", "rule", "description", "defined", "date"];
@@ -18,9 +16,12 @@ internal sealed class CrmText
         return Enumerable.Range(1, int.MaxValue).Select(n => n == 1 ? stem : $"{stem}-{n}").First(_ids.Add);
     }
 
-    public void Add(string line) => _text.Append(line).Append('\n');
+    public void Add(string line) => _lines.Add(line);
 
-    public override string ToString() => _text.ToString();
+    /// <summary>Adds to a line what is known only after it was written.</summary>
+    public void Extend(string line, string more) => _lines[_lines.IndexOf(line)] += more;
+
+    public override string ToString() => string.Concat(_lines.Select(static line => $"{line}\n"));
 
     public static string Plain(string name) =>
         string.Concat(name.Select(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' ? c : '-')).Trim('-');

@@ -6,13 +6,28 @@ namespace Buoy.Migrate;
 /// <summary>A check as one instance tracks it.</summary>
 /// <param name="Id">The resource, and its node attribute.</param>
 /// <param name="Weight">0: a failure is a fault.</param>
-internal sealed record TrackedCheck(string Id, int Weight, bool IsReversed);
+internal sealed record TrackedCheck(string Id, int Weight, bool IsReversed)
+{
+    /// <summary>Its command; null: it tracks a process, an interface or a file.</summary>
+    public string? Script { get; init; }
+
+    /// <summary>The name of its process; null: it tracks something else.</summary>
+    public string? Process { get; init; }
+
+    public bool IsLink { get; init; }
+
+    /// <summary>The line that tracks it; null: keepalived watches that interface unasked.</summary>
+    public KeepalivedStatement? Entry { get; init; }
+}
 
 /// <summary>Makes clones of ocf:buoy:Check from tracked scripts, processes, interfaces and files.</summary>
 /// <param name="keepsHaproxy">The cluster does not run it, so a check of its process stays a check.</param>
 internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText crm, bool keepsHaproxy)
 {
     private readonly Dictionary<string, string> _ids = [];
+
+    /// <summary>The line of each check's clone.</summary>
+    private readonly Dictionary<string, string> _clones = [];
 
     /// <summary>A check only asked whether HAProxy runs. The cluster knows that, as it runs the balancer.</summary>
     public bool TracksHaproxy => HaproxyChecks > 0;
@@ -24,6 +39,10 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
 
     /// <summary>The file names a check. The links that keepalived watches unasked do not count.</summary>
     public bool Any { get; private set; }
+
+    /// <summary>Says which floating IPs' service a check watches.</summary>
+    public void Mark(string check, string value) =>
+        crm.Extend(_clones[check], $" meta{CrmText.Pair(Cib.ServiceChecks.Mark, value)}");
 
     /// <summary>A fault while the interface has no carrier.</summary>
     public TrackedCheck Link(string nic) => new(Link(nic, ""), 0, false);
@@ -71,7 +90,13 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
                 {
                     definition?.Take("weight");
                     found.Add(new TrackedCheck(id, weight?.Number(-254, 254, weight.After("weight")) ?? 0,
-                        weight?.Words.Contains("reverse") == true));
+                        weight?.Words.Contains("reverse") == true)
+                    {
+                        Script = definition?.Find("script")?.Value,
+                        Process = definition?.Find("process")?.Value,
+                        IsLink = kind == "track_interface",
+                        Entry = entry,
+                    });
                 }
             }
         }
@@ -82,10 +107,14 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     }
 
     /// <summary>A backup preempts no sooner than two advertisements and its skew time after a priority fell.</summary>
-    private static string Dampen(KeepalivedStatement tracker)
+    private string Dampen(KeepalivedStatement tracker)
     {
+        // A sync group has the timers of its instances.
+        var members = tracker.Find("group")?.Inner.SelectMany(static e => e.Words) ?? [];
+        tracker = file.Inner.Find(s => s.Name == "vrrp_instance" && members.Contains(s.Value)) ?? tracker;
         int ms = tracker.Find("advert_int")?.Milliseconds() ?? 1000;
-        return $" dampen={Time((2 * ms) + Math.Min(ms, 1000))}";
+        int skewMs = KeepalivedTimers.IsVersion3(file, tracker) ? ms : Math.Min(ms, 1000);
+        return $" dampen={Time((2 * ms) + skewMs)}";
     }
 
     /// <summary>The check succeeds while the file is missing or holds 0.</summary>
@@ -124,7 +153,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
         string script = $"! grep -Eqs '^[[:space:]]*[-+]?0*[1-9]' {CrmText.ShellWord(path.Value)}";
         return new TrackedCheck(
             Declare(entry.Name, "track_file", weight == 0 ? "" : Dampen(tracker), 1000, CrmText.Pair("script", script)),
-            weight, isReversed);
+            weight, isReversed) { Entry = entry };
     }
 
     private string? Resource(
@@ -151,7 +180,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
             return null;
         }
 
-        Subjects.Add($"{what.Value} {entry.Name}");
+        Subjects.Add($"{what.Value}; {entry.Name}");
         if (!keepsHaproxy && (kind == "track_script" ? HaproxyRuns().IsMatch(what.Value) : what.Value == "haproxy"))
         {
             HaproxyChecks++;
@@ -189,7 +218,8 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
             id = _ids[$"{kind} {name}{dampen}"] = crm.Id(name);
             crm.Add($"primitive {id} ocf:buoy:Check params{parameters}{dampen} "
                 + $"op monitor interval={Time(intervalMs)}");
-            crm.Add($"clone {crm.Id($"{id}-clone")} {id}");
+            _clones[id] = $"clone {crm.Id($"{id}-clone")} {id}";
+            crm.Add(_clones[id]);
         }
 
         return id;

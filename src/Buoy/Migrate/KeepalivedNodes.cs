@@ -83,7 +83,7 @@ internal static class KeepalivedNodes
         .. file.Inner.Where(static s => s.Name == "vrrp_instance").Select(static instance =>
         {
             string? own = instance.TakeAll("unicast_src_ip", "mcast_src_ip") is [.., var s]
-                ? $"{s.Address(s.Value)}" : null;
+                ? $"{s.Address(s.Value.Split('/')[0])}" : null;
             return (Own: own, Peers: instance.TakeEntries("unicast_peer").Select(static p => $"{p.Address(p.Name)}")
                 .Where(p => p != own).Distinct().ToArray());
         }).Where(static n => n.Own is not null || n.Peers.Length > 0),

@@ -35,7 +35,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
                     let remark = s.Remark ?? KeepalivedSettings.Remark(s)
                     where remark is not null
                     select $"{s.IncludedFile ?? files[0].Name}:{s.Line}: note: {s.Name}: {remark}\n";
-        Advice = string.Concat(notes) + resources.Timers.Decisions
+        Advice = string.Concat(notes) + resources.Timers.Decisions + resources.Services.Decisions
             + "Start Buoy on the active node after keepalived has stopped on the others, then stop it there too "
             + "(docs/keepalived.md)." + (resources.HasBalancer
                 ? "\nThe cluster runs the balancer. On the other nodes, first run: systemctl stop haproxy"
@@ -103,6 +103,18 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         }
     }
 
+    private static KeepalivedStatement Joined(List<KeepalivedStatement> blocks)
+    {
+        if (blocks is [var one])
+        {
+            return one;
+        }
+
+        var all = new KeepalivedStatement(blocks[0].Words, blocks[0].Line);
+        all.Inner.AddRange(blocks.SelectMany(static b => b.Inner));
+        return all;
+    }
+
     /// <summary>A cluster has one configuration for all its nodes.</summary>
     private void NameDifferences(
         KeepalivedStatement first, KeepalivedStatement other, string name,
@@ -115,9 +127,13 @@ internal sealed class KeepalivedPlan : IMigrationPlan
                 : !PerMachine.Contains(s.Name) && !KeepalivedSettings.IsHarmless(s, parent, file);
         foreach (var s in first.Inner.Where(s => s.Name == "global_defs" || Counts(s, first, files.First)))
         {
-            if (other.Inner.Find(o => Key(o) == Key(s)) is { } twin)
+            if (other.Inner.FindAll(o => Key(o) == Key(s)) is [_, ..] twins)
             {
-                NameDifferences(s, twin, name, files);
+                // A block may come twice, as track_script does, and then counts as one.
+                if (first.Inner.FindAll(o => Key(o) == Key(s)) is var same && same[0] == s)
+                {
+                    NameDifferences(Joined(same), Joined(twins), name, files);
+                }
             }
             else if (Counts(s, first, files.First))
             {

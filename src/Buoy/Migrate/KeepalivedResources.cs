@@ -32,6 +32,7 @@ internal sealed class KeepalivedResources
     {
         (_file, _nodes, _checks) = (file, nodes, new KeepalivedChecks(file, _crm, haproxy.IsKept));
         (_haproxy, _balances, _directory) = (haproxy, balances, directory);
+        (Timers, Services) = (new(file), new(directory));
         string balancer = _crm.Id("haproxy");
 
         // keepalived needs no quorum either.
@@ -42,6 +43,11 @@ internal sealed class KeepalivedResources
             throw new FormatException("found no floating IP, expected a vrrp_instance with a virtual_ipaddress"
                 + string.Concat(file.Inner.Where(static s => s.Name == "include")
                     .Select(static s => $"; {s.Place}: include: {s.Refusal}")));
+        }
+
+        foreach (var (check, mark) in Services.Marks)
+        {
+            _checks.Mark(check, mark);
         }
 
         // A script that we cannot read may ask systemd for HAProxy. Then HAProxy stays a service of each machine.
@@ -58,7 +64,9 @@ internal sealed class KeepalivedResources
 
     public bool HasBalancer { get; }
 
-    public KeepalivedTimers Timers { get; } = new();
+    public KeepalivedTimers Timers { get; }
+
+    public KeepalivedServiceChecks Services { get; }
 
     /// <summary>What identifies an instance in every machine's file.</summary>
     public static string? FirstAddress(KeepalivedStatement instance) =>
@@ -119,13 +127,14 @@ internal sealed class KeepalivedResources
         // The address agent watches the interface of its address.
         var others = nics.Except(addresses.Select(static a => Interface(a.Instance, a.Entry) ?? ""));
         int before = _checks.HaproxyChecks, known = _checks.Subjects.Count;
-        var checks = trackers.SelectMany(_checks.Of).Concat(others.Select(_checks.Link)).Distinct().ToList();
-        if (instances.Count > 1 && group!.Take("sync_group_tracking_weight") is null)
-        {
-            // keepalived ignores them: the instances' priorities could part.
-            checks.RemoveAll(static c => c.Weight != 0);
-        }
+        var ofInstances = instances.SelectMany(_checks.Of).ToList();
+        List<TrackedCheck> tracked = [.. ofInstances, .. group is null ? [] : _checks.Of(group)];
 
+        // keepalived 2.2 ignores the weights of scripts and files here, but counts those of links and processes.
+        bool keepsInStep = instances.Count > 1 && group!.Take("sync_group_tracking_weight") is null;
+        var ignored = ofInstances.FindAll(c => keepsInStep && c is { Weight: not 0, IsLink: false, Process: null });
+        var checks = tracked.Except(ignored).Concat(others.Select(_checks.Link))
+            .DistinctBy(static c => (c.Id, c.Weight, c.IsReversed)).ToList();
         var (priorities, preempts) = Priorities(lead, checks.Exists(static c => c.Weight != 0));
         string routes = KeepalivedRoutes.Parameters(instances);
         string? noData = WhyNoData(_checks.Subjects[known..]);
@@ -147,6 +156,8 @@ internal sealed class KeepalivedResources
         }
 
         checks.ForEach(check => Rule(id, check));
+        Services.Add(id, tracked, hasNoData: noData is not null, hasBalancer: _checks.HaproxyChecks > before);
+        NameIgnored(id, ignored.FindAll(c => !checks.Exists(kept => kept.Id == c.Id)));
         Clamp(id, lead, priorities, checks.FindAll(static c => c.Weight != 0));
         if (routes.Length > 0)
         {
@@ -155,6 +166,23 @@ internal sealed class KeepalivedResources
 
         trackers.ForEach(tracker => Hooks(id, tracker, lead, checks, nics));
         return id;
+    }
+
+    /// <summary>The checks whose weight a sync group does not count. That of the service needs none.</summary>
+    private void NameIgnored(string unit, List<TrackedCheck> ignored)
+    {
+        const string Why = "keepalived ignores its weight in an instance of a sync group";
+        foreach (var check in ignored)
+        {
+            check.Entry!.Remark = Services.Watches(check.Id, unit)
+                ? $"{Why}. It is the check of the service, so here its failure moves the floating IPs"
+                : $"{Why}, so its failure moves nothing. To change that, track it in the group's block";
+        }
+
+        foreach (string id in ignored.Select(static c => c.Id).Distinct().Where(id => Services.Watches(id, unit)))
+        {
+            _crm.Add($"location {_crm.Id($"{unit}-{id}")} {unit} rule -inf: not_defined {id}");
+        }
     }
 
     /// <summary>How it is known that the service behind these checks has no data; null: it is not.</summary>

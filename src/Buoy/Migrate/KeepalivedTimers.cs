@@ -7,7 +7,7 @@ namespace Buoy.Migrate;
 /// Decides how soon converted floating IPs are taken over. A backup of keepalived waits for three advertisements. Only
 /// a service without data gets a faster takeover, and no client gets its reset sooner.
 /// </summary>
-internal sealed class KeepalivedTimers
+internal sealed class KeepalivedTimers(KeepalivedStatement file)
 {
     private const int DefaultTokenMs = 3000, SkewMs = 600;
     private readonly List<(KeepalivedStatement Instance, string? NoData, bool HasScripts)> _units = [];
@@ -19,7 +19,7 @@ internal sealed class KeepalivedTimers
                 + "connections. If it has none, add --stateless.")
         + $" {Takeover(u.Instance, u.NoData, u.HasScripts)}\n"));
 
-    private int TokenMs => _units.Select(static u => LongestWaitMs(u.Instance, u.NoData))
+    private int TokenMs => _units.Select(u => LongestWaitMs(u.Instance, u.NoData))
         .Append(DefaultTokenMs).Max();
 
     /// <summary>Parameters of an instance's floating IPs, each with a blank before it.</summary>
@@ -31,15 +31,25 @@ internal sealed class KeepalivedTimers
         return MayBeEarly(instance, noData) ? $" reset_delay={Time(WaitMs(instance))}" : " early_takeover=false";
     }
 
+    /// <summary>IPv6 has no other version.</summary>
+    public static bool IsVersion3(KeepalivedStatement file, KeepalivedStatement instance) =>
+        (instance.Find("version") ?? file.Find("global_defs")?.Find("vrrp_version"))?.Value == "3"
+        || KeepalivedResources.FirstAddress(instance)?.Contains(':') == true;
+
     public string WithToken(string corosyncConf) => TokenMs == DefaultTokenMs ? corosyncConf
         : corosyncConf.Replace("  version: 2\n", $"  version: 2\n  token: {TokenMs}\n", StringComparison.Ordinal);
 
     private static int WaitMs(KeepalivedStatement instance) =>
         3 * (instance.Find("advert_int")?.Milliseconds() is > 0 and <= 255_000 and var ms ? ms : 1000);
 
-    /// <summary>With data, VRRP's skew time counts too: about 0.6 s at the usual priorities.</summary>
-    private static int LongestWaitMs(KeepalivedStatement instance, string? noData) =>
-        WaitMs(instance) + (noData is null ? Math.Min(WaitMs(instance) / 5, SkewMs) : 0);
+    /// <summary>With data, VRRP's skew time counts too.</summary>
+    private int LongestWaitMs(KeepalivedStatement instance, string? noData) =>
+        WaitMs(instance) + (noData is null ? SkewOf(instance) : 0);
+
+    /// <summary>About 0.6 s at the usual priorities. In version 3 it is that share of advert_int (RFC 5798, 6.1).
+    /// </summary>
+    private int SkewOf(KeepalivedStatement instance) =>
+        IsVersion3(file, instance) ? WaitMs(instance) / 5 : Math.Min(WaitMs(instance) / 5, SkewMs);
 
     private static bool MayBeEarly(KeepalivedStatement instance, string? noData) =>
         noData is not null || WaitMs(instance) <= AddressTimes.TakeMs;

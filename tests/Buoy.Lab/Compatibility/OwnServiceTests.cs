@@ -76,23 +76,85 @@ public sealed class OwnServiceTests
     }
 
     [Theory]
-    [InlineData("-INFINITY", 0, "sick", true)]
-    [InlineData("-INFINITY", 0, "well", false)]
-    [InlineData("20", 1, "sick", true)]
-    [InlineData("20", 1, "well", false)]
-    [InlineData("-INFINITY", 1, "sick", false)]
-    public void FailedCheck_ForbidsTheDrain_IfItCountsAgainstTheNode(string score, int value, string node, bool forbids)
+    [InlineData("killall -0 nginx", false, " meta service-of=one")]
+    [InlineData("killall -0 named", false, " meta service-of=one")]
+    [InlineData("pgrep shop", true, " meta service-of=one")]
+    [InlineData("pgrep mysqld", false, "")]
+    [InlineData("test ! -e /etc/nginx/down", false, "")]
+    [InlineData("test ! -e /run/down", true, "")]
+    public void Conversion_MarksOnlyTheCheckOfAServiceWithoutData(string check, bool isStateless, string mark) =>
+        Assert.Contains($"clone check-clone check{mark}\n",
+            Plan($"{check}\"\nweight \"2", "1", new() { IsStateless = isStateless }).ClusterCrm);
+
+    [Theory]
+    [InlineData("if [ -f /etc/nginx/down ]; then\n  echo \"nginx rests\" >&2\n  exit 1\nfi\n", "none")]
+    [InlineData("[ -f /run/down ] && exit 1\nn=$(pgrep -c nginx)\n[ \"$n\" -gt 0 ]\n", "one")]
+    public void Conversion_ReadsAScript_ToSeeWhatItChecks(string text, string mark)
     {
-        static string State(string name, int result) => $"<node_state uname='{name}'><transient_attributes>"
-            + $"<nvpair name='alive' value='{result}'/></transient_attributes></node_state>";
-        Assert.Equal(forbids, Cluster.Controller.Fitness.ServiceChecks.ForbidDrain(System.Xml.Linq.XElement.Parse($"""
-            <cib><configuration><resources><primitive id="alive" class="ocf" provider="buoy" type="Check"/>
-            <group id="all"><primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2"/></group></resources>
-            <constraints><rsc_location rsc="all"><rule score="{score}">
-            <expression attribute="alive" operation="not_defined"/>
-            <expression attribute="alive" operation="eq" value="{value}"/></rule></rsc_location></constraints>
-            </configuration><status>{State("sick", 0)}{State("well", 1)}</status></cib>
-            """), "vip", node));
+        string path = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(path, $"#!/bin/sh\n{text}");
+            Assert.Contains($"clone check-clone check meta service-of={mark}\n", Plan(path, "1", default).ClusterCrm);
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+    }
+
+    [Theory]
+    [InlineData("track_script { db }", "", "rule -2000: db eq 0", null)]
+    [InlineData("", "track_interface { eth1 weight -20 }", "rule -2000: link-eth1 eq 0", null)]
+    [InlineData("", "track_process { daemon }", "rule -2000: daemon eq 0", null)]
+    [InlineData("", "track_script { db }", null, "note: db: keepalived ignores its weight")]
+    [InlineData("", "track_file { flag }", null, "note: flag: keepalived ignores its weight")]
+    [InlineData("", "track_script { web }", "web meta service-of=both-addresses", "here its failure moves")]
+    public void SyncGroup_KeepsOrNamesEachWeightedCheck(string inGroup, string inInstance, string? line, string? note)
+    {
+        var plan = MigrateCommand.Plan([("keepalived.conf", $$"""
+            vrrp_script db { script "pgrep mysqld"
+              weight -20 }
+            vrrp_script web { script "pgrep nginx"
+              weight -20 }
+            vrrp_track_process daemon { process shop
+              weight -20 }
+            track_file flag { file /run/flag
+              weight -20 }
+            vrrp_sync_group both { group { a b }
+              {{inGroup}} }
+            vrrp_instance a { interface eth0
+              virtual_ipaddress { 192.0.2.20/24 }
+              {{inInstance}} }
+            vrrp_instance b { interface eth0
+              virtual_ipaddress { 192.0.2.21/24 } }
+            """)], ["lb1=192.0.2.11", "lb2=192.0.2.12"], default);
+        Assert.Equal((line is not null, note is not null),
+            (plan.ClusterCrm.Contains(line ?? " rule "), plan.Advice.Contains(note ?? "ignores its weight")));
+    }
+
+    [Fact]
+    public void Version3_WaitsForASkewThatGrowsWithTheInterval()
+    {
+        var plan = Plan("pgrep mysqld\"\nweight \"-20", "5", default, "version 3");
+        Assert.Contains("token: 18000\n", plan.CorosyncConf);
+        Assert.Contains(" dampen=15s ", plan.ClusterCrm);
+    }
+
+    [Fact]
+    public void RepeatedBlock_AndSourceWithALength_AreCarriedOver()
+    {
+        static (string, string) File(int own) => ($"{own}.conf", $$"""
+            vrrp_script a { script true }
+            vrrp_script b { script true }
+            vrrp_instance one { interface eth0
+              unicast_src_ip 192.0.2.{{own}}/24
+              unicast_peer { 192.0.2.{{3 - own}} }
+              track_script { a }
+              track_script { b }
+              virtual_ipaddress { 192.0.2.20/24 } }
+            """);
+        Assert.Empty(MigrateCommand.Plan([File(1), File(2)], [], default).Left);
     }
 
     [Theory]

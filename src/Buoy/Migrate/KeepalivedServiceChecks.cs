@@ -1,0 +1,57 @@
+using System.Text.RegularExpressions;
+using Buoy.Cib;
+
+namespace Buoy.Migrate;
+
+/// <summary>Decides which tracked checks watch a service without data. The others stay preferences.</summary>
+/// <param name="directory">Of keepalived.conf, where its scripts may lie too.</param>
+internal sealed partial class KeepalivedServiceChecks(string directory)
+{
+    private readonly List<(string Check, string Unit)> _watched = [];
+    private readonly List<string> _preferences = [];
+
+    /// <summary>The value of <see cref="ServiceChecks.Mark"/> for each check that gets one.</summary>
+    public IEnumerable<(string Check, string Mark)> Marks => _watched.GroupBy(static w => w.Check, static w => w.Unit)
+        .Select(static units => (units.Key, string.Join(',', units)))
+        .Concat(_preferences.Except(_watched.Select(static w => w.Check))
+            .Select(static check => (check, ServiceChecks.None)));
+
+    /// <summary>What was decided, in whole lines.</summary>
+    public string Decisions => string.Concat(_watched.Select(static w =>
+        $"{w.Unit}: {w.Check} is the check of its service. When it fails, the floating IP moves to a node where it "
+        + "passes, whatever its weight.\n"));
+
+    public bool Watches(string check, string unit) => _watched.Contains((check, unit));
+
+    /// <param name="unit">A floating IP, or a group of them.</param>
+    /// <param name="hasBalancer">The built-in balancer serves it, in place of a check of HAProxy.</param>
+    public void Add(string unit, List<TrackedCheck> tracked, bool hasNoData, bool hasBalancer)
+    {
+        var others = tracked.FindAll(c => c.Script is { } script && UnmarkedChecks.AsksNoService(Body(script)));
+        _preferences.AddRange(others.Where(static c => !UnmarkedChecks.AsksNoService(c.Script!))
+            .Select(static c => c.Id));
+        if (!hasNoData)
+        {
+            return;
+        }
+
+        var candidates = tracked.Except(others).Where(static c => !c.IsReversed && (c.Script ?? c.Process) is not null)
+            .ToList();
+        var certain = candidates.FindAll(NamesService);
+        var chosen = certain.Count > 0 || hasBalancer ? certain : candidates;
+        _watched.AddRange(chosen.Select(c => (c.Id, unit)).Distinct());
+    }
+
+    private bool NamesService(TrackedCheck check)
+    {
+        string text = check.Process ?? KeepalivedScripts.Text(check.Script!, directory);
+        return KnownServices.WithoutData($"{text}; {check.Id}") is not null || AsksThisNode().IsMatch(text);
+    }
+
+    /// <summary>The lines of the script that a command runs, or else the command.</summary>
+    private string Body(string command) =>
+        KeepalivedScripts.Text(command, directory).Split('\n', 2) is [_, var lines] ? lines : command;
+
+    [GeneratedRegex(@"(\b(curl|wget|nc|ncat|dig|nslookup|host)\s|/dev/tcp/).*(localhost|127\.0\.0\.1|::1\b)")]
+    private static partial Regex AsksThisNode();
+}
