@@ -38,6 +38,8 @@ if [ ! -d "$cache/base" ]; then
   # It reaches the mirror and NuGet as this machine does.
   apt-config dump | grep -iE '^Acquire::(Check-|https?::Proxy)' >"$cache/new/etc/apt/apt.conf.d/90host" || true
   [ ! -d /usr/local/share/ca-certificates ] || cp -r /usr/local/share/ca-certificates "$cache/new/usr/local/share/"
+  # Nothing here must outlast a power cut, and a slow disk would take minutes to sync.
+  echo force-unsafe-io >"$cache/new/etc/dpkg/dpkg.cfg.d/bare"
   mv "$cache/new" "$cache/base"
 fi
 layers=$cache/base

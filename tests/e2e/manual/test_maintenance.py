@@ -110,7 +110,7 @@ def test_add_and_remove(site):
     fails_over(site)
 
 
-@pytest.mark.parametrize("revision", from_each(["33c0b20d"]))
+@pytest.mark.parametrize("revision", from_each(["33c0b20d", "f1068cb9"]))
 def test_go_back(site, revision):
     def check(version):
         for node in site.nodes:
@@ -119,7 +119,8 @@ def test_go_back(site, revision):
         boot(fails_over(site))
         site.settle()
 
-    protect, leave, (drain,), install = blocks("Go back to 0.4.0")
+    protect, leave, (drain,), install = blocks("Go back")
+    earlier = {"33c0b20d": "0.4.0", "f1068cb9": "0.5.0"}[revision]
     upgrade, = blocks("Upgrade without downtime")
     first, second = open_shop(site)
     current = on(first, *protect, "buoy --version")
@@ -131,11 +132,11 @@ def test_go_back(site, revision):
         for node, status in (second, NOTHING_DRAINS), (first, 0):
             follow(node, leave)
             assert node.attempt(drain)[0] == status
-            follow(node, install)
-            assert "udp-asked" not in on(node, "nft list ruleset")
-    check("0.4.0")
+            follow(node, [line.replace("VERSION", earlier) for line in install])
+            assert earlier != "0.4.0" or "udp-asked" not in on(node, "nft list ruleset")
+    check(earlier)
     with site.load():
         for node in site.nodes:
-            follow(node, ["rm buoy_0.4.0*.deb", *upgrade])
+            follow(node, [f"rm buoy_{earlier}*.deb", *upgrade])
             await_status(node)
     check(current)
