@@ -205,6 +205,25 @@ public sealed class EngineLinkTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Link_ThatADatagramCloses_DeliversNoMoreOfThatRead()
+    {
+        using var lab = new EngineLab(1);
+        File.WriteAllText(lab.ConfPath, lab.Conf(""));
+        var config = Membership.Configuration.CorosyncConfig.Load(lab.ConfPath);
+        using var transport = new Membership.Transport.RingTransport(lab.Loop, config, (_, _) => { }, _ => false);
+        transport.Use(config, config.Nodes[0]);
+        int fed = 0;
+        transport.Readable = () => transport.Drain((_, _, _) =>
+        {
+            fed++;
+            transport.Release();
+        });
+        transport.SendTo(1, new byte[300], 100, everywhere: false);
+        lab.Until(() => fed > 0, "a datagram");
+        Assert.Equal(1, fed);
+    }
+
+    [Fact]
     public void SpareLink_TurnedOff_NoneIsOpened()
     {
         using var lab = SpareLab("knet");

@@ -306,6 +306,12 @@ internal sealed class UdpLink(
 
     private void Feed(ReadOnlyMemory<byte> datagram, UdpEndpoint from, LinkHandler feed)
     {
+        // An earlier datagram of the same read may have removed this link.
+        if (!IsOpen)
+        {
+            return;
+        }
+
         // What no member sealed is fed as an empty one, which is dropped and counted as not ours.
         feed(Number, _settings.Seal is { } seal ? seal.Open(from.Address, datagram.Span) : datagram, from);
     }
