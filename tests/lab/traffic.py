@@ -102,7 +102,10 @@ async def _serve_tcp(reader: Reader, writer: Writer) -> None:
 
 async def _serve_http(reader: Reader, writer: Writer) -> None:
     while True:
-        _, kind, offset = (await reader.readuntil(b"\r\n\r\n")).decode().split()[1].split("/")
+        if (path := (await reader.readuntil(b"\r\n\r\n")).decode().split()[1]) == "/":
+            # As `buoy drill` asks.
+            return writer.write(b"HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 0\r\n\r\n")
+        _, kind, offset = path.split("/")
         length = 10**9 if kind == "watch" else KINDS[kind][0]
         headers = b"HTTP/1.1 200 OK\r\ncontent-length: %d\r\n\r\n" % length
         if kind == "watch":

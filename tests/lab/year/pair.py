@@ -69,6 +69,8 @@ class Pair(Site):
         node = super().machine(number, layers, bpf)
         node.write("/etc/systemd/system.conf.d/machine.conf", "[Manager]\nDefaultEnvironment="
                    f"BUOY_POLLER={self.way.poller} DOTNET_PROCESSOR_COUNT={self.way.threads}\n")
+        # The image has nginx's common files, which enable its unit.
+        node.file("/etc/systemd/system/multi-user.target.wants/nginx.service").unlink(missing_ok=True)
         return node
 
     def serve(self) -> None:
@@ -123,7 +125,7 @@ class Pair(Site):
         f = verdict.measure(seen, began, lambda protocol: protocol in ("tcp", "api") and self.protects, 0)
         self.figures.append(figures := f"{step}: outage {f.outage:.2f} s, {f.failed} failed, "
                                        f"{f.ended} of {f.connections} ended")
-        print(figures, seen.failed[:5])
+        print(figures, *sorted({why for _, why in seen.failed}))
         broken = {"failed": f.outage > promise.outage if promise.outage else f.failed,
                   "ended": {"all": f.ended, "protected": f.ended_protected, "none": 0}[promise.keeps],
                   # A client that only listens learns nothing of a node that has lost power with Debian's HAProxy.

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from ..container import Container
 from ..manual.pages import await_status, blocks, follow
 from ..manual.site import FLOATING, IDLE, boot, invite, on
-from ..stack import HAPROXY_CFG
+from ..stack import COROSYNC_CONF, HAPROXY_CFG
 from ..system import Failure, each, require
 from .pair import Pair, Promise, Runner
 
@@ -91,7 +91,7 @@ def upgrade_system(pair: Pair) -> None:
 
 def rotate_logs(pair: Pair) -> None:
     log, active = "/var/log/corosync/corosync.log", pair.roles()[0]
-    has_log = active.file(log).exists() and active.file(log).stat().st_size > 0
+    has_log = log in active.file(COROSYNC_CONF).read_text()
     with pair.clients("log rotation", UNNOTICED):
         on(pair.nodes, "logrotate --force /etc/logrotate.conf")
         on(active, "corosync-cfgtool -R")
@@ -137,6 +137,8 @@ def add_floating_ip(pair: Pair) -> None:
             active.write(f"/root/address-{number}.crm", "".join(f"{adapted(line)}\n" for line in lines))
         follow(active, list(map(adapted, load)))
         on(active, IDLE)
+        if pair.runner is Runner.CLUSTER and f"bind {FLOATING}:" in active.file(HAPROXY_CFG).read_text():
+            on(active, rf"sed -i 's/^ *bind {FLOATING}\(:.*\)/&\n  bind {address}\1/' {HAPROXY_CFG}", "buoy apply")
     pair.addresses.append(address)
 
 
@@ -196,7 +198,7 @@ def replace_node(pair: Pair) -> None:
         for path, text in pair.files.items() if pair.runner is not Runner.CLUSTER else ():
             new.write(path, text)
         if pair.runner is Runner.SYSTEMD:
-            on(new, f"systemctl restart {pair.service}")
+            on(new, f"systemctl enable {pair.service}", f"systemctl restart {pair.service}")
         elif pair.service:
             on(new, f"systemctl disable --now {pair.service}")
         invite(active, invitation, new)

@@ -94,7 +94,7 @@ def web_site(pair: Pair) -> None:
 def own_nginx(pair: Pair) -> None:
     pair.service, pair.deb, pair.reload = "nginx", pair.built("buoy-cluster"), "systemctl reload nginx"
     pair.write(steps.NGINX_SITE, NGINX)
-    on(pair.nodes, "apt install nginx ./buoy-cluster_*.deb")
+    on(pair.nodes, "apt install nginx ./buoy-cluster_*.deb", "systemctl enable --now nginx")
     (command,), = blocks("A new pair")
     invite(pair.nodes[0], command, pair.nodes[1])
 
@@ -183,6 +183,8 @@ def pacemaker_by_pcs(pair: Pair) -> None:
        f"pcs resource create address ocf:heartbeat:IPaddr2 ip={FLOATING} cidr_netmask=27 op monitor interval=30s",
        "pcs resource create haproxy systemd:haproxy op monitor interval=2s",
        "pcs constraint colocation add haproxy with address", "pcs constraint order address then haproxy")
+    # pcsd hangs in its stop if that comes soon after its start, which would block a reboot with either stack.
+    on(pair.nodes, "systemctl disable --now pcsd pcsd-ruby")
     _leave_pacemaker(pair, "buoy-cluster")
 
 
