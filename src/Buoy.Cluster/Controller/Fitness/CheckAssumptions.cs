@@ -32,6 +32,7 @@ internal static class CheckAssumptions
         .. from lack in NodeLack.All(cib)
            where lack is { Check: not null, IsPresumed: false }
                && resources.Find(lack.Resource) is { IsSharedFloatingIp: false }
+               && !resources.Primitives.Any(p => HandlesFault(p, lack.Check))
            from node in EarlyPolicy.HoldersOf(cib, lack.Resource)
            where (string?)node.Attribute("uname") == lack.Node
            select new CheckedResource(lack.Resource, node, lack.Check!),
@@ -57,6 +58,11 @@ internal static class CheckAssumptions
 
         return copy;
     }
+
+    /// <summary>Such a command often restarts the service, and runs only once the floating IP has stopped.</summary>
+    private static bool HandlesFault(CibPrimitive notify, string check) =>
+        notify is { Provider: "buoy", Type: "Notify" } && notify.Value("on_fault") is not null
+        && (notify.Value("checks") ?? "").Split(' ').Contains(check);
 
     private static XElement Child(XElement parent, string name, string? id)
     {

@@ -52,6 +52,15 @@ public sealed class ServiceCheckTests
     }
 
     [Fact]
+    public void ServiceCheck_WithACommandForItsFault_StopsTheAddressAsItsRuleSays()
+    {
+        var cib = Cib("", new Check("alive", Fault, "00", "vip"));
+        cib.Descendants("primitive").ElementAt(1)
+            .Add(Pair("instance_attributes", "checks", "alive"), Pair("instance_attributes", "on_fault", "true"));
+        Assert.Equal("", Place(cib));
+    }
+
+    [Fact]
     public void CheckThatFailsEverywhere_HidesNoOtherOne() => Assert.Equal("b",
         Place(Cib(Moved, new Check("broken", Minus, "00", "vip"), new Check("alive", Minus, "01", "vip"))));
 
@@ -113,7 +122,8 @@ public sealed class ServiceCheckTests
         var tasks = new EarlyPreference(new ClusterScheduler(), static _ => null)
             .Compute(cib, DateTimeOffset.UnixEpoch.AddDays(20_000)).Synapses.Select(static s => s.Action)
             .Where(static a => a.Resource?.Id == "vip").ToList();
-        return tasks.Find(static a => a.Task == "start")?.Node ?? (tasks.Exists(static a => a.Task == "stop") ? "" : "a");
+        return tasks.Find(static a => a.Task == "start")?.Node
+            ?? (tasks.Exists(static a => a.Task == "stop") ? "" : "a");
     }
 
     private static XElement Pair(string kind, string name, string value) => new(kind,
@@ -125,7 +135,7 @@ public sealed class ServiceCheckTests
           <nodes><node id="1" uname="a"/><node id="2" uname="b"/></nodes>
           <resources><primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2"/>
             <primitive id="told" class="ocf" provider="buoy" type="Notify"/>
-            {string.Concat(checks.Select(static c => c.Clone))}</resources>
+            {string.Concat(checks.Select(static c => c.Resource))}</resources>
           <constraints>{constraints}<rsc_location id="priority" rsc="vip" node="a" score="100"/>
             {string.Concat(checks.SelectMany(static c => c.Locations))}</constraints></configuration>
           <status>{State(0, checks)}{State(1, checks)}</status></cib>
@@ -150,7 +160,7 @@ public sealed class ServiceCheckTests
     /// <param name="Rules">Separated by commas. Each has a score, and tests of which one must hold.</param>
     private sealed record Check(string Id, string Rules, string Results, string Mark, string Script = "pgrep nginx")
     {
-        public string Clone => $"<clone id='{Id}-clone'>{Pair("meta_attributes", ServiceChecks.Mark, Mark)}"
+        public string Resource => $"<clone id='{Id}-clone'>{Pair("meta_attributes", ServiceChecks.Mark, Mark)}"
             + $"<primitive id='{Id}' class='ocf' provider='buoy' type='Check'>"
             + $"{Pair("instance_attributes", "script", Script)}</primitive></clone>";
 
