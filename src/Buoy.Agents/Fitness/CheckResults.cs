@@ -52,7 +52,7 @@ internal sealed partial class CheckResults
         }
     }
 
-    [GeneratedRegex(@"\A\s*([\w/]*/)?systemctl( +-[\w=-]+)* +(is-active|status)( +[\w.:@=-]+)+"
+    [GeneratedRegex(@"\A\s*([\w./-]*/)?systemctl( +-[\w=-]+)* +(is-active|status)( +[\w.:@=-]+)+"
         + @"( *[12]?>(&[12]| */dev/null))*\s*\z")]
     private static partial Regex AsksSystemd();
 }
