@@ -245,7 +245,21 @@ public sealed record ProtectionReport(string Address, string Node, int Protected
 /// <param name="Reasons">The open connections that are not protected.</param>
 /// <param name="IsQuiet">No member is able, and no parameter asks for protection: the lacks are no fault.</param>
 public sealed record ProtectionDetails(
-    string Default, IReadOnlyList<ProtectionLackReport> Lacks, IReadOnlyList<UnprotectedReport> Reasons, bool IsQuiet);
+    string Default, IReadOnlyList<ProtectionLackReport> Lacks, IReadOnlyList<UnprotectedReport> Reasons, bool IsQuiet)
+{
+    /// <summary>What the running balancers have found; null: none has reported, as up to release 0.5.0.</summary>
+    public IReadOnlyList<BackendReport>? Backends { get; init; }
+}
+
+/// <summary>A section of haproxy.cfg through which a node's balancer protects no connection, for one reason.</summary>
+/// <param name="Address">The floating IP; empty: all.</param>
+/// <param name="Reason">A label as in <see cref="UnprotectedReport"/>, or <see cref="Keywords"/>.</param>
+/// <param name="Subject">The keywords, or else the address of a server.</param>
+public sealed record BackendReport(
+    string Section, string Node, string Address, string Reason, string Text, string Subject)
+{
+    public const string Keywords = "keywords";
+}
 
 /// <summary>A member that could not continue another node's connections, and why.</summary>
 public sealed record ProtectionLackReport(string Node, string Lack);

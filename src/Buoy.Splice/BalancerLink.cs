@@ -20,6 +20,9 @@ internal sealed class BalancerLink(string path, int fd, SpliceOutbox outbox)
     /// <summary>Its last answer to <see cref="SpliceWord.Census"/>.</summary>
     public SpliceEntry[] Census { get; set; } = [];
 
+    /// <summary>Its last <see cref="SpliceWord.Findings"/>; null: it knows nothing.</summary>
+    public List<BackendFinding>? Findings { get; set; }
+
     /// <summary>It has said that it was stopped.</summary>
     public bool IsLeaving { get; set; }
 

@@ -36,6 +36,9 @@ public enum SpliceWord : byte
 
     /// <summary>Daemon: why are your connections unprotected? Balancer: so many for each address and reason.</summary>
     Census,
+
+    /// <summary>Balancer: each <see cref="BackendFinding"/>. Releases up to 0.5.0 neither send nor read it.</summary>
+    Findings,
 }
 
 /// <summary>One message. Its word says which fields count.</summary>

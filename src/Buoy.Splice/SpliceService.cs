@@ -84,6 +84,9 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     /// <summary>Why this node could not continue another one's connections now; null: it could.</summary>
     public string? Lack { get; private set; }
 
+    /// <summary>What the balancers that listen have found; null: none knows anything. Any thread may read it.</summary>
+    public IReadOnlyList<BackendFinding>? Findings { get; private set; }
+
     /// <summary>Connections that have sockets still, that pass here without them, and that would go on here.</summary>
     public (int Offered, int Here, int Kept) Count
     {
@@ -407,12 +410,17 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
                     _ = _balancers.Remove(balancer);
                     _balancers.Add(balancer);
                     AssignAll();
+                    CollectFindings();
                     break;
                 case SpliceWord.Leaving:
                     balancer.IsLeaving = true;
                     break;
                 case SpliceWord.Census:
                     balancer.Census = message.Entries;
+                    break;
+                case SpliceWord.Findings:
+                    balancer.Findings = BackendFinding.Read(message.ForServer);
+                    CollectFindings();
                     break;
             }
         }
@@ -425,7 +433,14 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
             _ = _balancers.Remove(balancer);
             _ = close(balancer.Fd);
             AssignAll();
+            CollectFindings();
         }
+    }
+
+    private void CollectFindings()
+    {
+        var knowing = _balancers.FindAll(static b => b is { Binds.Length: > 0, Findings: not null });
+        Findings = knowing.Count == 0 ? null : [.. knowing.SelectMany(static b => b.Findings!).Distinct()];
     }
 
     private void AssignAll()

@@ -23,6 +23,20 @@ public sealed class ProtectionLedgerTests
     }
 
     [Fact]
+    public void Findings_OfAMember_AreKnownUntilItLeaves_AndNoRecordToAnEarlierRelease()
+    {
+        byte[] bytes = BackendFinding.Write([new("api", "192.0.2.1", Unprotected.NoAnswer, "192.0.2.9")]);
+        Assert.Empty(RecordBatch.Read(bytes));
+        _ledger.SetFindings(1, BackendFinding.Read(BackendFinding.Write(null)));
+        Assert.Null(_ledger.Findings(static id => $"n{id}"));
+        _ledger.SetFindings(2, BackendFinding.Read(bytes));
+        Assert.Equal([("api", "n2", "no_answer", "192.0.2.9")],
+            _ledger.Findings(static id => $"n{id}")!.Select(static f => (f.Section, f.Node, f.Reason, f.Subject)));
+        _ledger.OnView([new(1, null, 4)], Later);
+        Assert.Null(_ledger.Findings(static id => $"n{id}"));
+    }
+
+    [Fact]
     public void Note_WrittenAndRead_IsTheSame_AndNoRecordToAnEarlierRelease()
     {
         var note = new ProtectionNote(true, "kein Zugriff für BPF",

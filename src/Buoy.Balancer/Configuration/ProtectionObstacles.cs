@@ -18,6 +18,7 @@ public static class ProtectionObstacles
             ("a Unix socket", servers.Any(static s => s.UnixPath is not null)),
             ("no fixed server address", servers.Any(static s => s is { IsName: false, UnixPath: null }
                 && s.Address?.GetAddressBytes().Any(static b => b != 0) != true)),
+            ("no fixed server port", servers.Any(static s => s is { MapPort: true, UnixPath: null })),
             ("tcp-ut", proxy.Binds.Any(static b => b.TcpUserTimeout is not null)
                 || servers.Any(s => s.TcpUserTimeout is { } ms && ms != KeepAliveMs(proxy))),
             ("set-tos or set-mark", rules.Any(static rule => rule.Action.MarksPackets)),

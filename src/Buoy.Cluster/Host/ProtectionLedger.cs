@@ -19,6 +19,7 @@ internal sealed class ProtectionLedger
     private readonly Dictionary<uint, long> _since = [];
     private readonly Dictionary<uint, Figure[]> _figures = [];
     private readonly Dictionary<uint, ProtectionNote> _notes = [];
+    private readonly Dictionary<uint, IReadOnlyList<BackendFinding>?> _findings = [];
     private Dictionary<uint, ulong> _joined = [];
 
     /// <summary>The members of the view.</summary>
@@ -51,6 +52,7 @@ internal sealed class ProtectionLedger
         {
             _ = _figures.Remove(gone);
             _ = _notes.Remove(gone);
+            _ = _findings.Remove(gone);
             _ = _since.Remove(gone);
         }
 
@@ -75,6 +77,26 @@ internal sealed class ProtectionLedger
             _notes[node] = note;
         }
     }
+
+    /// <param name="findings">Null: its balancers know nothing.</param>
+    public void SetFindings(uint node, IReadOnlyList<BackendFinding>? findings)
+    {
+        if (_joined.ContainsKey(node))
+        {
+            _findings[node] = findings;
+        }
+    }
+
+    /// <summary>What the members' balancers have found; null: none has reported.</summary>
+    public IReadOnlyList<BackendReport>? Findings(Func<uint, string> name) =>
+        _findings.Values.All(static f => f is null) ? null :
+        [
+            .. from member in _findings.OrderBy(static m => m.Key)
+               from f in member.Value ?? []
+               let reason = f.Reason == Unprotected.None ? new(BackendReport.Keywords, "")
+                   : UnprotectedReasons.Of(f.Reason)
+               select new BackendReport(f.Section, name(member.Key), f.Front, reason.Label, reason.Text, f.Subject),
+        ];
 
     /// <summary>Whether another member has a floating IP, and continues its connections.</summary>
     public bool IsContinued(IPAddress address, uint own) =>

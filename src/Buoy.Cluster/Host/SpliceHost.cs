@@ -18,7 +18,7 @@ internal sealed class SpliceHost : IDisposable
     internal const byte Mark = (byte)RingMessageKind.Protection;
 
     /// <summary>Second byte; <see cref="RecordKind"/> has 1, 2 and 5, and <see cref="Disconnects"/> 6.</summary>
-    private const byte Figures = 3, Note = 4;
+    private const byte Figures = 3, Note = 4, Findings = 7;
 
     private const int LookMs = 1000, SettledMs = 10_000, FewAddresses = 16, GatherMs = 10;
     private readonly EventLoop _loop;
@@ -39,7 +39,7 @@ internal sealed class SpliceHost : IDisposable
     private SpliceFronts _fronts = SpliceFronts.None;
     private SpliceService? _service;
     private EventLoop.LoopTimer? _timer, _gathering;
-    private byte[]? _sentNote, _sentFigures;
+    private byte[]? _sentNote, _sentFigures, _sentFindings;
     private string? _refusal;
     private long _viewAt, _usedAt;
     private int _surplusCounts;
@@ -96,7 +96,10 @@ internal sealed class SpliceHost : IDisposable
     /// <summary>Why the others would not.</summary>
     public ProtectionDetails Details(Func<uint, string> name) => new(
         Default.ToString().ToLowerInvariant(), _ledger.AnyWants ? _ledger.Lacks(name, EventLoop.Now) : [],
-        _plan.IsQuiet(_ledger) ? [] : _ledger.Reasons(name, _plan.IsOff), _plan.IsQuiet(_ledger));
+        _plan.IsQuiet(_ledger) ? [] : _ledger.Reasons(name, _plan.IsOff), _plan.IsQuiet(_ledger))
+    {
+        Backends = _ledger.Findings(name),
+    };
 
     /// <summary>
     /// Who joins must know all that passes here. So must one who was back before he was missed: hence in every view.
@@ -106,7 +109,7 @@ internal sealed class SpliceHost : IDisposable
         _ledger.OnView(view.Members, EventLoop.Now);
         (IsQuorate, _viewAt) = (view.Quorate, EventLoop.Now);
         _nodes.Forget();
-        (_sentNote, _sentFigures, _stale) = (null, null, true);
+        (_sentNote, _sentFigures, _sentFindings, _stale) = (null, null, null, true);
         Update();
         _replication.OnView(view.Members.Count);
     }
@@ -150,7 +153,7 @@ internal sealed class SpliceHost : IDisposable
             return;
         }
 
-        if (sender == _engine.LocalNodeId && message is [_, not (Figures or Note), ..])
+        if (sender == _engine.LocalNodeId && message is [_, not (Figures or Note or Findings), ..])
         {
             _replication.OnSent();
         }
@@ -170,6 +173,9 @@ internal sealed class SpliceHost : IDisposable
             case Note:
                 _ledger.Set(sender, ProtectionNote.Read(rest) ?? new(false, "its report cannot be read", []));
                 Update();
+                break;
+            case Findings:
+                _ledger.SetFindings(sender, BackendFinding.Read(rest));
                 break;
             default:
                 // Records may come before any report, and after protection was turned off.
@@ -232,6 +238,7 @@ internal sealed class SpliceHost : IDisposable
             if (OwnFigures() is { } figures)
             {
                 Send(Figures, ProtectedConnections.Write(figures), ref _sentFigures);
+                Send(Findings, BackendFinding.Write(_service?.Findings), ref _sentFindings);
             }
         }
     }
@@ -239,6 +246,7 @@ internal sealed class SpliceHost : IDisposable
     private void Record()
     {
         _ledger.Set(_engine.LocalNodeId, OwnNote());
+        _ledger.SetFindings(_engine.LocalNodeId, _service?.Findings);
         if (OwnFigures() is { } figures)
         {
             _ledger.Set(_engine.LocalNodeId, figures);

@@ -17,6 +17,7 @@ internal sealed unsafe class SpliceDesk : IDisposable
     private readonly Plane _plane;
     private readonly int _listener;
     private readonly EventLoop _loop = new();
+    private readonly SpliceFindings _findings;
     private readonly Thread _thread;
     private readonly byte[] _buffer = new byte[SpliceChannel.BufferBytes];
 
@@ -33,6 +34,8 @@ internal sealed unsafe class SpliceDesk : IDisposable
     {
         (_plane, _listener) = (plane, listener);
         Sources = new SpliceSources(plane.State, _loop);
+        _findings = new SpliceFindings(plane.State.Config, Sources, _loop, message => _outbox?.Send(message));
+        Sources.OnTrial(_findings.ReportSoon);
         _loop.Add(listener, PollEvents.Readable, _ => Accept());
         Accept();
         _untoldUntil = _channel >= 0 ? MonotonicMs() + FirstWordMs : 0;
@@ -193,6 +196,7 @@ internal sealed unsafe class SpliceDesk : IDisposable
     private void Use(SpliceFronts fronts, bool namesPaths)
     {
         Sources.Use(fronts, namesPaths);
+        _findings.ReportSoon();
         Volatile.Write(ref _untoldUntil, 0);
     }
 

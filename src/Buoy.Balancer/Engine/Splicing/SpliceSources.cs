@@ -51,6 +51,9 @@ internal sealed unsafe class SpliceSources
 
     public SourcePorts Ports { get; } = new(KernelRandom.UInt16());
 
+    /// <summary>The floating IPs with protection that this node has.</summary>
+    public IReadOnlyList<IPAddress> Fronts => _known.Fronts.Addresses;
+
     /// <summary>Nothing is handed over now, because no daemon or no successor would take it.</summary>
     public bool IsPaused => _known.Fronts is { Paused: true } or { Addresses.Count: 0 };
 
@@ -86,6 +89,27 @@ internal sealed unsafe class SpliceSources
         {
             _trials.TryAll(front);
         }
+    }
+
+    /// <inheritdoc cref="SpliceTrials.Concluded"/>
+    public void OnTrial(Action concluded) => _trials.Concluded = concluded;
+
+    /// <summary>
+    /// What a new client of a floating IP would meet on its way to a server. None also where that is not known yet, the
+    /// server gets no clients, or the setting leaves its backend out.
+    /// </summary>
+    public (Unprotected Reason, IPAddress? Server) ObstacleOf(IPAddress front, int server)
+    {
+        var (known, backend) = (_known, _state.Config.Servers[server].Proxy);
+        if (known.Find(WireAddress.Of(front)) is not { } local || LeftOut(local, backend) is not null
+            || _state.Servers[server].Eligible == 0 || _trials.TargetOf(server) is not { At: { } at } target)
+        {
+            return (Unprotected.None, null);
+        }
+
+        var trial = TrialOf(known, local, target, backend);
+        return trial is { Responds: true } or { IsWorthWaiting: true } ? (Unprotected.None, null)
+            : (WhyNot(known, local, target, trial, backend, isClientOnNode: false), at.Address);
     }
 
     /// <summary>In a moment it will be known whether this stream can connect from a floating IP.</summary>
@@ -176,13 +200,7 @@ internal sealed unsafe class SpliceSources
         var trial = TrialOf(known, local, target, c->Backend);
         if (trial is not { Responds: true, Front.Address: var source } || known.Nodes.Contains(AddressOf(&c->Address)))
         {
-            return target.At is null || target.At.AddressFamily != front.AddressFamily ? Unprotected.Source
-                : LeftOut(local, c->Backend) is { } reason ? reason
-                : IsOnNode(known, target.At.Address) || known.Nodes.Contains(AddressOf(&c->Address))
-                    ? Unprotected.OnNode
-                : known.IsEncrypted(target.At.Address) ? Unprotected.Encrypted
-                : trial is { IsTranslated: true } ? Unprotected.Unseen
-                : local.IsShared ? Unprotected.NoReturnAddress : Unprotected.NoAnswer;
+            return WhyNot(known, local, target, trial, c->Backend, known.Nodes.Contains(AddressOf(&c->Address)));
         }
 
         _ = TcpNumbers.Info(c->Client.Fd, out var client);
@@ -206,6 +224,17 @@ internal sealed unsafe class SpliceSources
 
         return Unprotected.Full;
     }
+
+    /// <summary>Why a server is not connected from a floating IP.</summary>
+    private Unprotected WhyNot(
+        KnownFronts known, KnownFronts.Local local, SpliceTrials.Target target, SpliceTrials.Trial? trial, int backend,
+        bool isClientOnNode) =>
+        target.At is null || target.At.AddressFamily != local.Front.Address.AddressFamily ? Unprotected.Source
+        : LeftOut(local, backend) is { } reason ? reason
+        : IsOnNode(known, target.At.Address) || isClientOnNode ? Unprotected.OnNode
+        : known.IsEncrypted(target.At.Address) ? Unprotected.Encrypted
+        : trial is { IsTranslated: true } ? Unprotected.Unseen
+        : local.IsShared ? Unprotected.NoReturnAddress : Unprotected.NoAnswer;
 
     private SpliceTrials.Trial? TrialOf(Stream* c) =>
         _known is { IsEmpty: false } known && known.Find(FrontOf(c)) is { } local

@@ -32,6 +32,9 @@ internal sealed unsafe class SpliceTrials(
     private readonly Queue<Trial> _due = [];
     private EventLoop.LoopTimer? _nextBatch;
 
+    /// <summary>Called on the loop when a trial has a result.</summary>
+    public Action? Concluded { get; set; }
+
     /// <summary>A floating IP, from its arrival on this node until it leaves.</summary>
     public sealed class Front(IPAddress address, int servers)
     {
@@ -239,6 +242,7 @@ internal sealed unsafe class SpliceTrials(
         if (fd < 0)
         {
             trial.IsWorthWaiting = false;
+            Concluded?.Invoke();
             return;
         }
 
@@ -263,6 +267,7 @@ internal sealed unsafe class SpliceTrials(
             }
 
             trial.IsWorthWaiting = false;
+            Concluded?.Invoke();
         }
 
         void End()

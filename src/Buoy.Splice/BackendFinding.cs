@@ -1,0 +1,43 @@
+using System.Text;
+
+namespace Buoy.Splice;
+
+/// <summary>Why a running balancer protects no connection through a section of its configuration.</summary>
+/// <param name="Front">The floating IP that it concerns; empty: all.</param>
+/// <param name="Reason"><see cref="Unprotected.None"/>: keywords of the section forbid it.</param>
+/// <param name="Subject">Those keywords, or else the address of the first server with that reason.</param>
+public sealed record BackendFinding(string Section, string Front, Unprotected Reason, string Subject)
+{
+    /// <summary>They must fit into one message.</summary>
+    public const int Most = 100;
+
+    /// <summary>
+    /// A zero, and a line for each. Earlier releases read a message of an unknown kind as records, and no record begins
+    /// with zero.
+    /// </summary>
+    /// <param name="findings">Null: no balancer has a floating IP with protection, so nothing is known.</param>
+    public static byte[] Write(IEnumerable<BackendFinding>? findings) => findings is null ? [0]
+        : [0, .. Encoding.UTF8.GetBytes("\n" + string.Concat(findings.Take(Most)
+            .Select(static f => $"{f.Section}\t{f.Front}\t{(byte)f.Reason}\t{f.Subject}\n")))];
+
+    /// <summary>Null: nothing is known.</summary>
+    public static List<BackendFinding>? Read(ReadOnlySpan<byte> message)
+    {
+        if (message is not [0, (byte)'\n', .. var text])
+        {
+            return null;
+        }
+
+        var findings = new List<BackendFinding>();
+        foreach (string line in Encoding.UTF8.GetString(text).Split('\n'))
+        {
+            if (line.Split('\t') is [var section, var front, var number, var subject, ..]
+                && byte.TryParse(number, out byte reason))
+            {
+                findings.Add(new BackendFinding(section, front, (Unprotected)reason, subject));
+            }
+        }
+
+        return findings;
+    }
+}
