@@ -90,11 +90,16 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                 BalancerSetup.ArgumentsOf(r.Value("conffile") ?? Setup.NodeFiles.Balancer, r.Value("extraconf")))
             .Select(static words => words.Skip(1).Where((_, i) => words[i] == "-f").ToList())
             .DefaultIfEmpty(Migrate.InstalledStack.BalancerFiles());
-        if (!resources.Any(static r => r.IsBalancer || r.IsBalancerService)
-            && ServicePorts.Find(resources, own) is [_, ..] found && !found.TrueForAll(static f => f.Name == "haproxy"))
+        if (!resources.Any(static r => r.IsBalancer || r.IsBalancerService))
         {
-            // A haproxy.cfg on this node is not that service's.
-            return found;
+            var found = ServicePorts.Find(resources, own);
+            bool isAnotherService = found.Count == 0 ? ServicePorts.IsAnotherThanHaproxy(resources)
+                : found.Exists(static f => f.Name != "haproxy");
+            if (isAnotherService)
+            {
+                // A haproxy.cfg on this node is not that service's.
+                return found;
+            }
         }
 
         return from files in sets

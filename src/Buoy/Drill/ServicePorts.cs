@@ -15,24 +15,46 @@ internal static class ServicePorts
 {
     public static List<Frontend> Find(IReadOnlyList<CibPrimitive> resources, IPAddress floating)
     {
-        HashSet<string> named = [.. resources.SelectMany(static r => r is { Provider: "buoy", Type: "Check" }
-                ? $"{r.Value("process")} {r.Value("script")}".Split(' ', '/', '"', '\'') : [r.Type])
-            .Concat(OwnService.Units).Select(Plain).Except([""])];
+        var named = Names(resources);
         var processes = Directory.GetDirectories("/proc").Select(Read).OfType<Process>().ToList();
         using var sockets = new SocketTable();
         return Of(p => named.Contains(p.Name) || p.Units.Any(named.Contains)) is [_, ..] found ? found
             : Of(static p => KnownServices.WithoutData(p.Name) is not null);
 
         List<Frontend> Of(Predicate<Process> isService) => [.. processes.FindAll(isService)
-            .SelectMany(p => sockets.ListenersOf(p.Pid).Where(IsReached)
-                .Select(l => new Frontend(p.Name, new IPEndPoint(floating, l.EndPoint.Port))))
+            .SelectMany(p => PortsAt(floating, sockets.ListenersOf(p.Pid))
+                .Select(port => new Frontend(p.Name, new IPEndPoint(floating, port))))
             .DistinctBy(static f => f.At).OrderBy(static f => f.At.Port)];
+    }
+
+    /// <summary>A check or a unit says which service it is, and none of them names HAProxy.</summary>
+    public static bool IsAnotherThanHaproxy(IReadOnlyList<CibPrimitive> resources) =>
+        (resources.Any(static r => r.IsCheck) || OwnService.Units.Length > 0)
+        && !Names(resources).Any(static name => name.Contains("haproxy", StringComparison.Ordinal));
+
+    /// <summary>
+    /// The ports that a process has at the floating IP, or will have. One that binds each address of the node, as BIND
+    /// does, binds the floating IP only when it arrives.
+    /// </summary>
+    public static List<int> PortsAt(IPAddress floating, IReadOnlyList<ListeningAt> listeners)
+    {
+        List<int> reached = [.. listeners.Where(IsReached).Select(static l => l.EndPoint.Port)];
+        var own = listeners.Select(static l => l.EndPoint).Where(at => at.AddressFamily == floating.AddressFamily)
+            .ToLookup(static at => IPAddress.IsLoopback(at.Address), static at => at.Port);
+        return reached.Count > 0 ? reached : [.. own[true].Intersect(own[false])];
 
         bool IsReached(ListeningAt l) => l.EndPoint.Address.Equals(floating)
             || (floating.AddressFamily == IPAddress.Any.AddressFamily
             ? l.EndPoint.Address.Equals(IPAddress.Any) || (l.EndPoint.Address.Equals(IPAddress.IPv6Any) && !l.OnlyIPv6)
             : l.EndPoint.Address.Equals(IPAddress.IPv6Any));
     }
+
+    private static HashSet<string> Names(IReadOnlyList<CibPrimitive> resources) =>
+    [
+        .. resources.SelectMany(static r =>
+                r.IsCheck ? $"{r.Value("process")} {r.Value("script")}".Split(' ', '/', '"', '\'') : [r.Type])
+            .Concat(OwnService.Units).Select(Plain).Except([""]),
+    ];
 
     private static string Plain(string unit) => Path.GetExtension(unit) == ".service" ? unit[..^8] : unit;
 
