@@ -44,6 +44,7 @@ public sealed class ProtectionCheckTests
     [InlineData("tcp-request connection set-fc-mark 8\n" + Plain, "set-tos or set-mark")]
     [InlineData("server s /run/s.sock", "a Unix socket")]
     [InlineData("server s 0.0.0.0:80", "no fixed server address")]
+    [InlineData("server s 192.0.2.11", "no fixed server port")]
     [InlineData(Plain + " socks4 192.0.2.3:1080", "socks4")]
     [InlineData(Plain + " ssl verify none", "ssl")]
     public void Option_ThatKeepsConnectionsInTheBalancer_IsNamed(string lines, string keyword) => Assert.Equal(
@@ -61,6 +62,16 @@ public sealed class ProtectionCheckTests
         Assert.All([daemon, daemon with { ProtectionDetails = new("off", [], [], false) }], d => Assert.StartsWith(
             "'crm resource param vip set protection auto'", Assert.Single(Check("", Plain, d)).Advice,
             StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void RunningCluster_ReportsWhatTheBalancerHasFound_AndNotTheFile()
+    {
+        static List<Trap> With(params BackendReport[] found) => Check("on", Plain + " tcp-ut 5s",
+            Tests.Memberships.Pair with { ProtectionDetails = new("on", [], [], false) { Backends = found } });
+        Assert.Empty(With());
+        Assert.Equal("connections through b are not protected: from 192.0.2.1 on n2 to 192.0.2.11, why",
+            Assert.Single(With(new BackendReport("b", "n2", "192.0.2.1", "ipsec", "why", "192.0.2.11"))).Text);
     }
 
     [Fact]

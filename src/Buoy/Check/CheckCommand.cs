@@ -62,6 +62,11 @@ internal static class CheckCommand
         }
 
         var facts = new CheckedFiles(balancer, ring, cib);
+        if (folder is null)
+        {
+            facts = facts with { Published = PublishedPorts.OfThisNode(facts) };
+        }
+
         output.WriteLine("What a client notices, at worst");
         foreach (var (what, text) in Budget.Of(facts))
         {
@@ -191,4 +196,7 @@ internal static class CheckCommand
 internal sealed record CheckedFiles(BalancerConfig? Balancer, CorosyncConfig? Ring, CibDocument? Cib)
 {
     public CibResources? Resources { get; } = Cib is null ? null : new CibResources(Cib.Root);
+
+    /// <summary>Known only on a node itself.</summary>
+    public IReadOnlyList<PublishedPort> Published { get; init; } = [];
 }

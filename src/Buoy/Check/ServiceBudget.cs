@@ -50,9 +50,16 @@ internal sealed class ServiceBudget(CheckedFiles f)
         var plans = f.Cib is null ? [] : EarlyPolicy.Plans(f.Cib.Root, int.MaxValue, hasWitness: false);
         var closing = Addresses.Where(ip => ip.Value("guard")?.ToLowerInvariant() is "false" or "no" or "off" or "0"
             || (Ms(ip.Value("drain_limit")) is { } limit ? limit == 0 : !plans[ip.Id].Drains)).ToList();
-        return closing.Count > 0
-            ? $"open connections of {Names(closing)} end. For a service without data, drain_limit keeps them"
-            : NoLoss + (Tied is [] ? "" : $"; but standby or a cluster stop ends those of {Names(Tied)}");
+        if (closing.Count > 0)
+        {
+            return $"open connections of {Names(closing)} end. For a service without data, drain_limit keeps them";
+        }
+
+        string kept = f.Published is [var first, ..]
+            ? $"open connections to port {string.Join(", ", f.Published.Select(static p => p.Port).Distinct())} end, "
+                + $"because NAT leads them to {first.To}, as into a container. Others continue"
+            : NoLoss;
+        return kept + (Tied is [] ? "" : $"; but standby or a cluster stop ends those of {Names(Tied)}");
     }
 
     public IEnumerable<(string What, string Text)> Failures()

@@ -25,14 +25,15 @@ internal static class SpliceTraps
         string? ending = backends.Length == 0 ? null
             : $"open connections through {backends} end when their node or its balancer dies";
         var others = plain.FindAll(p => !AddressSensitivity.IsKubernetes(f.Balancer!, p));
-        bool isWide = settings.Exists(static s => s.Mode > ProtectionMode.Kubernetes);
+
+        // The file is only asked where no balancer has reported: with --files, or before the resources have started.
+        bool isWanted = settings.Exists(static s => s.Mode != ProtectionMode.Off);
+        var found = daemon?.ProtectionDetails?.Backends ?? (isWanted ? [.. sections.SelectMany(Keywords)] : []);
         return
         [
             .. OfSettings(settings, ending), .. daemon is null ? [] : OfNodes(daemon, ending),
-            .. daemon is null ? [] : ServerSegments.Of(f, settings, isWide ? plain : plain.Except(others)),
-            .. OfDefault(f.Balancer!, others, settings),
-            .. settings.Any(static s => s.Mode != ProtectionMode.Off)
-                ? sections.SelectMany(p => OfSection(f.Balancer!, p, settings)) : [],
+            .. OfDefault(f.Balancer!, others, settings), .. plain.SelectMany(p => OfAuto(f.Balancer!, p, settings)),
+            .. OfFindings(f, settings, found), .. OfConnections(daemon),
         ];
     }
 
@@ -97,15 +98,42 @@ internal static class SpliceTraps
             "no node protects new connections until that is fixed. Every node needs this release, Linux 5.10, the "
                 + "permission to load BPF programs, and no BUOY_SPLICE=off. To do without, set protection=off");
 
-    private static IEnumerable<Trap> OfSection(BalancerConfig config, ProxyConfig p, List<ProtectionSetting> settings)
+    private static IEnumerable<BackendReport> Keywords(ProxyConfig p) => ProtectionObstacles.Of(p) is [_, ..] keywords
+        ? [new(p.Name, "", "", BackendReport.Keywords, "", string.Join(", ", keywords))] : [];
+
+    private static IEnumerable<Trap> OfFindings(
+        CheckedFiles f, List<ProtectionSetting> settings, IEnumerable<BackendReport> found) =>
+        from report in found.DistinctBy(static r => (r.Section, r.Reason))
+        let place = f.Balancer?.Proxies.FirstOrDefault(p => p.Name == report.Section)?.Place.ToString()
+        let why = Explain(f, settings, report)
+        select new Trap(place ?? report.Section,
+            $"connections through {report.Section} are not protected: {why.Text}", why.Advice);
+
+    private static (string Text, string Advice) Explain(
+        CheckedFiles f, List<ProtectionSetting> settings, BackendReport report)
     {
-        if (ProtectionObstacles.Of(p) is { Count: > 0 } obstacles)
+        const string End = "they end when their node or its balancer dies";
+        return report.Reason switch
         {
-            yield return new Trap($"{p.Place}",
-                $"connections through {p.Name} are not protected: it has {string.Join(", ", obstacles)}",
-                "they end when their node or its balancer dies; only plain TCP to fixed servers outlives them");
-        }
-        else if (p.Servers.Count > 0 && AddressSensitivity.Of(config, p.Index) is { } why
+            BackendReport.Keywords =>
+                ($"it has {report.Subject}", $"{End}; only plain TCP to fixed servers outlives them"),
+            "source" => ($"the server {report.Subject} has another address family than {report.Address}", End),
+            "no_answer" when ServerSegments.Remedy(f, settings, report) is { } remedy => remedy,
+            _ => ($"from {report.Address} on {report.Node} to {report.Subject}, {report.Text}", End),
+        };
+    }
+
+    /// <summary>What shows only on a real connection.</summary>
+    private static IEnumerable<Trap> OfConnections(MembershipReport? daemon) =>
+        from report in daemon?.ProtectionDetails?.Reasons ?? []
+        where report.Reason is "tcp_options" or "segment_size" or "unseen" or "interface" or "full" or "marked"
+        select new Trap(report.Node,
+            $"{report.Connections} open connections of {report.Address} are not protected: {report.Text}",
+            "they end when their node or its balancer dies");
+
+    private static IEnumerable<Trap> OfAuto(BalancerConfig config, ProxyConfig p, List<ProtectionSetting> settings)
+    {
+        if (AddressSensitivity.Of(config, p.Index) is { } why
             && settings.Where(static s => s.Mode == ProtectionMode.Auto).ToList() is { Count: > 0 } auto)
         {
             yield return new Trap($"{p.Place}",

@@ -150,6 +150,19 @@ def test_remedy_of_buoy_check_protects_servers_on_a_second_interface():
     assert {c.why for c in client.end().connections} == {""}
 
 
+def test_buoy_check_reports_what_the_balancer_has_found():
+    def reported(node):
+        return "does not respond to the floating IP" in node.attempt("buoy check")[1]
+
+    _, site, active, standby = start()
+    assert not any(map(reported, site.nodes))
+    site.servers.rules("input", f"ip saddr {site.floating[0]} drop")
+    active.shell("crm --wait node standby; crm --wait node online")
+    require(20, lambda: reported(active) and reported(standby), "both nodes name the silent server")
+    site.servers.run("nft", "flush ruleset")
+    require(60, lambda: not any(map(reported, site.nodes)), "neither names it any more", 1)
+
+
 def test_init_protects_servers_on_a_second_interface():
     run, *_ = start(steps="move A 3; wait 6; powercut B 6", network="two", server_gateway=True)
     assert run.play().ended == 0
