@@ -10,6 +10,41 @@ public sealed class BuiltInAgentTests
           <configuration><crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>
         """;
 
+    [Theory]
+    [InlineData("resource param ip set protecton auto", "ip: parameter \"protecton\" is not known")]
+    [InlineData("resource param ip set protection auto", null)]
+    [InlineData("resource param c set script /no/such.sh", "c: script /no/such.sh does not exist")]
+    [InlineData("resource param c set script /bin/sh", null)]
+    [InlineData("resource meta c set service-of pi", "c: service-of has \"pi\"")]
+    [InlineData("configure primitive d ocf:buoy:Check params script=/no/such.sh", "d: script /no/such.sh does not")]
+    public void TypingError_IsStoredWithAWarning(string command, string? warning)
+    {
+        using var shell = WithCheck();
+        var (status, output, _) = shell.Crm(command.Split(' '));
+        Assert.Equal((0, warning is not null), (status, output.Contains("WARNING", StringComparison.Ordinal)));
+        Assert.Contains(warning ?? "", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Mark_FollowsTheRenamedAddress()
+    {
+        using var shell = WithCheck();
+        Assert.Equal(0, shell.Crm(["configure", "rename", "ip", "front"]).Status);
+        Assert.Contains("service-of=front", shell.Crm(["configure", "show"]).Output, StringComparison.Ordinal);
+    }
+
+    private static OfflineShell WithCheck()
+    {
+        var shell = new OfflineShell(Cib);
+        Assert.Equal((0, "", ""), shell.Crm(["configure"], """
+            property stonith-enabled=false
+            primitive ip IPaddr2 params ip=192.0.2.1
+            primitive c ocf:buoy:Check params script="test ! -e /no/such/flag"
+            clone all c meta service-of=ip
+            """));
+        return shell;
+    }
+
     [Fact]
     public void Configure_TakesEveryParameter_AndHelpNamesIt()
     {

@@ -77,8 +77,19 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
             };
         }
 
-        return good & CheckUnique([.. objects.DescendantsAndSelf("primitive").Select(ConfigureSession.IdOf)]);
+        HashSet<string> ids = [.. objects.DescendantsAndSelf("primitive").Select(ConfigureSession.IdOf)];
+        var resources = new CibResources(cib.Root);
+        foreach (string warning in resources.Primitives.Where(p => ids.Contains(p.Id))
+            .SelectMany(p => BuiltInWarnings.OfCheck(resources, p)))
+        {
+            messages.Warning(warning);
+        }
+
+        return good & CheckUnique(ids);
     }
+
+    /// <summary>Every agent may have it.</summary>
+    public static bool IsCommonParameter(string name) => name is "OCF_CHECK_LEVEL" or "trace_ra" or "trace_file";
 
     /// <summary>
     /// Values that an agent wants for one resource alone, whoever gave them: the resource or its template.
@@ -194,7 +205,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
         foreach (string name in e.Elements("instance_attributes").Elements("nvpair").Attributes("name")
             .Select(a => a.Value))
         {
-            if (d.Parameters.All(p => p.Name != name) && name is not ("OCF_CHECK_LEVEL" or "trace_ra" or "trace_file")
+            if (d.Parameters.All(p => p.Name != name) && !IsCommonParameter(name)
                 && !(fences && FencerParameters.Contains(name)))
             {
                 messages.Error($"{id}: parameter \"{name}\" is not known");

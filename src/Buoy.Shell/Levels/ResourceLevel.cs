@@ -385,9 +385,35 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
             return Usage(kind, "rsc cmd attr [value]", a.Count);
         }
 
-        return Each([a[0]], rsc => ResourceQueries.Value(Crm.Source, kind, rsc, a[1], a[2], a.Count > 3 ? a[3] : null,
-            Crm.Output,
-            Crm.Messages.ErrorOutput) == 0);
+        return Each([a[0]], rsc =>
+        {
+            int status = ResourceQueries.Value(
+                Crm.Source, kind, rsc, a[1], a[2], a.ElementAtOrDefault(3), Crm.Output, Crm.Messages.ErrorOutput);
+            if (status == 0 && a[1] == "set")
+            {
+                WarnOfValue(kind, rsc, a[2]);
+            }
+
+            return status == 0;
+        });
+    }
+
+    private void WarnOfValue(string kind, string rsc, string name)
+    {
+        var resources = new CibResources(Crm.Source.Query().Root);
+        List<string> warnings = [];
+        if (kind == "param" && resources.Find(rsc) is { } primitive)
+        {
+            warnings.AddRange(Configure.BuiltInWarnings.OfParameter(primitive, name));
+        }
+
+        if (name is "script" or ServiceChecks.Mark)
+        {
+            warnings.AddRange(resources.Primitives.Where(p => p.IsWithin(rsc))
+                .SelectMany(p => Configure.BuiltInWarnings.OfCheck(resources, p)));
+        }
+
+        warnings.ForEach(warning => Crm.Messages.Warning(warning));
     }
 
     private bool Status(IReadOnlyList<string> a)
