@@ -45,6 +45,11 @@ SHAPES = {
     "crossed-script": script() + crossed(TRACKS),
     "sync-group": script() + "vrrp_sync_group both {; group {; web; api; }; };" + instance(TRACKS)
     + instance(name="api", number=21),
+    "sync-group-weight": script("weight -60") + f"vrrp_sync_group both {{; group {{; web; api; }}; {TRACKS}; }};"
+    + instance() + instance(name="api", number=21),
+    "sync-group-interface": "vrrp_sync_group both {; group {; web; api; }; };"
+    + instance("track_interface {; eth1 weight -60; }")
+    + instance("track_interface {; eth1 weight -60; }", "api", 21),
     "several-addresses": instance("virtual_ipaddress_excluded {; 192.0.2.22; }",
                                   addresses="192.0.2.20/24 dev eth0 label eth0:1; 192.0.2.21"),
     "ipv6": script() + instance(TRACKS, addresses="2001:db8::20/64", peers=False),
@@ -52,6 +57,10 @@ SHAPES = {
 
 
 def text(name, machine):
+    return expand(SHAPES[name], machine)
+
+
+def expand(shape, machine):
     """<A|B> is A on the first machine, and B on the second."""
-    lines = re.sub(r"<(.*?)\|(.*?)>", lambda found: found[machine], SHAPES[name]).split(";")
+    lines = re.sub(r"<(.*?)\|(.*?)>", lambda found: found[machine], shape).split(";")
     return "".join(f"{line.strip()}\n" for line in lines if line.strip())
