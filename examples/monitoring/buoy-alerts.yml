@@ -56,6 +56,13 @@ groups:
         annotations:
           summary: "Clients ask for backend {{ $labels.backend }}, which has no server up"
           description: "buoy top has the result of each server's check."
+      - alert: BuoyServiceDown
+        expr: max by (job, resource, node) (buoy_node_lacks{kind="service"}) == 1 and on (job, resource, node) buoy_address_held == 1
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "The service of {{ $labels.resource }} fails its check on the active node {{ $labels.node }}"
+          description: "Clients are not served. buoy status names the check."
       - alert: BuoyAddressConflict
         expr: max by (job, address) (buoy_address_conflict) == 1
         labels: {severity: warning}

@@ -197,7 +197,8 @@ public static class BuiltInAgents
         "Check", "A health check by script or process",
         "Checks this node at each monitor, and keeps the result in the node attribute that has the resource's name: "
             + "1 or 0. Clone it, and give the attribute its weight in a location rule. A failed check is no failure "
-            + "of the resource. The attribute keeps its value when the resource stops.",
+            + "of the resource. The attribute keeps its value when the resource stops. If it checks a service without "
+            + "data, name that service's floating IPs in its meta attribute service-of.",
         [
             Text("script", null, "Command", "A command for /bin/sh. Exit status 0 is success."),
             Text("process", null, "Process name", "In place of script: a process of this name must run."),

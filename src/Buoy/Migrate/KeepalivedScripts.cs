@@ -59,7 +59,7 @@ internal static partial class KeepalivedScripts
         if (lines.Find(static l => UsesKeepalived().IsMatch(Messages().Replace(l.Text, ""))).Place is { } place)
         {
             statement.Refuse($"{place} stops or queries keepalived, which will not run. To fail over, let a check "
-                + "without a weight exit with 1. That takes fall times interval, so set fall to 1 to fail over at once");
+                + "without a weight exit with 1. That takes fall times interval; with fall 1 it is fastest");
         }
 
         if (statement.Name == "notify" && lines.Find(static l => UsesPriority().IsMatch(l.Text)).Place is { } user)

@@ -86,6 +86,48 @@ def test_new_pair_with_nginx(site):
     await_status(first, "a failover would not work")
 
 
+def test_first_changes(site):
+    first, second = both = site.add(2)
+    on(both, "systemctl enable --now nginx", "apt install ./buoy-cluster_*.deb")
+    (command,), = blocks("A new pair")
+    invite(first, command, second)
+    await_status(second)
+    assert not second.file("/etc/default/buoy").exists()
+    (address,), (better, further) = blocks("A second floating IP"), blocks("A better check, or a second one")
+    flag, leave, come_back = blocks("A maintenance file")
+    with site.client.socket(FLOATING) as held:
+        held.settimeout(5)
+        held.connect((FLOATING, 80))
+
+        def is_kept():
+            held.sendall(b"HEAD / HTTP/1.1\r\nhost: lab\r\n\r\n")
+            return b" 200 " in held.recv(9999)
+
+        for block in address, better, further, flag:
+            follow(first, block)
+            assert is_kept()
+        follow(first, leave)
+        await_status(second, "served by lb2")
+        assert is_kept()
+    site.await_response("http://192.168.4.25/")
+    follow(first, come_back)
+    await_status(first)
+
+    # Only the better check sees a service that runs and does not respond.
+    on(both, *blocks("Monitoring your service")[0])
+    on(second, "systemctl kill --signal STOP nginx")
+    await_status(first, "served by lb1, but a failover would not work")
+    site.await_response("http://192.168.4.25/")
+    await_status(first, 'buoy_node_lacks{node="lb2",resource="address",kind="service"} 1',
+                 command="curl -s localhost:9664/metrics")
+    on(second, "systemctl kill --signal CONT nginx")
+    on(first, "crm resource meta alive-clone delete service-of", "crm resource meta workers-clone set service-of none")
+    (mark,), = blocks("The check of the service")
+    shows(first, "buoy check", mark)
+    on(first, mark)
+    assert "service-of" not in on(first, "buoy check")
+
+
 def test_dns_server(site, record_property):
     def ask(number):
         with site.client.socket(FLOATING, socket.SOCK_DGRAM) as client:
