@@ -9,7 +9,7 @@ import pytest
 
 from lab import verdicts
 from lab.explore.half_failures import port_closed
-from lab.explore.site import BACK, FLOATING, ROUTER, SERVER_PORTS
+from lab.explore.site import BACK, FLOATING, FRONT, ROUTER, SERVER_PORTS
 from lab.explore.verdict import Run, Situation
 from lab.stack import RUNTIME_API, Stack
 from lab.system import now, require, until
@@ -135,19 +135,32 @@ def test_recent_idle_clients_continue_or_get_their_reset(protection):
         assert client.recv(1) == b"x"
 
 
+def test_servers_on_a_second_interface_that_respond_through_the_router_are_protected():
+    _, site, _, _ = start(network="two")
+    survives_a_crash(site)
+
+
+def survives_a_crash(site):
+    [owner], client = site.owners(), Client(site.client, [f"tcp@{site.floating[0]}"], 0.1)
+    client.open(["echo"])
+    require(10, lambda: re.search(r"\):\s+[1-9]\d* of", owner.shell("crm status")), "a connection is protected")
+    assert "not protected" not in owner.shell("buoy check")
+    owner.cut_power()
+    time.sleep(6)
+    assert {c.why for c in client.end().connections} == {""}
+
+
 def test_remedy_of_buoy_check_protects_servers_on_a_second_interface():
     _, site, active, _ = start(network="two")
+    site.servers.ip(f"route add unreachable {site.own(FRONT, 0)}")
+    active.shell("crm --wait node standby; crm --wait node online")
+    require(10, lambda: "no floating IP" in active.shell("buoy check"), "the balancer has tried its servers")
     advice = active.shell("buoy check").replace("ADDRESS", site.address(BACK, FLOATING))
     commands = re.findall(r"'(crm configure [^']*servers-eth1[^']*)'", advice)
     active.shell(" && ".join([*commands, "crm_resource --wait"]))
     site.servers.ip(re.search(r"ip (route add .*)", advice)[1])
-    assert "no floating IP" not in active.shell("buoy check")
-    [owner], client = site.owners(), Client(site.client, [f"tcp@{site.floating[0]}"], 0.1)
-    client.open(["echo"])
-    require(10, lambda: re.search(r"\):\s+[1-9]\d* of", owner.shell("crm status")), "a connection is protected")
-    owner.cut_power()
-    time.sleep(6)
-    assert {c.why for c in client.end().connections} == {""}
+    require(40, lambda: "not protected" not in active.shell("buoy check"), "the servers respond to the floating IP")
+    survives_a_crash(site)
 
 
 def test_buoy_check_reports_what_the_balancer_has_found():
