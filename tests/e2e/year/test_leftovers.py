@@ -46,7 +46,7 @@ def test_units_that_are_ordered_before_the_daemon(suite):
 
 
 # The release's daemon can crash when it gives up the spare link over which it has just been told so.
-@pytest.mark.logs("RingWire.TryOpen|fault in daemon-exit|Main process exited|Failed with result")
+@pytest.mark.logs("RingWire.TryOpen")
 @pytest.mark.prepare(call=functools.partial(release, RELEASE))
 @on_debian(DEBIAN_13)
 def test_upgrade_heals_the_spare_link(suite):
