@@ -7,7 +7,7 @@ from ..container import Container
 from ..manual.pages import await_status, blocks, follow
 from ..manual.site import FLOATING, IDLE, boot, invite, on
 from ..stack import COROSYNC_CONF, HAPROXY_CFG
-from ..system import Failure, each, require
+from ..system import LOGS, Failure, each, require
 from .pair import Pair, Promise, Runner
 
 NGINX_SITE, SECOND = "/etc/nginx/conf.d/lab.conf", "192.168.4.25"
@@ -190,6 +190,8 @@ def cut_power(pair: Pair) -> None:
 def replace_node(pair: Pair) -> None:
     active, dead = pair.roles()
     _, (invitation,), _, apply, _ = blocks("With the same name and address")
+    # The new machine's logs get the same name.
+    (LOGS / f"{dead.name}-replaced.log").write_text(dead.own_logs())
     with pair.clients("replacement of a node", planned_move(pair)):
         new = pair.replace(dead, dead.number)
         if pair.service:
