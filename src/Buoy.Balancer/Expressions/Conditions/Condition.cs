@@ -26,10 +26,12 @@ internal sealed class Condition(bool unless, IReadOnlyList<ConditionTerm> terms)
         for (int i = 0; i < _terms.Length; i++)
         {
             ref readonly var term = ref _terms[i];
-            if (group != Verdict.False)
+
+            // A term that waits ends its group too: a later one must neither decide it nor have its side effect.
+            if (group == Verdict.True)
             {
                 var one = term.Acl.Evaluate(scope);
-                group &= term.Negated ? Not(one) : one;
+                group = term.Negated ? Not(one) : one;
             }
 
             if (!term.EndsGroup)

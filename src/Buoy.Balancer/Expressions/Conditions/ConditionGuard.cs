@@ -11,6 +11,9 @@ namespace Buoy.Balancer.Expressions.Conditions;
 /// <param name="Lines">The ACL lines that the literals come from.</param>
 internal sealed record ConditionGuard(string Key, List<AclExpression> Lines, List<byte[]> Literals)
 {
+    /// <summary>No term comes before it. One that does may wait for bytes, and the condition is not false then.</summary>
+    public bool IsFirst { get; init; }
+
     /// <summary>A longer list has an index of its own, which is not worth a copy for each rule.</summary>
     private const int MostPatterns = 64;
 
@@ -31,15 +34,16 @@ internal sealed record ConditionGuard(string Key, List<AclExpression> Lines, Lis
     {
         List<ConditionGuard>? common = null;
         List<ConditionGuard> group = [];
-        bool isStable = true;
+        bool isStable = true, isFirst = true;
         foreach (var term in condition is { Unless: false } ? condition.Terms : [])
         {
             isStable &= term.Acl.Lines.All(line => IsStable(line.Expression, variables));
             if (isStable && !term.Negated && Of(term.Acl) is { } guard && !group.Exists(g => g.Key == guard.Key))
             {
-                group.Add(guard);
+                group.Add(guard with { IsFirst = isFirst });
             }
 
+            isFirst = term.EndsGroup;
             if (term.EndsGroup)
             {
                 // Each alternative must depend on the sample.
@@ -59,7 +63,7 @@ internal sealed record ConditionGuard(string Key, List<AclExpression> Lines, Lis
                 && !c.Entry.Name.StartsWith("map", StringComparison.Ordinal))) == true;
 
     private static ConditionGuard Either(ConditionGuard a, ConditionGuard b) =>
-        new(a.Key, [.. a.Lines, .. b.Lines], [.. a.Literals, .. b.Literals]);
+        new(a.Key, [.. a.Lines, .. b.Lines], [.. a.Literals, .. b.Literals]) { IsFirst = a.IsFirst && b.IsFirst };
 
     private static ConditionGuard? Of(Acl acl)
     {

@@ -20,7 +20,8 @@ internal sealed class ConditionIndex
     private readonly Probe?[] _probes;
 
     /// <param name="Rules">The bits of the rules that it may rule out.</param>
-    private sealed record Probe(ulong Bit, AclExpression Line, LiteralFilter Literals, ulong[] Rules);
+    /// <param name="First">Those that it may also rule out while a term can wait.</param>
+    private sealed record Probe(ulong Bit, AclExpression Line, LiteralFilter Literals, ulong[] Rules, ulong[] First);
 
     private ConditionIndex(int count) => _probes = new Probe?[count];
 
@@ -59,11 +60,12 @@ internal sealed class ConditionIndex
     private void AddProbe(int number, List<(int Rule, ConditionGuard Guard)> rules)
     {
         var literals = new LiteralFilter([.. rules.SelectMany(static r => r.Guard.Literals, (r, l) => (l, r.Rule))]);
-        var probe = new Probe(1UL << number, rules[0].Guard.Lines[0], literals, new ulong[Words]);
+        var probe = new Probe(1UL << number, rules[0].Guard.Lines[0], literals, new ulong[Words], new ulong[Words]);
         foreach (var (rule, guard) in rules)
         {
             _probes[rule] = probe;
             probe.Rules[rule >> 6] |= 1UL << rule;
+            probe.First[rule >> 6] |= guard.IsFirst ? 1UL << rule : 0;
             foreach (var set in guard.Lines.SelectMany(static line => line.Test.Sets))
             {
                 // The probe does not know a pattern that is added at run time. A deleted one does no harm.
@@ -137,7 +139,7 @@ internal sealed class ConditionIndex
             bool isKnown = scope.Final || (sample.Flags & SampleFlags.MayChange) == 0;
             for (int i = 0; isKnown && i < _found.Length; i++)
             {
-                _skipped[i] |= probe.Rules[i] & ~_found[i];
+                _skipped[i] |= probe.Rules[i] & ~_found[i] & (scope.Final ? ulong.MaxValue : probe.First[i]);
             }
         }
     }
