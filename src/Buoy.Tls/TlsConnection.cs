@@ -129,8 +129,8 @@ public sealed unsafe class TlsConnection : IDisposable
         return new TlsConnection(ssl, shard, isClient: true);
     }
 
-    /// <summary>What the next connection may go on with; null = nothing. To be asked for at its end.</summary>
-    public TlsSession? Session => TlsSession.Of(SSL_get1_session(Pointer));
+    /// <summary>What the next connection may go on with; null = nothing, or no ticket has come yet.</summary>
+    public TlsSession? Session => TlsSession.CopyOf(SSL_get_session(Pointer));
 
     /// <summary>The handshake failed because the certificate is for another name.</summary>
     public bool IsForAnotherName => OpenSsl.SSL_get_verify_result(Pointer) == OpenSsl.HostNameMismatch;

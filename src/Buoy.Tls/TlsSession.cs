@@ -14,17 +14,13 @@ public sealed class TlsSession : SafeHandle
 
     internal nint Pointer => handle;
 
-    /// <summary>Takes it over; null where it cannot be gone on with.</summary>
-    internal static TlsSession? Of(nint session)
-    {
-        if (session != 0 && OpenSslRecords.SSL_SESSION_is_resumable(session) == 1)
-        {
-            return new TlsSession(session);
-        }
+    /// <summary>One for another connection. OpenSSL changes a session that is in use, so threads share none.</summary>
+    public TlsSession? Copy() => CopyOf(handle);
 
-        OpenSslRecords.SSL_SESSION_free(session);
-        return null;
-    }
+    /// <summary>Null where it cannot be resumed.</summary>
+    internal static TlsSession? CopyOf(nint session) =>
+        session != 0 && OpenSslRecords.SSL_SESSION_is_resumable(session) == 1
+        && OpenSslRecords.SSL_SESSION_dup(session) is not 0 and var copy ? new TlsSession(copy) : null;
 
     /// <inheritdoc/>
     protected override bool ReleaseHandle()

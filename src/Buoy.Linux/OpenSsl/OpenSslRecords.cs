@@ -144,10 +144,16 @@ internal static unsafe partial class OpenSslRecords
     public static partial nint SSL_get1_session(nint ssl);
 
     [LibraryImport(OpenSsl.Ssl)]
+    public static partial nint SSL_get_session(nint ssl);
+
+    [LibraryImport(OpenSsl.Ssl)]
     public static partial int SSL_set_session(nint ssl, nint session);
 
     [LibraryImport(OpenSsl.Ssl)]
     public static partial void SSL_SESSION_free(nint session);
+
+    [LibraryImport(OpenSsl.Ssl)]
+    public static partial nint SSL_SESSION_dup(nint session);
 
     [LibraryImport(OpenSsl.Ssl)]
     public static partial int SSL_SESSION_is_resumable(nint session);

@@ -38,6 +38,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     /// <summary>The socket gave less than was asked for.</summary>
     private bool _isEmpty;
     private bool _hasSpoken;
+    private bool _hasHeard;
     private bool _isAgreed;
     private bool _isOpen;
     private bool _isOver;
@@ -98,7 +99,10 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     /// <summary>The client's first message is kept (tune.ssl.capture-buffer-size).</summary>
     public bool KeepsHello { get; init; }
 
-    /// <summary>At the end of a connection to a server: what the next one may go on with.</summary>
+    /// <summary>
+    /// Gets what the next connection to the server may resume: with the first bytes, which TLS 1.3's tickets usually
+    /// precede, and at the close.
+    /// </summary>
     public Action<TlsSession>? Leave { get; init; }
 
     /// <inheritdoc/>
@@ -223,6 +227,12 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
         _isPartlyRead = got == length;
         _unread.PutBack(_shard.TakeUnread());
         _ = Send(more: false);
+        if (got > 0 && !_hasHeard)
+        {
+            _hasHeard = true;
+            LeaveSession();
+        }
+
         return got > 0 ? got : result;
     }
 
@@ -271,15 +281,19 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     /// <inheritdoc/>
     public void Close()
     {
-        if (_isOpen && !_isBroken && Leave is not null && _tls.Session is { } session)
-        {
-            Leave(session);
-        }
-
+        LeaveSession();
         SayGoodbye();
         _tls.Dispose();
         _unread.Drop();
         _unsent.Drop();
+    }
+
+    private void LeaveSession()
+    {
+        if (_isOpen && !_isBroken && Leave is not null && _tls.Session is { } session)
+        {
+            Leave(session);
+        }
     }
 
     private void SayGoodbye()

@@ -7,19 +7,8 @@ namespace Buoy.Balancer.Engine.Tls;
 /// <param name="keepsHellos">Clients' first messages are kept for rules and logs.</param>
 internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDisposable
 {
-    private readonly ThreadLocal<OfShard> _shards = new(static () => new OfShard(), trackAllValues: true);
-
-    /// <summary>What one thread has.</summary>
-    private sealed class OfShard
-    {
-        public TlsShard Trays { get; } = new();
-
-        /// <summary>
-        /// What the last connection to each server left, by the name that was asked for. A session stands for the
-        /// certificates that were shown and trusted then, so it is resumed only with the same context.
-        /// </summary>
-        public Dictionary<(int Server, string? Name, TlsClientContext Context), TlsSession> Sessions { get; } = [];
-    }
+    private readonly ThreadLocal<TlsShard> _trays = new(static () => new TlsShard(), trackAllValues: true);
+    private readonly ServerSessions _sessions = new();
 
     /// <summary>What the lines of a configuration need; null = all connections are plain ones.</summary>
     public static TlsChannels? For(BalancerConfig config) =>
@@ -34,7 +23,7 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDispos
             return null;
         }
 
-        var trays = _shards.Value!.Trays;
+        var trays = _trays.Value!;
         var channel = new TlsChannel(entrance.Open(trays), trays, below) { KeepsHello = keepsHellos };
         channel.Begin(first);
         return channel;
@@ -48,53 +37,25 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDispos
             return null;
         }
 
-        var shard = _shards.Value!;
-        var key = (server.Index, name, context);
-        _ = shard.Sessions.TryGetValue(key, out var earlier);
-        var connection = TlsConnection.Connect(
-            context, shard.Trays, name, name ?? tls.VerifyName, tls.TrafficWire, tls.NoReuse ? null : earlier);
-        return new TlsChannel(connection, shard.Trays, below)
+        var trays = _trays.Value!;
+        var key = new ServerSessions.Key(server.Index, name, context);
+        using var earlier = tls.NoReuse ? null : _sessions.Find(key);
+        var connection = TlsConnection.Connect(context, trays, name, name ?? tls.VerifyName, tls.TrafficWire, earlier);
+        return new TlsChannel(connection, trays, below)
         {
-            Leave = tls.NoReuse ? null : session => Keep(shard, key, session),
+            Leave = tls.NoReuse ? null : session => _sessions.Keep(key, session),
         };
     }
 
     /// <summary>The shards have ended.</summary>
     public void Dispose()
     {
-        foreach (var shard in _shards.Values)
+        foreach (var trays in _trays.Values)
         {
-            shard.Trays.Dispose();
-            Forget(shard);
+            trays.Dispose();
         }
 
-        _shards.Dispose();
-    }
-
-    private static void Keep(OfShard shard, (int, string?, TlsClientContext) key, TlsSession session)
-    {
-        const int Most = 1000;
-        if (shard.Sessions.Count >= Most)
-        {
-            // Names are the clients': there may be any number.
-            Forget(shard);
-        }
-
-        if (shard.Sessions.Remove(key, out var before))
-        {
-            before.Dispose();
-        }
-
-        shard.Sessions[key] = session;
-    }
-
-    private static void Forget(OfShard shard)
-    {
-        foreach (var session in shard.Sessions.Values)
-        {
-            session.Dispose();
-        }
-
-        shard.Sessions.Clear();
+        _trays.Dispose();
+        _sessions.Dispose();
     }
 }
