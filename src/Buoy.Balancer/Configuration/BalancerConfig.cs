@@ -142,6 +142,12 @@ public sealed record GlobalConfig
     public int? NbThread { get; init; }
     public int? MaxConn { get; init; }
     public int? UlimitN { get; init; }
+
+    /// <summary>Descriptors that may be open before pipes and idle connections must give theirs back.</summary>
+    internal int TrafficDescriptors { get; init; } = int.MaxValue;
+
+    /// <summary>A pipe is kept only if its descriptors have lower numbers.</summary>
+    internal int PipeDescriptors { get; init; } = int.MaxValue;
     public int StatsTimeout { get; init; } = 10_000;
     public int? StatsMaxConn { get; init; }
     public IReadOnlyList<BindConfig> StatsSockets { get; init; } = [];

@@ -23,6 +23,12 @@ internal enum CommandKind
     /// <summary>Room came free: paused listeners and queues look again.</summary>
     Resume,
 
+    /// <summary>Places are reserved for clients that wait at this shard's listeners.</summary>
+    Admit,
+
+    /// <summary>Close pipes and idle connections (<see cref="DescriptorShortage"/>).</summary>
+    FreeDescriptors,
+
     /// <summary>
     /// A place came free in a backend, and this shard has the next in its queue: backend, shards passed.
     /// </summary>
@@ -125,7 +131,8 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         _active = Alloc(state.Shards * Pad);
         Waiting = Alloc(state.Config.Proxies.Count + 1);
         Queues = new QueueOrder(state.Config.Proxies.Count, state.Shards);
-        Paused = Alloc(state.Shards * Pad);
+        Admissions = new Admissions(this);
+        Shortage = new DescriptorShortage(this);
         int servers = state.Servers.Count;
         _serverConnections = Alloc(servers + 1);
         _lastChange = (uint*)Alloc(servers + 1);
@@ -240,13 +247,15 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     /// <summary>Who is next in them.</summary>
     public QueueOrder Queues { get; }
 
-    /// <summary>Per shard: 1 while a listener of it waits for room.</summary>
-    private int* Paused { get; }
+    public Admissions Admissions { get; }
+
+    public DescriptorShortage Shortage { get; }
 
     /// <summary>Clients connected on a shard; only that shard writes it.</summary>
     public ref int Active(int shard) => ref _active[shard * Pad];
 
-    public ref int PausedOf(int shard) => ref Paused[shard * Pad];
+    /// <summary>Places that a shard is about to fill, in the same cache line; only that shard writes it.</summary>
+    public ref long ClaimOf(int shard) => ref *(long*)(_active + (shard * Pad) + 2);
 
     public int ActiveConnections
     {
@@ -403,7 +412,6 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         (Channels as IDisposable)?.Dispose();
         NativeMemory.AlignedFree(_active);
         NativeMemory.AlignedFree(Waiting);
-        NativeMemory.AlignedFree(Paused);
         NativeMemory.AlignedFree(_serverConnections);
         NativeMemory.AlignedFree(_serverQueue);
         NativeMemory.AlignedFree(_lastChange);

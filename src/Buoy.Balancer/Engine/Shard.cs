@@ -397,7 +397,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                 _pool.OnTimer(c);
                 break;
             case LinkKind.Listener:
-                _acceptor.Unpause((Listener*)c);
+                _acceptor.OnTimer((Listener*)c);
                 break;
             case LinkKind.Mailbox:
             case LinkKind.Free:
@@ -407,17 +407,24 @@ internal sealed unsafe class Shard<TPoller> : IShard
     }
 
     /// <summary>False where the listener may take nothing now, or has nothing.</summary>
-    private bool Accept(Listener* l, bool all = false)
+    private bool Accept(Listener* l)
     {
-        if (!_acceptor.Begin(l, all))
+        if (!_acceptor.Begin(l))
         {
             return false;
         }
 
-        Stream* c;
-        while ((c = _acceptor.Next(l)) != null)
+        try
         {
-            _flow.Begin(c);
+            Stream* c;
+            while ((c = _acceptor.Next(l)) != null)
+            {
+                _flow.Begin(c);
+            }
+        }
+        finally
+        {
+            _acceptor.Release();
         }
 
         return true;
@@ -462,6 +469,15 @@ internal sealed unsafe class Shard<TPoller> : IShard
                 case CommandKind.Resume:
                     _acceptor.Resume();
                     _flow.ServeAllQueues();
+                    break;
+                case CommandKind.Admit:
+                    _acceptor.Resume();
+                    break;
+                case CommandKind.FreeDescriptors:
+                    _shard.ShortUntil = MonotonicMs() + DescriptorShortage.Lasts;
+                    _wire.ClosePipes();
+                    _pool.CloseIdle();
+                    _shard.Plane.Shortage.Answer();
                     break;
                 case CommandKind.Serve:
                     _shard.Plane.CountEnding(m.A, m.Flag ? 1 : 0);
@@ -519,7 +535,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     {
         foreach (nint p in _acceptor.Drain())
         {
-            while (Accept((Listener*)p, all: true))
+            while (Accept((Listener*)p))
             {
             }
         }

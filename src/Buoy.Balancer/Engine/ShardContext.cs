@@ -44,6 +44,22 @@ internal sealed unsafe class ShardContext(Plane plane, int id)
     /// <summary>Soft stop: who is answered is not asked for more.</summary>
     public bool Draining;
 
+    /// <summary>Until then (ms) it opens no pipe, and keeps no idle connection.</summary>
+    public long ShortUntil;
+
+    public bool IsShortOfDescriptors => Now < ShortUntil;
+
+    /// <summary>A socket for traffic has got this number.</summary>
+    public void NoteDescriptor(int fd)
+    {
+        if (fd >= _mark)
+        {
+            Plane.Shortage.Report(Now);
+        }
+    }
+
+    private readonly int _mark = plane.Shortage.Mark;
+
     public LeavingClients Leaving => field ??= new(this);
 
     public unsafe void ReportGuard(Guard guard, Link* link)

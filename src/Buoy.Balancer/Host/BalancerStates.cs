@@ -54,7 +54,7 @@ public static class Limits
 
     /// <summary>
     /// Fills in maxconn of the process (each connection needs two descriptors) and of proxies that have none, and
-    /// raises the limit of open files accordingly. Where it may not be raised that far null is returned after an alert;
+    /// raises the limit of open files. Where it may not be raised as far as maxconn needs, null follows an alert;
     /// with <c>no strict-limits</c> the process takes only as many connections as have descriptors: what is left over
     /// must do for health checks, or servers would count as down.
     /// </summary>
@@ -63,14 +63,15 @@ public static class Limits
         long most = config.Global.Tuning.Files is > 0 and var bound ? bound : MostFiles;
         long hard = Math.Min(config.Global.UlimitN ?? ProcessControl.OpenFilesHardLimit(), most);
         int shards = config.Global.NbThread ?? Environment.ProcessorCount;
-        long own = Spare + (PerShard * shards) + config.Binds.Count + config.Servers.Count(s => s.Check);
+        int checks = config.Servers.Count(s => s.Check);
+        long own = Spare + (PerShard * shards) + config.Binds.Count + checks;
 
         // UDP flows have descriptors of their own, so that a flood of datagrams cannot lock TCP clients out.
         var udp = config.Proxies.Where(p => p.Udp is not null && !p.Disabled).ToList();
         int Flows(ProxyConfig p) =>
             p.MaxConn > 0 ? p.MaxConn : (int)Math.Clamp(hard / 8 / Math.Max(1, udp.Count), 1, UdpConfig.DefaultFlows);
-        own += udp.Sum(p =>
-            Flows(p) + ((long)shards * (p.Udp!.Binds.Count + UdpConfig.SpareSockets(Flows(p), shards))));
+        long flows = udp.Sum(p => Flows(p) + ((long)shards * UdpConfig.SpareSockets(Flows(p), shards)));
+        own += flows + udp.Sum(p => (long)shards * p.Udp!.Binds.Count);
 
         // Each shard has its own socket for a port. Files are written for one socket, so the others come on top of
         // ulimit-n, as far as the hard limit allows.
@@ -78,13 +79,27 @@ public static class Limits
             || Engine.ListenerFactory.PerShard(config, b));
         long ceiling = Math.Min(ProcessControl.OpenFilesHardLimit(), most);
         long room = Math.Clamp(ceiling - copies, hard - copies, hard) - own;
+
+        // These come on top too, so that they keep no file from starting.
+        long services = Math.Min(ServiceDescriptors(config), Math.Max(0, room / 4));
         int max = maxConn is > 0 ? maxConn.Value
-            : config.Global.MaxConn is > 0 and var set ? set : (int)Math.Max(1, room / 2);
+            : config.Global.MaxConn is > 0 and var set ? set : (int)Math.Max(1, (room - services) / 2);
         long needed = config.Global.UlimitN ?? (2L * max) + own;
         try
         {
             long allowed = ProcessControl.OpenFilesHardLimit();
-            ProcessControl.SetOpenFiles(needed > allowed ? needed + copies : Math.Min(needed + copies, allowed));
+            long wanted = needed + copies + (config.Global.UlimitN is null ? services : 0);
+            long least = needed > allowed ? wanted : Math.Min(wanted, allowed);
+            if (config.Global.UlimitN is null)
+            {
+                // What maxconn leaves over serves pipes, idle connections and the streams of HTTP/2.
+                long inherited = config.Global.Tuning.Files > 0 ? 0 : ControlSocket.DescriptorLimit();
+                DescriptorBudget.RaiseTo(Math.Max(least, Math.Max(ceiling, inherited)));
+            }
+            else
+            {
+                ProcessControl.SetOpenFiles(least);
+            }
         }
         catch (LinuxException)
         {
@@ -98,7 +113,7 @@ public static class Limits
             }
 
             ProcessControl.SetOpenFiles(limit);
-            int possible = (int)Math.Clamp((limit - own - copies) / 2, 1, max);
+            int possible = (int)Math.Clamp((limit - own - copies - services) / 2, 1, max);
             messages.Write(
                 Severity.Alert, $"[haproxy.main()] FD limit ({limit}) too low for maxconn={max}/maxsock={needed}. "
                 + $"Please raise 'ulimit-n' to {needed} or more to avoid any trouble. "
@@ -106,13 +121,39 @@ public static class Limits
             max = possible;
         }
 
+        // Above the mark there is room for the control thread, and for what the shards open before they hear of it.
+        long files = Math.Min(ControlSocket.DescriptorLimit(), int.MaxValue);
+        long control = Spare + checks + services;
+        bool fits = files >= (2L * max) + own + copies;
+        long mark = files - (fits ? control : Math.Min(control, files / 4));
+        long permanent = Math.Min(mark, own - Spare - checks + copies - flows);
+        mark -= Math.Min((mark - permanent) / 4, (2L * shards) + ((mark - permanent) / 16));
+
         int proxyDefault = proxyMaxConn is > 0 ? proxyMaxConn.Value : max;
         return config with
         {
-            Global = config.Global with { MaxConn = max },
+            Global = config.Global with
+            {
+                MaxConn = max, TrafficDescriptors = (int)mark, PipeDescriptors = (int)((permanent + mark) / 2),
+            },
             Proxies = [.. config.Proxies.Select(
                 p => p.MaxConn > 0 || !p.HasFrontend ? p
                     : p with { MaxConn = p.Udp is null ? proxyDefault : Flows(p) })],
         };
+    }
+
+    /// <summary>What the control thread opens beside health checks, and the sockets to log servers.</summary>
+    private static long ServiceDescriptors(BalancerConfig config)
+    {
+        int logTargets = config.Proxies.SelectMany(static p => p.Logs).Concat(config.Global.Logs)
+            .Concat(config.OtherLogs.SelectMany(static l => l)).DistinctBy(static l => l with { Place = default })
+            .Count();
+        return config.Servers.Count(static s => s.Agent is not null)
+            + config.Global.StatsSockets.Count + (config.Global.StatsMaxConn ?? 0)
+            + config.Peers.Sum(static p => p.Binds.Count + (2L * p.Peers.Count))
+            + config.Resolvers.Sum(static r => 2L * r.NameServers.Count)
+            + config.Rings.Sum(static r => 1L + r.Servers.Count)
+            + config.LogForwards.Sum(static f => (long)f.Datagrams.Count + f.Streams.Count + f.MaxConn)
+            + logTargets;
     }
 }

@@ -27,6 +27,14 @@ public static unsafe partial class DescriptorBudget
         }
     }
 
+    /// <summary>Sets the soft limit, as <see cref="ProcessControl.SetOpenFiles"/>. Children keep a lower one.</summary>
+    public static void RaiseTo(long count)
+    {
+        long before = ControlSocket.DescriptorLimit();
+        ProcessControl.SetOpenFiles(count);
+        s_original = before < count ? (ulong)before : s_original;
+    }
+
     /// <summary>This process could not open one more socket.</summary>
     public static bool IsExhausted()
     {

@@ -114,12 +114,14 @@ public static unsafe partial class TcpNumbers
     /// <summary>Where a socket listens (null: not by IP), and how many connections wait for accept(2).</summary>
     public static (System.Net.IPEndPoint? At, uint Waiting) Listener(int fd)
     {
-        const int unacknowledgedAt = 24;
         byte* address = stackalloc byte[28];
         uint length = 28;
-        return InfoAt(fd, unacknowledgedAt) is { } waiting && getsockname(fd, address, &length) == 0
+        return Waiting(fd) is { } waiting && getsockname(fd, address, &length) == 0
             ? (Read(address), waiting) : default;
     }
+
+    /// <summary>How many connections wait for accept(2); null: it is no TCP socket.</summary>
+    public static uint? Waiting(int fd) => InfoAt(fd, 24);
 
     /// <summary>How many segments have arrived, a reset too.</summary>
     public static uint SegmentsIn(int fd) => InfoAt(fd, 140) ?? 0;
@@ -181,8 +183,8 @@ public static unsafe partial class TcpNumbers
 [StructLayout(LayoutKind.Explicit, Size = 144)]
 public struct TcpInfo
 {
-    /// <summary>TCP_ESTABLISHED, TCP_CLOSE_WAIT.</summary>
-    public const byte Established = 1, CloseWait = 8;
+    /// <summary>TCP_ESTABLISHED, TCP_CLOSE, TCP_CLOSE_WAIT.</summary>
+    public const byte Established = 1, Closed = 7, CloseWait = 8;
 
     /// <summary>Options that both ends agreed on (TCPI_OPT_*).</summary>
     public const byte Timestamps = 1, SelectiveAcks = 2, WindowScale = 4, Congestion = 8;

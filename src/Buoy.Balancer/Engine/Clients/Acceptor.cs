@@ -23,8 +23,11 @@ internal unsafe struct Listener
 
     public bool IsSocketPair;
 
-    /// <summary>Accepting is held back (maxconn, descriptors).</summary>
+    /// <summary>Accepting is held back for want of descriptors.</summary>
     public bool IsPaused;
+
+    /// <summary>Its clients wait at a limit, and <see cref="Admissions"/> says when one may be accepted.</summary>
+    public bool IsWaiting;
 
     /// <summary>Its frontend is disabled.</summary>
     public bool IsDisabled;
@@ -65,18 +68,23 @@ internal sealed unsafe class Acceptor<TPoller>(
     private readonly ClientCensus _census = new(shard.Plane.State.Tallies);
     private readonly List<nint> _listeners = [];
     private readonly Dictionary<int, nint> _unwatched = [];
+    private readonly Admissions _admissions = shard.Plane.Admissions;
+
+    /// <summary>By listener, of those that have ever reached a limit.</summary>
+    private readonly Dictionary<nint, Backlog> _backlogs = [];
 
     /// <summary>All that ever listened.</summary>
     private readonly List<nint> _made = [];
 
     /// <summary>
-    /// Of the listener that is being accepted from: how many it took in this turn, may take, and has room for.
+    /// Of the listener that is being accepted from: how many it took in this turn, may take, and has places for.
     /// </summary>
     private int _taken;
     private int _most;
-    private int _room;
+    private int _places;
+    private bool _isDraining;
 
-    /// <summary>A listener this shard accepts on. Before <see cref="Watch"/> only.</summary>
+    /// <summary>A listener this shard accepts on. Before <see cref="Watch()"/> only.</summary>
     public void Add(int fd, BindConfig bind, bool shared) => _listeners.Add((nint)Make(fd, bind, shared));
 
     private Listener* Make(int fd, BindConfig bind, bool shared)
@@ -101,17 +109,24 @@ internal sealed unsafe class Acceptor<TPoller>(
     private Listener* ListenerOf(BindConfig bind) => (Listener*)(_unwatched.TryGetValue(bind.Index, out nint known)
         ? known : _unwatched[bind.Index] = (nint)Make(-1, bind, shared: false));
 
-    public bool HasRoom(BindConfig bind) => Room(ListenerOf(bind)) > 0;
+    public bool HasRoom(BindConfig bind) => _admissions.HasRoom(bind.Index, _shard.Now);
 
-    /// <summary>A transport's client, counted.</summary>
-    public Stream* Take(BindConfig bind, in SocketAddressBytes address) => Take(ListenerOf(bind), -1, address);
+    /// <summary>A transport's client, counted; null where a limit is reached.</summary>
+    /// <param name="hasFailed">It only comes to be logged, and needs no place.</param>
+    public Stream* Take(BindConfig bind, in SocketAddressBytes address, bool hasFailed)
+    {
+        bool hasPlace = hasFailed || _admissions.Claim(_id, bind.Index, 1, _shard.Now) > 0;
+        var c = hasPlace ? Take(ListenerOf(bind), -1, address) : null;
+        Release();
+        return c;
+    }
 
     /// <summary>The shard begins to accept. A negative errno where the kernel refuses.</summary>
     public int Watch()
     {
         foreach (nint p in _listeners)
         {
-            int result = _wire.WatchReadable(&((Listener*)p)->Link, ((Listener*)p)->IsShared);
+            int result = Watch((Listener*)p);
             if (result < 0)
             {
                 return result;
@@ -121,36 +136,85 @@ internal sealed unsafe class Acceptor<TPoller>(
         return 0;
     }
 
-    /// <summary>A listener has connections. False where it may take none now.</summary>
-    public bool Begin(Listener* l, bool all = false)
+    private int Watch(Listener* l) => _wire.WatchReadable(&l->Link, l->IsShared ? Wakes.One : Wakes.All);
+
+    /// <summary>
+    /// A listener has connections. False where it may take none now. After true, <see cref="Release"/> must follow.
+    /// </summary>
+    public bool Begin(Listener* l)
     {
         if (!l->Link.Has(LinkFlags.ReadReady) || !l->MayAccept)
         {
             return false;
         }
 
-        (_taken, _most, _room) = (0, all ? AcceptBatch : Math.Max(1, l->Batch), Room(l));
-        return true;
+        (_taken, _most) = (0, Math.Max(1, l->Batch));
+        _places = l->IsWaiting ? 0 : _admissions.Claim(_id, l->Entrance.Bind, _most, _shard.Now);
+        _places = _places > 0 ? _places : Wait(l);
+        return _places > 0;
+    }
+
+    /// <summary>Places that were claimed and not filled go to others.</summary>
+    public void Release() => _admissions.Release(_id, _shard.Now);
+
+    /// <summary>The listener's clients wait for their turn. Gives the places that they have got.</summary>
+    private int Wait(Listener* l)
+    {
+        ref var backlog = ref CollectionsMarshal.GetValueRefOrAddDefault(_backlogs, (nint)l, out _);
+        backlog ??= new Backlog(_id, l->Entrance.Bind);
+
+        // A socket that all shards share keeps its clients' order by itself.
+        int length = l->IsShared ? 1 : (int)(Linux.TcpNumbers.Waiting(l->Link.Fd) ?? 1);
+        bool waits = _admissions.Wait(backlog, length, AcceptBatch, _shard.Now, out int places);
+        if (waits != l->IsWaiting)
+        {
+            // It would be told of those who wait again and again. Only their arrivals matter now.
+            l->IsWaiting = waits;
+            _wire.Unwatch(&l->Link);
+            if (!waits)
+            {
+                _ = Watch(l);
+            }
+            else if (!l->IsShared)
+            {
+                _ = _wire.WatchReadable(&l->Link, Wakes.OnArrival);
+            }
+
+            bool isFull = waits && _plane.MaxConn > 0 && _plane.ActiveConnections + places >= _plane.MaxConn;
+            l->Entrance.FrontendCounters[(int)Counter.MaxConnReached] += isFull ? 1 : 0;
+        }
+
+        bool hasRate = _plane.AcceptRate > 0 || _config.Proxies[l->Entrance.Frontend].SessionRate > 0
+            || _config.Global.Tuning.TlsRate > 0;
+        if (waits && hasRate)
+        {
+            // Nobody leaving is what it waits for: the next second is.
+            _wheel.FileNoLaterThan(&l->Link, _shard.Now + 1000 - (_shard.Now % 1000));
+        }
+
+        return places;
+    }
+
+    /// <summary>Its clients give up their turn, and it is not watched.</summary>
+    private void StopWaiting(Listener* l)
+    {
+        if (l->IsWaiting)
+        {
+            l->IsWaiting = false;
+            _admissions.Withdraw(_backlogs[(nint)l], _shard.Now);
+            _wire.Unwatch(&l->Link);
+        }
     }
 
     /// <summary>The next client of a listener; null where that is all for this turn.</summary>
     public Stream* Next(Listener* l)
     {
-        for (; _taken < _most; _taken++)
+        for (; _taken < _places; _taken++)
         {
-            if (_room-- <= 0)
+            // A shard that is about to close its listeners must take their clients.
+            if (_plane.Shortage.IsFreeing(_shard.Now) && !_isDraining)
             {
-                bool isFull = _plane.MaxConn > 0 && _plane.ActiveConnections >= _plane.MaxConn;
-                l->Entrance.FrontendCounters[(int)Counter.MaxConnReached] += isFull ? 1 : 0;
-                Pause(l);
-                Volatile.Write(ref _plane.PausedOf(_id), 1);
-                if (_plane.AcceptRate > 0 || _config.Proxies[l->Entrance.Frontend].SessionRate > 0
-                    || _config.Global.Tuning.TlsRate > 0)
-                {
-                    // Nobody leaving is what it waits for: the next second is.
-                    _wheel.FileNoLaterThan(&l->Link, _shard.Now + 1000 - (_shard.Now % 1000));
-                }
-
+                Pause(l, TimerWheel.Tick);
                 return null;
             }
 
@@ -160,7 +224,9 @@ internal sealed unsafe class Acceptor<TPoller>(
                 : accept4(l->Link.Fd, &address, &length, SOCK_NONBLOCK | SOCK_CLOEXEC);
             if (fd >= 0)
             {
+                _shard.NoteDescriptor(fd);
                 var c = Take(l, fd, address);
+                _admissions.Keep(_id, l->Entrance.Bind, _places - _taken - 1);
                 if (c == null)
                 {
                     continue;
@@ -176,15 +242,21 @@ internal sealed unsafe class Acceptor<TPoller>(
                     continue;
                 case EPIPE:
                     // A socket pair whose other end is closed stays readable for ever.
+                    StopWaiting(l);
                     _wire.Unwatch(&l->Link);
                     goto default;
                 case EMFILE or ENFILE or ENOBUFS or ENOMEM:
                     _sockets.LogExhausted(l->Entrance.Frontend, _shard.Errno);
-                    Pause(l);
-                    _wheel.FileNoLaterThan(&l->Link, _shard.Now + ExhaustedPause);
+                    Pause(l, ExhaustedPause);
                     return null;
                 default:
                     // EAGAIN; anything else means that the listener is shut down (disabled frontend).
+                    if (l->IsWaiting)
+                    {
+                        StopWaiting(l);
+                        _ = Watch(l);
+                    }
+
                     l->Link.Flags &= ~LinkFlags.ReadReady;
                     l->Batch = _taken;
                     l->Link.FullReads = 0;
@@ -192,63 +264,13 @@ internal sealed unsafe class Acceptor<TPoller>(
             }
         }
 
-        if (++l->Link.FullReads == AcceptPatience)
+        if (_places == _most && ++l->Link.FullReads == AcceptPatience)
         {
             l->Batch = Math.Min(AcceptBatch, 2 * _most);
             l->Link.FullReads = 0;
         }
 
         return null;
-    }
-
-    /// <summary>Connections that the process's, the frontend's and the bind's maxconn still allow.</summary>
-    private int Room(Listener* l)
-    {
-        long room = int.MaxValue;
-        int all = Volatile.Read(ref _plane.MaxConn);
-        if (all > 0)
-        {
-            room = all - _plane.ActiveConnections;
-        }
-
-        if (_plane.AcceptRate > 0)
-        {
-            room = Math.Min(room, _plane.RateRoom(_shard.Now));
-        }
-
-        if (_config.Proxies[l->Entrance.Frontend].SessionRate is > 0 and var rate)
-        {
-            room = Math.Min(room, _plane.SessionRates[l->Entrance.Frontend].Room(_shard.Now, rate));
-        }
-
-        if (_config.Binds[l->Entrance.Bind].Tls is { IsOn: true })
-        {
-            room = Math.Min(room, TlsRoom());
-        }
-
-        int frontend = Volatile.Read(ref _plane.FrontendMaxConn[l->Entrance.Frontend]);
-        if (frontend > 0)
-        {
-            room = Math.Min(
-                room, frontend - _counters.Sum(_counters.Frontend(l->Entrance.Frontend), Counter.SessionsCurrent));
-        }
-
-        if (_config.Binds[l->Entrance.Bind].MaxConn is > 0 and int bind)
-        {
-            room = Math.Min(room, bind - _counters.Sum(_counters.Bind(l->Entrance.Bind), Counter.SessionsCurrent));
-        }
-
-        return (int)room;
-    }
-
-    /// <summary>Connections with TLS that maxsslconn and maxsslrate still allow.</summary>
-    private long TlsRoom()
-    {
-        var limits = _config.Global.Tuning;
-        long room = limits.TlsRate > 0 ? _plane.TlsRate.Room(_shard.Now, limits.TlsRate) : int.MaxValue;
-        return limits.TlsConnections == 0 ? room : Math.Min(room, limits.TlsConnections
-            - _config.Binds.Where(static b => b.Tls is { IsOn: true })
-                .Sum(b => _counters.Sum(_counters.Bind(b.Index), Counter.SessionsCurrent)));
     }
 
     /// <summary>A client's connection, registered and counted; null where the kernel refuses.</summary>
@@ -318,67 +340,59 @@ internal sealed unsafe class Acceptor<TPoller>(
         return c;
     }
 
-    private void Pause(Listener* l)
+    private void Pause(Listener* l, int milliseconds)
     {
+        StopWaiting(l);
         l->IsPaused = true;
 
         // Who takes nothing is not watched: it would be told of what waits again and again.
         _wire.Unwatch(&l->Link);
+        _wheel.FileNoLaterThan(&l->Link, _shard.Now + milliseconds);
     }
 
     private void Listen(Listener* l)
     {
         if (l->MayAccept)
         {
-            _ = _wire.WatchReadable(&l->Link, l->IsShared);
+            _ = Watch(l);
             l->Link.Flags |= LinkFlags.ReadReady;
             _runQueue.Add(&l->Link);
         }
     }
 
-    /// <summary>A listener's pause is over.</summary>
-    public void Unpause(Listener* l)
+    /// <summary>A listener's pause is over, or the second in which a rate was reached.</summary>
+    public void OnTimer(Listener* l)
     {
-        l->IsPaused = false;
-        Listen(l);
+        if (l->IsPaused)
+        {
+            l->IsPaused = false;
+            Listen(l);
+        }
+        else if (l->IsWaiting)
+        {
+            _runQueue.Add(&l->Link);
+        }
     }
 
-    /// <summary>Room came free, or there is more of it.</summary>
+    /// <summary>Places were reserved, or a limit has changed.</summary>
     public void Resume()
     {
-        Volatile.Write(ref _plane.PausedOf(_id), 0);
-        foreach (nint p in _listeners)
+        foreach (var (listener, _) in _backlogs)
         {
-            var l = (Listener*)p;
-            if (l->IsPaused && l->Link.TimerSlot < 0)
+            if (((Listener*)listener)->IsWaiting)
             {
-                Unpause(l);
+                _runQueue.Add(&((Listener*)listener)->Link);
             }
         }
     }
 
-    /// <summary>A client left: listeners that wait for room, here or on other shards, look again.</summary>
+    /// <summary>A client left: its place goes to the one that has waited longest, on any shard.</summary>
     public void Leave(Stream* c)
     {
         c->FrontendCounters[(int)Counter.SessionsCurrent]--;
         c->BindCounters[(int)Counter.SessionsCurrent]--;
         Volatile.Write(ref _plane.Active(_id), _plane.Active(_id) - 1);
-        for (int i = 0; i < _plane.Mailboxes.Length; i++)
-        {
-            if (Volatile.Read(ref _plane.PausedOf(i)) == 0)
-            {
-                continue;
-            }
-
-            if (i == _id)
-            {
-                Resume();
-            }
-            else
-            {
-                _plane.Mailboxes[i].Post(new Command(CommandKind.Resume));
-            }
-        }
+        _admissions.Offer(_shard.Now);
     }
 
     /// <summary>The runtime API turns a frontend on or off.</summary>
@@ -408,6 +422,7 @@ internal sealed unsafe class Acceptor<TPoller>(
             {
                 // Linux ends listening at shutdown and takes it up again at listen, the address stays bound.
                 l->IsDisabled = true;
+                StopWaiting(l);
                 _wire.Unwatch(&l->Link);
                 if (own)
                 {
@@ -422,8 +437,12 @@ internal sealed unsafe class Acceptor<TPoller>(
     /// </summary>
     public List<nint> Drain()
     {
+        _isDraining = true;
         foreach (nint p in _listeners)
         {
+            // All shards do this at once, and large claims would take each other's room.
+            ((Listener*)p)->Batch = 1;
+            ((Listener*)p)->IsPaused = false;
             ((Listener*)p)->Link.Flags |= LinkFlags.ReadReady;
         }
 
@@ -439,6 +458,8 @@ internal sealed unsafe class Acceptor<TPoller>(
             var l = (Listener*)p;
             if (watched)
             {
+                StopWaiting(l);
+
                 // Closing is not enough: the socket may live on in the next balancer.
                 _wire.Unwatch(&l->Link);
             }

@@ -3,24 +3,24 @@ namespace Buoy.Balancer.Engine;
 /// <summary>How often something happened in this second of the clock; counted by all shards.</summary>
 internal sealed class SecondRate
 {
-    private long _second;
-    private int _count;
+    /// <summary>The second in the upper half and its count in the lower one, so that both change together.</summary>
+    private long _state;
 
     /// <summary>
     /// How often it may still happen before <paramref name="perSecond"/> is reached; <paramref name="now"/> in ms.
     /// </summary>
     public int Room(long now, int perSecond)
     {
-        long second = now / 1000;
-        if (Volatile.Read(ref _second) != second)
+        // A shard's clock stands still during its turn. One that is behind must not begin its second anew.
+        long second = now / 1000, seen;
+        while ((seen = Volatile.Read(ref _state)) >> 32 < second)
         {
-            Volatile.Write(ref _second, second);
-            Volatile.Write(ref _count, 0);
+            Interlocked.CompareExchange(ref _state, second << 32, seen);
         }
 
-        return perSecond - Volatile.Read(ref _count);
+        return perSecond - (int)seen;
     }
 
     /// <summary>It happened.</summary>
-    public void Count() => Interlocked.Increment(ref _count);
+    public void Count() => Interlocked.Increment(ref _state);
 }

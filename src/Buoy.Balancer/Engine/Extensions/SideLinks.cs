@@ -31,6 +31,7 @@ internal sealed unsafe class SideLinks<TPoller>(
         uint size = address is null ? 0 : Sockets.Write(address, port, &target);
         int fd = socket(path is null ? *(ushort*)&target : AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
         link->Fd = fd;
+        Context.NoteDescriptor(fd);
         if (fd >= 0 && ((path is null ? connect(fd, &target, size) : Sockets.ConnectUnix(fd, path)) == 0
             || Context.Errno == EINPROGRESS) && wire.Watch(link, connecting: true))
         {
@@ -46,6 +47,7 @@ internal sealed unsafe class SideLinks<TPoller>(
     public override bool WatchDatagrams(SideLink owner, int fd)
     {
         (LinkOf(owner)->Fd, owner.HasDatagrams) = (fd, true);
+        Context.NoteDescriptor(fd);
         return wire.WatchReadable(owner.Link) == 0;
     }
 

@@ -40,8 +40,7 @@ internal unsafe struct EpollPoller : IPoller
     public readonly int Watch(int fd, nint key, bool connecting) =>
         Add(fd, key, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET);
 
-    public readonly int WatchReadable(int fd, nint key, bool exclusive) =>
-        Add(fd, key, EPOLLIN | (exclusive ? EPOLLEXCLUSIVE : 0));
+    public readonly int WatchReadable(int fd, nint key, Wakes wakes) => Add(fd, key, EPOLLIN | (uint)wakes);
 
     public readonly void Unwatch(int fd)
     {

@@ -32,7 +32,7 @@ internal unsafe interface IPoller
     /// <summary>
     /// Registers a listener or an eventfd; each wait tells again of one that was not emptied. 0 or -errno.
     /// </summary>
-    int WatchReadable(int fd, nint key, bool exclusive);
+    int WatchReadable(int fd, nint key, Wakes wakes);
 
     void Unwatch(int fd);
 
@@ -71,4 +71,17 @@ internal unsafe interface IPoller
     bool TakeUnsent(out int number, out nint result);
 
     nint Splice(int from, int to, nint length);
+}
+
+/// <summary>Whom a readable listener wakes, and when. The values are epoll's flags.</summary>
+internal enum Wakes : uint
+{
+    /// <summary>Every shard that watches it, until it is emptied.</summary>
+    All = 0,
+
+    /// <summary>One of those shards.</summary>
+    One = Linux.DataSyscalls.EPOLLEXCLUSIVE,
+
+    /// <summary>Only when a connection arrives, however many wait.</summary>
+    OnArrival = Linux.DataSyscalls.EPOLLET,
 }

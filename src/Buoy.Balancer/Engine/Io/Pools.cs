@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Buoy.Balancer.State;
 using Buoy.Linux;
 using static Buoy.Linux.DataSyscalls;
 
@@ -130,17 +129,20 @@ internal sealed unsafe class BufferPool : IDisposable
     }
 }
 
-/// <summary>Pipes of 256 KB for splice; a pipe is held only while bytes are in it.</summary>
-internal sealed unsafe class PipePool(PipeGauge gauge, int shard) : IDisposable
+/// <summary>
+/// Pipes of 256 KB for splice; a pipe is held only while bytes are in it. They are optional: without one, bytes are
+/// copied.
+/// </summary>
+internal sealed unsafe class PipePool(ShardContext shard) : IDisposable
 {
     /// <summary>
     /// A quarter of 1 MB costs the same and locks less memory; the 64 KB default is slower than HAProxy.
     /// </summary>
     public const int PipeSize = 256 * 1024;
-    private readonly List<(int Read, int Write)> _pipes = [];
+    private readonly List<Pipe> _pipes = [];
     private readonly Stack<int> _free = [];
 
-    /// <summary>Numbers whose pipe could not be replaced.</summary>
+    /// <summary>Numbers whose pipe is closed.</summary>
     private readonly Stack<int> _empty = [];
     private int _used;
 
@@ -149,17 +151,33 @@ internal sealed unsafe class PipePool(PipeGauge gauge, int shard) : IDisposable
     /// </summary>
     private long _refusedUntil;
 
-    /// <summary>A pipe's number, or -1 where descriptors or pipe memory are exhausted: then one copies.</summary>
-    public int Rent(long now)
+    private struct Pipe
     {
-        if (_free.TryPop(out int pipe))
+        public int Read, Write;
+
+        /// <summary>Whose bytes it takes; null while it is free.</summary>
+        public Link* Source;
+    }
+
+    private ref Pipe this[int pipe] => ref CollectionsMarshal.AsSpan(_pipes)[pipe];
+
+    /// <summary>A pipe's number, or -1 where no descriptors or pipe memory are spare: then one copies.</summary>
+    public int Rent(Link* source)
+    {
+        if (!_free.TryPop(out int pipe) && (pipe = Open()) < 0)
         {
-            _used++;
-            Tell();
-            return pipe;
+            return -1;
         }
 
-        if (now < _refusedUntil)
+        this[pipe].Source = source;
+        _used++;
+        Tell();
+        return pipe;
+    }
+
+    private int Open()
+    {
+        if (shard.Now < _refusedUntil || shard.IsShortOfDescriptors)
         {
             return -1;
         }
@@ -167,65 +185,90 @@ internal sealed unsafe class PipePool(PipeGauge gauge, int shard) : IDisposable
         int* fds = stackalloc int[2];
         if (pipe2(fds, SOCK_NONBLOCK | SOCK_CLOEXEC) < 0)
         {
-            _refusedUntil = now + 1000;
+            _refusedUntil = shard.Now + 1000;
+            return -1;
+        }
+
+        if (!_empty.TryPop(out int pipe))
+        {
+            pipe = _pipes.Count;
+            _pipes.Add(default);
+        }
+
+        this[pipe] = new Pipe { Read = fds[0], Write = fds[1] };
+        if (fds[1] >= shard.Config.Global.PipeDescriptors)
+        {
+            Close(pipe);
+            _refusedUntil = shard.Now + 1000;
             return -1;
         }
 
         _ = fcntl(fds[1], F_SETPIPE_SZ, PipeSize);
-        _used++;
-        Tell();
-        if (_empty.TryPop(out int slot))
-        {
-            _pipes[slot] = (fds[0], fds[1]);
-            return slot;
-        }
-
-        _pipes.Add((fds[0], fds[1]));
-        return _pipes.Count - 1;
+        return pipe;
     }
 
-    public int ReadEnd(int pipe) => _pipes[pipe].Read;
+    public int ReadEnd(int pipe) => this[pipe].Read;
 
-    public int WriteEnd(int pipe) => _pipes[pipe].Write;
+    public int WriteEnd(int pipe) => this[pipe].Write;
 
     /// <summary>Gives an empty pipe back.</summary>
     public void Return(int pipe)
     {
+        this[pipe].Source = null;
         _free.Push(pipe);
         _used--;
         Tell();
     }
 
-    /// <summary>Gives back a pipe with bytes left in it: it is emptied by replacing it.</summary>
+    /// <summary>Gives back a pipe with bytes left in it.</summary>
     public void Discard(int pipe)
     {
-        var (read, write) = _pipes[pipe];
-        _ = close(read);
-        _ = close(write);
+        Close(pipe);
         _used--;
-        int* fds = stackalloc int[2];
-        if (pipe2(fds, SOCK_NONBLOCK | SOCK_CLOEXEC) < 0)
+        Tell();
+    }
+
+    /// <summary>Frees the descriptors. Bytes that wait in a pipe for a slow receiver go on waiting in memory.</summary>
+    public void CloseAll(BufferPool buffers, byte* scratch, int scratchSize)
+    {
+        for (int pipe = 0; pipe < _pipes.Count; pipe++)
         {
-            _pipes[pipe] = (-1, -1);
-            _empty.Push(pipe);
-            Tell();
-            return;
+            var source = this[pipe].Source;
+
+            // A message in the outbox must leave first, and nothing may be pending beside it.
+            if (source == null || source->Peer == null || source->Peer->Parcel != 0)
+            {
+                continue;
+            }
+
+            while (source->PipeBytes > 0 && read(this[pipe].Read, scratch, scratchSize) is > 0 and var count)
+            {
+                source->Peer->Out = buffers.Append(source->Peer->Out, scratch, (int)count);
+                source->PipeBytes -= (int)count;
+            }
+
+            if (source->PipeBytes == 0)
+            {
+                source->Pipe = -1;
+                Return(pipe);
+            }
         }
 
-        _ = fcntl(fds[1], F_SETPIPE_SZ, PipeSize);
-        _pipes[pipe] = (fds[0], fds[1]);
-        _free.Push(pipe);
+        while (_free.TryPop(out int pipe))
+        {
+            Close(pipe);
+        }
+
         Tell();
     }
 
     public void Dispose()
     {
-        foreach (var (read, write) in _pipes)
+        for (int pipe = 0; pipe < _pipes.Count; pipe++)
         {
-            if (read >= 0)
+            if (this[pipe].Read >= 0)
             {
-                _ = close(read);
-                _ = close(write);
+                Close(pipe);
             }
         }
 
@@ -236,5 +279,13 @@ internal sealed unsafe class PipePool(PipeGauge gauge, int shard) : IDisposable
         Tell();
     }
 
-    private void Tell() => gauge.Set(shard, _used, _free.Count);
+    private void Close(int pipe)
+    {
+        _ = close(this[pipe].Read);
+        _ = close(this[pipe].Write);
+        this[pipe] = new Pipe { Read = -1, Write = -1 };
+        _empty.Push(pipe);
+    }
+
+    private void Tell() => shard.Plane.State.Pipes.Set(shard.Id, _used, _free.Count);
 }

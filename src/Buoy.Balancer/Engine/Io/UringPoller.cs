@@ -184,9 +184,9 @@ internal unsafe struct UringPoller : IPoller
         return 0;
     }
 
-    public readonly int WatchReadable(int fd, nint key, bool exclusive)
+    public readonly int WatchReadable(int fd, nint key, Wakes wakes)
     {
-        EpollEvent ev = new() { Events = EPOLLIN | (exclusive ? EPOLLEXCLUSIVE : 0), Data = (ulong)key };
+        EpollEvent ev = new() { Events = EPOLLIN | (uint)wakes, Data = (ulong)key };
         return epoll_ctl(_listeners, EPOLL_CTL_ADD, fd, &ev) == 0 ? 0 : -*_errno;
     }
 

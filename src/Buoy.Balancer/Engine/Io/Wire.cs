@@ -39,7 +39,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     /// <summary>Connections to servers of TCP streams.</summary>
     private readonly LinkSlab _plain = new(Link.PlainSize);
     private readonly BufferPool _buffers = new();
-    private readonly PipePool _pipes = new(shard.Plane.State.Pipes, shard.Id);
+    private readonly PipePool _pipes = new(shard);
     private readonly bool _splices = !shard.Config.Global.Kept.Keys.Any(
         static k => k is "nosplice" or "tune.disable-fast-forward" or "tune.disable-zero-copy-forwarding");
     private TPoller _poller = new();
@@ -65,7 +65,7 @@ internal sealed unsafe partial class Wire<TPoller>(
         into, max, !_runQueue.IsEmpty ? 0 : (int)Math.Min((uint)_wheel.NextWait(_shard.Now), (uint)longestMs));
 
     /// <inheritdoc cref="IPoller.WatchReadable"/>
-    public int WatchReadable(Link* c, bool exclusive = false) => _poller.WatchReadable(c->Fd, (nint)c, exclusive);
+    public int WatchReadable(Link* c, Wakes wakes = Wakes.All) => _poller.WatchReadable(c->Fd, (nint)c, wakes);
 
     public void Unwatch(Link* c) => _poller.Unwatch(c->Fd);
 
@@ -359,7 +359,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     {
         if (src->Pipe < 0 && _splices && MaySplice(src, src->Peer))
         {
-            src->Pipe = _pipes.Rent(_shard.Now);
+            src->Pipe = _pipes.Rent(src);
         }
 
         return src->Pipe >= 0;
@@ -437,6 +437,8 @@ internal sealed unsafe partial class Wire<TPoller>(
         src->Pipe = -1;
         src->PipeBytes = 0;
     }
+
+    public void ClosePipes() => _pipes.CloseAll(_buffers, _scratch, _scratchSize);
 
     // The end.
 

@@ -213,10 +213,11 @@ internal sealed unsafe class HttpExchange<TPoller>(
 
         if (have == 0 && MayHaveMetIdleClose(c))
         {
-            // A close, or REFUSED_STREAM, makes the client repeat the request. HAProxy logs nothing either.
+            // A close, or REFUSED_STREAM, makes the client repeat the request. As in HAProxy, an idempotent one is not
+            // logged. Any other is, since a second run of it would have to be explained.
             CountServerAbort(c);
-            c->Flags |= StreamFlags.Logged | StreamFlags.Repeatable;
-            return Outcome.Fail(0, 'S', 'D');
+            c->Flags |= c->Has(StreamFlags.Repeatable) ? StreamFlags.Logged : StreamFlags.Repeatable;
+            return Outcome.Fail(0, 'S', 'H');
         }
 
         _plane.State.Observer?.NoAnswer(c->Server, "Close from server (http)");
@@ -235,7 +236,17 @@ internal sealed unsafe class HttpExchange<TPoller>(
 
         // An HTTP/2 connection that had other streams was not idle. It may have died over one of those.
         bool isBlameless = s->Has(LinkFlags.Reused) || (s->Uses > 0 && c->Has(StreamFlags.Repeatable));
-        return isBlameless && !isStreamReset && c->Has(StreamFlags.NotFirst) && c->Retries == 0;
+        return isBlameless && !isStreamReset && c->Has(StreamFlags.NotFirst) && c->Retries == 0
+            && (c->Has(StreamFlags.Repeatable) || HasCrossedClose(c, s));
+    }
+
+    private bool HasCrossedClose(Stream* c, Link* s)
+    {
+        // Bytes that are still here count as sent. That errs on the side of a 502.
+        var session = s->Has(LinkFlags.Stream) ? ((Http2Channel)_shard.Channels.StreamOf(s)).Session : null;
+        long sent = session?.SentSinceIdle ?? c->BytesIn + c->AddedBytes;
+        var connection = session is null ? s : session.Carrier;
+        return IdleClose.HasCrossed(s->Fd, sent, _shard.Now - c->ConnectAt, connection->Has(LinkFlags.Error));
     }
 
     /// <summary>An operator, or the fall of its server, ends a stream.</summary>

@@ -42,6 +42,9 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     /// <summary>When the first such stream was opened, or else when those bytes arrived.</summary>
     public long QuietSince { get; set; }
 
+    /// <summary>A server's: bytes that were sent since it last had no stream.</summary>
+    public long SentSinceIdle { get; set; }
+
     /// <summary>A stream gave up on the quiet connection. It gets no new one until bytes arrive.</summary>
     public bool IsSilent { get; set; }
 

@@ -136,6 +136,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
             : session.Tls is not null || _shard.Channels.TlsOf(&c->Client) is not null;
         channel.IsUpgrade = c->Has(StreamFlags.UpgradeRequest) && c->RequestBody.Kind == BodyKind.None;
         (session.QuietSince, session.OwesResponse) = (session.OwesResponse ? session.QuietSince : _shard.Now, true);
+        session.SentSinceIdle = session.Live == 0 ? 0 : session.SentSinceIdle;
         session.Live++;
         return s;
     }
@@ -157,6 +158,18 @@ internal sealed unsafe class Http2Streams<TPoller>(
         }
 
         CloseIdle(session);
+    }
+
+    /// <inheritdoc/>
+    public void CloseIdleServers()
+    {
+        foreach (var session in _sessions[1])
+        {
+            if (session is { Live: 0, IsOver: false })
+            {
+                CloseIdle(session);
+            }
+        }
     }
 
     /// <summary>The client left, and with it go the connections that nobody else may use.</summary>
@@ -447,6 +460,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
             }
 
             bool sent = !c->Has(LinkFlags.OutEnd);
+            session.SentSinceIdle += sent ? output.Length : 0;
             try
             {
                 fixed (byte* p = output.Bytes)
@@ -501,7 +515,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
             return;
         }
 
-        if (!client && !session.IsOver && !_pool.Keep(session))
+        if (!client && !session.IsOver && (_shard.IsShortOfDescriptors || !_pool.Keep(session)))
         {
             session.Connection.Close(ErrorCode.NoError);
         }

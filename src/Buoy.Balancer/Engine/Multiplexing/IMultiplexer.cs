@@ -46,6 +46,9 @@ internal unsafe interface IMultiplexer : ICarriers
     /// <summary>The timer of a server's carrier has fired.</summary>
     void ExpireServer(Link* s);
 
+    /// <summary>Closes the connections to servers that have no stream.</summary>
+    void CloseIdleServers();
+
     /// <summary>Closes the connections to servers that only this client may use.</summary>
     void CloseOwned(Stream* c);
 }

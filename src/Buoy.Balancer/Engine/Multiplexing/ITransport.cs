@@ -50,7 +50,8 @@ internal abstract unsafe class TransportHost(ShardContext shard, CarriedStreams 
 
     /// <summary>
     /// A connection begins its session: it is counted, and its rules run. Then it becomes a carrier
-    /// (<see cref="ICarriers.Begin"/>) or its channel is closed, now or in a later turn.
+    /// (<see cref="ICarriers.Begin"/>) or its channel is closed, now or in a later turn. False: a limit
+    /// is reached, and nothing has happened.
     /// </summary>
-    public abstract void Admit(BindConfig bind, in Linux.DatagramPath path, IChannel channel, long handshakeMs);
+    public abstract bool Admit(BindConfig bind, in Linux.DatagramPath path, IChannel channel, long handshakeMs);
 }

@@ -37,5 +37,7 @@ internal sealed unsafe class MixedCarriers(IMultiplexer sockets) : IMultiplexer
 
     public void ExpireServer(Link* s) => sockets.ExpireServer(s);
 
+    public void CloseIdleServers() => sockets.CloseIdleServers();
+
     public void CloseOwned(Stream* c) => sockets.CloseOwned(c);
 }

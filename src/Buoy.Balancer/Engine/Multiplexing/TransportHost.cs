@@ -33,12 +33,19 @@ internal sealed unsafe class TransportHost<TPoller>(
 
     public override bool HasRoom(BindConfig bind) => acceptor.HasRoom(bind);
 
-    public override void Admit(BindConfig bind, in DatagramPath path, IChannel channel, long handshakeMs)
+    public override bool Admit(BindConfig bind, in DatagramPath path, IChannel channel, long handshakeMs)
     {
-        var c = acceptor.Take(bind, Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(path.Remote));
+        var client = Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(path.Remote);
+        var c = acceptor.Take(bind, client, hasFailed: channel.Failure != default);
+        if (c == null)
+        {
+            return false;
+        }
+
         destinations.Keep(c, Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(path.Local));
         c->Begin -= handshakeMs;
         wire.Carry(&c->Client, channel);
         flow.Begin(c);
+        return true;
     }
 }

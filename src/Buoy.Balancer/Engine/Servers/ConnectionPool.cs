@@ -85,6 +85,11 @@ internal sealed unsafe class ConnectionPool<TPoller>(
             return !c->Client.Has(LinkFlags.CloseAfter);
         }
 
+        if (_shard.IsShortOfDescriptors)
+        {
+            return false;
+        }
+
         if (server.PoolMaxConn >= 0 && c->ServerCounters[(int)Counter.IdleConnections]
             >= (server.PoolMaxConn + _plane.State.Shards - 1) / _plane.State.Shards)
         {
@@ -338,6 +343,25 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         }
     }
 
+    /// <summary>Frees descriptors. A connection with a login stays: it is its client's only one to that server.</summary>
+    public void CloseIdle()
+    {
+        _carriers.CloseIdleServers();
+        foreach (nint first in _idle)
+        {
+            for (var s = (Link*)first; s != null;)
+            {
+                var next = s->ListNext;
+                if (!s->Has(LinkFlags.Authenticated))
+                {
+                    Close(s);
+                }
+
+                s = next;
+            }
+        }
+    }
+
     /// <summary>Servers that take no more streams keep no connections.</summary>
     public void CloseUnused()
     {
@@ -448,7 +472,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     /// </summary>
     public void KeepBorrowed(Link* s)
     {
-        if (Volatile.Read(ref _servers[s->Server].Eligible) != 0)
+        if (Volatile.Read(ref _servers[s->Server].Eligible) != 0 && !_shard.IsShortOfDescriptors)
         {
             s->Owner = 0;
             Link(s, CountersOf(s->Server));

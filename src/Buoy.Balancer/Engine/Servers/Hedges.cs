@@ -159,7 +159,8 @@ internal sealed unsafe class Hedges<TPoller>(
             _reach.Missed(last->Server, _shard.Now);
         }
 
-        if (!AskAnother(c) && _others.AreFull)
+        // A second attempt is optional, so it takes no descriptor that another client needs.
+        if (_shard.IsShortOfDescriptors || (!AskAnother(c) && _others.AreFull))
         {
             _wheel.FileNoLaterThan(&c->Client, _shard.Now + FullMs);
         }

@@ -257,6 +257,7 @@ internal sealed unsafe class ServerPath<TPoller>(
         }
 
         s->Uses++;
+        c->AddedBytes = (int)(framedLength - c->BytesIn);
         Settle(c, _shard.Now);
         c->ServerCounters[(int)Counter.Reused]++;
         c->BackendCounters[(int)Counter.Reused]++;
@@ -296,11 +297,9 @@ internal sealed unsafe class ServerPath<TPoller>(
             return Connected(c->ServerLink);
         }
 
-        if (_plane.Splices?.IsAboutToKnow(c, _shard.Now) == true)
+        if (_plane.Shortage.IsFreeing(_shard.Now) || _plane.Splices?.IsAboutToKnow(c, _shard.Now) == true)
         {
-            c->State = StreamState.SourceWait;
-            _deadlines.Arm(c);
-            return Next.Wait;
+            return ConnectSoon(c);
         }
 
         c->State = StreamState.Connecting;
@@ -312,6 +311,13 @@ internal sealed unsafe class ServerPath<TPoller>(
         }
 
         return Open(c, fromNode: false);
+    }
+
+    private Outcome ConnectSoon(Stream* c)
+    {
+        c->State = StreamState.SourceWait;
+        _deadlines.Arm(c);
+        return Next.Wait;
     }
 
     /// <summary>A stream's timer has fired before its deadline. Null: it goes on waiting.</summary>
@@ -352,6 +358,11 @@ internal sealed unsafe class ServerPath<TPoller>(
     private Outcome Open(Stream* c, bool fromNode)
     {
         int fd = _sockets.Open(c, out bool resources, fromNode);
+        if (fd < 0 && resources && _plane.Shortage.IsFreeing(_shard.Now))
+        {
+            return ConnectSoon(c);
+        }
+
         if (fd < 0)
         {
             c->Retries = resources ? NoMore : c->Retries;

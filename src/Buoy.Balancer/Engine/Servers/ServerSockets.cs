@@ -113,6 +113,7 @@ internal sealed unsafe class ServerSockets(
         {
             int fd = PassedConnections.Connect(channel);
             resources = fd is -EMFILE or -ENFILE;
+            _shard.NoteDescriptor(resources ? int.MaxValue : fd);
             return fd;
         }
 
@@ -145,6 +146,7 @@ internal sealed unsafe class ServerSockets(
                 return fd;
             }
 
+            _shard.NoteDescriptor(fd);
             if (c->HoldLength > 0)
             {
                 // What is in hand acknowledges the server's answer to connect, right after: one packet and one waking
@@ -331,6 +333,11 @@ internal sealed unsafe class ServerSockets(
 
     public void LogExhausted(int proxy, int errno)
     {
+        if (errno is EMFILE or ENFILE)
+        {
+            _plane.Shortage.Report(_shard.Now);
+        }
+
         long until = Volatile.Read(ref _plane.ExhaustedQuietUntil);
         if (_shard.Now < until
             || Interlocked.CompareExchange(ref _plane.ExhaustedQuietUntil, _shard.Now + ExhaustedQuiet, until) != until)

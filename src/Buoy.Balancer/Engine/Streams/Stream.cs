@@ -39,7 +39,9 @@ internal enum StreamState : byte
     /// <summary>The client speaks HTTP/2: its connection carries others' requests and has none itself.</summary>
     Carrier,
 
-    /// <summary>Waits a moment to learn from which address it connects (<see cref="SpliceTrials"/>).</summary>
+    /// <summary>
+    /// Waits a moment to learn from which address it connects (<see cref="SpliceTrials"/>), or for a descriptor.
+    /// </summary>
     SourceWait,
 }
 
@@ -208,6 +210,7 @@ internal unsafe struct Stream
         public int Persist;
         public int LastServer;
         public uint KeyHash;
+        public int AddedBytes;
         public long HandshakeMs;
         public bool HasKey;
         public byte Hedged;
@@ -297,6 +300,9 @@ internal unsafe struct Stream
             }
         }
     }
+
+    /// <summary>HTTP: by how much the request that went to a reused connection is longer than it came.</summary>
+    public ref int AddedBytes => ref Extra()->AddedBytes;
 
     /// <summary>HTTP: where the request's body is.</summary>
     public ref BodyTracker RequestBody => ref Extra()->Request;

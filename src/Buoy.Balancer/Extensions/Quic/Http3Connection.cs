@@ -87,11 +87,8 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     protected override void OnEstablished()
     {
-        if (Shard.Host.HasRoom(Listener.Bind))
-        {
-            Admit();
-        }
-        else
+        Admit();
+        if (!_isAdmitted)
         {
             Refuse();
         }
@@ -99,8 +96,9 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     private void Admit()
     {
+        // Before the call too, since the session's rules may end it at once.
         _isAdmitted = true;
-        Shard.Host.Admit(Listener.Bind, ProvedPath, this, NowMs - BegunAt);
+        _isAdmitted = Shard.Host.Admit(Listener.Bind, ProvedPath, this, NowMs - BegunAt);
     }
 
     private void Refuse() => End(new CloseReason { Code = StatelessPackets.ConnectionRefused });

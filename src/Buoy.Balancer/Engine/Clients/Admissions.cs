@@ -1,0 +1,288 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.State;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>The clients that wait in the backlog of one shard's listening socket.</summary>
+internal sealed class Backlog(int shard, int bind)
+{
+    public int Shard { get; } = shard;
+
+    public int Bind { get; } = bind;
+
+    /// <summary>For each client without a place: its position among all arrivals.</summary>
+    public Queue<long> Arrivals { get; } = new();
+
+    /// <summary>Places that are reserved for the clients before those.</summary>
+    public int Granted { get; set; }
+
+    public int Count => Arrivals.Count + Granted;
+}
+
+/// <summary>
+/// Decides which shard may accept a client, within the limits on connections and their rates.
+/// <para>
+/// While nobody waits, a shard writes its claim into a cell of its own, and then reads the others' claims and counts.
+/// Of two that claim the last place at least one sees the other, so no limit is exceeded, and no lock is needed.
+/// </para>
+/// <para>
+/// At a limit, clients wait in the backlogs of all shards' sockets. Their arrivals are numbered here, and a place that
+/// comes free is reserved for the lowest number that can use it, whichever shard has freed it.
+/// </para>
+/// </summary>
+internal sealed class Admissions(Plane plane)
+{
+    private readonly BalancerConfig _config = plane.State.Config;
+    private readonly Counters _counters = plane.State.Counters;
+    private readonly int _shards = plane.State.Shards;
+    private readonly int[] _tlsBinds = [.. plane.State.Config.Binds.Where(HasTls).Select(static b => b.Index)];
+    private readonly Lock _lock = new();
+    private readonly List<Backlog> _backlogs = [];
+
+    /// <summary>Binds that <see cref="Grant"/> has found full.</summary>
+    private readonly HashSet<int> _full = [];
+    private long _arrivals;
+    private int _backlogCount;
+
+    /// <summary>Places at one bind that are promised, and not counted as clients yet.</summary>
+    private struct Promised
+    {
+        public int All, Tls, Frontend, Bind;
+    }
+
+    private static bool HasTls(BindConfig bind) => bind.Tls is { IsOn: true };
+
+    /// <summary>
+    /// Claims places for new clients that no waiting one can use. The shard then calls <see cref="Keep"/> after each
+    /// client that it has counted, and <see cref="Release"/> at the end, also if it got none.
+    /// </summary>
+    public int Claim(int shard, int bind, int most, long now)
+    {
+        Keep(shard, bind, most);
+        if (!IsAnyWaiting())
+        {
+            return Keep(shard, bind, Math.Clamp(Room(bind, Claimed(bind, except: shard), now), 0, most));
+        }
+
+        Keep(shard, bind, 0);
+        lock (_lock)
+        {
+            Grant(now);
+            Keep(shard, bind, most);
+            Interlocked.MemoryBarrier();
+            return Keep(shard, bind, Math.Clamp(Room(bind, Reserved(bind, except: shard), now), 0, most));
+        }
+    }
+
+    /// <summary>Sets the shard's claim, and gives it.</summary>
+    public int Keep(int shard, int bind, int places)
+    {
+        Volatile.Write(ref plane.ClaimOf(shard), places == 0 ? 0 : ((long)bind << 32) | (uint)places);
+        return places;
+    }
+
+    /// <summary>The shard has accepted all that it will in this turn.</summary>
+    public void Release(int shard, long now)
+    {
+        Keep(shard, 0, 0);
+        Offer(now);
+    }
+
+    /// <summary>Whether a limit is not reached yet. It reserves nothing.</summary>
+    public bool HasRoom(int bind, long now) => Room(bind, default, now) > 0;
+
+    /// <summary>There may be more room: it goes to those who wait.</summary>
+    public void Offer(long now)
+    {
+        if (IsAnyWaiting())
+        {
+            lock (_lock)
+            {
+                Grant(now);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Numbers the new arrivals in a backlog of that length, and claims the places that were reserved for it. False:
+    /// none of its clients waits any more.
+    /// </summary>
+    public bool Wait(Backlog backlog, int length, int most, long now, out int places)
+    {
+        lock (_lock)
+        {
+            if (backlog.Count == 0)
+            {
+                _backlogs.Add(backlog);
+                Interlocked.Increment(ref _backlogCount);
+            }
+
+            while (backlog.Count < Math.Max(1, length))
+            {
+                backlog.Arrivals.Enqueue(_arrivals++);
+            }
+
+            Grant(now, awake: backlog);
+            places = Keep(backlog.Shard, backlog.Bind, Math.Min(most, backlog.Granted));
+            backlog.Granted -= places;
+            if (backlog.Granted > 0)
+            {
+                Wake(backlog);
+            }
+
+            return backlog.Count > 0 || !Remove(backlog);
+        }
+    }
+
+    /// <summary>Nobody waits there after all, or its socket takes no clients for now.</summary>
+    public void Withdraw(Backlog backlog, long now)
+    {
+        lock (_lock)
+        {
+            backlog.Arrivals.Clear();
+            backlog.Granted = 0;
+            _ = Remove(backlog);
+            Grant(now);
+        }
+    }
+
+    private bool Remove(Backlog backlog)
+    {
+        bool wasListed = _backlogs.Remove(backlog);
+        Volatile.Write(ref _backlogCount, _backlogs.Count);
+        return wasListed;
+    }
+
+    /// <summary>The barrier makes sure that a backlog which is not seen here sees what the caller has written.</summary>
+    private bool IsAnyWaiting()
+    {
+        Interlocked.MemoryBarrier();
+        return Volatile.Read(ref _backlogCount) > 0;
+    }
+
+    /// <summary>Reserves free places in the order of arrival. Who waits at a full bind holds up nobody else.</summary>
+    private void Grant(long now, Backlog? awake = null)
+    {
+        _full.Clear();
+        while (Oldest() is { } backlog)
+        {
+            if (Room(backlog.Bind, Reserved(backlog.Bind, except: -1), now) <= 0)
+            {
+                _full.Add(backlog.Bind);
+                continue;
+            }
+
+            backlog.Arrivals.Dequeue();
+            if (++backlog.Granted == 1 && backlog != awake)
+            {
+                Wake(backlog);
+            }
+        }
+    }
+
+    private void Wake(Backlog backlog) => plane.Mailboxes[backlog.Shard].Post(new Command(CommandKind.Admit));
+
+    private Backlog? Oldest()
+    {
+        Backlog? oldest = null;
+        long lowest = long.MaxValue;
+        foreach (var backlog in _backlogs)
+        {
+            if (backlog.Arrivals.TryPeek(out long arrival) && arrival < lowest && !_full.Contains(backlog.Bind))
+            {
+                (oldest, lowest) = (backlog, arrival);
+            }
+        }
+
+        return oldest;
+    }
+
+    /// <summary>To be read before the counts: a place that moves from here to there is then never missed.</summary>
+    private Promised Claimed(int bind, int except)
+    {
+        Promised promised = default;
+        for (int shard = 0; shard < _shards; shard++)
+        {
+            if (shard != except && Volatile.Read(ref plane.ClaimOf(shard)) is not 0 and var claim)
+            {
+                Add(ref promised, bind, at: (int)(claim >> 32), places: (int)claim);
+            }
+        }
+
+        return promised;
+    }
+
+    /// <summary>Claims and grants. It needs the lock.</summary>
+    private Promised Reserved(int bind, int except)
+    {
+        var promised = Claimed(bind, except);
+        foreach (var backlog in _backlogs)
+        {
+            Add(ref promised, bind, backlog.Bind, backlog.Granted);
+        }
+
+        return promised;
+    }
+
+    private void Add(ref Promised promised, int bind, int at, int places)
+    {
+        promised.All += places;
+        promised.Tls += HasTls(_config.Binds[at]) ? places : 0;
+        promised.Frontend += _config.Binds[at].Proxy == _config.Binds[bind].Proxy ? places : 0;
+        promised.Bind += at == bind ? places : 0;
+    }
+
+    /// <summary>Connections that the limits of the process, the frontend and the bind still allow.</summary>
+    private int Room(int index, Promised promised, long now)
+    {
+        var bind = _config.Binds[index];
+        long room = HasTls(bind) ? TlsRoom(now) - promised.Tls : int.MaxValue;
+        if (Volatile.Read(ref plane.MaxConn) is > 0 and var all)
+        {
+            room = Math.Min(room, all - plane.ActiveConnections - promised.All);
+        }
+
+        if (plane.AcceptRate > 0)
+        {
+            room = Math.Min(room, plane.RateRoom(now) - promised.All);
+        }
+
+        if (_config.Proxies[bind.Proxy].SessionRate is > 0 and var rate)
+        {
+            room = Math.Min(room, plane.SessionRates[bind.Proxy].Room(now, rate) - promised.Frontend);
+        }
+
+        if (Volatile.Read(ref plane.FrontendMaxConn[bind.Proxy]) is > 0 and var frontend)
+        {
+            room = Math.Min(room, frontend - Clients(_counters.Frontend(bind.Proxy)) - promised.Frontend);
+        }
+
+        if (bind.MaxConn is > 0 and int own)
+        {
+            room = Math.Min(room, own - Clients(_counters.Bind(index)) - promised.Bind);
+        }
+
+        return (int)room;
+    }
+
+    /// <summary>Connections with TLS that maxsslconn and maxsslrate still allow.</summary>
+    private long TlsRoom(long now)
+    {
+        var limits = _config.Global.Tuning;
+        long room = limits.TlsRate > 0 ? plane.TlsRate.Room(now, limits.TlsRate) : int.MaxValue;
+        if (limits.TlsConnections == 0)
+        {
+            return room;
+        }
+
+        long left = limits.TlsConnections;
+        foreach (int bind in _tlsBinds)
+        {
+            left -= Clients(_counters.Bind(bind));
+        }
+
+        return Math.Min(room, left);
+    }
+
+    private long Clients(int entity) => _counters.Sum(entity, Counter.SessionsCurrent);
+}
