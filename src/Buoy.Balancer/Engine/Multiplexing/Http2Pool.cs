@@ -105,6 +105,11 @@ internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, Se
             return false;
         }
 
+        if (_config.Servers[server].PoolPurgeDelay == 0 && ReuseOf(server) != HttpReuse.Never)
+        {
+            return false;
+        }
+
         if (ReuseOf(server) == HttpReuse.Safe)
         {
             // A client may repeat a request once for each idle connection, so those must not pile up.

@@ -97,7 +97,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         }
 
         return (server.MaxReuse < 0 || c->ServerLink->Uses < server.MaxReuse)
-            && (IsPrivate(c) ? !c->Client.Has(LinkFlags.CloseAfter) : IsNeeded(c));
+            && (IsPrivate(c) ? !c->Client.Has(LinkFlags.CloseAfter) : server.PoolPurgeDelay > 0 && IsNeeded(c));
     }
 
     /// <summary>
