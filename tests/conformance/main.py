@@ -8,6 +8,7 @@ import tables
 from accepted import DIFFERENCES, reason_for
 from endings import table as endings
 from engine import PROGRAMS, RESULTS, prepare
+from limits import table as limits
 from probes import table as probes
 
 GROUPS = {
@@ -16,6 +17,7 @@ GROUPS = {
 }
 GROUPS |= {name: getattr(operation, name) for name in "changes settings options places commands".split()}
 GROUPS["endings"] = lambda: RESULTS.append(endings.compare(**PROGRAMS))
+GROUPS["limits"] = lambda: RESULTS.append(limits.compare(**PROGRAMS))
 GROUPS["probes"] = lambda: RESULTS.append(probes.compare())
 
 

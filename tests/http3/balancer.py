@@ -10,6 +10,7 @@ import signal
 import socket
 import subprocess
 import threading
+import time
 import urllib.request
 
 from .loop import wait
@@ -82,7 +83,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     do_PUT = do_PATCH = do_POST
 
     def hold(self):
-        if self.path == "/crash":
+        if self.path == "/crash-later":
+            time.sleep(0.3)
+        if self.path in ("/crash", "/crash-later"):
             raise ConnectionAbortedError
         if self.path == "/held":
             self.server.held.append(release := threading.Event())

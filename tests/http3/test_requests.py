@@ -145,7 +145,14 @@ def test_long_headers_get_400():
     assert finish(Connection(PORT).send(TOO_LONG)).headers[":status"] == "400"
 
 
-@pytest.mark.parametrize("method", ["GET", "PUT", "POST", "PATCH"])
+@pytest.mark.parametrize("method", ["POST", "PATCH"])
+def test_request_that_is_not_idempotent_gets_502_if_its_server_dies_over_it(method):
+    connection = Connection(PORT)
+    assert connection.get().headers[":status"] == "200"
+    assert connection.get("/crash-later", method=method).headers[":status"] == "502"
+
+
+@pytest.mark.parametrize("method", ["GET", "PUT"])
 def test_only_requests_on_a_reused_connection_may_be_repeated(method):
     """Clients send a request again after H3_REQUEST_REJECTED, 0x10b. Each attempt uses up an idle connection."""
     connection = Connection(PORT)

@@ -25,6 +25,19 @@ public sealed class ConformanceTests
     public void Table_OfEndings_HasOnlyAcceptedDifferences() => Compare("endings");
 
     [Fact]
+    [Long(Tier.Soak)]
+    public void Table_OfEndings_With16ThreadsAndEpoll_HasOnlyAcceptedDifferences() =>
+        Compare(["endings"], ("THREADS", "16"), ("BUOY_POLLER", "epoll"));
+
+    [Fact]
+    [Long(Tier.Compare)]
+    public void Table_OfLimits_HasOnlyAcceptedDifferences() => Compare(["limits"], ("SAMPLE", "1"));
+
+    [Fact]
+    [Long(Tier.Soak)]
+    public void Table_OfLimits_WithEpoll_HasOnlyAcceptedDifferences() => Compare(["limits"], ("BUOY_POLLER", "epoll"));
+
+    [Fact]
     [Long(Tier.Compare)]
     public void Probes_HaveOnlyAcceptedDifferences() => Compare("probes");
 
@@ -48,7 +61,8 @@ public sealed class ConformanceTests
     [Fact]
     [Long(Tier.Compare)]
     public void TwinAndEndings_PassMypy() => Run(new(
-        SharedData.RequireProgram("mypy"), "--config-file ../mypy.ini --cache-dir /dev/null -p twin -p endings")
+        SharedData.RequireProgram("mypy"),
+        "--config-file ../mypy.ini --cache-dir /dev/null -p twin -p endings -p limits")
     {
         WorkingDirectory = Tables,
     });
@@ -72,11 +86,16 @@ public sealed class ConformanceTests
     [Long(Tier.Soak)]
     public void Tables_All_HaveExactlyTheAcceptedDifferences() => Compare();
 
-    private static void Compare(params string[] groups)
+    private static void Compare(params string[] groups) => Compare(groups, []);
+
+    private static void Compare(string[] groups, params (string Name, string Value)[] variables)
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "a network of its own needs root");
         _ = NewestOriginal.Require();
-        _ = Run(new(Path.Combine(Tables, "run.sh"), groups) { Environment = { ["BUOY"] = VtcRuns.Ours() } });
+        var start = new ProcessStartInfo(Path.Combine(Tables, "run.sh"), groups);
+        start.Environment["BUOY"] = VtcRuns.Ours();
+        Array.ForEach(variables, variable => start.Environment[variable.Name] = variable.Value);
+        _ = Run(start);
     }
 
     private static string Run(ProcessStartInfo start)

@@ -8,34 +8,66 @@ namespace Buoy.Balancer.Tests.Traffic;
 /// The examples, and the files of tests/shapes, which are written as people write them. tests/conformance/twin.sh
 /// compares what clients, servers, the log and the statistics see with Buoy and with HAProxy 3.2.
 /// </summary>
-[Long(Tier.Compare)]
 public sealed class ShapeTests(SideBySide runs) : IClassFixture<SideBySide>
 {
+    private const string Ties = "tests/conformance/twin/ties.cfg";
+
     /// <summary>HAProxy has no udp-lb section, and the twin has no stand-ins for FastCGI and SPOE.</summary>
     private static IEnumerable<string> Files =>
         new CaseFiles("shapes", ".cfg").Names.Select(static name => $"tests/shapes/{name}.cfg")
             .Concat(new CaseFiles("../examples", ".cfg", "udp", "fastcgi", "spoe").Names
-                .Select(static name => $"examples/{name}.cfg"));
+                .Select(static name => $"examples/{name}.cfg")).Append(Ties);
+
+    /// <summary>The files take turns, so that the gate sees each of these in its time.</summary>
+    private static readonly string[][] Machines =
+        [["--threads=16", "--poller=epoll"], [], ["--threads=16"], ["--poller=epoll"]];
 
     public static TheoryData<string> Shapes => [.. Files];
 
     [Theory, MemberData(nameof(Shapes))]
+    [Long(Tier.Compare)]
     public void Shape_IsAsInTheOriginal(string shape)
     {
         string ours = RequireBoth();
-        runs.Require("shapes", Files, shape, file => Twin(ours, file) is (not 0, var text) ? text + "." : "");
+        runs.Require("shapes", Files, shape, file =>
+            Difference(ours, file, Machines[Files.ToList().IndexOf(file) % Machines.Length]));
+    }
+
+    [Theory, MemberData(nameof(Shapes))]
+    [Long(Tier.Soak)]
+    public void Shape_With16ThreadsAndEpoll_IsAsInTheOriginal(string shape)
+    {
+        string ours = RequireBoth();
+        runs.Require("16 threads", Files, shape, file => Difference(ours, file, Machines[0]));
+    }
+
+    [Theory]
+    [InlineData("stick on src")]
+    [InlineData("use-server")]
+    [InlineData("inspect-delay")]
+    [Long(Tier.Soak)]
+    public void Twin_WithATieOrAWaitThatOnlyHaproxyHas_NamesTheOtherServer(string rule)
+    {
+        var (status, text) = Twin(RequireBoth(), Ties, Plant(Ties, rule));
+        Assert.Contains("\nserver at", text);
+        Assert.Equal(1, status);
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Twin_WithARuleThatOnlyHaproxyHas_NamesTheDifference()
     {
         const string Shape = "tests/shapes/api_limits.cfg";
-        int line = 1 + Array.FindIndex(
-            File.ReadAllLines(Path.Combine(SharedData.Repository, Shape)), static l => l.Contains("X-Frame-Options"));
-        var (status, text) = Twin(RequireBoth(), Shape, $"--plant={line}");
+        var (status, text) = Twin(RequireBoth(), Shape, Plant(Shape, "X-Frame-Options"));
         Assert.Contains("\nclient header x-frame-options", text);
         Assert.Equal(1, status);
     }
+
+    private static string Plant(string shape, string text) => "--plant=" + (1 + Array.FindIndex(
+        File.ReadAllLines(Path.Combine(SharedData.Repository, shape)), line => line.Contains(text)));
+
+    private static string Difference(string ours, string file, string[] options) =>
+        Twin(ours, [file, .. options]) is (not 0, var text) ? $"{string.Join(' ', options)}\n{text}." : "";
 
     private static string RequireBoth()
     {

@@ -14,7 +14,7 @@ HEAD = """global
  stats maxconn 500
  log stdout format raw local0
  maxconn 3000
- nbthread 1
+ nbthread THREADS
  # HAProxy would otherwise keep no idle connections beside so many listeners.
  tune.pool-low-fd-ratio 100
  tune.pool-high-fd-ratio 100
@@ -31,8 +31,8 @@ defaults
 
 
 class Balancer:
-    def __init__(self, program: list[str], sections: str, stoppers: int = 1) -> None:
-        Path("endings.cfg").write_text(HEAD + sections)
+    def __init__(self, program: list[str], sections: str, stoppers: int = 1, threads: int = 1) -> None:
+        Path("endings.cfg").write_text(HEAD.replace("THREADS", str(threads)) + sections)
         with open("endings.log", "w") as log, open("endings.err", "w") as errors:
             self.process = subprocess.Popen([*program, "-db", "-f", "endings.cfg"], stdout=log, stderr=errors)
         self.is_stopping = False

@@ -58,6 +58,11 @@ class Case(NamedTuple):
     def has_earlier_request(self) -> bool:
         return self.history != "new" or self.phase == "queue"
 
+    @property
+    def crosses_close(self) -> bool:
+        """The request is still on its way when the server closes. A GET also stands for one that has just arrived."""
+        return (self.phase, self.method) == ("arrival", "POST") and self.history in ("both kept", "server kept")
+
     def is_possible(self) -> bool:
         protocol = self.client if self.who == "client" else self.server
         is_unconnected = self.phase in ("queue", "connect", "handshake")

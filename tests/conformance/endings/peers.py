@@ -1,6 +1,7 @@
 """One end of a connection in TCP, HTTP/1.1 or HTTP/2, which can stop in the middle of any message."""
 
 import contextlib
+import ctypes
 import re
 import socket
 import struct
@@ -10,6 +11,7 @@ PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY = 0, 1, 3, 4, 6, 7
 END_STREAM, ACK, END_HEADERS = 1, 1, 4
 REFUSED_STREAM, CANCEL = 7, 8
+SO_ATTACH_FILTER, BPF_RET = 26, 6
 INDEXED_STATUS = dict(enumerate("200 204 206 304 400 404 500".split(), 0x88))
 
 
@@ -60,6 +62,11 @@ class Peer:
 
     def read(self, count: int) -> bytes:
         return self.take(count)
+
+    def stop_hearing(self) -> None:
+        """From now on all that is sent to it stays on the way: a socket filter drops it."""
+        drop_all = ctypes.create_string_buffer(struct.pack("HBBI", BPF_RET, 0, 0, 0))
+        self.socket.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, struct.pack("HP", 1, ctypes.addressof(drop_all)))
 
     def end(self, how: str) -> None:
         with contextlib.suppress(OSError):

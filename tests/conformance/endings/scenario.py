@@ -34,6 +34,7 @@ class Scenario:
         self.runs = self.late_messages = 0
         self.expects_earlier = case.has_earlier_request
         self.arrived, self.acted, self.earlier_read = threading.Event(), threading.Event(), threading.Event()
+        self.deaf, self.sent = threading.Event(), threading.Event()
         self.sockets: list[socket.socket] = []
         self.kept: Peer | None = None
         self.tunnels: list[threading.Thread] = []
@@ -67,6 +68,8 @@ class Scenario:
             self.arrived.wait(PATIENCE)
         if peer.is_client or phase in ("upload", "headers", "body", "end", "tunnel"):
             time.sleep(SETTLE)  # The act must not overtake the bytes before it.
+        elif phase == "wait" and case.method == "POST" and case.act != "pauses":
+            time.sleep(SETTLE)  # The server works on it. A close at once would look like that of an idle connection.
         self.act(peer)
         if peer.is_client:
             time.sleep(PAUSE if case.act == "half-closes" and "timeout" in case.setting else SETTLE)
@@ -143,6 +146,14 @@ class Scenario:
             self.earlier_read.wait(PATIENCE)
         if self.case.history == "client kept":
             peer.end("closes")
+        if self.case.crosses_close:
+            time.sleep(SETTLE)  # The response is acknowledged first.
+            peer.stop_hearing()
+            self.deaf.set()
+            self.sent.wait(PATIENCE)
+            time.sleep(SETTLE)
+            self.reach("arrival", peer)
+            raise Ended
         self.reach("idle", peer)
 
     def serve_request(self, peer: Peer) -> None:
@@ -197,6 +208,8 @@ class Scenario:
         if (peer.read_headers(), peer.read(len(PART))) != ("200", PART):
             raise RuntimeError(f"the earlier request failed in {case}")
         self.earlier_read.set()
+        if case.crosses_close:
+            self.deaf.wait(PATIENCE)
         if case.history == "server kept":
             peer.end("closes")
         if case.history != "both kept" or (case.who, case.phase) == ("server", "idle"):
@@ -248,6 +261,7 @@ class Scenario:
                 time.sleep(3 * SETTLE if case.act != "pauses" else SETTLE)
             peer.write(PART, True)
         peer.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 0)
+        self.sent.set()
         for phase in "queue", "connect", "wait":
             self.reach(phase, peer)
 

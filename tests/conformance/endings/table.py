@@ -17,9 +17,9 @@ Observed = dict[Case, dict[str, str]]
 STARTS_PER_SECOND = 200
 
 
-def observe(program: list[str], cases: list[Case]) -> Observed:
+def observe(program: list[str], cases: list[Case], threads: int = 1) -> Observed:
     sections = "".join(case.section(number) for number, case in enumerate(cases))
-    balancer = Balancer(program, sections, sum(case.act == "stops" for case in cases))
+    balancer = Balancer(program, sections, sum(case.act == "stops" for case in cases), threads)
     slowest_first = sorted(enumerate(cases), key=lambda item: item[1].act != "pauses")
     running = {}
     for is_stop in False, True:
@@ -44,7 +44,9 @@ def differences(case: Case, theirs: dict[str, str], ours: dict[str, str]) -> lis
 
 def compare(haproxy: list[str], buoy: list[str]) -> tuple[str, int, list[Cell]]:
     cases = [c for c in all_cases() if re.search(os.environ.get("ONLY", ""), f"{c.row}, {c.column}")]
-    theirs, ours = observe(haproxy, cases), observe(buoy, cases)
+
+    # HAProxy keeps one thread: its results must not depend on which of them a client meets.
+    theirs, ours = observe(haproxy, cases), observe(buoy, cases, int(os.environ.get("THREADS", 1)))
     cells = {case: differences(case, theirs[case], ours[case]) for case in cases}
 
     # HAProxy has races of its own, and either of its results is right. Buoy gets no second run.

@@ -8,7 +8,9 @@ from contextlib import suppress
 from http.client import HTTPConnection
 from time import sleep
 
-from .balancer import ONE, balancer, each, listen, loads, pair, probe, say
+from engine import sh
+
+from .balancer import ONE, balancer, each, listen, loads, pair, probe, say, stop, until
 from .clients import connect, content, fetch, head, post, raw, request, response, rest, sent, talk
 from .servers import OK, body, mirror, numbered, server
 
@@ -185,11 +187,8 @@ def http_reuse():
     ]
     for n in range(len(forms) + 1):
         numbered(9000 + n)
-    balancer(
-        "".join(
-            listen(n, "http-reuse " + form, s, f"127.0.0.1:{9000 + n}")
-            for n, (form, s) in enumerate(forms + [("always", "pool-purge-delay 300")])
-        ),
+    process = balancer(
+        "".join(listen(n, "http-reuse " + form, s, f"127.0.0.1:{9000 + n}") for n, (form, s) in enumerate(forms)),
         "nbthread 1",
     )
 
@@ -201,7 +200,13 @@ def http_reuse():
 
     for n, form in enumerate(forms):
         say(form, [client(n, 4), client(n, 4, 4), client(n, 4), client(n, 8)])
-    say("purged", [client(9, 4), sleep(2), client(9, 4)])
+
+    # HAProxy purges all servers in one task, which sleeps for 5 s once another server has an idle connection.
+    stop(process)
+    balancer(listen(9, "http-reuse always", "pool-purge-delay 300", "127.0.0.1:9009"), "nbthread 1")
+
+    # Without the keyword the connection would outlast this wait.
+    say("purged", [client(9, 4), until(lambda: not sh("ss -Htn state established dport 9009"), 4), client(9, 4)])
 
 
 @probe("option forwarded")

@@ -3,6 +3,7 @@
 import functools
 import socket
 import ssl
+import time
 import zlib
 from io import BufferedReader
 
@@ -13,6 +14,9 @@ from .config import BALANCER, Record
 from .standins import Headers, Surroundings, digest, http2, read_body, read_headers, tls_context
 
 PATIENCE = 9
+
+# A late client sends its first bytes so long after its connection, in seconds.
+LATE = 0.05
 
 
 @functools.cache
@@ -37,11 +41,13 @@ def connect(lab: Surroundings, number: int, r: Record, seen: Record) -> socket.s
     s.settimeout(PATIENCE)
     if port is not None:
         # The handshake's last ACK waits for the first bytes, so both balancers find them when they accept.
-        s.setsockopt(socket.SOL_TCP, socket.TCP_DEFER_ACCEPT, 1)
+        s.setsockopt(socket.SOL_TCP, socket.TCP_DEFER_ACCEPT, "late" not in r)
         s.bind((host if inside else f"2001:db8::{number + 1:x}" if ":" in host else source, 21000 + number))
     s.connect(host if port is None else (host, port))
     if "accept-proxy" in bind.words:
         s.sendall(f"PROXY TCP4 {source} 192.0.2.200 {21000 + number} 443\r\n".encode())
+    if "late" in r:
+        time.sleep(LATE)
     if r["tls"]:
         name = None if "no sni" in r else r.get("host", "site.test").split(":")[0].encode("latin1").lstrip(b".") or None
         s = context("h2" in r, "no certificate" not in r, "tls12" in r).wrap_socket(s, server_hostname=name)

@@ -3,7 +3,7 @@
 import re
 from typing import NamedTuple
 
-from .config import Config, Record
+from .config import Config, Record, ServerLine
 
 BY_TURNS = "roundrobin|leastconn|random|static-rr"
 DNS_EVENT = "changed its|IP changed|resolves again|administratively READY|DNS|SRV record|No IP for"
@@ -29,6 +29,10 @@ def lacks_target(arrival: Record) -> bool:
     return "  HTTP/" in arrival.get("line", "")
 
 
+def places_of(server: ServerLine) -> set[str]:
+    return {f"{address}:{port}" for address, port in server.places}
+
+
 def log_kind(theirs: list[str], ours: list[str]) -> str:
     if len(ours) > len(theirs):
         return "log: a further line"
@@ -51,12 +55,40 @@ class Subject:
         name, self.config, self.parts = differences[0].subject, config, {d.part: d for d in differences}
         self.request = haproxy["requests"].get(name) or buoy["requests"].get(name) or {}
         self.theirs, self.ours = (record["arrivals"].get(name, []) for record in (haproxy, buoy))
+        self.records = haproxy, buoy
         self.statuses = [record["answers"].get(name, {}).get("status") for record in (haproxy, buoy)]
 
     def kinds(self) -> dict[str, Difference]:
         kinds = {self.kind_of(d): d for d in self.parts.values()}
         causes = [kind for kind in ("client status", "client end", "server at") if kind in kinds]
         return {causes[0]: kinds[causes[0]]} if causes else kinds
+
+    def is_tied_by_use_server(self) -> bool:
+        """The request was made for such a rule, and HAProxy has sent it to that rule's server."""
+        name, reached = self.request.get("tied to", ""), {arrival["at"] for arrival in self.theirs}
+        servers = [s for backend in self.config.backends.values() for s in backend.servers if s.name == name]
+        return "%[" in name or any(reached & places_of(server) for server in servers)
+
+    def is_tied_by_source(self) -> bool:
+        """A client returns to a backend that sticks on its address, and only with Buoy it changes its server."""
+        request = self.request
+        if not request.get("why", "").startswith("returns"):
+            return False
+        for backend in self.config.backends.values():
+            places = {place for server in backend.servers for place in places_of(server)}
+            theirs, ours = (
+                places & {
+                    arrival["at"]
+                    for number, other in record["requests"].items()
+                    if other.get("src") == request["src"] and other["phase"] == request["phase"]
+                    for arrival in record["arrivals"].get(number, [])
+                }
+                for record in self.records
+            )
+            sticks = any(re.match(r"src\b", words[2]) for words in backend.all("stick") if words[2:])
+            if sticks and len(theirs) == 1 < len(ours):
+                return True
+        return False
 
     def is_another_turn(self) -> bool:
         """Nothing ties the request to a server, and each balancer has chosen an active one of the same backend."""
@@ -65,8 +97,10 @@ class Subject:
         sticks = has_cookie and request["phase"] in ("up", "back")
         if sticks or "server at" not in self.parts or len(self.theirs) != len(self.ours):
             return False
+        if self.is_tied_by_use_server() or self.is_tied_by_source():
+            return False
         return any(
-            places <= {f"{a}:{p}" for s in backend.servers if "backup" not in s.words for a, p in s.places}
+            places <= {place for s in backend.servers if "backup" not in s.words for place in places_of(s)}
             for backend in self.config.backends.values()
             if re.match(BY_TURNS, backend.value("balance", default="roundrobin"))
         )

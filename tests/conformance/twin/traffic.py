@@ -265,6 +265,10 @@ def of_section(
             + [merged(base, matching[0])]
             + [key | x | {"near": 1} for x in near(matching[0]) if "burst" not in x]
         )
+        if w[0] == "use-server":
+            # Three in a row, since the server whose turn it is may be the rule's. An empty change matches nothing.
+            sure = [x for x in matching[:1] if x or len(w) == 2]
+            out += [merged(key, x) | {"tied to": w[1], "why": f"tied {n}"} for x in sure for n in range(3)]
     if "+Authorization" in key:
         out.append(key | basic("nobody:wrong"))
     if s.all("stats"):
@@ -311,6 +315,7 @@ def derive(config: Config) -> tuple[list[Record], dict[str, list[Record]]]:
                 if be.all("stick") or be.value("balance") == "source":
                     own += [{"src": f"198.51.100.{n // 2 + 1}"} | route | {"why": f"returns {n}"} for n in range(6)]
         served = [(n, r) for n, r in ways if n in config.backends and config.backends[n].servers]
+        behind = [config.backends[name] for name, _ in served]
         binds = {"ssl" in b.words: b for b in reversed(fe.binds) if not b.quic}
         for bind in (b for b in fe.binds if not b.quic):
             tls = "ssl" in bind.words
@@ -327,6 +332,11 @@ def derive(config: Config) -> tuple[list[Record], dict[str, list[Record]]]:
                 (extras if is_extra else requests).append(
                     r | entry | ({"h2": 1} if tls and i % 2 and fits_http2(r) else {})
                 )
+            if not tls:
+                # Where a rule may wait for the first bytes, each request also comes late.
+                waits = any(s.all("tcp-request", "inspect-delay") for s in [fe, *behind])
+                late = [key] + [r for r in own if waits and not {"near", "burst", "why"} & set(r)]
+                requests += [r | entry | {"late": 1} for r in late]
             odd: list[Record] = [{"raw": "\x01", "why": "not HTTP"}, {"raw": "", "empty": 1, "why": "no bytes"}]
             odd += [{"raw": "\x01", "body": 200000, "why": "bulk"}, {"raw": "\x01", "half": 1, "why": "half close"}] * (
                 not fe.http

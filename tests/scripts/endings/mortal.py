@@ -1,14 +1,20 @@
 """A web server that writes each request that it runs to `seen`, and ends it as its target says.
 
-/die closes without a response, and /reset with a reset. /cut closes within the body. /hang never responds.
-/half closes within the headers.
-After /last the next request meets the close of the idle connection, and is not run.
+/die closes without a response, and /reset with a reset, both after some work.
+/cut closes within the body. /hang never responds. /half closes within the headers.
+After /last the next request meets the close of the idle connection, and is not run: it is still on its way then.
 """
 
+import ctypes
 import select
 import socket
 import socketserver
 import struct
+import subprocess
+import time
+
+SO_ATTACH_FILTER, BPF_RET = 26, 6
+DROP_ALL = ctypes.create_string_buffer(struct.pack("HBBI", BPF_RET, 0, 0, 0))
 
 
 class Handler(socketserver.StreamRequestHandler):
@@ -24,6 +30,11 @@ class Handler(socketserver.StreamRequestHandler):
                 return
 
     def respond(self, path: str) -> bool:
+        if path in ("/die", "/reset"):
+            time.sleep(0.3)
+        if path == "/last":
+            program = struct.pack("HP", 1, ctypes.addressof(DROP_ALL))
+            self.request.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, program)
         if path == "/reset":
             self.request.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             socket.close(self.request.detach())
@@ -32,9 +43,17 @@ class Handler(socketserver.StreamRequestHandler):
         elif path not in ("/die", "/hang"):
             close = "connection: close\r\n" * (path == "/close")
             self.wfile.write(f"HTTP/1.1 200 OK\r\n{close}content-length: {2 + (path == '/cut')}\r\n\r\nok".encode())
-        if path in ("/last", "/hang"):
+        while path == "/last" and not self.is_request_on_its_way():
+            time.sleep(0.02)
+        if path == "/hang":
             select.select([self.request], [], [])
         return path not in ("/die", "/reset", "/half", "/cut", "/hang", "/last", "/close")
+
+    def is_request_on_its_way(self) -> bool:
+        """Or the balancer has closed the connection."""
+        its_end = ["sport", f"{self.client_address[1]}", "dport", "9000"]
+        queues = subprocess.check_output(["ss", "-Htn", "state", "established", *its_end]).split()
+        return queues[1:2] != [b"0"]
 
 
 socketserver.ThreadingTCPServer.request_queue_size = 99

@@ -1,0 +1,64 @@
+using System.Net.Sockets;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine;
+using Buoy.Balancer.State;
+
+namespace Buoy.Balancer.Tests.Engine;
+
+/// <summary>Clients at a limit on connections, with a listening socket for each of many shards.</summary>
+public sealed class AdmissionTests
+{
+    [Theory]
+    [InlineData("process")]
+    [InlineData("frontend")]
+    [InlineData("bind")]
+    public void Clients_AtALimit_AreServedInTheOrderOfTheirArrival(string limit)
+    {
+        const int Places = 2, Clients = 24;
+        using var echo = Backend.Echo();
+        using var h = new Harness([echo.Port], shards: 8,
+            global: new GlobalConfig { MaxConn = limit == "process" ? Places : null },
+            frontend: p => p with { MaxConn = limit == "frontend" ? Places : 0 },
+            listener: b => b with { MaxConn = limit == "bind" ? Places : null });
+        var clients = new List<Socket>();
+        for (int i = 0; i < Clients; i++)
+        {
+            clients.Add(h.Connect());
+            clients[i].Send("x"u8);
+
+            // The first answer may come in the turn in which its shard hears of the client.
+            h.Ping();
+            h.Ping();
+        }
+
+        for (int i = 0; i < Clients; i++)
+        {
+            Assert.Equal("x", Harness.ReadUntil(clients[i], "x"));
+            Assert.InRange(h.Frontend(Counter.ConnectionsTotal), i + 1, i + Places);
+            clients[i].Dispose();
+        }
+    }
+
+    [Fact]
+    public void Claim_OfTheLastPlaces_LeavesNoneForAnotherShard()
+    {
+        using var h = new Harness([], shards: 2, frontend: p => p with { MaxConn = 3 });
+        using var counters = new Counters(2, 2, 0, 1);
+        using var servers = new ServerTable(0);
+        using var plane = new Plane(new BalancerState(h.Config, counters, servers, 2), h.Logs, null);
+        Assert.Equal(2, plane.Admissions.Claim(shard: 0, bind: 0, most: 2, now: 0));
+        Assert.Equal(1, plane.Admissions.Claim(shard: 1, bind: 0, most: 2, now: 0));
+        plane.Admissions.Release(shard: 0, now: 0);
+        Assert.Equal(3, plane.Admissions.Claim(shard: 1, bind: 0, most: 9, now: 0));
+        Assert.Equal(0, plane.Admissions.Claim(shard: 0, bind: 0, most: 1, now: 0));
+    }
+
+    [Fact]
+    public void Rate_AskedByAShardWhoseClockIsBehind_KeepsItsCount()
+    {
+        var rate = new SecondRate();
+        Assert.Equal(5, rate.Room(2000, 5));
+        rate.Count();
+        Assert.Equal([4, 4, 5], [rate.Room(1999, 5), rate.Room(2001, 5), rate.Room(3000, 5)]);
+    }
+}

@@ -1,0 +1,1 @@
+"""Fills each kind of limit on connections to its brim."""
