@@ -198,9 +198,18 @@ public sealed class DataPlane : IDataPlane
     /// <inheritdoc/>
     public void ShutdownSessions(int server, bool asked)
     {
+        // The queue is served once all shards are done, or a late one would also end the streams that have left it.
+        int backend = _state.Config.Servers[server].Proxy;
+        Interlocked.Increment(ref _plane.Shutdowns[backend]);
+
         // The shards must know first that it is down, or its free places would go to the queue.
         ServersChanged();
         PostAll(new Command(CommandKind.ShutdownSessions, server, Flag: asked));
+        Ping(() =>
+        {
+            Interlocked.Decrement(ref _plane.Shutdowns[backend]);
+            _shards[0].Post(new Command(CommandKind.Serve, backend));
+        });
     }
 
     /// <inheritdoc/>

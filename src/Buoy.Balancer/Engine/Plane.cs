@@ -140,6 +140,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         _counted = new bool[servers];
         _stamped = new bool[servers];
         _serverQueue = Alloc(servers + 1);
+        Shutdowns = new int[state.Config.Proxies.Count];
         _ending = new int[state.Config.Proxies.Count];
         _served = new int[state.Config.Proxies.Count + servers + 1];
         _minConn = new int[servers];
@@ -246,6 +247,9 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
     /// <summary>Who is next in them.</summary>
     public QueueOrder Queues { get; }
+
+    /// <summary>By backend: how many <c>shutdown sessions</c> are under way. Its queue rests meanwhile.</summary>
+    public int[] Shutdowns { get; }
 
     public Admissions Admissions { get; }
 

@@ -40,6 +40,28 @@ public sealed class AdmissionTests
     }
 
     [Fact]
+    public void ShutdownSessions_WithAQueueOnAnotherShard_EndsOnlyTheServersStreams()
+    {
+        using var echo = Backend.Echo();
+        using var h = new Harness([echo.Port], shards: 16, server: s => s with { MaxConn = 1 });
+        var holder = h.Connect();
+        holder.Send("x"u8);
+        Assert.Equal("x", Harness.ReadUntil(holder, "x"));
+        for (int i = 0; i < 30; i++)
+        {
+            var next = h.Connect();
+            next.Send("x"u8);
+            Assert.True(SpinWait.SpinUntil(() => h.Backend(Counter.QueueCurrent) == 1, 30_000));
+            h.Plane.ShutdownSessions(0, asked: true);
+            Assert.Equal("x", Harness.ReadUntil(next, "x"));
+            holder.Dispose();
+            holder = next;
+        }
+
+        holder.Dispose();
+    }
+
+    [Fact]
     public void Claim_OfTheLastPlaces_LeavesNoneForAnotherShard()
     {
         using var h = new Harness([], shards: 2, frontend: p => p with { MaxConn = 3 });

@@ -153,7 +153,7 @@ internal sealed class Admissions(Plane plane)
         return wasListed;
     }
 
-    /// <summary>The barrier makes sure that a backlog which is not seen here sees what the caller has written.</summary>
+    /// <summary>By the barrier, a backlog that is not seen here sees what the caller has written.</summary>
     private bool IsAnyWaiting()
     {
         Interlocked.MemoryBarrier();

@@ -159,6 +159,10 @@ internal sealed unsafe class PipePool(ShardContext shard) : IDisposable
         public Link* Source;
     }
 
+    /// <summary>The configuration allows them.</summary>
+    public bool IsOn { get; } = !shard.Config.Global.Kept.Keys.Any(
+        static k => k is "nosplice" or "tune.disable-fast-forward" or "tune.disable-zero-copy-forwarding");
+
     private ref Pipe this[int pipe] => ref CollectionsMarshal.AsSpan(_pipes)[pipe];
 
     /// <summary>A pipe's number, or -1 where no descriptors or pipe memory are spare: then one copies.</summary>

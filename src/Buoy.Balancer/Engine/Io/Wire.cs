@@ -40,8 +40,6 @@ internal sealed unsafe partial class Wire<TPoller>(
     private readonly LinkSlab _plain = new(Link.PlainSize);
     private readonly BufferPool _buffers = new();
     private readonly PipePool _pipes = new(shard);
-    private readonly bool _splices = !shard.Config.Global.Kept.Keys.Any(
-        static k => k is "nosplice" or "tune.disable-fast-forward" or "tune.disable-zero-copy-forwarding");
     private TPoller _poller = new();
     private Link* _dead;
 
@@ -357,7 +355,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     /// </summary>
     public bool TakePipe(Link* src)
     {
-        if (src->Pipe < 0 && _splices && MaySplice(src, src->Peer))
+        if (src->Pipe < 0 && _pipes.IsOn && MaySplice(src, src->Peer))
         {
             src->Pipe = _pipes.Rent(src);
         }

@@ -343,7 +343,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         }
     }
 
-    /// <summary>Frees descriptors. A connection with a login stays: it is its client's only one to that server.</summary>
+    /// <summary>Frees descriptors. A connection with a login stays, or its client would be logged out.</summary>
     public void CloseIdle()
     {
         _carriers.CloseIdleServers();

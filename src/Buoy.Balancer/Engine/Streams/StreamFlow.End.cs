@@ -79,7 +79,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     /// <param name="afterEnd">A stream that is ending has freed the place.</param>
     public void ServeQueue(int backend, ulong passed = 0, bool afterEnd = false)
     {
-        if (_serving == backend)
+        if (_serving == backend || Volatile.Read(ref _plane.Shutdowns[backend]) > 0)
         {
             return;
         }
@@ -419,8 +419,6 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     /// <summary>All streams of a server.</summary>
     public void KillAll(int server, char cause)
     {
-        // The queue is served afterwards, or this loop would also end the streams that leave it.
-        int backend = _serving = _config.Servers[server].Proxy;
         _pool.CloseOf(server);
         for (int i = 0; i < _clients.Capacity; i++)
         {
@@ -431,9 +429,6 @@ internal sealed unsafe partial class StreamFlow<TPoller>
                 Kill(c, cause);
             }
         }
-
-        _serving = -1;
-        ServeQueue(backend);
     }
 
     /// <summary>Soft stop, of all or of leaving clients: idle ones end now, the others after their response.</summary>

@@ -11,7 +11,7 @@ namespace Buoy.Balancer.Expressions.Conditions;
 /// <param name="Lines">The ACL lines that the literals come from.</param>
 internal sealed record ConditionGuard(string Key, List<AclExpression> Lines, List<byte[]> Literals)
 {
-    /// <summary>No term comes before it. One that does may wait for bytes, and the condition is not false then.</summary>
+    /// <summary>No term comes before it. One that does may wait for bytes, and then so does the rule.</summary>
     public bool IsFirst { get; init; }
 
     /// <summary>A longer list has an index of its own, which is not worth a copy for each rule.</summary>
