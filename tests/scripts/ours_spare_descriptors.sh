@@ -3,7 +3,7 @@
 # shellcheck shell=bash
 ulimit -Sn 1024; ulimit -Hn 5000
 serve '  maxconn 100' </dev/null
-awk '/open files/ { print $4 }' "/proc/$p/limits"
+awk '/open files/ { print $4 }' "/proc/$!/limits"
 finish
 PYTHONPATH=$0/../conformance python3 -B - <<'X'
 import os

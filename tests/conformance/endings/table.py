@@ -16,6 +16,9 @@ Observed = dict[Case, dict[str, str]]
 # The cases mostly wait, so they run side by side. This pace keeps them from delaying each other.
 STARTS_PER_SECOND = 200
 
+# Each case has a listening socket for each thread. So many fit into the limit of descriptors.
+LISTENERS = 12000
+
 
 def observe(program: list[str], cases: list[Case], threads: int = 1) -> Observed:
     sections = "".join(case.section(number) for number, case in enumerate(cases))
@@ -44,9 +47,16 @@ def differences(case: Case, theirs: dict[str, str], ours: dict[str, str]) -> lis
 
 def compare(haproxy: list[str], buoy: list[str]) -> tuple[str, int, list[Cell]]:
     cases = [c for c in all_cases() if re.search(os.environ.get("ONLY", ""), f"{c.row}, {c.column}")]
+    threads = int(os.environ.get("THREADS", 1))
+    if threads > 1:
+        # An HTTP/2 connection to a server stays with its thread, so a new client does not meet the kept one.
+        cases = [case for case in cases if (case.server, case.history) != ("h2", "server kept")]
 
     # HAProxy keeps one thread: its results must not depend on which of them a client meets.
-    theirs, ours = observe(haproxy, cases), observe(buoy, cases, int(os.environ.get("THREADS", 1)))
+    theirs, ours = observe(haproxy, cases), Observed()
+    at_once = LISTENERS // threads
+    for first in range(0, len(cases), at_once):
+        ours |= observe(buoy, cases[first : first + at_once], threads)
     cells = {case: differences(case, theirs[case], ours[case]) for case in cases}
 
     # HAProxy has races of its own, and either of its results is right. Buoy gets no second run.
