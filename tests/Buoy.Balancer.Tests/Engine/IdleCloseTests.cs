@@ -27,9 +27,7 @@ public sealed class IdleCloseTests
             Assert.Equal(4, server.Receive(new byte[4], act.StartsWith("reads") ? default : SocketFlags.Peek));
         }
 
-        // Socket.Close would shut the connection down first.
-        Assert.Equal(0, Buoy.Linux.DataSyscalls.close((int)server.Handle));
-        server.SafeHandle.SetHandleAsInvalid();
+        server.Dispose();
         Assert.True(ours.Poll(30_000_000, SelectMode.SelectRead));
         sent += act.Contains("before") ? ours.Send("more"u8) : 0;
         Assert.Equal(expected, IdleClose.HasCrossed((int)ours.Handle, sent, elapsed, hasError: false));
