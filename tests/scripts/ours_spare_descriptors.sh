@@ -5,6 +5,25 @@ ulimit -Sn 1024; ulimit -Hn 5000
 serve '  maxconn 100' </dev/null
 awk '/open files/ { print $4 }' "/proc/$!/limits"
 finish
+
+# Idle connections of HTTP/2 go too.
+rm -f sock
+serve '  maxconn 1000\n  ulimit-n 200' <<'X'
+listen l
+  bind 127.0.0.1:8002
+  server s 127.0.0.1:8003 proto h2 pool-purge-delay 1h
+frontend behind
+  bind 127.0.0.1:8003 proto h2
+  http-request return content-type text/plain string "behind\n"
+X
+kept() { [ "$(ss -Htn state established dport 8003 | wc -l)" = "$1" ]; }
+get 127.0.0.1:8002; until_true kept 1
+(
+  # shellcheck disable=SC2034
+  for _ in $(seq 160); do exec {client}<>/dev/tcp/127.0.0.1/8002; done
+  until_true kept 0; get 127.0.0.1:8002
+)
+finish
 PYTHONPATH=$0/../conformance python3 -B - <<'X'
 import os
 from limits.cases import Case
@@ -15,5 +34,7 @@ for n, case in enumerate([Case("hard limit", "download", 1), Case("hard limit", 
     print(case.transfer, seen)
 X
 #> 5000
+#> behind
+#> behind
 #> download {'served': 'all', 'checks': 'arrive', 'beyond the limit': '0', 'whole': 'all'}
 #> slow {'served': 'all', 'checks': 'arrive', 'beyond the limit': '0', 'whole': 'all'}

@@ -53,7 +53,8 @@ def compare(haproxy: list[str], buoy: list[str]) -> tuple[str, int, list[Cell]]:
         cases = [case for case in cases if (case.server, case.history) != ("h2", "server kept")]
 
     # HAProxy keeps one thread: its results must not depend on which of them a client meets.
-    theirs, ours = observe(haproxy, cases), Observed()
+    theirs = observe(haproxy, cases)
+    ours: Observed = {}
     at_once = LISTENERS // threads
     for first in range(0, len(cases), at_once):
         ours |= observe(buoy, cases[first : first + at_once], threads)
