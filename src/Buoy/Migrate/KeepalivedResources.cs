@@ -179,9 +179,11 @@ internal sealed class KeepalivedResources
                 : $"{Why}, so its failure moves nothing. To change that, track it in the group's block";
         }
 
-        foreach (string id in ignored.Select(static c => c.Id).Distinct().Where(id => Services.Watches(id, unit)))
+        foreach (string id in ignored.Where(static c => !c.IsReversed).Select(static c => c.Id).Distinct())
         {
-            _crm.Add($"location {_crm.Id($"{unit}-{id}")} {unit} rule -inf: not_defined {id}");
+            // A score of 0 moves nothing, but tells the status to which floating IPs the check belongs.
+            string rule = Services.Watches(id, unit) ? $"-inf: not_defined {id}" : $"0: {id} eq 1";
+            _crm.Add($"location {_crm.Id($"{unit}-{id}")} {unit} rule {rule}");
         }
     }
 

@@ -107,10 +107,10 @@ public sealed class OwnServiceTests
     [InlineData("track_script { db }", "", "rule -2000: db eq 0", null)]
     [InlineData("", "track_interface { eth1 weight -20 }", "rule -2000: link-eth1 eq 0", null)]
     [InlineData("", "track_process { daemon }", "rule -2000: daemon eq 0", null)]
-    [InlineData("", "track_script { db }", null, "note: db: keepalived ignores its weight")]
-    [InlineData("", "track_file { flag }", null, "note: flag: keepalived ignores its weight")]
+    [InlineData("", "track_script { db }", "rule 0: db eq 1", "note: db: keepalived ignores its weight")]
+    [InlineData("", "track_file { flag }", "rule 0: flag eq 1", "note: flag: keepalived ignores its weight")]
     [InlineData("", "track_script { web }", "web meta service-of=both-addresses", "here its failure moves")]
-    public void SyncGroup_KeepsOrNamesEachWeightedCheck(string inGroup, string inInstance, string? line, string? note)
+    public void SyncGroup_KeepsOrNamesEachWeightedCheck(string inGroup, string inInstance, string line, string? note)
     {
         var plan = MigrateCommand.Plan([("keepalived.conf", $$"""
             vrrp_script db { script "pgrep mysqld"
@@ -129,8 +129,9 @@ public sealed class OwnServiceTests
             vrrp_instance b { interface eth0
               virtual_ipaddress { 192.0.2.21/24 } }
             """)], ["lb1=192.0.2.11", "lb2=192.0.2.12"], default);
-        Assert.Equal((line is not null, note is not null),
-            (plan.ClusterCrm.Contains(line ?? " rule "), plan.Advice.Contains(note ?? "ignores its weight")));
+        Assert.Contains(line, plan.ClusterCrm);
+        Assert.Equal((note is null, note is not null),
+            (plan.ClusterCrm.Contains("rule -2000"), plan.Advice.Contains(note ?? "ignores its weight")));
     }
 
     [Fact]
