@@ -38,6 +38,10 @@ public sealed class OwnServiceCheckTests
             new ServiceBudget(Files("vip", "") with { Published = published }).PlannedMove());
     }
 
+    [Fact]
+    public void MaintenanceFile_IsNotSaidToWatchTheService() => Assert.StartsWith("for ever",
+        Assert.Single(new ServiceBudget(Files("", "", "test ! -e /run/maintenance")).Failures()).Text);
+
     [Theory]
     [InlineData("127.0.0.1:53 192.0.2.12:53 127.0.0.1:953", "53")]
     [InlineData("0.0.0.0:80 127.0.0.1:9000 192.0.2.12:9000", "80")]

@@ -82,13 +82,16 @@ internal sealed class ServiceBudget(CheckedFiles f)
         }
         else
         {
-            var checks = _all.Where(static p => p is { Provider: "buoy", Type: "Check" }).ToList();
+            var checks = _all.Where(static p => p.IsCheck && !IsPreference(p)).ToList();
             yield return ("the service dies", checks.Max(CheckMs) is { } ms
                 ? $"{Seconds(ms + MoveMs)}: the floating IP moves when {Names(checks)} has failed"
                 : Tied.Max(MonitorMs) is { } every ? $"{Seconds(every)} until its next monitor, and its restart"
                 : "for ever: no check watches it, so the floating IP stays");
         }
     }
+
+    private static bool IsPreference(CibPrimitive check) => check.Meta(ServiceChecks.Mark) is { } mark
+        ? mark == ServiceChecks.None : check.Value("script") is { } script && UnmarkedChecks.AsksNoService(script);
 
     private static bool IsCloned(CibPrimitive p) =>
         p.Element.Ancestors().Any(static a => a.Name.LocalName is "clone" or "master");
