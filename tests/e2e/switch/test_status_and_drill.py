@@ -112,6 +112,7 @@ def test_drill(pair):
     assert time.monotonic() - began > 20
 
     # Its files are the same and its checks pass, so only a drill finds this fault.
+    first.shell("buoy crm --wait resource meta haproxy set local-variables SICK")
     second.write("/etc/default/buoy", "SICK=1\n")
     second.shell("systemctl restart buoy")
     status(first, 0, "")
