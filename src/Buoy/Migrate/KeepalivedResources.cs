@@ -156,7 +156,9 @@ internal sealed class KeepalivedResources
         }
 
         checks.ForEach(check => Rule(id, check));
-        Services.Add(id, tracked, hasNoData: noData is not null, hasBalancer: _checks.HaproxyChecks > before);
+        Services.Add(id, tracked, hasNoData: noData is not null, hasBalancer: _checks.HaproxyChecks > before,
+            trackers.SelectMany(static t => t.Inner).Where(static s => s.Name is "notify" or "notify_backup")
+                .Select(static s => s.Value));
         NameIgnored(id, ignored.FindAll(c => !checks.Exists(kept => kept.Id == c.Id)));
         Clamp(id, lead, priorities, checks.FindAll(static c => c.Weight != 0));
         if (routes.Length > 0)

@@ -7,7 +7,7 @@ namespace Buoy.Migrate;
 /// <param name="directory">Of keepalived.conf, where its scripts may lie too.</param>
 internal sealed partial class KeepalivedServiceChecks(string directory)
 {
-    private readonly List<(string Check, string Unit)> _watched = [];
+    private readonly List<(string Check, string Unit)> _watched = [], _onlyOnActive = [];
     private readonly List<string> _preferences = [];
 
     /// <summary>The value of <see cref="ServiceChecks.Mark"/> for each check that gets one.</summary>
@@ -19,17 +19,27 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
     /// <summary>What was decided, in whole lines.</summary>
     public string Decisions => string.Concat(_watched.Select(static w =>
         $"{w.Unit}: {w.Check} is the check of its service. When it fails, the floating IP moves to a node where it "
-        + "passes, whatever its weight.\n"));
+        + "passes, whatever its weight.\n").Concat(_onlyOnActive.Select(static w =>
+        $"{w.Unit}: a notify script stops the service on the standby, so only the weight of {w.Check} counts.\n")));
 
     public bool Watches(string check, string unit) => _watched.Contains((check, unit));
 
     /// <param name="unit">A floating IP, or a group of them.</param>
     /// <param name="hasBalancer">The built-in balancer serves it, in place of a check of HAProxy.</param>
-    public void Add(string unit, List<TrackedCheck> tracked, bool hasNoData, bool hasBalancer)
+    /// <param name="onBackup">The commands that a node runs when it becomes the standby.</param>
+    public void Add(
+        string unit, List<TrackedCheck> tracked, bool hasNoData, bool hasBalancer, IEnumerable<string> onBackup)
     {
         var others = tracked.FindAll(c => c.Script is { } script && UnmarkedChecks.AsksNoService(Body(script)));
         _preferences.AddRange(others.Where(static c => !UnmarkedChecks.AsksNoService(c.Script!))
             .Select(static c => c.Id));
+
+        // Such a check fails on a healthy standby. With a mark, no move by hand could go there.
+        List<string> stopped = [.. onBackup.SelectMany(StoppedServices)];
+        var onlyOnActive = tracked.Except(others).Where(c => c.Weight != 0
+            && stopped.Exists(name => TextOf(c).Contains(name, StringComparison.OrdinalIgnoreCase))).ToList();
+        _preferences.AddRange(onlyOnActive.Select(static c => c.Id));
+        _onlyOnActive.AddRange(onlyOnActive.Select(c => (c.Id, unit)).Distinct());
         if (!hasNoData)
         {
             return;
@@ -38,13 +48,21 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
         var candidates = tracked.Except(others).Where(static c => !c.IsReversed && (c.Script ?? c.Process) is not null)
             .ToList();
         var certain = candidates.FindAll(NamesService);
-        var chosen = certain.Count > 0 || hasBalancer ? certain : candidates;
+        var chosen = (certain.Count > 0 || hasBalancer ? certain : candidates).Except(onlyOnActive);
         _watched.AddRange(chosen.Select(c => (c.Id, unit)).Distinct());
     }
 
+    private string TextOf(TrackedCheck check) =>
+        check.Process ?? KeepalivedScripts.Text(check.Script ?? "", directory);
+
+    /// <summary>One script often serves all states, so its cases for the other states do not count.</summary>
+    private IEnumerable<string> StoppedServices(string command) =>
+        CaseOfAnotherState().Replace(KeepalivedScripts.Text(command, directory), "").Split('\n', ';', '&', '|')
+            .Where(static line => Stops().IsMatch(line)).Select(KnownServices.WithoutData).OfType<string>();
+
     private bool NamesService(TrackedCheck check)
     {
-        string text = check.Process ?? KeepalivedScripts.Text(check.Script!, directory);
+        string text = TextOf(check);
         return KnownServices.WithoutData($"{text}; {check.Id}") is not null || AsksThisNode().IsMatch(text);
     }
 
@@ -54,4 +72,10 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
 
     [GeneratedRegex(@"(\b(curl|wget|nc|ncat|dig|nslookup|host)\s|/dev/tcp/).*(localhost|127\.0\.0\.1|::1\b)")]
     private static partial Regex AsksThisNode();
+
+    [GeneratedRegex(@"(?ims)^\s*[""']?(master|fault|stop)[""']?\s*\).*?;;")]
+    private static partial Regex CaseOfAnotherState();
+
+    [GeneratedRegex(@"^(?!\s*(echo|logger|printf)\s).*(\s(stop|quit)(\s|$)|\b(pkill|killall) +(-(9|KILL|TERM) +)?\w)")]
+    private static partial Regex Stops();
 }

@@ -104,6 +104,29 @@ public sealed class OwnServiceTests
     }
 
     [Theory]
+    [InlineData("systemctl stop nginx", "none")]
+    [InlineData("case $3 in\nMASTER) nginx ;;\nBACKUP|FAULT) nginx -s quit ;;\nesac", "none")]
+    [InlineData("pkill -9 nginx", "none")]
+    [InlineData("case $3 in\nBACKUP) service nginx restart ;;\n'FAULT')\n  service nginx stop ;;\nesac", "one")]
+    [InlineData("systemctl stop squid; pkill -HUP nginx", "one")]
+    [InlineData("echo we do not stop nginx", "one")]
+    public void Check_OfAServiceThatTheStandbyStops_IsAPreference(string text, string mark)
+    {
+        string path = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(path, $"#!/bin/sh\n{text}\n");
+            var plan = Plan("killall -0 nginx\"\nweight \"2", "1", default, $"notify {path}");
+            Assert.Contains($"clone check-clone check meta service-of={mark}\n", plan.ClusterCrm);
+            Assert.Equal(mark == "none", plan.Advice.Contains("stops the service on the standby"));
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+    }
+
+    [Theory]
     [InlineData("track_script { db }", "", "rule -2000: db eq 0", null)]
     [InlineData("", "track_interface { eth1 weight -20 }", "rule -2000: link-eth1 eq 0", null)]
     [InlineData("", "track_process { daemon }", "rule -2000: daemon eq 0", null)]
