@@ -42,6 +42,9 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
         _onlyOnActive.AddRange(onlyOnActive.Select(c => (c.Id, unit)).Distinct());
         if (!hasNoData)
         {
+            // The status cannot read a script's file, and would take a healthy replica for a dead service.
+            _preferences.AddRange(tracked.Where(c => c.Weight != 0 && AsksForPrimary().IsMatch(TextOf(c)))
+                .Select(static c => c.Id));
             return;
         }
 
@@ -72,6 +75,10 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
 
     [GeneratedRegex(@"(\b(curl|wget|nc|ncat|dig|nslookup|host)\s|/dev/tcp/).*(localhost|127\.0\.0\.1|::1\b)")]
     private static partial Regex AsksThisNode();
+
+    /// <summary>The usual questions to Patroni, PostgreSQL and Redis.</summary>
+    [GeneratedRegex(@":\d+/(primary|master|leader|read-write)\b|pg_is_in_recovery|role:master")]
+    private static partial Regex AsksForPrimary();
 
     [GeneratedRegex(@"(?ims)^\s*[""']?(master|fault|stop)[""']?\s*\).*?;;")]
     private static partial Regex CaseOfAnotherState();

@@ -89,13 +89,16 @@ public sealed class OwnServiceTests
     [Theory]
     [InlineData("if [ -f /etc/nginx/down ]; then\n  echo \"nginx rests\" >&2\n  exit 1\nfi\n", "none")]
     [InlineData("[ -f /run/down ] && exit 1\nn=$(pgrep -c nginx)\n[ \"$n\" -gt 0 ]\n", "one")]
+    [InlineData("curl -sf http://127.0.0.1:8008/primary\n", "none")]
+    [InlineData("redis-cli info replication | grep -q role:master\n", "none")]
     public void Conversion_ReadsAScript_ToSeeWhatItChecks(string text, string mark)
     {
         string path = Path.GetTempFileName();
         try
         {
             File.WriteAllText(path, $"#!/bin/sh\n{text}");
-            Assert.Contains($"clone check-clone check meta service-of={mark}\n", Plan(path, "1", default).ClusterCrm);
+            Assert.Contains($"clone check-clone check meta service-of={mark}\n",
+                Plan($"{path}\"\nweight \"2", "1", default).ClusterCrm);
         }
         finally
         {
