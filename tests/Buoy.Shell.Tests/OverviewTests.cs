@@ -127,6 +127,17 @@ public sealed class OverviewTests
             $"{metrics}".Contains($$"""buoy_node_lacks{node="{{node}}",resource="ip",kind="service"} 1"""))));
     }
 
+    [Theory]
+    [InlineData("Stopped", true)]
+    [InlineData("Started", false)]
+    public void StoppedCheck_WatchesNoService(string role, bool isUnwatched)
+    {
+        var cib = WithOwnService("ip");
+        cib.Root.Descendants("clone").Single().Element("meta_attributes")!.Add(System.Xml.Linq.XElement.Parse(
+            $"""<nvpair id="t" name="target-role" value="{role}"/>"""));
+        Assert.Equal(isUnwatched, ServiceSummary.Of(Of(cib), []).Summary.Contains("no check watches the service"));
+    }
+
     [Fact]
     public void SecondAddress_ThatFollowsNoCheck_IsNamed()
     {

@@ -101,7 +101,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         string absent = string.Join(" and ", o.View.Nodes.Where(static n => !n.Online).Select(static n => n.Name));
         bool hasClients = active.Count > 0 && o.Clients.AreServed && !Lacks(o, active).Any();
         bool isUnknown = ips.Count > 0 && absent != "" && !hasClients && (!isServed || !o.Facts.Membership.Quorate);
-        string unwatched = configured.Primitives.All(static p => p.IsFloatingIp || p.Type == "Notify")
+        string unwatched = configured.Primitives.All(WatchesNothing)
             ? ", and no check watches the service, so Buoy cannot know whether it responds" : "";
         string summary = ips.Count == 0 ? "no floating IP is configured"
             : (active.Count == 0 ? "clients are not served"
@@ -151,6 +151,10 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
     private static IEnumerable<NodeLack> Lacks(ClusterOverview o, List<string> active) => NodeLack.All(o.Facts.Cib.Root)
         .Where(l => active.Contains(l.Node) && (l.Check is null || HasAddress(o, l))
             && l is { ServesNobody: true, Kind: not (NodeLack.Start or NodeLack.Restarts or NodeLack.Stalls) });
+
+    /// <summary>A stopped check keeps its last result, whatever the service does.</summary>
+    private static bool WatchesNothing(CibPrimitive p) =>
+        p.IsFloatingIp || p.Type == "Notify" || p is { IsCheck: true, IsDisabled: true };
 
     /// <summary>A node may be active for another floating IP than the one whose service it lacks.</summary>
     private static bool HasAddress(ClusterOverview o, NodeLack lack) =>
