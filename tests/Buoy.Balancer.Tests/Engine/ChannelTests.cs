@@ -246,7 +246,7 @@ public sealed class ChannelTests
         public IChannel? Accept(BindConfig bind, ISocketBelow below, ReadOnlySpan<byte> first) =>
             clients ? new RecordChannel(below, first) { Reading = reading } : null;
 
-        public IChannel? Connect(ServerConfig server, ISocketBelow below, string? name) =>
+        public IChannel? Connect(ServerConfig server, ISocketBelow below, string? name, bool isRetry) =>
             servers ? new RecordChannel(below, default) : null;
     }
 

@@ -85,5 +85,6 @@ internal interface IChannels
     /// <param name="server">The server.</param>
     /// <param name="below">Its socket.</param>
     /// <param name="name">The name that it is asked for (SNI); null = none.</param>
-    IChannel? Connect(ServerConfig server, ISocketBelow below, string? name);
+    /// <param name="isRetry">An attempt has failed, perhaps over the session that it resumed.</param>
+    IChannel? Connect(ServerConfig server, ISocketBelow below, string? name, bool isRetry = false);
 }

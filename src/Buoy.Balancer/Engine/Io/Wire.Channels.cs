@@ -50,8 +50,9 @@ internal sealed unsafe partial class Wire<TPoller>
         _shard.Plane.Channels is { } channels && Attach(c, channels.Accept(bind, new SocketBelow(this, c->Fd), first));
 
     /// <summary>Likewise a connection to a server.</summary>
-    public bool Connect(Link* s, ServerConfig server, string? name) => _shard.Plane.Channels is { } channels
-        && Attach(s, channels.Connect(server, new SocketBelow(this, s->Fd), name));
+    public bool Connect(Link* s, ServerConfig server, string? name, bool isRetry) =>
+        _shard.Plane.Channels is { } channels
+        && Attach(s, channels.Connect(server, new SocketBelow(this, s->Fd), name, isRetry));
 
     public ISocketBelow SocketOf(Link* link) => new SocketBelow(this, link->Fd);
 

@@ -484,8 +484,8 @@ internal sealed unsafe class ServerPath<TPoller>(
             }
 
             var server = _config.Servers[c->Server];
-            if (!_wire.Connect(
-                s, c->Has(StreamFlags.WebSocketRequest) ? server.ForWebSockets : server, _names.Note(c, s)))
+            server = c->Has(StreamFlags.WebSocketRequest) ? server.ForWebSockets : server;
+            if (!_wire.Connect(s, server, _names.Note(c, s), isRetry: c->Retries > 0))
             {
                 return Connected(s);
             }

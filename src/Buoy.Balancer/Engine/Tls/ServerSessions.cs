@@ -44,6 +44,18 @@ internal sealed class ServerSessions : IDisposable
         }
     }
 
+    /// <summary>Some servers abort a handshake that resumes. They would never leave a newer session.</summary>
+    public void Remove(Key key)
+    {
+        lock (_lock)
+        {
+            if (_sessions.Remove(key, out var session))
+            {
+                session.Dispose();
+            }
+        }
+    }
+
     public void Dispose() => Forget();
 
     private void Forget()

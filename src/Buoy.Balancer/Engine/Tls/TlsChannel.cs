@@ -105,6 +105,9 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     /// </summary>
     public Action<TlsSession>? Leave { get; init; }
 
+    /// <summary>Is called at the close if the connection has failed before the server's first bytes.</summary>
+    public Action? Rejected { get; init; }
+
     /// <inheritdoc/>
     public bool MaySplice => false;
 
@@ -281,6 +284,11 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     /// <inheritdoc/>
     public void Close()
     {
+        if (_isBroken && !_hasHeard)
+        {
+            Rejected?.Invoke();
+        }
+
         LeaveSession();
         SayGoodbye();
         _tls.Dispose();

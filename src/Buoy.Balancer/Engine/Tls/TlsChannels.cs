@@ -30,7 +30,7 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDispos
     }
 
     /// <inheritdoc/>
-    public IChannel? Connect(ServerConfig server, ISocketBelow below, string? name)
+    public IChannel? Connect(ServerConfig server, ISocketBelow below, string? name, bool isRetry = false)
     {
         if (server.Tls is not { IsOn: true, Context: { } context } tls)
         {
@@ -39,11 +39,12 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDispos
 
         var trays = _trays.Value!;
         var key = new ServerSessions.Key(server.Index, name, context);
-        using var earlier = tls.NoReuse ? null : _sessions.Find(key);
+        using var earlier = tls.NoReuse || isRetry ? null : _sessions.Find(key);
         var connection = TlsConnection.Connect(context, trays, name, name ?? tls.VerifyName, tls.TrafficWire, earlier);
         return new TlsChannel(connection, trays, below)
         {
             Leave = tls.NoReuse ? null : session => _sessions.Keep(key, session),
+            Rejected = earlier is null ? null : () => _sessions.Remove(key),
         };
     }
 
