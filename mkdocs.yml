@@ -12,6 +12,7 @@ nav:
   - README.md
   - Start:
       - docs/tutorial.md
+      - docs/web-site.md
       - docs/concepts.md
       - docs/comparison.md
       - docs/examples.md
@@ -42,37 +43,38 @@ nav:
       - docs/routed.md
       - docs/clouds.md
   - Balancer:
-      - docs/differences.md
+      - docs/reference/differences.md
       - docs/tls.md
       - docs/http3.md
       - docs/udp.md
-      - docs/extensions.md
+      - docs/reference/extensions.md
   - Reference:
-      - docs/reference.md
-      - docs/settings.md
-      - docs/ring.md
-      - docs/haproxy-keywords.md
-      - docs/limits.md
-      - docs/figures.md
+      - docs/reference/commands.md
+      - docs/reference/settings.md
+      - docs/reference/ring.md
+      - docs/reference/haproxy-keywords.md
+      - docs/reference/limits.md
+      - docs/reference/maturity.md
       - SECURITY.md
       - CHANGELOG.md
   - Development:
       - ARCHITECTURE.md
       - CONTRIBUTING.md
-      - docs/testing.md
-      - docs/lab.md
+      - docs/dev/testing.md
+      - docs/dev/lab.md
+      - docs/dev/figures.md
       - bench/README.md
-      - docs/design/address.md
-      - docs/design/balancer.md
-      - docs/design/cib.md
-      - docs/design/formats.md
-      - docs/design/cluster.md
-      - docs/design/fitness.md
-      - docs/design/fallbacks.md
-      - docs/design/pair.md
-      - docs/design/program.md
-      - docs/design/ring.md
-      - docs/design/routed.md
-      - docs/design/scheduler.md
-      - docs/design/splice.md
-      - docs/design/witness.md
+      - docs/dev/design/address.md
+      - docs/dev/design/balancer.md
+      - docs/dev/design/cib.md
+      - docs/dev/design/formats.md
+      - docs/dev/design/cluster.md
+      - docs/dev/design/fitness.md
+      - docs/dev/design/fallbacks.md
+      - docs/dev/design/pair.md
+      - docs/dev/design/program.md
+      - docs/dev/design/ring.md
+      - docs/dev/design/routed.md
+      - docs/dev/design/scheduler.md
+      - docs/dev/design/splice.md
+      - docs/dev/design/witness.md

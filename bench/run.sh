@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Benchmarks, each against the original in one interleaved run where that is installed (bench/README.md tells how to read them).
 #   run.sh [--workloads NAME,…] [--rounds N] [--seconds S] [--threads N] …   the balancer and HAProxy (which runs twice, for the noise)
-#   run.sh figures [NAME…]                                                    writes the tables of docs/figures.md
+#   run.sh figures [NAME…]                                                    writes the tables of docs/dev/figures.md
 #   run.sh outages | chart                                                    outages of booted pairs; beside the rivals
 #   run.sh site [--workloads NAME,…] [--rate N] …                             the same with logs, rules, TLS and gzip
 #   run.sh pair [--rounds N] [--only TEXT] …                                  a whole pair, and HAProxy with keepalived
 #   run.sh extensions [--rounds N] [--requests N]                             Lua, SPOE and FastCGI beside HAProxy 3.2
 #   run.sh http3 [--rounds N] [--same-libraries]                              HTTP/3 beside HAProxy 3.2
 #   run.sh udp [--rounds N] [--requests N]                                    udp-lb beside nginx's stream module
-#   run.sh table                                                              the same for the table in docs/figures.md
+#   run.sh table                                                              the same for the table in docs/dev/figures.md
 #   run.sh ring [--nodes 2,3,5] [--sizes 100,1000,8000,64000] [--seconds 3] [--rounds 3]   process groups and Corosync's
 #   run.sh ring-crash …                                                       from a crash to the new view
 #   run.sh ring-loaded …                                                      no view may change while all processors are busy

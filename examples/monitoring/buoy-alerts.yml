@@ -126,8 +126,8 @@ groups:
           summary: "A link of the ring is down on {{ $labels.instance }}"
           description: "The other links carry on. corosync-cfgtool -s shows which one it is."
       - alert: BuoyUnprotectedConnections
-        # Connections in HTTP mode are never protected, so they do not count.
-        expr: sum by (job, address) (max by (job, address, reason) (buoy_unprotected_connections{reason!="terminated"})) > 0.5 * max by (job, address) (buoy_open_connections) and max by (job, address) (buoy_open_connections) > 20
+        # Connections in HTTP mode are never protected, and the setting leaves some backends out. Those do not count.
+        expr: sum by (job, address) (max by (job, address, reason) (buoy_unprotected_connections{reason!~"terminated|not_kubernetes|address_matters"})) > 0.5 * max by (job, address) (buoy_open_connections) and max by (job, address) (buoy_open_connections) > 20
         for: 10m
         labels: {severity: info}
         annotations:

@@ -73,8 +73,9 @@ public static class BuiltInAgents
             },
             Flag("early_takeover", true, "Take over before the cluster has decided",
                 "When the active node has been out of contact for 300 ms (with a witness: 700 ms), the passive node "
-                    + "takes over while the cluster still waits for the token. Only checks and the built-in balancer "
-                    + "may be tied to the floating IP; the balancer then listens on the passive node too. "
+                    + "takes over while the cluster still waits for the token. Only checks, clones with "
+                    + "stateless=true and the built-in balancer may be tied to the floating IP; the balancer then "
+                    + "listens on the passive node too. "
                     + "\"buoy check\" reports both times.") with
             {
                 IsReloadable = true,
@@ -108,8 +109,8 @@ public static class BuiltInAgents
                     + "Commas separate pairs."),
             Time("drain_limit", "30min", "How long connections drain after a move",
                 "After a planned move, connections drain on the previous owner for at most this long. 0: the move "
-                    + "closes them. The default is for the built-in balancer; any other service drains "
-                    + "only where this is set. \"buoy drain\" lists and closes them.") with
+                    + "closes them. The default is for the built-in balancer and for clones with stateless=true; any "
+                    + "other service drains only where this is set. \"buoy drain\" lists and closes them.") with
             {
                 IsReloadable = true,
             },

@@ -20,7 +20,7 @@ public sealed record SchedulerOptions
 
 /// <summary>
 /// Decides where every resource shall run and in which role, and what is to be done for it, in which order. A pure
-/// function: the same CIB and time give the same transition. docs/design/scheduler.md tells how.
+/// function: the same CIB and time give the same transition. design/scheduler.md tells how.
 /// </summary>
 public static class Scheduler
 {

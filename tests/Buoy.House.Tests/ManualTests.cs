@@ -14,13 +14,16 @@ public sealed partial class ManualTests
 
     private const string NodeSetup = "../Buoy.Shell.Tests/NodeSetupTests.cs";
 
-    /// <summary>
-    /// Pages for developers and of measurements, and the one whose commands the area <c>kubernetes</c> runs.
-    /// </summary>
-    private static readonly string[] Exempt = ["testing", "lab", "figures", "limits", "kubernetes"];
+    /// <summary>The page of measurements, and the one whose commands the area <c>kubernetes</c> runs.</summary>
+    private static readonly string[] Exempt = ["reference/limits", "kubernetes"];
 
-    private static readonly string[] Pages = [.. Directory.GetFiles(Path.Combine(SharedData.Repository, "docs"), "*.md")
-        .Select(static f => Path.GetFileNameWithoutExtension(f)).Except(Exempt)];
+    private static readonly string Docs = Path.Combine(SharedData.Repository, "docs");
+
+    private static readonly string[] Pages =
+    [
+        .. Directory.GetFiles(Docs, "*.md").Concat(Directory.GetFiles(Path.Combine(Docs, "reference"), "*.md"))
+            .Select(static f => Path.ChangeExtension(Path.GetRelativePath(Docs, f), null)).Except(Exempt),
+    ];
 
     /// <summary>Commands that a test outside the lab runs: its file, and words of it that show this.</summary>
     private static readonly Dictionary<string, (string File, string Words)> Unrecorded = new()
@@ -82,12 +85,22 @@ public sealed partial class ManualTests
     [Fact]
     public void Pages_OfTheManual_AreNarrow()
     {
-        foreach (string page in Pages.Where(p => p != "reference"))
+        foreach (string page in Pages.Where(p => p != "reference/commands"))
         {
             string[] lines = File.ReadAllLines(Path.Combine(SharedData.Repository, "docs", page + ".md"));
             int wide = Array.FindIndex(lines, l => l.Length > 120 && l is not (['|', ..] or [' ', ' ', ' ', ..]));
             Assert.True(wide < 0, $"{page}.md:{wide + 1} has more than 120 columns");
         }
+    }
+
+    /// <summary>What is only looked up goes into docs/reference, and what contributors need into docs/dev.</summary>
+    [Fact]
+    public void Pages_ForOperators_AreShort()
+    {
+        static int Words(string file) =>
+            File.ReadAllText(file).Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length;
+        Assert.InRange(Directory.GetFiles(Docs, "*.md").Sum(Words), 1, 35_000);
+        Assert.InRange(Words(Path.Combine(SharedData.Repository, "README.md")), 1, 800);
     }
 
     [Theory]

@@ -8,11 +8,11 @@ using Buoy.Tests;
 
 namespace Buoy.House.Tests;
 
-/// <summary>docs/reference.md lists all that the program has. BUOY_REWRITE=reference writes its tables anew.</summary>
+/// <summary>commands.md lists all that the program has. BUOY_REWRITE=reference writes its tables anew.</summary>
 public sealed class ReferenceTests
 {
     private const BindingFlags Hidden = BindingFlags.Static | BindingFlags.NonPublic;
-    private static readonly string Page = Path.Combine(SharedData.Repository, "docs", "reference.md");
+    private static readonly string Page = Path.Combine(SharedData.Repository, "docs/reference/commands.md");
 
     [Fact]
     public void Tables_OfCommandsAgentsAndMetrics_AreThoseOfTheProgram()
@@ -35,13 +35,13 @@ public sealed class ReferenceTests
             File.WriteAllText(Page, wanted);
         }
 
-        Assert.True(wanted == File.ReadAllText(Page), "docs/reference.md is out of date: BUOY_REWRITE=reference");
+        Assert.True(wanted == File.ReadAllText(Page), "commands.md is out of date: BUOY_REWRITE=reference");
     }
 
     [Theory]
-    [InlineData("settings", "Environment", @"""(BUOY_[A-Z_]+)(?<!_FDS?)""", "`{0}`")]
-    [InlineData("reference", "Metrics", @"""(buoy_[a-z_]+)"",\s+[""M]", "`{0}`")]
-    [InlineData("reference", "Log messages", @"\[LoggerMessage\((?:EventId = )?(\d+)", "\n| {0} |")]
+    [InlineData("reference/settings", "Environment", @"""(BUOY_[A-Z_]+)(?<!_FDS?)""", "`{0}`")]
+    [InlineData("reference/commands", "Metrics", @"""(buoy_[a-z_]+)"",\s+[""M]", "`{0}`")]
+    [InlineData("reference/commands", "Log messages", @"\[LoggerMessage\((?:EventId = )?(\d+)", "\n| {0} |")]
     public void Names_InTheSources_AreListed(string page, string chapter, string pattern, string entry) => Lists(
         page, chapter,
         Directory.EnumerateFiles(Path.Combine(SharedData.Repository, "src"), "*.cs", SearchOption.AllDirectories)
@@ -50,14 +50,14 @@ public sealed class ReferenceTests
             .Select(m => string.Format(null, entry, m.Groups[1])));
 
     [Fact]
-    public void Events_OfAFloatingIP_AreListed() => Lists("reference", "Log messages",
+    public void Events_OfAFloatingIP_AreListed() => Lists("reference/commands", "Log messages",
         Enum.GetValues<Network.Floating.AddressNotice>().Select(Network.Floating.NoticeNames.Of)
             .Concat(Enum.GetValues<Network.Guard.GuardNotice>().Select(Network.Floating.NoticeNames.Of))
             .Select(name => $"`{name}`"));
 
     [Fact]
     public void ExitCodes_OfTheDaemonsAnswers_AreListed() =>
-        Lists("reference", "Exit codes",
+        Lists("reference/commands", "Exit codes",
             typeof(ControlStatus).GetFields().Select(f => $"\n| {f.GetRawConstantValue()} |"));
 
     private static void Lists(string page, string chapter, IEnumerable<string> entries)

@@ -48,7 +48,7 @@ public sealed class ReleasedTests
     [Fact]
     public void Keywords_OfTheRelease_AreStillTaken()
     {
-        var present = Taken(Path.Combine(SharedData.Repository, "docs", "haproxy-keywords.md"));
+        var present = Taken(Path.Combine(SharedData.Repository, "docs/reference/haproxy-keywords.md"));
         Assert.Empty(Releases.SelectMany(static r => Taken(Path.Combine(r, "haproxy-keywords.md"))).Except(present));
     }
 

@@ -18,7 +18,7 @@ public sealed class PackageTests
                 "usr/lib/systemd/system/buoy.service", "usr/lib/sysusers.d/buoy.conf", "usr/lib/tmpfiles.d/buoy.conf",
                 "usr/share/man/man8/crm_mon.8.gz", "usr/share/bash-completion/completions/buoy",
                 "usr/share/buoy/etc/haproxy/errors/503.http", "usr/share/buoy/etc/logrotate.d/corosync",
-                "usr/share/buoy/etc/default/haproxy", "usr/share/doc/buoy/docs/design/ring.md",
+                "usr/share/buoy/etc/default/haproxy", "usr/share/doc/buoy/docs/dev/design/ring.md",
                 "usr/share/doc/buoy/examples/haproxy.cfg"])
             {
                 Assert.Contains($"./{file}", all);

@@ -4,7 +4,7 @@ using Buoy.Membership.Totem;
 namespace Buoy.Simulation;
 
 /// <summary>
-/// The invariants of extended virtual synchrony over the histories of all nodes (E1 to E12 of docs/design/ring.md,
+/// The invariants of extended virtual synchrony over the histories of all nodes (E1 to E12 of design/ring.md,
 /// "Invariants"). Returns the violations.
 /// </summary>
 internal sealed class InvariantChecker

@@ -104,7 +104,7 @@ internal sealed partial class Simulation
     }
 
     /// <summary>
-    /// Some nodes reload other timers; the larger token holds until the next ring (docs/design/ring.md, "Reload").
+    /// Some nodes reload other timers; the larger token holds until the next ring (design/ring.md, "Reload").
     /// </summary>
     private void Reload()
     {

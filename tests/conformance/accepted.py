@@ -8,7 +8,7 @@ from typing import NamedTuple
 import tomllib
 
 DIFFERENCES = tomllib.loads(Path(__file__).with_suffix(".toml").read_text())["difference"]
-PAGE = Path(__file__).resolve().parents[2] / "docs/differences.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/reference/differences.md"
 MARK = "<!-- The rest of this page is printed by tests/conformance/accepted.py. -->\n"
 TOPICS = {"rules": "Details of rules and samples", "servers": "Details of servers and checks",
           "http": "Details of HTTP and time-outs", "process": "Details of listeners and the process",

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # run.sh [GROUP...]: compares $BUOY with HAProxy 3.2 cell by cell, on a loopback of its own. It needs root.
-# docs/testing.md, "Conformance tables", has the variables.
+# docs/dev/testing.md, "Conformance tables", has the variables.
 set -eu
 here=$(dirname "$(realpath "$0")")
 if [ "${APART:-}" != 1 ]; then

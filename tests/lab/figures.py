@@ -1,6 +1,6 @@
 """
-Runs benchmarks and writes their tables into docs/figures.md and README.md. All of them take about 45 minutes, and need
-root and a machine that does nothing else.
+Runs benchmarks and writes their tables into docs/dev/figures.md. All of them take about 45 minutes, and need root and a
+machine that does nothing else.
 """
 import argparse
 import os
@@ -12,7 +12,7 @@ from collections.abc import Iterable
 
 from .system import PROGRAM, REPOSITORY
 
-PAGES = REPOSITORY / "docs/figures.md", REPOSITORY / "README.md"
+PAGES = [REPOSITORY / "docs/dev/figures.md"]
 BLOCK = re.compile(r"(?s)(<!-- bench: (\S+) -->\n).*?(<!-- end -->)")
 # The arguments of bench/run.sh. The methods in figures.md describe these.
 BENCHMARKS = {

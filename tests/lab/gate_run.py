@@ -55,7 +55,8 @@ def _run(command: list[str]) -> tuple[int, str]:
 def main(words: Sequence[str]) -> int:
     parts = commands()
     parser = argparse.ArgumentParser("./buoy test --release", description=__doc__, allow_abbrev=False, epilog=(
-        f"Exit status {FAULT}: a test has failed. {NO_VERDICT}: the lab could not be prepared. See docs/testing.md."))
+        f"Exit status {FAULT}: a test has failed. {NO_VERDICT}: the lab could not be prepared. "
+        "See docs/dev/testing.md."))
     parser.add_argument("part", nargs="?", choices=list(parts), help="only this part; it gets all further arguments")
     options, others = parser.parse_known_args(words)
     overrides = [name for name in os.environ if name.startswith(("BUOY", "PYTEST_")) and name not in HARMLESS]

@@ -32,7 +32,7 @@ OF_THE_SOURCE: dict[str, Hunter] = {
 def main(words: Sequence[str]) -> int:
     hunters = OF_THE_PROGRAM | ({} if "BUOY" in os.environ else OF_THE_SOURCE)
     parser = argparse.ArgumentParser("./buoy test --hunt", description=__doc__,
-                                     epilog="BUOY names another program, such as a release. See docs/testing.md.")
+                                     epilog="BUOY names another program, such as a release. See docs/dev/testing.md.")
     parser.add_argument("minutes", type=float, help="nothing begins after that time")
     parser.add_argument("--only", action="append", choices=list(hunters), help="without it, all take turns")
     options = parser.parse_args(words)

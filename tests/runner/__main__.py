@@ -31,7 +31,7 @@ areas (their packages: .ci/run --long):
   explore   drawn situations, judged by what clients get; see
             --area explore --help
 
-The lab's areas take --list, --filter NAME and --jobs N (docs/lab.md):
+The lab's areas take --list, --filter NAME and --jobs N (docs/dev/lab.md):
   network   connection protection behind NAT, narrow links and firewalls
   routed    floating IPs behind BGP routers and at a cloud provider
   failover  moves, crashes, drains and rolling upgrades under load, with figures

@@ -17,7 +17,7 @@ public enum KeywordStatus
 }
 
 /// <summary>
-/// Every keyword of the configuration manuals (up to 3.4) by section; docs/haproxy-keywords.md is printed from it.
+/// Every keyword of the configuration manuals (up to 3.4) by section; haproxy-keywords.md is printed from it.
 /// </summary>
 public static class Keywords
 {

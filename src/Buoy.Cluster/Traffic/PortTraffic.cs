@@ -5,7 +5,7 @@ using Buoy.Replication;
 namespace Buoy.Cluster.Traffic;
 
 /// <summary>
-/// Judges from real clients whether one port of a floating IP is served. Pure. docs/design/fitness.md gives the
+/// Judges from real clients whether one port of a floating IP is served. Pure. design/fitness.md gives the
 /// reason for each rule.
 /// </summary>
 /// <param name="regulars">The clients that the previous active node knew.</param>

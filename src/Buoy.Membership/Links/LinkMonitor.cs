@@ -1,7 +1,7 @@
 namespace Buoy.Membership.Links;
 
 /// <summary>
-/// Which links to which peers work, and which of them a datagram takes (docs/design/ring.md, "Links";
+/// Which links to which peers work, and which of them a datagram takes (design/ring.md, "Links";
 /// knet_* and link_mode of corosync.conf(5)). A pure state machine: events with the time in, effects out.
 /// <code>
 ///          pong_count responses in a row

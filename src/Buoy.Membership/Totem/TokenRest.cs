@@ -1,7 +1,7 @@
 namespace Buoy.Membership.Totem;
 
 /// <summary>
-/// When the representative of one ring keeps the token, and when a member must request it (docs/design/ring.md, "The
+/// When the representative of one ring keeps the token, and when a member must request it (design/ring.md, "The
 /// token"). A member requests it whenever it cannot tell that the token will come by itself.
 /// </summary>
 internal sealed class TokenRest

@@ -1,7 +1,7 @@
 namespace Buoy.Membership.Totem;
 
 /// <content>
-/// Probes, own lateness, and silence as an accusation (docs/design/ring.md, "Silence"). Safety does not rest on fail
+/// Probes, own lateness, and silence as an accusation (design/ring.md, "Silence"). Safety does not rest on fail
 /// sets being right: the original may accuse anybody whose timer happened to expire. What the rule changes is when: a
 /// node that nobody heard for token is accused on entering Gather, instead of consensus ms later.
 /// </content>
@@ -323,7 +323,7 @@ public sealed partial class TotemCore
         NodeSet.Of(_peers.Where(p => now - p.Value.LastHeard < PatienceWith(p.Value)).Select(p => p.Key));
 
     /// <summary>
-    /// Adds to the fail set everybody who was silent for token (docs/design/ring.md, "Silence"), whom no one else who
+    /// Adds to the fail set everybody who was silent for token (design/ring.md, "Silence"), whom no one else who
     /// was asked heard; all at once. True: the set grew. Arms the Silence timer for the next moment to look.
     /// </summary>
     private bool AccuseTheSilent(long now)

@@ -1,6 +1,6 @@
 namespace Buoy.Membership.Totem;
 
-/// <content>Gather and Commit: Joins, consensus, the commit token (docs/design/ring.md, "Gather and Commit").</content>
+/// <content>Gather and Commit: Joins, consensus, the commit token (design/ring.md, "Gather and Commit").</content>
 public sealed partial class TotemCore
 {
     private NodeSet _myProcSet = NodeSet.Empty;

@@ -1,7 +1,7 @@
 namespace Buoy.Membership.Totem;
 
 /// <content>
-/// The token, ordering, delivery, flow control, retransmission, hold (docs/design/ring.md, "The token").
+/// The token, ordering, delivery, flow control, retransmission, hold (design/ring.md, "The token").
 /// </content>
 public sealed partial class TotemCore
 {
@@ -198,7 +198,7 @@ public sealed partial class TotemCore
         _behindToken.Clear();
     }
 
-    /// <summary>Units that may be sent in this visit of the token (docs/design/ring.md, "Flow control").</summary>
+    /// <summary>Units that may be sent in this visit of the token (design/ring.md, "Flow control").</summary>
     private long Allowance(uint fcc, uint waiting, long total)
     {
         long window = Math.Max(0, _parameters.Window - fcc);

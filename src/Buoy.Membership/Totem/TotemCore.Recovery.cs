@@ -1,6 +1,6 @@
 namespace Buoy.Membership.Totem;
 
-/// <content>Recovery and installation: extended virtual synchrony (docs/design/ring.md, "Recovery").</content>
+/// <content>Recovery and installation: extended virtual synchrony (design/ring.md, "Recovery").</content>
 public sealed partial class TotemCore
 {
     private NodeSet _myTransMemb = NodeSet.Empty;

@@ -16,7 +16,7 @@ namespace Buoy.Network.Guard;
 /// The rules, with what carries them here: <see cref="MembersChanged"/> (1); the lease (2) and what it is worth after a
 /// sleep (8) in AddressGuard.Holding.cs; probes (3), answers (4), rivals (5) and activation (6) in
 /// AddressGuard.Probing.cs; announcements of others (7) in Holding. That nothing is proven about a segment which both
-/// cannot reach (9) is for quorum and fencing. docs/design/address.md has the whole.
+/// cannot reach (9) is for quorum and fencing. design/address.md has the whole.
 /// </summary>
 /// <remarks>
 /// The core's own clock checks cannot see a freeze between a check and the call that follows it. Both calls that make

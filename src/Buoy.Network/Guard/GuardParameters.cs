@@ -2,7 +2,7 @@ using Buoy.Network.Floating;
 
 namespace Buoy.Network.Guard;
 
-/// <summary>The guard's times, all in ms. The defaults are measured ones; docs/design/address.md has the
+/// <summary>The guard's times, all in ms. The defaults are measured ones; design/address.md has the
 /// reasons.</summary>
 public sealed record GuardParameters
 {

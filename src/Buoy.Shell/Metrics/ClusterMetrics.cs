@@ -62,7 +62,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             "node"),
         NodeLacks = Gauge("buoy_node_lacks",
             "1 for each thing that a node lacks for serving: gateway, segment, loss, port, route, servers, "
-                + "descriptors, restarts, clients, disk, quic, service or start.",
+                + "descriptors, restarts, stalls, clients, disk, quic, service or start.",
             "node", "resource", "kind"),
         PortServed = Gauge("buoy_clients_served",
             "Whether real clients were served at a port in the last ten seconds.", "address", "port", "node"),

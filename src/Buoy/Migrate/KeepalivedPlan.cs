@@ -78,7 +78,8 @@ internal sealed class KeepalivedPlan : IMigrationPlan
             + "the virtual one pass must learn both nodes'",
         "preempt_delay" => "the floating IP returns as soon as its node is ready, in a planned move",
         "vrrp_strict" or "no_accept" => "no firewall rule drops packets to the floating IP",
-        "MISC_CHECK" or "SMTP_CHECK" or "DNS_CHECK" => "the balancer has checks of its own (docs/haproxy-keywords.md)",
+        "MISC_CHECK" or "SMTP_CHECK" or "DNS_CHECK" =>
+            "the balancer has checks of its own (docs/reference/haproxy-keywords.md)",
         _ when KeepalivedSettings.IsMail(keyword) => "an alert can send mail: crm configure alert ID \"PATH\"",
         _ => "nothing here does that",
     };

@@ -9,14 +9,14 @@ using Buoy.Tests;
 namespace Buoy.Balancer.Tests.Configuration;
 
 /// <summary>
-/// The tables of keywords: printed to docs/haproxy-keywords.md, and complete as the original knows them.
+/// The tables of keywords: printed to docs/reference/haproxy-keywords.md, and complete as the original knows them.
 /// </summary>
 public sealed class KeywordTests
 {
     [Fact]
     public void Document_OfKeywords_IsPrintedFromTheTables()
     {
-        string path = Path.Combine(SharedData.Repository, "docs", "haproxy-keywords.md");
+        string path = Path.Combine(SharedData.Repository, "docs/reference/haproxy-keywords.md");
         string text = Print();
         if (Environment.GetEnvironmentVariable("BUOY_REWRITE") == "1")
         {
@@ -109,8 +109,8 @@ public sealed class KeywordTests
               count for `zero-warning` or `-dW`, so the file still starts.
             - **Refused** ones cause an alert that they are not supported yet.
 
-            A ✓ marks a keyword with [a probe](testing.md#probes), which tries what HAProxy's manual says of it on both
-            programs. An unmarked keyword may lack a detail of that manual, so test it. For options of `bind` and
+            A ✓ marks a keyword with [a probe](../dev/testing.md#probes), which tries what HAProxy's manual says of it
+            on both programs. An unmarked keyword may lack a detail of that manual, so test it. For options of `bind` and
             `server`, the mark covers frontends and backends. `buoy migrate` names a file's keywords without a probe.
 
             """.ReplaceLineEndings("\n"));

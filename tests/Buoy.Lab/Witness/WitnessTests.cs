@@ -162,7 +162,7 @@ public sealed class WitnessTests
 
     /// <summary>
     /// No request fails unless the active node does. Then the bound is what <c>buoy check</c> gives for this token,
-    /// and a token more when the nodes were cut apart before (docs/design/witness.md).
+    /// and a token more when the nodes were cut apart before (design/witness.md).
     /// </summary>
     private static int LongestOutageMs(string fault, string active, bool cut) => fault.Split(' ') switch
     {

@@ -6,7 +6,7 @@ namespace Buoy.Scheduler.Tests.Rules;
 
 /// <summary>
 /// One small cluster for each rule of the scheduler, and what the original makes of it. A file is a chapter of
-/// docs/design/scheduler.md; a case is a title after <c>==</c>, the cluster (<see cref="SmallCluster"/>), and after
+/// design/scheduler.md; a case is a title after <c>==</c>, the cluster (<see cref="SmallCluster"/>), and after
 /// <c>--</c> the plan: the lines of the transition summary, then each action with those it waits for. <c>show
 /// scores</c> and <c>show status</c> among the cluster's lines ask for those too; <c>show report</c> is all that
 /// crm_simulate prints instead. <c>since 3.0</c>: what Debian's older release decides otherwise. <c>until 2.1</c>:
@@ -38,7 +38,7 @@ public sealed class RuleTests
     [Fact]
     public void Files_AreChaptersOfTheDesign()
     {
-        string design = Path.Combine(Buoy.Tests.SharedData.Repository, "docs", "design", "scheduler.md");
+        string design = Path.Combine(Buoy.Tests.SharedData.Repository, "docs/dev/design/scheduler.md");
         string[] chapters = [.. File.ReadLines(design).Where(l => l.StartsWith('#'))
             .Select(l => l.TrimStart('#').Trim().ToLowerInvariant().Replace(' ', '-'))];
         Assert.Empty(Files().Select(f => Path.GetFileNameWithoutExtension(f)).Except(chapters));

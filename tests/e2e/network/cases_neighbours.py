@@ -164,7 +164,7 @@ def filter_changed(change: Change, displaces: bool, kinds: tuple[str, ...], lab:
     """Somebody changes the hooks below open connections.
 
     A change that displaces our tcx programs is repaired within a second. A packet that comes meanwhile resets its
-    connection (docs/design/splice.md, "Limits"). Both ends must hear of that, and idle connections must live.
+    connection (design/splice.md, "Limits"). Both ends must hear of that, and idle connections must live.
     """
     if not filters.has_tcx():
         pytest.skip("the kernel has no tcx")

@@ -1,4 +1,4 @@
-"""Checks cib.pml with spin. docs/design/cib.md explains the rules."""
+"""Checks cib.pml with spin. design/cib.md explains the rules."""
 import re
 from pathlib import Path
 

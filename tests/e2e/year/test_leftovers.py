@@ -4,7 +4,6 @@ import functools
 import pytest
 
 from lab.container import DEBIAN_12, DEBIAN_13, packages
-from lab.manual import images
 from lab.manual.site import FLOATING, IDLE, INSTALL, on, wait
 from lab.stack import AUTHKEY, COROSYNC_CONF, HAPROXY_CFG, corosync_conf, release
 from lab.system import require
@@ -23,7 +22,7 @@ RELEASE = "f1068cb9"
 
 def on_debian(*suites):
     return pytest.mark.parametrize("suite", [
-        pytest.param(s, marks=pytest.mark.prepare(call=functools.partial(images.for_a_year, s))) for s in suites])
+        pytest.param(s, marks=pytest.mark.prepare(call=functools.partial(Pair.prepare, s))) for s in suites])
 
 
 @on_debian(DEBIAN_12, DEBIAN_13)

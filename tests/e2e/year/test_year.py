@@ -1,4 +1,4 @@
-"""Each way into Buoy is followed by the same ordinary year, under traffic. docs/lab.md describes it."""
+"""Each way into Buoy is followed by the same ordinary year, under traffic. docs/dev/lab.md describes it."""
 import functools
 import os
 import random
@@ -6,7 +6,6 @@ import random
 import pytest
 
 from lab.known import Broken
-from lab.manual import images
 from lab.stack import RELEASES, release, runtime
 from lab.system import Failure
 from lab.year import steps
@@ -15,7 +14,7 @@ from lab.year.ways import WAYS
 
 
 def prepare(name):
-    images.for_a_year(WAYS[name].suite)
+    Pair.prepare(WAYS[name].suite)
     if name == "last-release":
         release(RELEASES[-1])
 

@@ -135,7 +135,7 @@ class Search:
 
 def main(words: Sequence[str]) -> int:
     parser = argparse.ArgumentParser("./buoy test --area explore", description=__doc__,
-                                     epilog="BUOY names the program (default: out/buoy). See docs/lab.md.")
+                                     epilog="BUOY names the program (default: out/buoy). See docs/dev/lab.md.")
     parser.add_argument("--minutes", type=float, default=10, help="no run begins after that time (default: 10)")
     parser.add_argument("--jobs", type=int, default=8, help="runs side by side (default: 8)")
     parser.add_argument("--from", type=int, dest="first", metavar="SEED", help="the first seed (default: any)")

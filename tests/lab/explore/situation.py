@@ -44,7 +44,7 @@ Pair = tuple[str, str]
 
 @dataclass(frozen=True)
 class Situation:
-    """docs/lab.md describes the values."""
+    """docs/dev/lab.md describes the values."""
     steps: str = ""
     network: str = "one"
     addressing: str = "ipv4"

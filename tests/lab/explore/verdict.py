@@ -1,4 +1,4 @@
-"""Runs a situation, and judges it without a table of expectations. docs/lab.md has the verdicts."""
+"""Runs a situation, and judges it without a table of expectations. docs/dev/lab.md has the verdicts."""
 import re
 import threading
 import time

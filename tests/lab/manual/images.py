@@ -44,3 +44,8 @@ def for_a_year(suite: str) -> Path:
     """apt can install the services and the programs that Buoy replaces, and reinstall libc6 and systemd."""
     return _offering("haproxy nginx keepalived corosync pacemaker pacemaker-cli-utils crmsh pcs", "psmisc openssl", "",
                      suite, kept="libc6 systemd")
+
+
+def socat(suite: str) -> Path:
+    """Only its files, to lie on top of another image."""
+    return layer(CACHE / f"socat-{suite}", "cd /tmp; apt-get download socat; dpkg -x socat_*.deb /", suite=suite)

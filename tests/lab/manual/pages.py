@@ -6,7 +6,7 @@ from ..machine import Machine
 from ..system import REPOSITORY, Failure, until
 from .site import on
 
-PAGES = "recover", "maintenance", "upgrade", "own-service"
+PAGES = "recover", "maintenance", "upgrade", "own-service", "web-site"
 STATUS = "buoy status"
 
 

@@ -27,7 +27,7 @@ class Runner(enum.Enum):
 
 @dataclass(frozen=True)
 class Promise:
-    """`outage`: the seconds for which requests may fail. `keeps`: "all" connections, the "protected" ones, or "none"."""
+    """`outage`: for how many seconds requests may fail. `keeps`: "all" connections, "protected" ones, or "none"."""
     outage: float = 0
     keeps: str = "all"
 
@@ -62,11 +62,17 @@ class Pair(Site):
         self.files: dict[str, str] = {}
 
     @staticmethod
+    def prepare(suite: str) -> None:
+        """Fetches the machines' packages, so it must run outside a sandbox."""
+        images.for_a_year(suite)
+        images.socat(suite)
+
+    @staticmethod
     def built(package: str) -> Path:
         return next(packages().glob(f"{package}_*.deb"))
 
     def machine(self, number: int, layers: Sequence[Path] = (), bpf: bool = True) -> Container:
-        node = super().machine(number, layers, bpf)
+        node = super().machine(number, [images.socat(self.suite), *layers], bpf)
         node.write("/etc/systemd/system.conf.d/machine.conf", "[Manager]\nDefaultEnvironment="
                    f"BUOY_POLLER={self.way.poller} DOTNET_PROCESSOR_COUNT={self.way.threads}\n")
         # The image has nginx's common files, which enable its unit.
@@ -95,12 +101,17 @@ class Pair(Site):
         is_release = sh(f"dpkg-deb -f {source} Version").strip() != version.partition("+")[0]
         self.deb = source if is_release else WORK / source.name
         if not is_release:
-            sh(f"""cd {WORK}; dpkg-deb -R {source} newer; sed -i 's/^Version: .*/Version: {version}+1/' newer/DEBIAN/control
+            sh(f"""cd {WORK}; dpkg-deb -R {source} newer
+                sed -i 's/^Version: .*/Version: {version}+1/' newer/DEBIAN/control
                 dpkg-deb --root-owner-group -Znone -b newer {self.deb}; rm -r newer""")
 
     def roles(self) -> tuple[Container, Container]:
         """The active node and the passive one."""
-        active, = require(30, lambda: self.owners() if len(self.owners()) == 1 else None, "one node has the floating IP")
+        def only_owner() -> Container | None:
+            owners = self.owners()
+            return owners[0] if len(owners) == 1 else None
+
+        active = require(30, only_owner, "one node has the floating IP")
         return active, next(node for node in self.nodes if node is not active)
 
     def await_ready(self, seconds: float = 60) -> None:

@@ -5,12 +5,12 @@ import re
 from ..container import DEBIAN_12, packages
 from ..manual.pages import await_status, blocks, follow
 from ..manual.site import EXAMPLE, FLOATING, IDLE, INSTALL, SERVERS, UNPACK, invite, on, wait
-from ..stack import AUTHKEY, COROSYNC_CONF, HAPROXY_CFG, RELEASES, corosync_conf, release
-from ..system import REPOSITORY, certificate, require
+from ..stack import AUTHKEY, COROSYNC_CONF, HAPROXY_CFG, RELEASES, corosync_conf, release, statistics
+from ..system import REPOSITORY, Failure, certificate, require
 from . import steps
 from .pair import Pair, Runner, Way
 
-BOTH_ONLINE, PEM = "crm_mon -1 | grep 'Online: . lb1 lb2 ]'", "/etc/haproxy/certs/site.pem"
+BOTH_ONLINE = "crm_mon -1 | grep 'Online: . lb1 lb2 ]'"
 INIT_SCRIPT = "/etc/init.d/haproxy reload"
 PROXY = """global
   log /dev/log local0
@@ -32,16 +32,8 @@ listen web
   bind :8080
   server a {SERVERS[1]}:8080 check
 """
-SITE = PROXY + f"""frontend site
-  mode http
-  option httplog
-  option forwardfor
-  bind :8080
-  bind :8444 ssl crt {PEM} alpn h2,http/1.1
-  default_backend web
-backend web
-  mode http
-""" + "".join(f"  server web{number} {address}:8080 check\n" for number, address in enumerate(SERVERS, 1))
+# The lab's client has its own ports.
+LAB_BINDS = "  bind :8080\n  bind :8444 ssl crt /etc/haproxy/site.pem\n"
 NGINX = f"server {{ listen 8080; location / {{ proxy_pass http://{SERVERS[0]}:8080; proxy_buffering off; }} }}\n"
 KEEPALIVED = """vrrp_script alive {{
     script "/usr/bin/killall -0 haproxy"
@@ -83,12 +75,27 @@ def example(pair: Pair) -> None:
 
 def web_site(pair: Pair) -> None:
     first, second = pair.nodes
-    on(pair.nodes, INSTALL)
-    invite(first, f"buoy init --address {FLOATING}", second)
+    install, (init,) = blocks("Make the pair")
+    certify, lines, apply = blocks("Add the site")
+    (standby, online), = blocks("Try a failover")
+    (drain,), (ready,) = blocks("Take a server out for a deployment")
+    on(pair.nodes, *install)
+    invite(first, init, second)
     await_status(first)
-    first.write(PEM, certificate("site"), 0o600)
-    first.write(HAPROXY_CFG, SITE)
+    key, mark, chain = certificate("site").partition("-----BEGIN CERTIFICATE")
+    first.write("/root/privkey.pem", key)
+    first.write("/root/fullchain.pem", mark + chain)
+    first.write(HAPROXY_CFG, text := "".join(f"{line}\n" for line in lines))
+    follow(first, [*certify, *apply])
+    if pair.client.run("curl", "-skLm5", "--noproxy", "*", "-w%{http_code} %{scheme}", FLOATING).lower() != "200 https":
+        raise Failure("the tutorial's site does not respond")
+    first.write(HAPROXY_CFG, text.replace("frontend https\n", "frontend https\n" + LAB_BINDS))
     on(first, "buoy apply")
+    with pair.clients("deployment", steps.UNNOTICED):
+        on(first, drain, standby)
+        require(10, lambda: statistics(second)["web", "web1"]["status"] == "DRAIN", "the state has followed")
+        on(second, ready, online)
+        require(10, lambda: statistics(second)["web", "web1"]["status"] == "UP", "the server is back")
 
 
 def own_nginx(pair: Pair) -> None:

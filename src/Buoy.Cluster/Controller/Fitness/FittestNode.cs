@@ -6,7 +6,7 @@ namespace Buoy.Cluster.Controller.Fitness;
 
 /// <summary>
 /// Scores that move a floating IP from a node that serves nobody to one that serves some. Where all nodes lack the
-/// same, the address stays. docs/design/fitness.md has the rules.
+/// same, the address stays. design/fitness.md has the rules.
 /// </summary>
 internal static class FittestNode
 {

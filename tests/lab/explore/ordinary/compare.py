@@ -7,7 +7,7 @@ from .plan import Plan
 from .run import Record
 
 ASPECTS = ("status", "rule", "map", "server", "certificate", "source", "runs")
-# The intended differences. docs/lab.md has the same list.
+# The intended differences. docs/dev/lab.md has the same list.
 STATE_FOLLOWS = "runtime state follows the floating IP"
 CONNECTION_STAYS = "a connection that outlives a move or a crash keeps its certificate, and in TCP its rule and server"
 PROTECTED = "servers see the floating IP if they are Kubernetes API servers, or if the last release made the cluster"
