@@ -19,14 +19,12 @@ public sealed partial class AddressHost
     private readonly NeighbourCheck _neighbours = new();
     private readonly OutageWatch _outage = new();
     private readonly Forwarder _forwarder;
+    private readonly LocalRoute _local;
     private readonly TurnTimer _timer;
     private readonly Action _decide;
     private Parts? _parts;
     private Action<string?>? _started;
-    private bool _isTurning, _isOpen, _isLocal, _isWatching, _ownsSpliced, _isStopping, _wasActive, _awaitsRepair;
-
-    /// <summary>The node has lost quorum, and only a local route keeps the address for its connections.</summary>
-    private bool _isUnlisted;
+    private bool _isTurning, _isOpen, _isWatching, _ownsSpliced, _isStopping, _wasActive, _awaitsRepair;
     private long _closingUntil, _decidedAt;
     private int _leaseAtOpen;
     private (string What, string Error) _lastError;
@@ -35,7 +33,7 @@ public sealed partial class AddressHost
     {
         (_node, Resource, Name) = (node, resource, AddressStatus.NameOf(resource));
         _legacy = new LegacyHandover(node.Node, AllFlows, Say);
-        (Clients, _forwarder, _timer) = (new(this, node), new(this, node), new(node, Turn));
+        (Clients, _forwarder, _local, _timer) = (new(this, node), new(this, node), new(this), new(node, Turn));
         _decide = () => Decide(_parts!);
     }
 
@@ -193,8 +191,8 @@ public sealed partial class AddressHost
     public void Abandon()
     {
         _parts?.Kernel.Dispose();
-        (_parts, _forwarder.Plan, _isOpen, _isLocal, _isWatching) = (null, null, false, false, false);
-        _isUnlisted = false;
+        (_parts, _forwarder.Plan, _isOpen, _isWatching) = (null, null, false, false);
+        _local.Forget();
     }
 
     /// <summary>A packet about the address, a daemon's response, or a change of the interface.</summary>
@@ -244,7 +242,7 @@ public sealed partial class AddressHost
         Try("repair", () =>
         {
             p.Kernel.Forward(_forwarder.Plan);
-            if (_isLocal && p.Kernel.IsUsable)
+            if (_local.IsSet && p.Kernel.IsUsable)
             {
                 p.Kernel.SetLocal(true);
             }
@@ -326,7 +324,7 @@ public sealed partial class AddressHost
         var role = p.Machine.Role;
         var effects = p.Machine.Handle(_events.TryDequeue(out var e) ? e : Again, Facts(p), Now);
         _closingUntil = effects.Count > 0 && effects.Contains(new EndService(true)) && _isOpen
-            && (_isLocal || role == AddressRole.Active) ? Now + AddressTimes.ClosingMs : _closingUntil;
+            && (_local.IsSet || role == AddressRole.Active) ? Now + AddressTimes.ClosingMs : _closingUntil;
 
         // Route and forwarding come first: the guard's next step makes packets arrive that need them.
         // The probes of a barred node would only end the active node's long lease.
@@ -415,30 +413,8 @@ public sealed partial class AddressHost
 
     private void Route(Parts p)
     {
-        // Scripts find the active node by "ip address". So the address stays off the interface until the cluster has
-        // started it here again, or this node answers for it.
-        bool wasUnlisted = _isUnlisted;
-        bool isSilentOffer = _isOpen && p.Machine.IsOffering && p.Guard.State != GuardState.Held;
-        _isUnlisted = isSilentOffer && (wasUnlisted || p.Machine.AwaitsQuorum);
-        if (wasUnlisted && !_isUnlisted && p.Machine.Role == AddressRole.Active)
-        {
-            Try("address", () => p.Kernel.SetAddress(true));
-        }
-
-        bool isLocal = _isOpen && (p.Machine.Drains || _isUnlisted
-            || (p.Machine.Role == AddressRole.Active ? SharesInterface : Now < _closingUntil));
-        if (isLocal != _isLocal)
-        {
-            _isLocal = isLocal;
-            Try("local route", () => p.Kernel.SetLocal(isLocal));
-        }
-
-        if (_isUnlisted && !wasUnlisted)
-        {
-            Try("address", () => p.Kernel.SetAddress(false));
-        }
-
-        _forwarder.Route(p.Machine, p.Kernel, isLocal);
+        _local.Update(p.Machine, p.Guard.State, p.Kernel, isClosing: Now < _closingUntil);
+        _forwarder.Route(p.Machine, p.Kernel, _local.IsSet);
     }
 
     private void Carry(Parts p, AddressEffect effect)
@@ -484,7 +460,7 @@ public sealed partial class AddressHost
     private void Settle(Parts p)
     {
         Try("announcement", () => p.Announcing.Look(p.Machine, p.Guard.IsOwn, _peers, Now));
-        if (_isOpen && !_isLocal && !_isWatching && p.Guard.State is GuardState.Free or GuardState.Gone
+        if (_isOpen && !_local.IsSet && !_isWatching && p.Guard.State is GuardState.Free or GuardState.Gone
             && p.Machine is { Role: AddressRole.Passive, Drains: false, IsPrepared: false })
         {
             Close(p);
@@ -526,7 +502,8 @@ public sealed partial class AddressHost
     {
         if (_isOpen)
         {
-            (_isOpen, _isLocal, _forwarder.Plan) = (false, false, null);
+            (_isOpen, _forwarder.Plan) = (false, null);
+            _local.Forget();
             Try("rules", p.Kernel.Close);
         }
     }
@@ -534,7 +511,7 @@ public sealed partial class AddressHost
     private void Rearm(Parts p)
     {
         var m = p.Machine;
-        bool isBusy = (_forwarder.Plan is { } plan && (!plan.IsShared || _isLocal || !_node.Beats))
+        bool isBusy = (_forwarder.Plan is { } plan && (!plan.IsShared || _local.IsSet || !_node.Beats))
             || _neighbours.IsUrgent(Now) || SeeksOwner(m) || (m.IsStarted && m.Role != AddressRole.Active);
         long at = isBusy ? _timer.Next(Math.Max(AddressTimes.HeartbeatMs, _node.PollMs))
             : _isOpen || m.Watch.Owner is not null ? _timer.Next(ClientLedger.LookMs) : long.MaxValue;

@@ -1,0 +1,44 @@
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>
+/// Keeps a floating IP the node's own while it is off the interface, so that its connections go on: in a drain, beside
+/// a cloud's agent, and without quorum.
+/// </summary>
+internal sealed class LocalRoute(AddressHost host)
+{
+    /// <summary>The node has lost quorum, and the address was taken off the interface for that.</summary>
+    private bool _isUnlisted;
+
+    public bool IsSet { get; private set; }
+
+    /// <param name="isClosing">Connections have just been closed, and their last packets may still come.</param>
+    public void Update(AddressMachine machine, GuardState guard, IAddressKernel kernel, bool isClosing)
+    {
+        // Scripts find the active node by "ip address". So the address stays off the interface until the cluster has
+        // started it here again, or this node answers for it.
+        bool wasUnlisted = _isUnlisted, isActive = machine.Role == AddressRole.Active;
+        bool isSilentOffer = host.IsOpen && machine.IsOffering && guard != GuardState.Held;
+        _isUnlisted = isSilentOffer && (wasUnlisted || machine.AwaitsQuorum);
+        if (wasUnlisted && !_isUnlisted && isActive)
+        {
+            host.Try("address", () => kernel.SetAddress(true));
+        }
+
+        bool isNeeded = host.IsOpen && (machine.Drains || _isUnlisted || (isActive ? host.SharesInterface : isClosing));
+        if (isNeeded != IsSet)
+        {
+            IsSet = isNeeded;
+            host.Try("local route", () => kernel.SetLocal(isNeeded));
+        }
+
+        if (_isUnlisted && !wasUnlisted)
+        {
+            host.Try("address", () => kernel.SetAddress(false));
+        }
+    }
+
+    /// <summary>The kernel has removed the route, or is no longer this host's.</summary>
+    public void Forget() => (IsSet, _isUnlisted) = (false, false);
+}
