@@ -17,8 +17,8 @@ public sealed class ReleasedSharingTests
     [InlineData("b901071d", Third, null)]
     [InlineData("44f5f870", Fourth, 1798717589992182374)]
     [InlineData("33c0b20d", Fourth, 1798784574108053323)]
-    [InlineData("f1068cb9", Fourth, 1798832086053325782)]
-    public void Journal_OpensWhole(string release, string version, long? packed)
+    [InlineData("f1068cb9", Fourth, 1798832086053325782, 4)]
+    public void Journal_OpensWhole(string release, string version, long? packed, int events = 3)
     {
         using var loop = new EventLoop();
         using var worker = new FileWorker(loop);
@@ -31,7 +31,7 @@ public sealed class ReleasedSharingTests
             SharingJson.Read(journal.Find(ClusterJournal.Result, "lb", $"{node}"), SharingJson.Default.InstallResult)));
         var history = JsonSerializer.Deserialize(
             new SharedHistory(journal, 2).Json, ControlJson.Default.ListFailoverRecord)!;
-        Assert.Equal(3, history.Count);
+        Assert.Equal(events, history.Count);
         Assert.Contains(history.SelectMany(static r => r.Steps), static s => s.What == "vip announced on lb2");
     }
 

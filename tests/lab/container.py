@@ -44,7 +44,8 @@ def debian(suite: str = DEBIAN_12) -> Path:
 def layer(directory: Path, script: str, *files: Path, suite: str = DEBIAN_12) -> Path:
     """What a script changes in Debian, for all machines to share. It finds the files in /root."""
     return once(directory, f"""rm -rf layer work; mkdir -p layer work root
-        mount -t overlay image -o lowerdir={debian(suite)},upperdir=layer,workdir=work root; mount -t proc proc root/proc
+        mount -t overlay image -o lowerdir={debian(suite)},upperdir=layer,workdir=work root
+        mount -t proc proc root/proc
         {''.join(f'cp {file} root/root; ' for file in files)}chroot root sh -ec {shlex.quote(script)}""") / "layer"
 
 

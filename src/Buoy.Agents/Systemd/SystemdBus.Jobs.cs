@@ -2,8 +2,8 @@ using Tmds.DBus.Protocol;
 
 namespace Buoy.Agents.Systemd;
 
-// While the daemon's own unit stops, systemd holds back the jobs of all units that are ordered before it. But the daemon
-// exits only when its resources have stopped, so both would wait until the operation's timeout.
+// While the daemon's own unit stops, systemd holds back the jobs of all units that are ordered before it. But the
+// daemon exits only when its resources have stopped, so both would wait until the operation's timeout.
 internal sealed partial class SystemdBus
 {
     private static readonly TimeSpan JobPoll = TimeSpan.FromMilliseconds(200);
