@@ -128,6 +128,18 @@ public sealed class OverviewTests
     }
 
     [Theory]
+    [InlineData("a", true)]
+    [InlineData("b", false)]
+    public void DeadService_ThatAMoveByHandKeeps_NamesTheWayOut(string target, bool isKept)
+    {
+        var cib = WithOwnService("", "a");
+        cib.Root.Descendants("constraints").Single().Add(System.Xml.Linq.XElement.Parse(
+            $"""<rsc_location id="cli-prefer-ip" rsc="ip" node="{target}" score="INFINITY"/>"""));
+        Assert.Equal(isKept, ServiceSummary.Of(Of(cib), []).Problems.Any(
+            static p => $"{p}".Contains("crm resource clear ip")));
+    }
+
+    [Theory]
     [InlineData("Stopped", true)]
     [InlineData("Started", false)]
     public void StoppedCheck_WatchesNoService(string role, bool isUnwatched)

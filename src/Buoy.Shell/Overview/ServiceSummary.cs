@@ -178,16 +178,25 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
                        $"crm resource start {instances.Key.Id}")
                    : Problem(new(Health.Critical, $"{instances.Key.Id} is stopped",
                        $"For the reason: buoy explain {instances.Key.Id}")),
-            .. lacks.Select(static l => Problem(new(Health.Critical, ReadinessSection.Title(l), "")
+            .. lacks.Select(l => Problem(new(Health.Critical, ReadinessSection.Title(l), "")
             {
                 Quote = l.Reason,
-                Advice = l.Kind == "servers" ? ClientFindings.CheckServers : ReadinessSection.Advice(l),
+                Advice = l.Kind == "servers" ? ClientFindings.CheckServers
+                    : MoveAdvice(o, configured, l) + ReadinessSection.Advice(l),
             })),
             .. rows.Where(r => lacks.Count == 0 && r.Name == "BACKEND" && IsDown(r)).Select(static r =>
                 new ServiceProblem(ServiceState.Critical, $"Backend {r.Proxy} has no server up.",
                     ClientFindings.CheckServers)),
         ];
     }
+
+    /// <summary>Without a mark, no weight of a check outweighs a move by hand.</summary>
+    private static string? MoveAdvice(ClusterOverview o, CibResources configured, NodeLack lack) => (
+        from move in o.Facts.Cib.Root.Descendants("rsc_location")
+        let moved = (string?)move.Attribute("rsc")
+        where lack.IsPresumed && (string?)move.Attribute("id") == $"cli-prefer-{moved}"
+            && (string?)move.Attribute("node") == lack.Node && configured.Find(lack.Resource)?.IsWithin(moved) == true
+        select $"A move by hand keeps the floating IP there; crm resource clear {moved} ends that. ").FirstOrDefault();
 
     /// <summary>The failed checks that are preferences. On a standby that can be normal.</summary>
     private static IEnumerable<ServiceProblem> FailedChecks(ClusterOverview o, List<string> active) =>
