@@ -61,7 +61,7 @@ frontend web
   http-request return status 200 content-type text/plain lf-string "%[path,field(-1,/)].%[path,field(-1,/),map(virt@acme)]\n" if { path_beg /.well-known/acme-challenge/ }
   http-request return status 200
 L
-issuer() { openssl s_client -connect 127.0.0.1:8443 -servername www.app.test </dev/null 2>/dev/null | sed -n 's/^issuer=//p'; }
+issuer() { openssl s_client -nameopt oneline -connect 127.0.0.1:8443 -servername www.app.test </dev/null 2>/dev/null | sed -n 's/^issuer=//p'; }
 is_signed() { [ "$(issuer)" = "CN = Test CA" ]; }
 "$HAPROXY" -db -f haproxy.cfg >lines 2>log & p=$!
 up 8080; until_true is_signed; cat asked

@@ -30,7 +30,7 @@ up 8001
 hello -noservername -alpn h2
 for name in one.test two.test three.test four.test; do hello -servername $name; done
 hello -servername three.test -tls1_2
-port() { openssl s_client -connect 127.0.0.1:$1 "${@:2}" </dev/null 2>&1 | sed -n 's/^subject=//p; s/^Peer signing digest: //p; s/.*alert number/alert/p'; }
+port() { openssl s_client -nameopt oneline -connect 127.0.0.1:$1 "${@:2}" </dev/null 2>&1 | sed -n 's/^subject=//p; s/^Peer signing digest: //p; s/.*alert number/alert/p'; }
 port 8444 -tls1_2
 port 8444 -tls1_2 -sigalgs ECDSA+SHA256
 port 8445

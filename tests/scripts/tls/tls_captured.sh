@@ -20,12 +20,16 @@ listen web
 L
 "$HAPROXY" -db -f haproxy.cfg >lines 2>log & p=$!
 up 8001
-ask() { printf 'GET / HTTP/1.0\r\n\r\n' | openssl s_client -quiet -connect 127.0.0.1:8443 -groups X25519:P-256 "$@" 2>/dev/null | sed '1,/^\r$/d'; }
-ask -tls1_3 -ciphersuites TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384
-ask -tls1_2 -cipher ECDHE-ECDSA-AES128-GCM-SHA256
+# These options make OpenSSL 3.5 send the same ClientHello as 3.0: it offers no compression of certificates, and a client
+# that would accept TLS 1.0 announces secure renegotiation by the cipher suite 255.
+same=(-min_protocol TLSv1 -cipher ECDHE-ECDSA-AES128-GCM-SHA256:@SECLEVEL=0)
+if openssl s_client -help 2>&1 | grep -q no_rx_cert_comp; then same+=(-no_rx_cert_comp); fi
+ask() { printf 'GET / HTTP/1.0\r\n\r\n' | openssl s_client -quiet -connect 127.0.0.1:8443 -groups X25519:P-256 "${same[@]}" "$@" 2>/dev/null | sed '1,/^\r$/d'; }
+ask -ciphersuites TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384
+ask -max_protocol TLSv1.2
 kill $p; wait $p
-#> 771,4865-4866-255,11-10-35-22-23-13-43-45-51,29-23,0-1-2
-#> 1301130200FF TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384,TLS_EMPTY_RENEGOTIATION_INFO_SCSV 6804245573788523377
+#> 771,4865-4866-49195-255,11-10-35-22-23-13-43-45-51,29-23,0-1-2
+#> 13011302C02B00FF TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384,ECDHE-ECDSA-AES128-GCM-SHA256,TLS_EMPTY_RENEGOTIATION_INFO_SCSV 8114000271658797401
 #> 96 96 96 
 #> 771,49195-255,11-10-35-22-23-13,29-23,0-1-2
 #> C02B00FF ECDHE-ECDSA-AES128-GCM-SHA256,TLS_EMPTY_RENEGOTIATION_INFO_SCSV 8117432152221379390

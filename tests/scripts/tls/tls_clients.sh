@@ -2,7 +2,8 @@
 . "$0/tls_lib.sh"
 certificate server ec /CN=server
 certificate ca ec "/CN=Test CA"; certificate other ec "/CN=Other CA"
-signed user "/C=NL/O=Org/OU=One/OU=Two/CN=user one" ca -set_serial 0x81aa
+echo extendedKeyUsage=clientAuth >usage # With an extension, every OpenSSL makes version 3.
+signed user "/C=NL/O=Org/OU=One/OU=Two/CN=user one" ca -set_serial 0x81aa -extfile usage
 signed bad /CN=bad ca -set_serial 2
 signed stranger /CN=stranger other
 printf 'server.pem open.test\nserver.pem [verify required ca-file ca.pem] closed.test\n' > list
@@ -63,7 +64,7 @@ for version in tls1_2 tls1_3; do
   hello -$version -servername open.test -sess_in session >/dev/null; grep -oE '^(New|Reused)' seen
 done
 kill -USR1 $p; wait $p
-#> 1,1,a.test,,TLSv1.3,256/256|/C=NL/O=Org/OU=One/OU=Two/CN=user one|user one|Two|Two||Test CA|81AA|1|id-ecPublicKey|ecdsa-with-SHA256|/CN=server|1|40|N|13|96
+#> 1,1,a.test,,TLSv1.3,256/256|/C=NL/O=Org/OU=One/OU=Two/CN=user one|user one|Two|Two||Test CA|81AA|3|id-ecPublicKey|ecdsa-with-SHA256|/CN=server|1|40|N|13|96
 #> 1,0,a.test,,TLSv1.2,256/256|||||||||||/CN=server|1||||96
 #> no answer: alert unknown ca
 #> CLIENT [TIME] tls/in: SSL client certificate not trusted

@@ -5,7 +5,7 @@ listen 8001 >haproxy.cfg; echo "  bind 127.0.0.1:8443 ssl crt one.pem generate-c
 "$HAPROXY" -db -f haproxy.cfg 2>log & p=$!
 up 8001
 whole() { # whole NAME: the certificate is for this name, and its authority can be checked
-  openssl s_client -connect 127.0.0.1:8443 -servername "$1" -verify_hostname "$1" -CAfile ca.pem </dev/null 2>&1 |
+  openssl s_client -nameopt oneline -connect 127.0.0.1:8443 -servername "$1" -verify_hostname "$1" -CAfile ca.pem </dev/null 2>&1 |
     sed -n 's/^issuer=//p; s/^Verify return code: //p; s/^ *Verify return code: //p' | sort -u
 }
 hello -noservername; hello -servername one.test; hello -servername other.test; whole other.test; hello -servername Third.test
