@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Buoy.Balancer.Tests.Control;
 using Buoy.Balancer.Tests.Engine;
+using Buoy.Balancer.Tests.Engine.Http2;
 using Buoy.Balancer.Tests.Health;
 
 namespace Buoy.Balancer.Tests.Rules;
@@ -58,6 +59,26 @@ public sealed class AllocationTests
     [Fact]
     public void TcpSession_WithLogAndRules_AllocatesNothing() => Assert.Equal(
         0, BytesPerRequest(Log + "option tcplog;tcp-request content reject if { src 192.0.2.1 }", "close"));
+
+    /// <summary>HttpClient sends these two every two seconds, so only a slow round of requests has them.</summary>
+    [Fact]
+    public void WindowUpdateAndPing_OfAnHttp2Connection_AllocateNothing()
+    {
+        using var d = new Scratch();
+        using var plane = new LoadedPlane(d["cfg"], "listen l\nmode http\nbind @BIND@ proto h2");
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, 0) { ReceiveTimeout = 30_000 };
+        socket.Connect(IPAddress.Loopback, plane.Port);
+        using var client = new Http2Client(socket);
+        long least = long.MaxValue;
+        for (int round = 0; round < 8 && least > 0; round++)
+        {
+            long before = plane.Allocated();
+            Assert.Equal("PING 12345678 ACK", client.Send("WINDOW_UPDATE 0 1", "PING 12345678").NextSaid());
+            least = Math.Min(least, plane.Allocated() - before);
+        }
+
+        Assert.Equal(0, least);
+    }
 
     /// <summary>The least of some rounds: a pool may still grow in one, but a request's garbage is in all.</summary>
     private static double BytesPerRequest(string lines, string transport)

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Engine;
@@ -88,10 +89,10 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     /// <summary>A request waits for the server's settings: only they say whether it can be sent.</summary>
     public void AwaitSettings(Http2Channel channel) => (_unsettled ??= []).Add(channel);
 
-    /// <summary>Those that wait for them.</summary>
-    public List<Http2Channel> TakeUnsettled()
+    /// <summary>Those that wait for them. Each WINDOW_UPDATE of the connection asks, so it must not allocate.</summary>
+    public ReadOnlySpan<Http2Channel> TakeUnsettled()
     {
-        var waiting = _unsettled ?? [];
+        var waiting = CollectionsMarshal.AsSpan(_unsettled);
         _unsettled = null;
         return waiting;
     }
