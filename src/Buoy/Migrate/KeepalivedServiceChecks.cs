@@ -36,23 +36,31 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
 
         // Such a check fails on a healthy standby. With a mark, no move by hand could go there.
         List<string> stopped = [.. onBackup.SelectMany(StoppedServices)];
-        var onlyOnActive = tracked.Except(others).Where(c => c.Weight != 0
-            && stopped.Exists(name => TextOf(c).Contains(name, StringComparison.OrdinalIgnoreCase))).ToList();
+        var onlyOnActive = tracked.Except(others).Where(c => c.Weight != 0 && WatchesOneOf(c, stopped)).ToList();
         _preferences.AddRange(onlyOnActive.Select(static c => c.Id));
         _onlyOnActive.AddRange(onlyOnActive.Select(c => (c.Id, unit)).Distinct());
+
+        // So does one for a database's primary, also beside a proxy. The status cannot read a script's file.
+        var ofPrimary = tracked.FindAll(c => c.Weight != 0 && AsksForPrimary().IsMatch(TextOf(c)));
+        _preferences.AddRange(ofPrimary.Select(static c => c.Id));
         if (!hasNoData)
         {
-            // The status cannot read a script's file, and would take a healthy replica for a dead service.
-            _preferences.AddRange(tracked.Where(c => c.Weight != 0 && AsksForPrimary().IsMatch(TextOf(c)))
-                .Select(static c => c.Id));
             return;
         }
 
-        var candidates = tracked.Except(others).Where(static c => !c.IsReversed && (c.Script ?? c.Process) is not null)
-            .ToList();
+        var candidates = tracked.Except(others).Except(ofPrimary)
+            .Where(static c => !c.IsReversed && (c.Script ?? c.Process) is not null).ToList();
         var certain = candidates.FindAll(NamesService);
         var chosen = (certain.Count > 0 || hasBalancer ? certain : candidates).Except(onlyOnActive);
         _watched.AddRange(chosen.Select(c => (c.Id, unit)).Distinct());
+    }
+
+    /// <summary>A request to this node that names no server is taken for one to these.</summary>
+    private bool WatchesOneOf(TrackedCheck check, List<string> servers)
+    {
+        string text = $"{TextOf(check)}; {check.Id}";
+        bool asksUnnamedServer = AsksThisNode().IsMatch(text) && KnownServices.WithoutData(text) is null;
+        return servers.Exists(name => asksUnnamedServer || text.Contains(name, StringComparison.OrdinalIgnoreCase));
     }
 
     private string TextOf(TrackedCheck check) =>

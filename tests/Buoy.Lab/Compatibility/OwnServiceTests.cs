@@ -130,6 +130,35 @@ public sealed class OwnServiceTests
     }
 
     [Theory]
+    [InlineData("curl -f http://localhost/", "notify_backup \"systemctl stop nginx\"", "none")]
+    [InlineData("curl -f http://localhost/", "", "one")]
+    [InlineData("curl -f http://localhost/squid", "notify_backup \"systemctl stop nginx\"", "one")]
+    [InlineData("curl -f http://localhost:8008/primary", "", "none")]
+    public void Request_ThatFailsOnAHealthyStandby_IsAPreference(string request, string notify, string mark)
+    {
+        // The second check makes it a service without data.
+        var plan = MigrateCommand.Plan([("keepalived.conf", $$"""
+            vrrp_script check {
+              script "{{request}}"
+              weight 2
+            }
+            vrrp_script other {
+              script "killall -0 haproxy"
+            }
+            vrrp_instance one {
+              interface eth0
+              {{notify}}
+              track_script {
+                check
+                other
+              }
+              virtual_ipaddress { 192.0.2.20/24 }
+            }
+            """)], ["lb1=192.0.2.11", "lb2=192.0.2.12"], default(HaproxyService) with { IsKept = true });
+        Assert.Contains($"clone check-clone check meta service-of={mark}\n", plan.ClusterCrm);
+    }
+
+    [Theory]
     [InlineData("track_script { db }", "", "rule -2000: db eq 0", null)]
     [InlineData("", "track_interface { eth1 weight -20 }", "rule -2000: link-eth1 eq 0", null)]
     [InlineData("", "track_process { daemon }", "rule -2000: daemon eq 0", null)]
