@@ -143,7 +143,8 @@ def timeout_tunnel():
             for _ in range(4):
                 sleep(1)
                 c.sendall(b"x")
-        else:
+        elif received:
+            # A response to the close of a silent tunnel would race with the close towards the client.
             c.sendall(
                 b"HTTP/1.1 200 OK\r\n\r\n"
                 if received[:1] == b"C"
