@@ -120,7 +120,7 @@ public sealed partial class SeedTests
         Stage.Names.ToList().ForEach(n => s.Answers[n + ".buoy.invalid"] = true);
         s.WaitForStatus("UP UP UP");
         said.Append(s.WaitForLog(s.IsOurs ? "kube-mast02 changed its IP" : "kube-mast02: IP changed"));
-        said.Append(s.WaitForLog("is UP/READY (resolves again)"));
+        said.Append(s.WaitForLog("kube-mast02.buoy.invalid') is UP/READY (resolves again)"));
         return Active().Replace(said.ToString(), "N active"); // three names, answered in any order
     });
 
