@@ -128,6 +128,9 @@ public enum KernelManners : uint
     /// <summary>Its floating IP is on all nodes and its return address on another: the client's packets go there.
     /// </summary>
     Away = 2,
+
+    /// <summary>Its server responds to that floating IP itself, so those packets go to the other node too.</summary>
+    ServerAway = 4,
 }
 
 /// <summary>struct connection.</summary>

@@ -164,6 +164,10 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     public void SetActive(IPAddress address, bool isActive) =>
         _splicer.Post(() => Connections.SetActive(WireAddress.Of(address), isActive));
 
+    /// <inheritdoc cref="SplicedConnections.SetShared"/>
+    public void SetShared(IReadOnlyList<IPAddress> addresses) =>
+        _splicer.Post(() => Connections.SetShared([.. addresses.Select(WireAddress.Of)]));
+
     /// <summary>Nobody has it: its connections are closed.</summary>
     /// <param name="certain">No other node can have taken it unseen.</param>
     public void Stop(IPAddress front, bool certain) => _splicer.Post(() =>

@@ -52,6 +52,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
 
     /// <summary>Those whose packets come here, also while they wait for a successor.</summary>
     private readonly HashSet<WireAddress> _active = [];
+    private HashSet<WireAddress> _shared = [];
     private int _all, _ours, _looked;
 
     /// <summary>A burst of packets asks once.</summary>
@@ -293,6 +294,17 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         }
     }
 
+    /// <summary>The addresses that all nodes have. Connections from before that have no return address.</summary>
+    public void SetShared(HashSet<WireAddress> addresses)
+    {
+        (var changed, _shared) = (_shared, addresses);
+        changed.SymmetricExceptWith(addresses);
+        foreach (var c in changed.SelectMany(Of))
+        {
+            Direct(c);
+        }
+    }
+
     /// <summary>Nobody gets the address: its connections are closed.</summary>
     public void Stop(WireAddress front, CloseKind kind, long now)
     {
@@ -420,8 +432,17 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     private void Direct(SplicedConnection c)
     {
         ref var manners = ref kernel[c.Place].Manners;
-        manners = c.Record.Home != c.Record.Front.Address && !_active.Contains(c.Record.Home)
-            ? manners | KernelManners.Away : manners & ~KernelManners.Away;
+        var (home, away) = (c.Record.Home, KernelManners.None);
+        if (!_active.Contains(home) && _shared.Contains(home))
+        {
+            away = KernelManners.Away | KernelManners.ServerAway;
+        }
+        else if (!_active.Contains(home) && home != c.Record.Front.Address)
+        {
+            away = KernelManners.Away;
+        }
+
+        manners = (manners & ~(KernelManners.Away | KernelManners.ServerAway)) | away;
     }
 
     private void Step(SplicedConnection c, long now)

@@ -13,6 +13,7 @@ internal static class Program
         + "       sim --cluster --seeds N [--from S] [--jobs N] | sim --cluster --seed S [--story]   (whole nodes;\n"
         + "         --witness: two, with a witness; --broken: rules left out, each with the seed that catches it;\n"
         + "         --routed: behind a router or a cloud provider; --impaired: with half-broken nodes;\n"
+        + "         --all-active: those behind a router that sends to all of them;\n"
         + "         --changes: with many changes of the configuration, on up to five nodes;\n"
         + "         --timing N: the faults of --seed with other delays)\n"
         + "       sim --cases [--rewrite]";
@@ -73,13 +74,14 @@ internal static class Program
         for (int i = 0; i < args.Length; i++)
         {
             if (args[i] is "--trace" or "--story" or "--brief" or "--cluster" or "--witness" or "--broken"
-                or "--routed" or "--impaired" or "--changes")
+                or "--routed" or "--impaired" or "--changes" or "--all-active")
             {
                 trace |= args[i] is "--trace" or "--story";
                 brief |= args[i] == "--brief";
                 cluster |= args[i] == "--cluster";
                 broken |= args[i] == "--broken";
-                kind = args[i] is "--witness" or "--routed" or "--impaired" or "--changes" ? args[i] : kind;
+                kind = args[i] is "--witness" or "--routed" or "--impaired" or "--changes" or "--all-active"
+                    ? args[i] : kind;
                 continue;
             }
 

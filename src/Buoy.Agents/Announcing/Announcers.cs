@@ -38,8 +38,9 @@ internal sealed class Announcers(
         return terms.IsBeyondSegment || terms.UsesTunnel == true ? address with { PreferredLifetime = 0 } : address;
     }
 
-    /// <summary>Whether a resource's kernel was made with these terms.</summary>
-    public bool Has(string id, AnnounceTerms terms) => _terms.GetValueOrDefault(id) == terms;
+    /// <summary>Whether a resource's kernel was made with these terms. Being cloned needs no new one.</summary>
+    public bool Has(string id, AnnounceTerms terms) =>
+        _terms.TryGetValue(id, out var made) && made == terms with { IsShared = made.IsShared };
 
     /// <param name="problem">Why the address has no interface on this node; null: it has one.</param>
     public void NotePlace(string id, string? problem)
@@ -72,7 +73,6 @@ internal sealed class Announcers(
             Kind = terms.Kind!.Value,
             AnnouncerPort = terms.Port,
             Tunnel = HasTunnel(terms) && kernel.Rules is not null ? new Tunnel(kernel.Stack, id, address) : null,
-            IsShared = terms.IsShared,
             Announcer = terms.Kind switch
             {
                 AnnounceKind.Route => new RouteAnnouncer(kernel.Stack, address, kernel.Link.Index,

@@ -53,6 +53,7 @@ public static class EarlyPolicy
                     NoEarly = isRingFaster ? "the token time-out is no longer than that wait" : refusal,
                     IsRingFaster = isRingFaster,
                     IsDisabled = address.IsDisabled,
+                    IsShared = address.IsSharedFloatingIp,
                     ResetDelayMs = Agents.Interval.Parse(address.Value("reset_delay") ?? "", 1000),
                     MovesToFittest = refusal is null && IsOn(address, Fitness.FittestNode.Parameter),
                 };

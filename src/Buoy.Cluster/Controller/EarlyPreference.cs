@@ -8,7 +8,8 @@ namespace Buoy.Cluster.Controller;
 /// <summary>
 /// Breaks a tie in favour of the node that serves a floating IP already. After a crash the address may run nowhere as
 /// the cluster sees it, and after a split brain on two nodes. The first node by name would get it: a needless move.
-/// It also adds the scores of <see cref="FittestNode"/>, and the results of <see cref="CheckAssumptions"/>.
+/// It also adds the scores of <see cref="FittestNode"/>, the bans of <see cref="Withdrawals"/>, and the results of
+/// <see cref="CheckAssumptions"/>.
 /// </summary>
 /// <param name="serverOf">The id of the member that serves a resource's address.</param>
 /// <param name="balancerOf">The balancer that is tied to it. A probe that fails makes that count as running.</param>
@@ -70,6 +71,17 @@ public sealed class EarlyPreference(
             where fit.Score > 0
             select Prefer("can-serve", fit.Address, fit.Node, fit.Score)).ToList();
         var plan = scheduler.Compute(With(input, preferences), now);
+        var resources = new CibResources(cib);
+        if (Withdrawals.Of(cib, resources, (address, node) => RunsAfter(plan, cib, address, node)) is [_, ..] withdrawn)
+        {
+            List<XElement> stricter = [.. preferences,
+                .. withdrawn.Select(static w => Prefer("withdrawn", w.Address, w.Node, FittestNode.Ban))];
+            if (scheduler.Compute(With(input, stricter), now) is var fewer && !StopsAny(fewer))
+            {
+                (preferences, plan) = (stricter, fewer);
+            }
+        }
+
         var bans = scores.FindAll(static s => s.Score == FittestNode.Ban);
         if (!bans.Exists(b => RunsAfter(plan, cib, b.Address, b.Node)))
         {
@@ -81,8 +93,10 @@ public sealed class EarlyPreference(
             With(input,
                 [.. preferences, .. bans.Select(static b => Prefer("serves-none", b.Address, b.Node, b.Score))]),
             now);
-        return new CibResources(cib).Primitives.Any(p => states.Any(s => RunsAfter(plan, cib, p.Id, s))
-            && !states.Any(s => RunsAfter(forced, cib, p.Id, s))) ? plan : forced;
+        return StopsAny(forced) ? plan : forced;
+
+        bool StopsAny(Transition other) => resources.Primitives.Any(p => states.Any(s => RunsAfter(plan, cib, p.Id, s))
+            && !states.Any(s => RunsAfter(other, cib, p.Id, s)));
     }
 
     /// <inheritdoc/>

@@ -146,11 +146,18 @@ internal sealed class GuardStanding
         }
     }
 
+    private bool ChecksServers(string address, AddressPlan plan) => IsAskedForProof(address, plan) || IsWithdrawn(plan);
+
+    /// <summary>A constraint may stop the balancer with the route. Without checks the node would return unrepaired.
+    /// </summary>
+    private bool IsWithdrawn(AddressPlan plan) => plan is { IsShared: true, MovesToFittest: true, IsBarred: false }
+        && _node.Fitness.Fitter().Any(static f => f.Resource.Length > 0);
+
     /// <summary>
     /// Only a balancer can prove that this node reaches the servers, and only the next in line has one anyway. That
     /// node may lack them too, and with one of three nodes down there is none.
     /// </summary>
-    private bool ChecksServers(string address, AddressPlan plan) =>
+    private bool IsAskedForProof(string address, AddressPlan plan) =>
         plan is { MovesToFittest: true, Balancer: { } balancer } and not { HasStandby: true, NotNext: null }
         && _node.Nodes.Any(n => _node.Fitness.Fails(n, balancer, Need.Servers) && n == _node.ServerOf(address))
         && (_mayMoveHere.TryGetValue(address, out bool may) ? may : _mayMoveHere[address] =

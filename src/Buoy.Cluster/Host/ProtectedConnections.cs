@@ -106,7 +106,7 @@ internal sealed class ProtectedConnections(
         // Connections stay protected after the setting is turned off, and are reported until the last one ends.
         IPAddress[] here = [.. held.Where(a => !isOff(a) || counts.GetValueOrDefault(a).Ours > 0)];
         Figures = [.. here.Select(a => new Figure(a, true, counts.GetValueOrDefault(a).Ours, WithSockets(a)))
-            .Concat(counts.Where(c => c.Value.Kept > 0 && !held.Contains(c.Key))
+            .Concat(counts.Where(static c => c.Value.Kept > 0)
                 .Select(static c => new Figure(c.Key, false, c.Value.Kept, 0)))];
         Reasons = [.. here.SelectMany(a => (counts.GetValueOrDefault(a).Reasons?.AsEnumerable() ?? [])
             .Where(static r => r is { Key: not Unprotected.None, Value: > 0 }).OrderBy(static r => r.Key)

@@ -104,8 +104,8 @@ internal sealed class ProtectionLedger
 
     /// <summary>How many records a member keeps of addresses whose active node has fewer connections.</summary>
     public int KeptWithSurplus(uint node) => _figures.GetValueOrDefault(node, []).Where(kept => !kept.Holds
-        && _figures.Values.SelectMany(static all => all)
-            .Any(f => f.Holds && f.Address.Equals(kept.Address) && f.Spliced < kept.Spliced))
+        && _figures.Values.SelectMany(static all => all).Where(f => f.Holds && f.Address.Equals(kept.Address))
+            .Max(static f => (int?)f.Spliced) < kept.Spliced)
         .Sum(static kept => kept.Spliced);
 
     /// <summary>The members that are not able, but for those that are about to be.</summary>

@@ -13,6 +13,9 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
     /// <summary>Some floating IP has protection.</summary>
     public bool Wants => Settings.Any(static s => s.Mode != ProtectionMode.Off);
 
+    /// <summary>The floating IPs that all nodes have.</summary>
+    public IReadOnlyList<IPAddress> Shared => [.. Settings.Where(static s => s.IsShared).Select(static s => s.Address)];
+
     /// <summary>Whether the BPF programs must be loaded here.</summary>
     public bool NeedsService(ProtectionLedger ledger) => Variable != false && (Wants || ledger.AnyWants);
 

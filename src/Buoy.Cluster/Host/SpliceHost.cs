@@ -30,7 +30,7 @@ internal sealed class SpliceHost : IDisposable
     private readonly NodeAddresses _nodes;
     private readonly Action<byte[]> _send;
     private readonly Action<string> _log;
-    private readonly HashSet<IPAddress> _held = [];
+    private readonly HashSet<IPAddress> _held = [], _led = [];
     private readonly ProtectedConnections _protected;
     private readonly ProtectionLedger _ledger = new();
     private readonly SplicedDrain _drain;
@@ -63,10 +63,10 @@ internal sealed class SpliceHost : IDisposable
         Disconnects = new Disconnects(loop, engine.LocalNodeId, () => _service, () => _floating, send, log);
         context.Drain = _drain = new SplicedDrain(() => _service);
         context.Connect = () => SpliceNetwork.SocketForBalancer(_service, folder);
-        context.Taken = address => Hold(address, true, static (s, a) => s.Take(a));
+        context.Taken = address => Hold(address, true, Take);
         context.Given = address => Hold(address, false, _ledger.AllAble ? static (s, a) => s.Give(a)
             : (_, a) => _drain.Begin(a));
-        context.Active = (address, isActive) => _service?.SetActive(address, isActive);
+        context.Active = Lead;
         context.Stopped = (address, moves) => Hold(address, false, (s, a) => Stop(s, a, moves));
     }
 
@@ -128,6 +128,7 @@ internal sealed class SpliceHost : IDisposable
         _stale = false;
         var before = _plan;
         _plan = _plan with { Settings = ProtectionSetting.Of(_controller.Cib, Default) };
+        _service?.SetShared(_plan.Shared);
         _floating = [.. FloatingAddresses.Of(_controller.Cib)
             .Select(static f => IPAddress.Parse(f.Address.ToString()))];
         foreach (var wrong in _plan.Settings.Except(before.Settings).Where(static s => s.Problem is not null))
@@ -309,10 +310,11 @@ internal sealed class SpliceHost : IDisposable
             return null;
         }
 
+        _service.SetShared(_plan.Shared);
         foreach (var address in _held)
         {
-            _service.Take(address);
-            _service.SetActive(address, true);
+            Take(_service, address);
+            _service.SetActive(address, !IsLedElsewhere(address));
         }
 
         _protected.Begin(_service);
@@ -326,6 +328,35 @@ internal sealed class SpliceHost : IDisposable
         Update();
         Look();
     });
+
+    /// <summary>All nodes have the address, and its own protected connections pass at another one.</summary>
+    private bool IsLedElsewhere(IPAddress address) => !_led.Contains(address) && _plan.Shared.Contains(address);
+
+    private void Lead(IPAddress address, bool leads)
+    {
+        if (leads)
+        {
+            _led.Add(address);
+        }
+        else
+        {
+            _led.Remove(address);
+        }
+
+        _service?.SetActive(address, leads);
+    }
+
+    private void Take(SpliceService service, IPAddress address)
+    {
+        if (IsLedElsewhere(address))
+        {
+            service.Give(address);
+        }
+        else
+        {
+            service.Take(address);
+        }
+    }
 
     private void Stop(SpliceService service, IPAddress address, bool moves)
     {

@@ -38,7 +38,8 @@ internal static class UnprotectedReasons
         Unprotected.Full => new("full", "the connection table is full, or no source port or descriptor is free"),
         Unprotected.Successor => new("successor", "another node could not continue them"),
         Unprotected.NoReturnAddress => new("no_return_address",
-            "all nodes are active; give each a floating IP of its own, to which the servers respond"),
+            "all nodes are active; give each a floating IP of its own, to which the servers respond "
+            + "(buoy scale out IP)"),
         Unprotected.Marked => new("marked",
             "the node's firewall marks their packets, and the mark chooses their route"),
         Unprotected.Encrypted => new("ipsec", "an IPsec policy covers their server, so they use the node's address"),

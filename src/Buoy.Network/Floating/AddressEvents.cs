@@ -50,6 +50,9 @@ public readonly record struct AddressFacts
     /// <summary>The cluster has it on another member, and a witness or a majority decides.</summary>
     public bool RunsElsewhere { get; init; }
 
+    /// <inheritdoc cref="AddressPlan.IsShared"/>
+    public bool? IsShared { get; init; }
+
     /// <summary>See <see cref="AddressPlan.IsDisabled"/>.</summary>
     public bool IsDisabled { get; init; }
 
@@ -127,6 +130,9 @@ public sealed record TellGuard(GuardEvent Event) : AddressEffect;
 
 /// <summary>Put the address on the interface, silently.</summary>
 public sealed record PrepareAddress : AddressEffect;
+
+/// <summary>All nodes are active from now on, or only one.</summary>
+public sealed record SharingChanged : AddressEffect;
 
 /// <summary>The start is over. A reason: it failed.</summary>
 public sealed record AnswerStart(string? Refused) : AddressEffect;

@@ -107,6 +107,11 @@ public sealed partial class AddressHost
             _ = p.Kernel.Send(SightingKind.Watch, m.Epoch, null);
         }
 
+        foreach (var peer in _peers)
+        {
+            peer.HasNetworkFault = m.IsShared && _node.Fitness.FailsAny(peer.Node, Resource);
+        }
+
         _forwarder.Look(p.Kernel);
         if (IsLeaving && now >= _countAt)
         {

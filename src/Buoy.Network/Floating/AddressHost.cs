@@ -18,13 +18,14 @@ public sealed partial class AddressHost
     private readonly Queue<GuardEvent> _guardEvents = new();
     private readonly NeighbourCheck _neighbours = new();
     private readonly OutageWatch _outage = new();
+    private readonly SpliceOwnership _ownership = new();
     private readonly Forwarder _forwarder;
     private readonly LocalRoute _local;
     private readonly TurnTimer _timer;
     private readonly Action _decide;
     private Parts? _parts;
     private Action<string?>? _started;
-    private bool _isTurning, _isOpen, _isWatching, _ownsSpliced, _isStopping, _wasActive, _awaitsRepair;
+    private bool _isTurning, _isOpen, _isWatching, _isStopping, _awaitsRepair;
     private long _closingUntil, _decidedAt;
     private int _leaseAtOpen;
     private (string What, string Error) _lastError;
@@ -363,8 +364,8 @@ public sealed partial class AddressHost
             GuardWants = p.Guard.IsWanted,
             Answers = p.Guard.IsHolder(now),
             CanBeSilent = p.Kernel.CanBeSilent,
-            IsServiceReady = starts && machine.Role == AddressRole.Passive && _node.ShortRightUntil > now
-                && IsServiceReady(p),
+            IsServiceReady = starts && machine.Role == AddressRole.Passive
+                && (machine.IsShared || _node.ShortRightUntil > now) && IsServiceReady(p),
             IsPreparingDrain = _forwarder.IsPreparingDrain(machine, p.Kernel),
             MayRenew = _node.Denied is null,
             AllowsEarly = plan.NoEarly is null && _node.Beats,
@@ -377,6 +378,7 @@ public sealed partial class AddressHost
             HasLegacyMembers = _node.HasLegacyMembers,
             WasReleased = starts && _node.Cluster?.WasReleased(Resource) == true,
             RunsElsewhere = decides && machine.Role == AddressRole.Active && RunsElsewhere,
+            IsShared = p.Settings.Announce == AnnounceKind.Route ? plan.IsShared : null,
             IsDisabled = plan.IsDisabled,
             MovesToFittest = plan.MovesToFittest,
             TakeFrom = decides ? _node.Quorum?.TakeFrom ?? long.MinValue : 0,
@@ -428,6 +430,10 @@ public sealed partial class AddressHost
             case PrepareAddress:
                 Try("address", () => p.Kernel.SetAddress(true));
                 break;
+            case SharingChanged:
+                p.Kernel.OnOwnAddress();
+                RepairSoon();
+                break;
             case SpareClients spare:
                 Clients.Spare(spare.Of, spare.Since);
                 break;
@@ -466,22 +472,9 @@ public sealed partial class AddressHost
             Close(p);
         }
 
-        if (_wasActive != (p.Machine.Role == AddressRole.Active))
+        if (_ownership.Follow(p.Machine, p.Agent, p.Kernel.Address, isEnding: _isStopping && !IsLeaving))
         {
-            _wasActive = !_wasActive;
             _node.Handovers++;
-            p.Agent.OnActive(p.Kernel.Address, _wasActive);
-        }
-
-        bool owns = p.Machine is { Role: AddressRole.Active, IsOffering: false, SeemsCutOff: false };
-        if (owns != _ownsSpliced)
-        {
-            // A stop without a drain is the agent's to report: the connections may have to be closed.
-            _ownsSpliced = owns;
-            if (owns || IsLeaving || !_isStopping)
-            {
-                p.Agent.OnOwnership(p.Kernel.Address, owns);
-            }
         }
 
         Publish(p);

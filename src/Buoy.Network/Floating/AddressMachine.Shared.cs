@@ -1,5 +1,4 @@
 using Buoy.Network.Guard;
-using static Buoy.Network.Floating.AddressTimes;
 
 namespace Buoy.Network.Floating;
 
@@ -11,20 +10,42 @@ public sealed partial class AddressMachine
     /// <summary>The other nodes must have put this one into their circle before a connection begins here.</summary>
     private const int JoinMs = 200;
 
+    private SharedRoutes _routes = new();
+
+    /// <summary>When the cluster last had it started on any node.</summary>
+    private long _startedAt = PeerContact.Never;
+
     /// <summary>
-    /// A node that hears nothing outbids the others too, so they need a second bid. More could go on for ever.
+    /// Protected connections whose servers respond to this address pass here. They need one node that sees both of
+    /// their directions, so of several active nodes it is the one with the lowest id.
     /// </summary>
-    private const int MostBids = 2;
+    public bool Leads => Role == AddressRole.Active && (!IsShared || !SharedRoutes.HasActiveBelow(node, peers, _now));
 
-    /// <summary>A node that leaves has withdrawn its route after this, so its silence needs no bid.</summary>
-    private const int WithdrawnMs = 1200;
+    /// <summary>
+    /// Nodes that are stopped at the same moment each drain for the others. But when the last active node makes way for
+    /// a withdrawn one, no node is started for a moment either.
+    /// </summary>
+    private bool IsAbandoned => IsShared && _now - _startedAt >= AddressTimes.LeaseMs;
 
-    /// <summary>Other nodes with a route: when each was last active, and how often it was outbid since.</summary>
-    private readonly Dictionary<AddressPeer, (long ActiveAt, int Bids)> _routes = [];
+    /// <summary>The cluster restarts nothing when a resource is cloned, so the change happens in place.</summary>
+    private void FollowSharing()
+    {
+        bool isAtRest = State is AddressState.Passive or AddressState.Active or AddressState.Draining;
+        if (isAtRest && _facts.IsShared is { } isWanted && isWanted != IsShared)
+        {
+            (IsShared, _routes) = (isWanted, new());
+            _effects.Add(new SharingChanged());
+        }
+    }
 
     private void DecideShared(in Survey seen)
     {
         _epoch = Math.Max(_epoch, seen.Epoch);
+        if (IsStarted || seen.AnyStarted)
+        {
+            _startedAt = _now;
+        }
+
         Outbid();
         if (Role == AddressRole.Active && _facts.GuardWants)
         {
@@ -48,39 +69,29 @@ public sealed partial class AddressMachine
         }
     }
 
-    /// <summary>A dead node keeps its share until the router misses it, unless the others outbid it.</summary>
     private void Outbid()
     {
         foreach (var peer in peers)
         {
             peer.Misses = peer.Status.Drains || peer.IsSuspect(_now) ? peer.Misses : 0;
-            bool isLost = peer.Contact.HadContact ? _now - peer.Contact.ContactAt >= TakeMs : !peer.IsInView;
-            bool hasRoute = _routes.TryGetValue(peer, out var route);
-            if (!isLost && peer.Status.Role == AddressRole.Active)
+            if (_routes.Look(peer, _epoch, _now) is { } why)
             {
-                _routes[peer] = (_now, 0);
-            }
-            else if (!isLost && hasRoute && _now - route.ActiveAt >= WithdrawnMs && !peer.IsSuspect(_now))
-            {
-                _ = _routes.Remove(peer);
-            }
-            else if (isLost && hasRoute && route.Bids < MostBids && _epoch <= peer.Status.Epoch)
-            {
-                (_routes[peer], _epoch) = ((route.ActiveAt, route.Bids + 1), peer.Status.Epoch + 1);
-                Note(AddressNotice.Outbid, $"{address} gets a better route: {_facts.NameOf(peer)} is out of contact");
+                _epoch = peer.Status.Epoch + 1;
+                Note(AddressNotice.Outbid, $"{address} gets a better route: {_facts.NameOf(peer)} {why}");
             }
         }
     }
 
     /// <summary>True: the other nodes go on serving, so this one drains.</summary>
-    private bool Leaves()
+    private bool Leaves(StopAsked stop)
     {
-        if (Role != AddressRole.Active || _facts is not { DrainMs: > 0, CanBeSilent: true }
-            || !new Survey(peers, _now).AnyInCharge)
+        bool goesOn = stop is { Moves: true, IsInPlace: false } || new Survey(peers, _now).AnyInCharge;
+        if (Role != AddressRole.Active || _facts is not { DrainMs: > 0, CanBeSilent: true } || !goesOn)
         {
             return false;
         }
 
+        _startedAt = _now;
         SetLimits(_facts.DrainMs);
         Release(default);
         return true;

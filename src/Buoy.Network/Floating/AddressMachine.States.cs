@@ -71,7 +71,7 @@ public sealed partial class AddressMachine
     /// <summary>Gives up a request or a take. A drain goes on.</summary>
     private void StepBack()
     {
-        Assert(Role != AddressRole.Active || (isShared && !_facts.GuardWants));
+        Assert(Role != AddressRole.Active || (IsShared && !_facts.GuardWants));
         State = Drains ? Draining : Passive;
     }
 
@@ -106,7 +106,7 @@ public sealed partial class AddressMachine
 
     private void EnterProvisional()
     {
-        Assert(State == Taking && _purpose == Purpose.Early && !IsStarted && !isShared && Until > _now);
+        Assert(State == Taking && _purpose == Purpose.Early && !IsStarted && !IsShared && Until > _now);
         State = Provisional;
     }
 
@@ -146,7 +146,7 @@ public sealed partial class AddressMachine
     private void AssertInvariants()
     {
         Assert(State is not (Requesting or Active) || IsStarted);
-        Assert(State is not (Provisional or Offering) || (!IsStarted && !isShared && _now < Until));
+        Assert(State is not (Provisional or Offering) || (!IsStarted && !IsShared && _now < Until));
         Assert(State is Requesting or Taking || Drains == (State == Draining));
         Assert(!IsPrepared || (IsStarted && Role != AddressRole.Active));
         Assert(!_startWaits || (IsStarted && State != Active));

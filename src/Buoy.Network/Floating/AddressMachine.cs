@@ -48,7 +48,7 @@ public sealed partial class AddressMachine(
         Return,
     }
 
-    public bool IsShared => isShared;
+    public bool IsShared { get; private set; } = isShared;
 
     /// <summary>The cluster has started the resource here.</summary>
     public bool IsStarted { get; private set; }
@@ -104,6 +104,7 @@ public sealed partial class AddressMachine(
         }
 
         (_facts, _now, _deniedAt) = (facts, now, facts.MayRenew ? _deniedAt : now);
+        FollowSharing();
         switch (e)
         {
             case StartAsked:
@@ -146,12 +147,12 @@ public sealed partial class AddressMachine(
         Giver = Role == AddressRole.Active ? null : seen.Giver;
         _isStopped &= !seen.AnyStarted;
         _mayTakeBack |= Drains && seen.AnyInCharge;
-        _watch.Look(seen, Role == AddressRole.Active || isShared, _facts.MayTakeEarly || IsStarted || MayReturnEarly,
+        _watch.Look(seen, Role == AddressRole.Active || IsShared, _facts.MayTakeEarly || IsStarted || MayReturnEarly,
             _facts, _now);
-        bool isStoppedElsewhere = !IsStarted && !seen.AnyStarted && (isShared || IsStoppedForGood(seen));
+        bool isStoppedElsewhere = !IsStarted && !seen.AnyStarted && (IsStoppedForGood(seen) || IsAbandoned);
         switch (Role)
         {
-            case var _ when isShared:
+            case var _ when IsShared:
                 DecideShared(seen);
                 break;
             case AddressRole.Active:
@@ -472,12 +473,12 @@ public sealed partial class AddressMachine(
             EnterOffering();
         }
 
-        if (isShared && Leaves())
+        if (IsShared && Leaves(stop))
         {
             return;
         }
 
-        if (Role == AddressRole.Active && stop.Moves && !isShared && _facts is { DrainMs: > 0, CanBeSilent: true })
+        if (Role == AddressRole.Active && stop.Moves && !IsShared && _facts is { DrainMs: > 0, CanBeSilent: true })
         {
             if (wasStarted)
             {

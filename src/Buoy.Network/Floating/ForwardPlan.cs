@@ -16,6 +16,12 @@ public sealed record ForwardPlan(LinkAddress? Next, int Hops, bool IsActive, IRe
     /// </summary>
     internal const int ProbeMs = 40, MostMisses = 12;
 
+    /// <summary>
+    /// When a dead node is outbid, the router's hash changes for the others' connections too. By then their packets
+    /// must go round it.
+    /// </summary>
+    private const int BypassMisses = 3;
+
     /// <summary>A node that has missed so many is not probed any more.</summary>
     private const int HopelessMisses = 250;
 
@@ -52,7 +58,8 @@ public sealed record ForwardPlan(LinkAddress? Next, int Hops, bool IsActive, IRe
                 (probed ??= []).Add(peer.Status.Mac);
             }
 
-            if (IsInCircle(machine, peer, now))
+            bool isBypassed = IsInDoubt(machine, peer, now) && peer.Misses >= BypassMisses;
+            if (IsInCircle(machine, peer, now) && !isBypassed)
             {
                 hops++;
                 next = next is null || unchecked(peer.Node - node) < unchecked(next.Node - node) ? peer : next;
@@ -75,6 +82,11 @@ public sealed record ForwardPlan(LinkAddress? Next, int Hops, bool IsActive, IRe
     internal static bool IsProbed(AddressMachine machine, AddressPeer peer, long now) =>
         !peer.IsLegacy && peer.Misses < HopelessMisses && (machine.Role != AddressRole.Passive || machine.Drains)
         && (Drains(peer, now) || (Serves(machine, peer) && peer.IsSuspect(now)));
+
+    /// <summary>One of several active nodes is silent, but is not given up yet. Its clients must get no reset.
+    /// </summary>
+    internal static bool IsInDoubt(AddressMachine machine, AddressPeer peer, long now) =>
+        Serves(machine, peer) && peer.IsSuspect(now) && peer.Misses is > 0 and < MostMisses;
 
     internal static bool IsInCircle(AddressMachine machine, AddressPeer peer, long now) =>
         Drains(peer, now) || Serves(machine, peer) ? peer.Misses < MostMisses

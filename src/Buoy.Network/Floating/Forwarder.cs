@@ -7,6 +7,7 @@ namespace Buoy.Network.Floating;
 internal sealed class Forwarder(AddressHost host, AddressNode node)
 {
     private long _probeAt;
+    private bool _holdsResets;
 
     /// <summary>Null: the kernel has no rule.</summary>
     public ForwardPlan? Plan { get; set; }
@@ -20,6 +21,13 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
     {
         var plan = host.IsOpen && kernel.CanBeSilent
             ? ForwardPlan.Of(m, node.Node, host.Peers, isLocal, Now)?.After(node.Handovers, Now) : null;
+        bool holdsResets = plan is { IsShared: true } && IsAnyInDoubt();
+        if (holdsResets != _holdsResets)
+        {
+            _holdsResets = holdsResets;
+            host.Try("reset delay", () => host.Kernel!.HoldResets(_holdsResets ? AddressTimes.ResetDelayMs : 0));
+        }
+
         if (plan is null ? Plan is not null : !plan.IsSame(Plan))
         {
             Plan = plan;
@@ -54,6 +62,8 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
             host.Try("forwarding", () => Probe(host.Machine!, host.Kernel!));
         }
     }
+
+    private bool IsAnyInDoubt() => host.Peers.Any(p => ForwardPlan.IsInDoubt(host.Machine!, p, Now));
 
     private void Probe(AddressMachine m, IAddressKernel kernel)
     {

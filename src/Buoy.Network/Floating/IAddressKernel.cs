@@ -106,6 +106,9 @@ public interface IAddressKernel : IDisposable
 
     void CloseConnections(bool onlyIdle);
 
+    /// <summary>Renews the rules for this node's own packets, which an address on all nodes does not have.</summary>
+    void OnOwnAddress();
+
     /// <summary>For so long, packets of connections that this node does not know get no reset. 0 ends that.</summary>
     void HoldResets(long ms);
 
@@ -179,6 +182,9 @@ public readonly record struct AddressPlan(string? Balancer, bool Drains, string?
     /// <summary>The active node fails a backend's checks, and the address may move here if this node passes them.
     /// </summary>
     public bool ChecksServers { get; init; }
+
+    /// <summary>It is a clone with a route, so all nodes are active. Null: it is not configured.</summary>
+    public bool? IsShared { get; init; }
 
     /// <summary>It may leave a node that cannot serve.</summary>
     public bool MovesToFittest { get; init; }

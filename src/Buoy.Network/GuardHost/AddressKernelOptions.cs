@@ -13,8 +13,8 @@ public sealed record AddressKernelOptions(string Resource, LinkInfo Link, Addres
 {
     public AnnounceKind Kind { get; init; }
 
-    /// <inheritdoc cref="AddressSettings.IsShared"/>
-    public bool IsShared { get; init; }
+    /// <summary>All nodes are active. That can change while the address is served.</summary>
+    public bool IsShared => Node.Find(Resource)?.Machine?.IsShared == true;
 
     public IReadOnlyList<PortMap> PortMaps { get; init; } = [];
 

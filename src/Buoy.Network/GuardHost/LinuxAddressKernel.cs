@@ -452,7 +452,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         [.. Peers.Distinct().Select(mac => (mac, _options.Node.Link?.PathsTo(mac) ?? []))], _options.Rules!, Lease!);
 
     /// <summary>Clients on the segment find such an address by ARP, whatever the router is told.</summary>
-    private bool IsInOwnSubnet() => _host?.Settings is { IsShared: false }
+    private bool IsInOwnSubnet() => _host?.Machine is { IsShared: false }
         && _options.Stack.View.Addresses(Link.Index).Exists(a => !a.Address.Equals(Address) && a.Covers(Address));
 
     private bool IsOfNetworkManager()

@@ -18,7 +18,7 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
     private readonly AddressInfo _address = options.Address;
     private System.Net.IPAddress? _source;
     private long _renewAt;
-    private bool _isSourceDue;
+    private bool _isSourceDue, _hadRules;
 
     public bool IsPossible => !options.IsShared && ruleset.Trials.HasLocal(_address.IsIPv4);
 
@@ -36,6 +36,8 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
             return;
         }
 
+        // An address that is cloned while it is served loses its rules, and what they needed goes at its close.
+        _hadRules |= HasRules && lease.IsOpen;
         bool isNeighbour = options.Kind == AnnounceKind.Arp;
         var router = !(isNeighbour && _address.IsIPv4) && _stack.DefaultRoute(own.AddressFamily) is { } r
             && r.Interface == link.Index ? r.Gateway : null;
@@ -54,6 +56,12 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
         };
         _ = HasRules && _address.IsIPv4
             && ruleset.AcceptLocal.Claim(LocalRules.LoopbackIndex, LocalRules.Loopback, lease.IsOpen);
+        if (_hadRules && !HasRules && !ruleset.Leases.Exists(static l => l.Rules is { IsV4: true, Local: not null }))
+        {
+            // No rule is left that drops packets with a forged local source.
+            ruleset.AcceptLocal.Restore(keepsLoopback: true);
+        }
+
         KeepSource();
     }
 
@@ -127,18 +135,18 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
     /// <summary>After the lease is closed. An address that stays gets the kernel's own route back.</summary>
     public void Close()
     {
-        bool stays = (HasRules || _renewAt > 0) && Present is not null;
+        bool stays = (HasRules || _hadRules || _renewAt > 0) && Present is not null;
         if (stays)
         {
             _stack.Replace(_address);
         }
 
-        if (HasRules)
+        if (HasRules || _hadRules)
         {
             _stack.EndSource(_address.Address);
             ruleset.RestoreAcceptLocal(keepsLoopback: stays);
         }
 
-        (_source, _renewAt) = (null, 0);
+        (_source, _renewAt, _hadRules) = (null, 0, false);
     }
 }

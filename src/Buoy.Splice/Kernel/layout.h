@@ -53,7 +53,8 @@ struct connection {
 };
 
 enum { FREE, LEARNING, OVERLAP, SPLICED, CLOSING };
-enum { STRIP_ECN = 1, AWAY = 2 };   // manners. AWAY: all nodes get its client's packets, and it is another's
+// manners. AWAY: all nodes get its client's packets, and it is another's. SERVER_AWAY: they get its server's too.
+enum { STRIP_ECN = 1, AWAY = 2, SERVER_AWAY = 4 };
 enum {
     HEARD = 1,              // more than a handshake has arrived
     HAS_TIMESTAMP = 2, SAID_FIN = 4, SAID_RST = 8, ODD_OPTIONS = 16, OPENED_ANEW = 32,

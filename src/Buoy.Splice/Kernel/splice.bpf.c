@@ -171,7 +171,7 @@ INLINE int from_peer(struct __sk_buff *skb, const int v6)
         return NOT_OURS;
 
     // The forwarding rule takes it to the node that has the server's packets. Only one that sees both can end it.
-    if (!(p.value & 1) && (p.c->manners & AWAY))
+    if (p.c->manners & (p.value & 1 ? SERVER_AWAY : AWAY))
         return NOT_OURS;
     struct side *s = p.s;
     u32 state = state_of(&p), header = (t->offset >> 4) * 4, flags = t->flags;

@@ -31,6 +31,13 @@ internal static class ClusterCommand
     public static ClusterSetup Impaired(int seed) =>
         Setup(seed) with { IsImpaired = true, RouterMemory = (RouterMemory)(seed % 23 % 3) };
 
+    /// <summary>Half-broken nodes that are all active.</summary>
+    public static ClusterSetup AllActive(int seed) => Setup(seed) with
+    {
+        IsImpaired = true, Announce = AnnounceKind.Route, IsShared = true,
+        Order = seed % 7 < 5 ? "Optional" : "Mandatory",
+    };
+
     /// <summary>Many changes of the configuration, on two, three and five nodes.</summary>
     public static ClusterSetup Changing(int seed) => (seed % 10 is not (3 or 8) ? Setup(seed) : Setup(seed) with
     {
@@ -50,7 +57,8 @@ internal static class ClusterCommand
 
     private static Func<int, ClusterSetup> Choose(string? kind) => kind switch
     {
-        "--routed" => Routed, "--witness" => Witnessed, "--impaired" => Impaired, "--changes" => Changing, _ => Setup,
+        "--routed" => Routed, "--witness" => Witnessed, "--impaired" => Impaired, "--changes" => Changing,
+        "--all-active" => AllActive, _ => Setup,
     };
 
     /// <summary>The command that replays a failure needs the option too.</summary>

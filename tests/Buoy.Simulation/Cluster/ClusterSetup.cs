@@ -47,6 +47,9 @@ internal sealed record ClusterSetup
     /// <summary>Address and balancer are clones, and the address has a route.</summary>
     public bool IsShared { get; init; }
 
+    /// <summary>The kind of the order from address to balancer. A mandatory one stops both together.</summary>
+    public string Order { get; init; } = "Mandatory";
+
     /// <summary>A drawn scenario has <see cref="ImpairingFaults"/>.</summary>
     public bool IsImpaired { get; init; }
 
@@ -98,7 +101,7 @@ internal sealed record ClusterSetup
           </resources>
           <constraints>
             <rsc_colocation id="loc" score="INFINITY" rsc="{Address1}{Plural}" with-rsc="{Balancer}{Plural}"/>
-            <rsc_order id="ord" kind="Mandatory" first="{Address1}{Plural}" then="{Balancer}{Plural}"/>
+            <rsc_order id="ord" kind="{Order}" first="{Address1}{Plural}" then="{Balancer}{Plural}"/>
           </constraints>
           <rsc_defaults><meta_attributes id="rsc-options">
             <nvpair name="resource-stickiness" value="100" id="rsc-options-s"/>

@@ -63,6 +63,9 @@ internal sealed class ClusterStory
     private readonly RareFaults? _rare;
     private readonly ImpairingFaults? _impairing;
 
+    /// <summary>A node that has failed again and again stays withdrawn for so long at most.</summary>
+    private const int WithdrawnMs = 320_000;
+
     private ClusterStory(int seed, ClusterSetup setup)
     {
         // An even seed must stay even: it has heartbeat processes.
@@ -196,6 +199,7 @@ internal sealed class ClusterStory
             }
 
             _world.Run(_hasAgentFaults || _rare?.HasAgentFaults == true ? LongRestMs : RestMs);
+            AwaitWithdrawnNodes();
             _world.Watch.CheckRest();
             if (_isPlanned && (segment.Faults.Count > 0 || segment.Lost > 0))
             {
@@ -365,5 +369,16 @@ internal sealed class ClusterStory
         _totals.Takeovers = _world.Watch.Takeovers;
         _totals.LongestOutage = Math.Max(_world.Watch.LongestOutage, _world.Watch.Service.LongestOutage);
         return _totals;
+    }
+
+    private void AwaitWithdrawnNodes()
+    {
+        long end = _world.Now + WithdrawnMs;
+        bool waits = _world.Setup is { IsShared: true, IsImpaired: true };
+        while (waits && _world.Now < end)
+        {
+            waits = _world.Machines.Any(static m => m.Daemon?.Context.Fitness.Fitter().Any() == true);
+            _world.Run(StillMs);
+        }
     }
 }

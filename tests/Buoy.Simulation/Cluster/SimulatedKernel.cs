@@ -265,6 +265,11 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
 
     public void CloseConnections(bool onlyIdle) => World.Segment.End(this, "its drain is over");
 
+    public void OnOwnAddress()
+    {
+        // The model has no clients on the nodes.
+    }
+
     public void HoldResets(long ms) => _resetsFrom = Now + ms;
 
     public void ResetClients(IEnumerable<FlowKey> flows)

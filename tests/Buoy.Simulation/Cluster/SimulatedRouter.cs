@@ -53,11 +53,11 @@ internal sealed class SimulatedRouter(ClusterWorld world)
 
         void Arrive()
         {
-            if (!machine.IsPlugged && world.Now - at < HoldMs)
+            if (!machine.ReachesGateway && world.Now - at < HoldMs)
             {
                 world.After(_updatedAt[machine] == at ? LongestUpdateMs : long.MaxValue / 2, Arrive);
             }
-            else if (machine.IsPlugged)
+            else if (machine.ReachesGateway)
             {
                 _ = _routes.Remove(machine);
                 _ = metric is { } m && _routes.TryAdd(machine, m);

@@ -182,12 +182,22 @@ internal sealed class TransitionDispatcher(
     /// Tells the agents of a moving address where it goes: what they do until it is there is their matter.
     /// </summary>
     private GraphAction WithSuccessor(GraphAction action) =>
-        (_run!.SuccessorOf(action) ?? (AwaitsQuorum(action) ? action.Node : null)) is not { } to
+        (_run!.SuccessorOf(action) ?? (AwaitsQuorum(action) || OnlyDrains(action) ? action.Node : null)) is not { } to
         || Fitness.FittestNode.LeavesSickService(desk.Cib.Root, action.Resource!.Id, action.Node, to)
         ? action : action with
         {
             Attributes = new Dictionary<string, string>(action.Attributes) { [AddressMove.Successor] = to },
         };
+
+    /// <summary>
+    /// A balancer is stopped on a node that its floating IPs have left earlier, as when an impaired node of a clone is
+    /// put in standby. It still has their old connections.
+    /// </summary>
+    private bool OnlyDrains(GraphAction action) =>
+        action is { Task: "stop", Resource: { Provider: "heartbeat", Type: "haproxy" } } && !_run!.StartsAgain(action)
+        && EarlyPolicy.HoldersOf(desk.Cib.Root, action.Resource.Id).Count() > 1
+        && !EarlyPolicy.Addresses(desk.Cib.Root).SelectMany(address => EarlyPolicy.HoldersOf(desk.Cib.Root, address))
+            .Any(node => (string?)node.Attribute("uname") == action.Node);
 
     /// <summary>
     /// Without quorum the lease has silenced a floating IP already. So it and its balancer are stopped as for a restart

@@ -108,9 +108,7 @@ internal sealed class TransitionRun
         }
 
         // Where all nodes are active, the others serve the address already.
-        if (Actions("stop").Any(a => a.Resource!.Type == "IPaddr2" && a.Node == stop.Node
-            && a.Attributes.ContainsKey("CRM_meta_clone_max")
-            && "route".Equals(a.Attributes.GetValueOrDefault("announce"), StringComparison.OrdinalIgnoreCase)))
+        if (Actions("stop").Any(a => a.Node == stop.Node && IsSharedAddress(a)))
         {
             return stop.Node;
         }
@@ -127,10 +125,24 @@ internal sealed class TransitionRun
     private string? TargetOf(GraphAction stop)
     {
         var starts = Actions("start").Where(a => a.Resource == stop.Resource).ToList();
+        if (starts.Count == 0 && IsSharedAddress(stop))
+        {
+            // Any instance can take its place.
+            starts.AddRange(Actions("start").Where(a => a.Resource!.Id == stop.Resource!.Id));
+        }
+
         bool ranTwice = !stop.Attributes.ContainsKey("CRM_meta_clone")
             && Actions("stop").Any(a => a.Resource == stop.Resource && a.Node != stop.Node);
         return (starts.Find(a => a.Node != stop.Node) ?? (ranTwice ? starts.FirstOrDefault() : null))?.Node;
     }
+
+    /// <summary>This transition starts that resource again on the same node.</summary>
+    public bool StartsAgain(GraphAction stop) =>
+        Actions("start").Any(a => a.Resource!.Id == stop.Resource!.Id && a.Node == stop.Node);
+
+    private static bool IsSharedAddress(GraphAction a) => a.Resource!.Type == "IPaddr2"
+        && a.Attributes.ContainsKey("CRM_meta_clone_max")
+        && "route".Equals(a.Attributes.GetValueOrDefault("announce"), StringComparison.OrdinalIgnoreCase);
 
     private bool IsRestart(GraphAction start) =>
         Actions("stop").Where(a => a.Resource == start.Resource).ToList() is [var stop] && stop.Node == start.Node;

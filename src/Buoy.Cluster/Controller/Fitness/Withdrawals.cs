@@ -1,0 +1,58 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+
+namespace Buoy.Cluster.Controller.Fitness;
+
+/// <summary>
+/// The nodes that must not announce a floating IP which all nodes have. fitness.md, "All nodes active", has the rules.
+/// </summary>
+internal static class Withdrawals
+{
+    /// <param name="wouldRun">Whether the scheduler by itself gives a node that address.</param>
+    public static List<(string Address, XElement Node)> Of(
+        XElement cib, CibResources resources, Func<string, XElement, bool> wouldRun) =>
+    [
+        .. from address in resources.Primitives
+           where address.IsSharedFloatingIp
+           from node in Of(Candidates(cib, resources, address).FindAll(n => wouldRun(address.Id, n.State)),
+               [.. EarlyPolicy.HoldersOf(cib, address.Id)])
+           select (address.Id, node.State),
+    ];
+
+    private static List<Candidate> Of(List<Candidate> nodes, HashSet<XElement> active)
+    {
+        // A node that only lacks a BGP session has no route to withdraw, and is back sooner if it stays started.
+        var leaving = nodes.FindAll(n => (n.IsChecked || n.LacksPart) && nodes.Exists(
+            other => other != n && other.CanServe && n.YieldsTo(other)));
+        var staying = nodes.Except(leaving).Where(n => active.Contains(n.State)).ToList();
+        var waiting = nodes.Where(n => !active.Contains(n.State) && staying.Exists(other => WaitsFor(n, other)));
+        List<Candidate> withdrawn = [.. leaving.Union(waiting)];
+        return withdrawn.Count < nodes.Count ? withdrawn : [];
+    }
+
+    /// <summary>It takes a proof to withdraw a route, but none to leave it withdrawn.</summary>
+    private static bool WaitsFor(Candidate node, Candidate active) =>
+        (node.IsRecovering && !node.ServesMoreThan(active)) || (node.IsChecked && active.ServesMoreThan(node));
+
+    /// <summary>Empty: the configuration lets no lack move this address.</summary>
+    private static List<Candidate> Candidates(XElement cib, CibResources resources, CibPrimitive address)
+    {
+        bool isWanted = EarlyPolicy.IsOn(address, FittestNode.Parameter) && EarlyPolicy.IsWanted(address);
+        var tied = new ResourceTies(cib).Of(address.Id);
+        if (!isWanted || EarlyPolicy.Refusal(cib, resources, tied, out string balancer) is not null)
+        {
+            return [];
+        }
+
+        // What concerns the whole node, such as a full disk, keeps no client from being served.
+        string[] concerned = balancer.Length > 0 ? [address.Id, balancer] : [address.Id];
+        var lacks = NodeLack.All(cib).Where(l => !l.IsPresumed && concerned.Contains(l.Resource.Split(':')[0]))
+            .ToLookup(static l => l.Node);
+        return
+        [
+            .. from state in cib.Elements("status").Elements("node_state")
+               let isRecovering = concerned.Select(NodeLack.FitterName).Any(NodeLack.AttributesOf(state).ContainsKey)
+               select new Candidate(state, balancer, [.. lacks[(string?)state.Attribute("uname") ?? ""]], isRecovering),
+        ];
+    }
+}
