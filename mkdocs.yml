@@ -41,6 +41,7 @@ nav:
       - docs/protection.md
       - docs/split-brain.md
       - docs/routed.md
+      - docs/scale-out.md
       - docs/clouds.md
   - Balancer:
       - docs/reference/differences.md

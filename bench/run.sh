@@ -5,6 +5,7 @@
 #   run.sh outages | chart                                                    outages of booted pairs; beside the rivals
 #   run.sh site [--workloads NAME,…] [--rate N] …                             the same with logs, rules, TLS and gzip
 #   run.sh pair [--rounds N] [--only TEXT] …                                  a whole pair, and HAProxy with keepalived
+#   run.sh active                                                             a request's cost with 1 to 8 active nodes
 #   run.sh extensions [--rounds N] [--requests N]                             Lua, SPOE and FastCGI beside HAProxy 3.2
 #   run.sh http3 [--rounds N] [--same-libraries]                              HTTP/3 beside HAProxy 3.2
 #   run.sh udp [--rounds N] [--requests N]                                    udp-lb beside nginx's stream module
@@ -25,7 +26,8 @@ newest=()
 ! "$root/tests/newest.sh" -v >/dev/null 2>&1 || newest=(--newest "$root/tests/newest.sh")
 case "${1:-}" in
 figures) BUOY="$BUOY_PROGRAM" exec python3 -B -m lab.figures "${@:2}" ;;
-outages) BUOY="$BUOY_PROGRAM" exec /usr/bin/python3 -B -m lab times "${@:2}" ;;
+outages) BUOY="$BUOY_PROGRAM" exec /usr/bin/python3 -B -m lab times --filter median "${@:2}" ;;
+active) BUOY="$BUOY_PROGRAM" exec /usr/bin/python3 -B -m lab routed --filter cost --full -rP "${@:2}" ;;
 chart) BUOY="$BUOY_PROGRAM" exec "$root/bench/pictures.py" measure chart ;;
 failover) BUOY="${BUOY:-$BUOY_PROGRAM}" exec "$root/buoy" test --long "$@" ;;
 move|guard|splice|early) exec bash "$0" failover -k "test_$1.py" "${@:2}" ;;

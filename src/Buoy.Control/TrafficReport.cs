@@ -49,6 +49,9 @@ public sealed record TrafficReport(
     string Resource, string Address, string Node, IReadOnlyList<PortReport>? Ports,
     IReadOnlyDictionary<string, bool> Down, string? Stranger = null)
 {
+    /// <summary>New TCP clients a second, over the last minute. Null: not counted, as up to release 0.5.0.</summary>
+    public double? ClientRate { get; init; }
+
     [JsonIgnore]
     public bool IsServed => Ports?.Any(static p => p.State == PortState.Served) == true;
 }

@@ -10,7 +10,7 @@ public sealed class CommandTreeTests
     private static readonly Dictionary<string, int> Clients = new()
     {
         ["status"] = 3, ["top"] = 102, ["history"] = 1, ["explain"] = 66, ["drill"] = 2, ["diff"] = 2, ["apply"] = 1,
-        ["reload"] = 102, ["drain"] = 102, ["disconnect"] = 102,
+        ["reload"] = 102, ["drain"] = 102, ["disconnect"] = 102, ["scale"] = 1,
     };
 
     /// <summary>These work without a daemon. A new command must be in one of the two lists.</summary>
@@ -37,7 +37,8 @@ public sealed class CommandTreeTests
         if (!Independent.Contains(name))
         {
             // Nagios reads only standard output.
-            var alone = Run(name == "explain" ? [name, "address"] : name == "disconnect" ? [name, "::2"] : [name]);
+            var alone = Run(name == "explain" ? [name, "address"] : name == "disconnect" ? [name, "::2"]
+                : name == "scale" ? [name, "in"] : [name]);
             Assert.Equal(Clients[name], alone.Status);
             Assert.Contains("to start it: systemctl start buoy", name == "status" ? alone.Output : alone.Errors);
         }

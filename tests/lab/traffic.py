@@ -25,6 +25,7 @@ PERIOD = 1_000_003
 PATTERN = random.Random(1).randbytes(PERIOD) * 2
 # Time for one lost SYN, which TCP sends again after a second.
 REQUEST_PATIENCE = 2
+RETRANSMISSION = 0.2
 # Bytes of an exchange, seconds between two, and seconds before each 20 kB are read. A watch only listens.
 # "idle" stays below the example's time-out of 20 s.
 KINDS = {"echo": (200, 0.1, 0), "bulk": (60_000, 0.25, 0), "watch": (200, 0, 0), "idle": (200, 10, 0),
@@ -61,6 +62,7 @@ class Lasting:
     ended: float = 0
     why: str = ""
     wait: float = 0
+    port: int = 0  # the client's own, of its latest TCP connection
 
 
 @dataclass
@@ -72,6 +74,8 @@ class Seen:
     failed: list[tuple[float, str]] = field(default_factory=list)
     connections: list[Lasting] = field(default_factory=list)
     stalls: list[tuple[float, float]] = field(default_factory=list)
+    # Target and start of each request that failed, or took long enough for a retransmission.
+    delayed: list[tuple[str, float]] = field(default_factory=list)
 
 
 def piece(offset: int, length: int) -> bytes:
@@ -151,7 +155,7 @@ class Tcp:
 
     def __init__(self, target: str, kind: str, offset: int) -> None:
         self.protocol, self.address = target.split("@")
-        self.kind, self.offset, self.exchanges = kind, offset, 0
+        self.kind, self.offset, self.exchanges, self.port = kind, offset, 0, 0
         self.length, _, self.hesitation = KINDS[kind]
 
     @staticmethod
@@ -165,6 +169,7 @@ class Tcp:
     async def connect(self) -> None:
         self.reader, self.writer = await asyncio.open_connection(
             self.address, PORTS[self.protocol], ssl=self.tls(self.protocol), limit=4096)
+        self.port = self.writer.get_extra_info("sockname")[1]
         if self.hesitation:
             self.writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 8192)
 
@@ -321,7 +326,7 @@ class _Load:
                     await connection.exchange()
                 finally:
                     record.wait = max(record.wait, now() - began)
-                record.opened = record.opened or now()
+                record.opened, record.port = record.opened or now(), connection.port
                 # A watch has shown that it lives only by bytes that it had to wait for.
                 if is_last and (kind != "watch" or now() - began > FLOWS[kind] / 10):
                     break
@@ -338,8 +343,11 @@ class _Load:
         try:
             await asyncio.wait_for(connection.exchange(), REQUEST_PATIENCE)
             self.seen.served[target].append(now())
+            if now() - began >= RETRANSMISSION:
+                self.seen.delayed.append((target, began))
         except FAILURES as error:
             self.seen.failed.append((began, type(error).__name__))
+            self.seen.delayed.append((target, began))
         connection.close()
 
     async def ticks(self) -> None:

@@ -10,7 +10,10 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
 {
     /// <summary>A scanner can ask for each port of a range.</summary>
     private const int MostPorts = 256;
+    private const int RateSeconds = 60;
 
+    /// <summary>The new clients of each second.</summary>
+    private readonly Queue<int> _accepted = [];
     private readonly SortedDictionary<int, PortTraffic> _ports = [];
     private readonly Dictionary<int, (PortReport? Report, long? ServedAt)> _known = [];
     private (uint Node, TrafficReport Report)? _previous;
@@ -18,6 +21,9 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
     private string? _address;
 
     public MoveTrial Trial { get; } = new();
+
+    /// <inheritdoc cref="TrafficReport.ClientRate"/>
+    public double ClientRate => Math.Round(_accepted.DefaultIfEmpty().Average(), 3);
 
     /// <summary>The ports at which clients are not accepted. On a new site, whoever arrives counts as one.</summary>
     public IEnumerable<int> Closed => _ports.Where(p => p.Value.State == PortState.NotAccepted
@@ -51,6 +57,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
     public void Leave()
     {
         _ports.Clear();
+        _accepted.Clear();
         _isHere = false;
     }
 
@@ -73,6 +80,12 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
         {
             var (known, servedAt) = _known.GetValueOrDefault(port);
             _ports[port] = new(port, known?.Regulars ?? [], known?.Usual ?? default) { AcceptedAt = servedAt };
+        }
+
+        _accepted.Enqueue(counts.Sum(static port => port.Sum(static c => c.Accepted)));
+        if (_accepted.Count > RateSeconds)
+        {
+            _accepted.Dequeue();
         }
 
         foreach (var (port, traffic) in _ports)

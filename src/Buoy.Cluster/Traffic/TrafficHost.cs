@@ -158,7 +158,10 @@ internal sealed class TrafficHost(
                 // The addresses of one balancer name its backends once.
                 behind.Where(p => !evidence.ContainsKey(p.Key)).SelectMany(static p => p.Value.Down)
                     .DistinctBy(static d => d.Name).ToDictionary(static d => d.Name, static d => d.IsMissed),
-                host.Conflict.Stranger(EventLoop.Now)?.ToString());
+                host.Conflict.Stranger(EventLoop.Now)?.ToString())
+            {
+                ClientRate = traffic.ClientRate,
+            };
             evidence[host.Resource] = new(report.IsServed, [.. traffic.Closed.Select(static port => $"{port}")]);
             foreach (var (name, process) in behind)
             {
@@ -221,7 +224,8 @@ internal sealed class TrafficHost(
             $"{r.Resource} {r.Address} {r.Stranger} {string.Concat(r.Down)} "
             + string.Concat(r.Ports?.Select(static p => $"{p.Port} {p.State} {p.Accepted > 0} {p.Drop is null},")
                 ?? ["-"])));
-        long numbers = reports.SelectMany(static r => r.Ports ?? []).Sum(static p => p.Arrived + p.Answered);
+        long numbers = reports.SelectMany(static r => r.Ports ?? []).Sum(static p => p.Arrived + p.Answered)
+            + (long)Math.Ceiling(reports.Sum(static r => r.ClientRate ?? 0));
         if (controller.AllKnow
             && (states != _sent.States || (numbers != _sent.Numbers && EventLoop.Now - _sent.At >= NumbersMs)))
         {

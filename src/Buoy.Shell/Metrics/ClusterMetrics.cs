@@ -60,6 +60,9 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             "Whether a node could run another's resources: online, neither in standby nor in maintenance, and without "
                 + "a resource that cannot start or serve there.",
             "node"),
+        NodeServes = Gauge("buoy_node_serves", "With all nodes active, whether a node gets new clients.", "node"),
+        NodeShare = Gauge("buoy_node_client_ratio",
+            "With all nodes active, a node's part of the last minute's new TCP clients.", "node"),
         NodeLacks = Gauge("buoy_node_lacks",
             "1 for each thing that a node lacks for serving: gateway, segment, loss, port, route, servers, "
                 + "descriptors, restarts, stalls, clients, disk, quic, service or start.",
@@ -224,6 +227,15 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         foreach (var p in facts.Membership.Sharing?.Problems ?? [])
         {
             to.Add(Unreplicated, 1, p.Resource, p.Node, p.Kind);
+        }
+
+        foreach (var node in Overview.ActiveNodes.Of(facts, view))
+        {
+            to.Add(NodeServes, Number(node.Serves), node.Name);
+            if (node.Share is { } share)
+            {
+                to.Add(NodeShare, share, node.Name);
+            }
         }
 
         to.Add(Conflicts, facts.Membership.Conflicts?.Count ?? 0);

@@ -18,11 +18,14 @@ public sealed class ClusterOverview
         (Facts, Now, View) = (facts, now, new StatusView(facts.Cib, now));
         Resources = [.. View.Resources.SelectMany(static r => r.Primitives())];
         var addresses = Resources.Where(IsAddress).ToList();
-        Addresses = [.. addresses.Select(Holder)
+        Shared = [.. AllActive.Of(facts.Cib.Root)?.Shared.Select(static p => p.Id) ?? []];
+        Active = ActiveNodes.Of(facts, View);
+        Addresses = [.. addresses.Where(r => !IsShared(r)).Select(Holder)
+            .Concat(addresses.Where(IsShared).GroupBy(static r => r.Id.Split(':')[0]).Select(Holders))
             .DefaultIfEmpty(new(Health.Neutral, "None", "No IPaddr2 resource is configured."))];
         Takeover = [.. addresses.Where(a => Unconfirmed(a) is null).SelectMany(static a => a.On)
             .Where(static o => o.Node.Online).Select(static o => o.Node.Name).Distinct()
-            .Select(new TakeoverForecast(facts, View, now).Without)
+            .Select(new TakeoverForecast(facts, View, Shared, now).Without)
             .Concat(addresses.Select(Unconfirmed).OfType<string>().Distinct().Select(static node =>
                 new Finding(Health.Warning, "Under way", $"{node} serves; the cluster has yet to confirm it.")))
             .DefaultIfEmpty(new(Health.Neutral, "Nothing to take over", "No online node holds an address."))];
@@ -46,6 +49,12 @@ public sealed class ClusterOverview
 
     /// <summary>One finding for each node that holds an address.</summary>
     public IReadOnlyList<Finding> Takeover { get; }
+
+    /// <inheritdoc cref="ActiveNodes.Of"/>
+    public IReadOnlyList<ActiveNode> Active { get; }
+
+    /// <summary>The resources of the floating IPs that all nodes have.</summary>
+    public IReadOnlyList<string> Shared { get; }
 
     public ClientFindings Clients { get; }
 
@@ -109,6 +118,17 @@ public sealed class ClusterOverview
     internal string? Unconfirmed(ResourceView r) => Facts.Membership.Serving?.GetValueOrDefault(r.Id) is { } serving
         && r is { On.Count: < 2, Disabled: false } && r.On.All(o => o.Node.Name != serving)
         && !Facts.Drains.Any(d => d.Resource == r.Id && d.Answers) ? serving : null;
+
+    private bool IsShared(ResourceView r) => Shared.Contains(r.Id.Split(':')[0]);
+
+    /// <summary>A clone's stopped instance is no outage while another instance has the address.</summary>
+    private Finding Holders(IGrouping<string, ResourceView> instances)
+    {
+        List<string> nodes = [.. instances.SelectMany(static r => r.On).Where(static o => o.Node.Online)
+            .Select(static o => o.Node.Name).Order(StringComparer.Ordinal)];
+        return nodes.Count == 0 ? Holder(instances.First()) : new(Health.Good, string.Join(" and ", nodes),
+            $"{(nodes.Count == 1 ? "holds" : "hold")} {AddressOf(instances.Key)}");
+    }
 
     private Finding Holder(ResourceView r)
     {

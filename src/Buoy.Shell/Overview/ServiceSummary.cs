@@ -39,6 +39,9 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
 
     public IReadOnlyList<FloatingIpSummary> FloatingIps { get; init; } = [];
 
+    /// <summary>Each node of a cluster in which all are active. Otherwise it is empty.</summary>
+    public IReadOnlyList<ActiveNode> ActiveNodes { get; init; } = [];
+
     public IReadOnlyList<string> Failover { get; init; } = [];
 
     public IReadOnlyDictionary<string, string> Nodes { get; init; } = new Dictionary<string, string>();
@@ -72,13 +75,8 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         var servers = rows.Where(static r => r.IsServer)
             .GroupBy(static r => r.Address.Contains(':') ? r.Address : $"{r.Proxy}/{r.Name}")
             .Select(static same => same.Any(static s => s.State is ['U', 'P', ..] or "no check")).ToList();
-
-        // A clone's stopped instance is no outage while another instance has the address.
-        var addresses = o.Resources.Where(ClusterOverview.IsAddress).Zip(o.Addresses)
-            .Where(a => a.Second.Health > Health.Good && !(configured.Find(a.First.Id.Split(':')[0]) is
-                { IsSharedFloatingIp: true } shared && ips.Exists(i => i.Resource == shared.Id && i.Nodes.Count > 0)))
-            .Select(static a => Problem(a.Second with { Title = "", Text = char.IsLower(a.Second.Text[0])
-                ? $"{a.Second.Title} {a.Second.Text}" : a.Second.Text })).ToList();
+        var addresses = o.Addresses.Where(static a => a.Health > Health.Good).Select(static a =>
+            Problem(a with { Title = "", Text = char.IsLower(a.Text[0]) ? $"{a.Title} {a.Text}" : a.Text })).ToList();
         List<ServiceProblem> outages =
             [.. Outages(o, configured, active, isActive && !o.Clients.AreCounted ? rows : [])];
         bool isServed = active.Count > 0 && addresses.Concat(outages).All(static p => p.State < ServiceState.Critical);
@@ -103,6 +101,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         bool isUnknown = ips.Count > 0 && absent != "" && !hasClients && (!isServed || !o.Facts.Membership.Quorate);
         string unwatched = configured.Primitives.All(WatchesNothing)
             ? ", and no check watches the service, so Buoy cannot know whether it responds" : "";
+        bool backEachOther = o.Active.Count(static n => n.Serves) > 1;
         string summary = ips.Count == 0 ? "no floating IP is configured"
             : (active.Count == 0 ? "clients are not served"
                 : !isServed ? $"some or all clients are not served; active: {string.Join(" and ", active)}"
@@ -110,20 +109,21 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
                     ? $"some clients may not be served; active: {string.Join(" and ", active)}"
                 : $"clients are served by {string.Join(" and ", active)}, "
                     + (!isReady ? "but a failover would not work now"
-                        : o.Files?.Health == Health.Warning || StandbysLack(o, active)
+                        : o.Files?.Health == Health.Warning || (!backEachOther && StandbysLack(o, active))
                             ? "but a failover would change the service"
                         : "and a failover would work")
                     + (o.Clients.Unmeasured is { } why ? $" (not checked: {why}{unwatched})" : ""))
                 + (isUnknown ? $"; unknown here: whether they reach {absent}" : "");
         return new ServiceSummary(state, summary)
         {
-            Served = isServed, FailoverReady = isReady, FloatingIps = ips,
+            Served = isServed, FailoverReady = isReady, FloatingIps = ips, ActiveNodes = o.Active,
             Clients = [.. o.Clients.Ports.Select(static p => new ClientSummary(ClientFindings.Name(p.At, p.Counts),
                 p.At.Node, ClientFindings.Name(p.Counts.State),
                 p.Counts.Arrived, p.Counts.Accepted, p.Counts.Answered))],
             NotChecked = [.. active.Count > 0 && o.Clients.Unmeasured is { } reason
                     ? [$"real clients: {reason}{unwatched}"] : (string[])[],
-                .. isReady ? ["real clients on the standby: buoy drill tries it"] : (string[])[]],
+                .. isReady && o.Active.Count == 0
+                    ? ["real clients on the standby: buoy drill tries it"] : (string[])[]],
             Failover = [.. o.Takeover.Select(static t => t.Health == Health.Good ? $"{t.Title} {t.Text}" : t.Title)],
             Nodes = o.View.Nodes.DistinctBy(static n => n.Name).ToDictionary(static n => n.Name, static n =>
                 !n.Online ? "offline" : n.Standby ? "standby" : n.Maintenance ? "maintenance" : "online"),

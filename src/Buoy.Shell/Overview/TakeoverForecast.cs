@@ -1,3 +1,4 @@
+using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
@@ -12,7 +13,9 @@ namespace Buoy.Shell.Overview;
 /// What would happen if a node failed now. The scheduler decides on a copy of the CIB in which that node is lost, so
 /// bans, fail counts, quorum and fencing count as they will in the real failover.
 /// </summary>
-internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, DateTimeOffset now)
+/// <param name="shared">The floating IPs that all nodes have.</param>
+internal sealed class TakeoverForecast(
+    ClusterFacts facts, StatusView view, IReadOnlyList<string> shared, DateTimeOffset now)
 {
     public const string Impossible = "No node can take over";
     public const string EndMaintenance = "crm configure property maintenance-mode=false";
@@ -38,15 +41,24 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
         var edits = new StatusEdits(cib);
         _ = edits.Node(holder, "unclean");
         edits.Quorum(quorate || tie);
-        var starts = Scheduler.Scheduler.Compute(cib.Root, now, PosixRegex.Match).Synapses.Select(static s => s.Action)
-            .Where(static a => a is { Kind: ActionKind.Resource, Task: "start" })
-            .Select(static a => (a.Resource!.Id, Node: a.Node!)).ToList();
+        KeepOffImpairedNodes(cib);
+        var actions = Scheduler.Scheduler.Compute(cib.Root, now, PosixRegex.Match).Synapses.Select(static s => s.Action)
+            .Where(static a => a.Kind == ActionKind.Resource)
+            .ToLookup(static a => a.Task, static a => (a.Resource!.Id, Node: a.Node!));
+        var starts = actions["start"].ToList();
 
         // A clone's instance has no need to move: its siblings run already.
         var moving = view.Resources.Where(static r => r.Kind is "primitive" or "group")
             .SelectMany(static r => r.Primitives())
             .Where(r => r.On.Any(o => o.Node.Name == holder) && !IsFenceDevice(r)).ToList();
         var stuck = moving.FindAll(r => !starts.Exists(s => s.Id == r.Id));
+        var instances = view.Resources.SelectMany(static r => r.Primitives())
+            .Where(r => shared.Contains(r.Id.Split(':')[0])).ToList();
+        var announcing = instances.SelectMany(static r => r.On, static (r, o) => (Id: r.Id.Split(':')[0], o.Node))
+            .Where(p => p.Node.Online && p.Node.Name != holder).Select(static p => (p.Id, Node: p.Node.Name))
+            .Except(actions["stop"]).Union(starts.Where(s => shared.Contains(s.Id))).ToList();
+        stuck.AddRange(instances.Where(r =>
+            r.On.Any(o => o.Node.Name == holder) && !announcing.Exists(a => a.Id == r.Id.Split(':')[0])));
         var failures = ServiceChecks.Failures(facts.Cib.Root).ToList();
         if (stuck.Exists(ClusterOverview.IsAddress))
         {
@@ -63,13 +75,18 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
             .Where(l => l.PreventsTakeover && (l.Check is null || moving.Exists(r => r.Id == l.Resource))).ToList();
         bool hasFitNode = others.Exists(n => n is { Online: true, Standby: false, Maintenance: false }
             && !lacks.Exists(l => l.Node == n.Name));
-        if (lacks.Find(l => l.Kind == NodeLack.Start || l.IsPresumed ? starts.Contains((l.Resource, l.Node))
-            : !hasFitNode && starts.Exists(s => s.Node == l.Node)) is { } lack)
+        var sharing = announcing.Select(static a => a.Node).Except(lacks.Select(static l => l.Node)).ToList();
+        bool Hinders(NodeLack l) =>
+            announcing.Count > 0 ? sharing.Count == 0 && announcing.Exists(a => a.Node == l.Node)
+            : l.Kind == NodeLack.Start || l.IsPresumed ? starts.Contains((l.Resource, l.Node))
+            : !hasFitNode && starts.Exists(s => s.Node == l.Node);
+        if (lacks.Find(Hinders) is { } lack)
         {
             return No($"{ReadinessSection.Title(lack)}.", ReadinessSection.Advice(lack)) with { Quote = lack.Reason };
         }
 
-        var heirs = starts.Where(s => moving.Exists(r => r.Id == s.Id)).Select(static s => s.Node).Distinct().ToList();
+        List<string> heirs = sharing.Count > 0 ? [.. sharing.Order(StringComparer.Ordinal)]
+            : [.. starts.Where(s => moving.Exists(r => r.Id == s.Id)).Select(static s => s.Node).Distinct()];
         string names = string.Join(" and ", heirs);
 
         // A preference with a weight bans no node.
@@ -86,6 +103,24 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
         $"crm configure show {check} has its command, and that node's log the reason.";
 
     private static bool IsFenceDevice(ResourceView r) => r.Agent.StartsWith("stonith:", StringComparison.Ordinal);
+
+    /// <summary>Each node has its own floating IP. The scheduler alone would give an impaired one its own back.
+    /// </summary>
+    private static void KeepOffImpairedNodes(CibDocument cib)
+    {
+        const int aboveAnyPreference = 250_000;
+        var impaired = NodeLack.All(cib.Root).Where(static l => l.PreventsTakeover).Select(static l => l.Node).ToList();
+        List<XElement> scores =
+        [
+            .. from address in impaired.Count > 0 ? AllActive.Of(cib.Root)?.Single ?? [] : []
+               from node in cib.Nodes()
+               where !impaired.Contains(node.Uname)
+               select new XElement("rsc_location", new XAttribute("id", $"can-serve-{address.Id}-{node.Id}"),
+                   new XAttribute("rsc", address.Id), new XAttribute("node", node.Uname),
+                   new XAttribute("score", aboveAnyPreference)),
+        ];
+        cib.Edit(root => root.Element("configuration")?.Element("constraints")?.Add(scores));
+    }
 
     private static Finding No(string why, string advice) =>
         new(Health.Warning, Impossible, why) { Advice = advice };

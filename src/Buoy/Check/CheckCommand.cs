@@ -80,6 +80,14 @@ internal static class CheckCommand
         }
 
         List<Trap> traps = [.. Traps.Of(facts), .. ServiceTraps.Of(facts), .. SpliceTraps.Of(facts, daemon)];
+        if (cib is not null && AllActive.Of(cib.Root) is { } layout)
+        {
+            PrintActiveNodes(output, cib, daemon);
+            var limits = balancer is null ? null : NodeLimits.Load([balancerFile]);
+            limits?.Print(output);
+            traps.AddRange(limits?.Traps(layout) ?? []);
+        }
+
         output.WriteLine();
         output.WriteLine(traps.Count == 0 ? "No warnings." : "Warnings");
         foreach (var trap in traps)
@@ -115,6 +123,17 @@ internal static class CheckCommand
         bool isUnready = unready.Count > 0 && NodeLack.All(cib!.Root).Any(static l => l.PreventsTakeover);
         return isUnready || (hasBalancer && balancer is null) || ring is null || (folder is not null && cib is null)
             ? 1 : 0;
+    }
+
+    private static void PrintActiveNodes(TextWriter output, CibDocument cib, MembershipReport? daemon)
+    {
+        output.WriteLine("\nAll nodes are active, so a node's failure costs those times only for its own clients");
+        var nodes = daemon is null ? [] : Shell.Overview.ActiveNodes.Of(
+            new(daemon, cib, [], [], []), new Shell.Status.StatusView(cib, DateTimeOffset.Now));
+        foreach (string line in Shell.Overview.ActiveNodes.Lines(nodes))
+        {
+            output.WriteLine($"  {line}");
+        }
     }
 
     private static BalancerConfig? Balancer(string path, TextWriter error)

@@ -191,8 +191,15 @@ internal static class Traps
             if (floating.Count(static p => !p.IsSharedFloatingIp) < Math.Max(1, f.Ring?.Nodes.Count ?? 0))
             {
                 yield return new Trap(shared.Id, "all nodes are active, and one without a floating IP of its own "
-                    + "protects no connection", "give each node a return address (docs/routed.md)");
+                    + "protects no connection", "give each node a return address: buoy scale out IP...");
             }
+        }
+
+        if (f.Ring?.Nodes.Count > Cib.AllActive.MostSharingNodes
+            && floating.Find(static p => p.IsSharedFloatingIp && p.Meta("clone-max") is null) is { } crowded)
+        {
+            yield return new Trap(crowded.Id, $"with more than {Cib.AllActive.MostSharingNodes} active nodes, "
+                + "connections end when the router's hash changes", "keep the further nodes in standby");
         }
 
         foreach (var c in f.Cib.Section("constraints")?.Elements("rsc_colocation") ?? [])

@@ -46,6 +46,7 @@ internal static class CommandTree
             InitCommand.Create),
         new("invite", "print a one-time code for one more node", InviteCommand.Create),
         new("join HOST CODE", "make this machine a node of an existing cluster", JoinCommand.Create),
+        new("scale out [IP ...] | in", "make all nodes active, or only one again", Scale.ScaleCommand.Create),
         new("migrate FILE", "convert a configuration of keepalived or kube-vip", Migrate.MigrateCommand.Create),
         new("kubernetes manifest", "print a static pod or DaemonSet for the control-plane nodes",
             Kubernetes.KubernetesCommand.Create),

@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using Buoy.Cib;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
+using Buoy.Shell.Overview;
 
 namespace Buoy.Drill;
 
@@ -57,8 +58,26 @@ internal static class DrillCommand
         bool hasStarted = false;
         try
         {
-            var plan = seconds > 0 ? DrillPlan.Make(ClusterFacts.Ask(daemon), resource)
+            var facts = seconds > 0 ? ClusterFacts.Ask(daemon)
                 : throw DrillPlan.Refusal("--timeout is 0, expected at least 1");
+            SayActiveNodes(facts);
+            if (RouteDrill.Plan(facts, resource) is { } route)
+            {
+                int away = givenStay ?? RouteDrill.StaySeconds;
+                Say($"The drill withdraws {route.Ip.Address} from {route.Node} for {away} s, and announces it again.");
+                Confirm(isConfirmed);
+                route = RouteDrill.Plan(ClusterFacts.Ask(daemon), route.Ip.Resource)
+                    ?? throw DrillPlan.Refusal("the cluster has changed meanwhile");
+                hasStarted = true;
+                string? fault = Perform([], interrupted =>
+                    route.Run(daemon, TimeSpan.FromSeconds(seconds), TimeSpan.FromSeconds(away), Say, interrupted));
+                Say("\nNot checked: single requests. The nodes' counters show only failures that last.");
+                Say(fault is null ? $"\nPassed: the other nodes served, and {route.Node} has clients again."
+                    : $"\nNot passed: {fault}.");
+                return fault is null ? 0 : NotPassed;
+            }
+
+            var plan = DrillPlan.Make(facts, resource);
             Say($"The drill moves {plan.Ip.Address} from {plan.From} to {plan.To} and back.");
             Say($"Resources that move or restart: {string.Join(", ", plan.Stopped)}");
             if (plan.Promoted.Count > 0)
@@ -73,10 +92,7 @@ internal static class DrillCommand
             }
 
             var probes = Prepare(plan, ports, skipped);
-            if (!isConfirmed && !Confirm())
-            {
-                throw DrillPlan.Refusal("it was not confirmed (--yes does that)");
-            }
+            Confirm(isConfirmed);
 
             // The question may have been open for long.
             var present = DrillPlan.Make(ClusterFacts.Ask(daemon), plan.Ip.Resource);
@@ -91,7 +107,7 @@ internal static class DrillCommand
             {
                 Stay = TimeSpan.FromSeconds(stay),
             };
-            return Report(probes, Perform(run, probes));
+            return Report(probes, Perform(probes, run.Run));
         }
         catch (CibException e)
         {
@@ -125,13 +141,30 @@ internal static class DrillCommand
             : throw DrillPlan.Refusal($"this node reaches no frontend on {plan.Ip.Address}; --port names a service");
     }
 
-    private static bool Confirm()
+    private static void SayActiveNodes(ClusterFacts facts)
     {
-        Console.Write("Start? [y/N] ");
-        return Console.ReadLine()?.Trim().ToLowerInvariant() is "y" or "yes";
+        var nodes = ActiveNodes.Of(facts, new Shell.Status.StatusView(facts.Cib, DateTimeOffset.Now));
+        foreach (string line in ActiveNodes.Lines(nodes))
+        {
+            Say(line);
+        }
     }
 
-    private static List<string> Perform(DrillRun run, List<ProbeSeries> probes)
+    private static void Confirm(bool isConfirmed)
+    {
+        if (isConfirmed)
+        {
+            return;
+        }
+
+        Console.Write("Start? [y/N] ");
+        if (Console.ReadLine()?.Trim().ToLowerInvariant() is not ("y" or "yes"))
+        {
+            throw DrillPlan.Refusal("it was not confirmed (--yes does that)");
+        }
+    }
+
+    private static T Perform<T>(List<ProbeSeries> probes, Func<CancellationToken, T> run)
     {
         using CancellationTokenSource interrupted = new(), done = new();
         var handlers = Array.ConvertAll(Interruptions, signal => PosixSignalRegistration.Create(signal, context =>
@@ -142,7 +175,7 @@ internal static class DrillCommand
         var probing = probes.ConvertAll(p => p.Run(done.Token));
         try
         {
-            return run.Run(interrupted.Token);
+            return run(interrupted.Token);
         }
         finally
         {

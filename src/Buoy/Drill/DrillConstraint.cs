@@ -8,8 +8,8 @@ using Buoy.Shell.Cluster;
 namespace Buoy.Drill;
 
 /// <summary>
-/// The location constraint of a drill. It is a preference and no ban, so a failover stays possible. If the drill is
-/// killed, a helper process deletes it. If the whole node dies, it expires.
+/// The location constraint of a drill. For a move it is a preference and no ban, so a failover stays possible. If the
+/// drill is killed, a helper process deletes it. If the whole node dies, it expires.
 /// </summary>
 internal sealed class DrillConstraint(ControlConnection daemon, string resource, TimeSpan lifetime) : IDisposable
 {
@@ -23,12 +23,12 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
         (string?)e.Attribute("id") == $"{Id}-end" && DateTimeOffset.TryParse(
             (string?)e.Attribute("end"), CultureInfo.InvariantCulture, out var end) && end > DateTimeOffset.Now);
 
-    public static CibOperation[] Preferring(string resource, string node, TimeSpan lifetime)
+    public static CibOperation[] Preferring(string resource, string node, TimeSpan lifetime, string score = "INFINITY")
     {
         static XElement Element(string name, params (string Name, string Value)[] attributes) =>
             new(name, attributes.Select(static a => new XAttribute(a.Name, a.Value)));
         var location = Element("rsc_location", ("id", Id), ("rsc", resource));
-        var rule = Element("rule", ("id", $"{Id}-rule"), ("score", "INFINITY"));
+        var rule = Element("rule", ("id", $"{Id}-rule"), ("score", score));
         rule.Add(
             Element("expression", ("id", $"{Id}-node"), ("attribute", "#uname"), ("operation", "eq"), ("value", node)),
             Element("date_expression", ("id", $"{Id}-end"), ("operation", "lt"),
@@ -38,7 +38,14 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
     }
 
     /// <param name="expected">Fails if the configuration is no longer this one, so two drills cannot begin.</param>
-    public void Prefer(string node, CibVersion? expected = null)
+    public void Prefer(string node, CibVersion? expected = null) =>
+        Apply(Preferring(resource, node, lifetime), expected);
+
+    /// <summary>Stops a clone's instance.</summary>
+    public void Withdraw(string node, CibVersion expected) =>
+        Apply(Preferring(resource, node, lifetime, "-INFINITY"), expected);
+
+    private void Apply(CibOperation[] operations, CibVersion? expected)
     {
         // Its standard input closes when this process exits, however that happens.
         _helper ??= Process.Start(new ProcessStartInfo("/bin/sh",
@@ -48,7 +55,7 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
         ]) { RedirectStandardInput = true });
         try
         {
-            new LiveCibSource(daemon).Apply(Preferring(resource, node, lifetime), expected, Id);
+            new LiveCibSource(daemon).Apply(operations, expected, Id);
         }
         catch (CibException e) when (e.Status == Control.ControlStatus.OldData)
         {

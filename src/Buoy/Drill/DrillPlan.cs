@@ -29,18 +29,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
         facts.Cib.Root.Elements("status").Descendants("nvpair").Where(static p => ((string?)p.Attribute("name"))?
             .StartsWith(NodeLack.NameOf("", NodeLack.Clients), StringComparison.Ordinal) == true).Remove();
         var overview = new ClusterOverview(facts, DateTimeOffset.Now);
-        var summary = ServiceSummary.Of(overview, []);
-        if (summary is not { Served: true, FailoverReady: true } || overview.Files?.Health == Health.Warning
-            || ForeignListener.All(facts.Cib.Root).Any())
-        {
-            throw Refusal($"the cluster is not fit for it\n\n{string.Join('\n', Status.StatusCommand.Lines(summary))}");
-        }
-
-        if (DrillConstraint.IsIn(facts.Cib))
-        {
-            throw Refusal($"another drill is under way (constraint {DrillConstraint.Id})");
-        }
-
+        var summary = RequireFit(overview);
         var movable = summary.FloatingIps.Where(static ip => ip.Nodes.Count == 1).ToList();
         var chosen = movable.Find(ip => resource is null || resource == ip.Resource || resource == ip.Address)
             ?? throw Refusal($"found {resource ?? "none"}, expected a floating IP that runs on one node"
@@ -66,6 +55,25 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
         }
 
         throw Refusal($"constraints keep {chosen.Resource} on {chosen.Nodes[0]}: buoy explain {chosen.Resource}");
+    }
+
+    /// <exception cref="CibException">The cluster has a fault, or another drill is under way.</exception>
+    public static ServiceSummary RequireFit(ClusterOverview overview)
+    {
+        var facts = overview.Facts;
+        var summary = ServiceSummary.Of(overview, []);
+        if (summary is not { Served: true, FailoverReady: true } || overview.Files?.Health == Health.Warning
+            || ForeignListener.All(facts.Cib.Root).Any())
+        {
+            throw Refusal($"the cluster is not fit for it\n\n{string.Join('\n', Status.StatusCommand.Lines(summary))}");
+        }
+
+        if (DrillConstraint.IsIn(facts.Cib))
+        {
+            throw Refusal($"another drill is under way (constraint {DrillConstraint.Id})");
+        }
+
+        return summary;
     }
 
     public static CibException Refusal(string why) => new(ControlStatus.Error, why);

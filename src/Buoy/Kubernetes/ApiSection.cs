@@ -14,8 +14,9 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
         ? Path.Combine(first, "kubernetes.cfg") : first;
 
     /// <summary>Changes nothing yet. Null: <paramref name="refuse"/> has got the reason.</summary>
-    public static ApiSection? Plan(
-        string[] words, UdpAddress? floating, ExistingCluster existing, Action<string> refuse)
+    /// <param name="further">More floating IPs that clients use.</param>
+    public static ApiSection? Plan(string[] words, UdpAddress? floating, IEnumerable<IPAddress> further,
+        ExistingCluster existing, Action<string> refuse)
     {
         if (words.Length == 0)
         {
@@ -25,7 +26,7 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
         try
         {
             var servers = new ApiServers(words, floating is null ? null : IPAddress.Parse($"{floating}"),
-                static a => UdpInterfaces.List().Any(i => i.Address == UdpAddress.Parse($"{a}")));
+                static a => UdpInterfaces.List().Any(i => i.Address == UdpAddress.Parse($"{a}")), further);
             string text = servers.MissingIn(
                 File.Exists(Target) ? File.ReadAllText(Target) : "");
             return servers.Listener.SharesPort && text.Length > 0 && existing.Lacks($"{floating}", PortMap.Parameter)

@@ -12,8 +12,10 @@ internal sealed class ApiServers
 
     /// <param name="words">Each is [NAME=]IP[:PORT].</param>
     /// <param name="isOwn">Whether this machine has an address.</param>
+    /// <param name="further">More floating IPs that clients use.</param>
     /// <exception cref="FormatException">It names the option that is wrong.</exception>
-    public ApiServers(IEnumerable<string> words, IPAddress? floating, Func<IPAddress, bool> isOwn)
+    public ApiServers(IEnumerable<string> words, IPAddress? floating, Func<IPAddress, bool> isOwn,
+        IEnumerable<IPAddress>? further = null)
     {
         _servers = [.. words.SelectMany(static w => w.Split(',')).Select(Read)];
         if (floating is null || _servers.Exists(s => s.At.Address.Equals(floating)))
@@ -27,7 +29,7 @@ internal sealed class ApiServers
             throw new FormatException($"{Option} has {twice} twice");
         }
 
-        Listener = new([floating], ApiListener.DefaultPort,
+        Listener = new([floating, .. further?.Distinct() ?? []], ApiListener.DefaultPort,
             _servers.Exists(s => s.At.Port == ApiListener.DefaultPort && isOwn(s.At.Address)));
     }
 

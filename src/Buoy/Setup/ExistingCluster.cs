@@ -28,6 +28,8 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
     public string? AbsentPartner => ring?.Nodes.Count != 2 ? null
         : facts?.Membership.Members.FirstOrDefault(static m => m is { Present: false, Votes: > 0 })?.NameOrAddress;
 
+    public bool IsScaledOut => facts is not null && Scale.ScalePlan.HasHomes(facts.Cib.Root);
+
     public static ExistingCluster Find() => new(ReadRing(), AskDaemon());
 
     /// <summary>How the given options contradict corosync.conf; null: they do not.</summary>

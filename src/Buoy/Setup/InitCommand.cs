@@ -55,22 +55,29 @@ internal static class InitCommand
             Description = "your own service without data, such as nginx, which systemd runs on every node in place of "
                 + "the built-in balancer; may be repeated", HelpName = "UNIT",
         };
+        var allActive = new Option<string[]>("--all-active")
+        {
+            Description = $"all nodes serve. It takes, {Scale.ScaleCommand.Further}", HelpName = "IP...",
+            Arity = ArgumentArity.ZeroOrMore, AllowMultipleArgumentsPerToken = true,
+        };
         var root = new Command("init",
             "Makes this machine the first node of a cluster: writes the files that are missing, starts the service, "
                 + "and prints the command with which the next node joins. Files that exist are left as they are. "
                 + "It can be repeated, and fails if its options contradict the existing cluster.")
         {
-            address, service, kubernetes, gateway, crm, cluster, node, alone, bgp, ownAs, peerAs,
+            address, service, kubernetes, gateway, crm, cluster, node, alone, bgp, ownAs, peerAs, allActive,
         };
         root.SetAction(p => Init(p.GetValue(address), p.GetValue(crm), p.GetValue(cluster), p.GetValue(node),
             p.GetValue(alone), new Bgp(p.GetValue(bgp) ?? [], p.GetValue(ownAs), p.GetValue(peerAs)),
-            p.GetValue(gateway), p.GetValue(kubernetes) ?? [], p.GetValue(service) ?? []));
+            p.GetValue(gateway), p.GetValue(kubernetes) ?? [], p.GetValue(service) ?? [],
+            p.GetResult(allActive) is null ? null : p.GetValue(allActive) ?? []));
         return root;
     }
 
+    /// <param name="further">The addresses of --all-active; null: one node is active.</param>
     private static int Init(
         string? floating, string? crm, string? cluster, string? node, bool alone, Bgp bgp, string? gateway,
-        string[] kubernetes, string[] services)
+        string[] kubernetes, string[] services, string[]? further)
     {
         if (ProcessControl.EffectiveUser != 0)
         {
@@ -112,6 +119,12 @@ internal static class InitCommand
 
         string[] wanted = [.. new[] { floating, gateway }.OfType<string>()];
         bool isRouted = floating is not null && bgp.Routers.Length > 0;
+        bool isPlain = floating is not null && gateway is null && services.Length == 0;
+        if (further is not null && AllActiveProblem(further, isPlain ? vip : null, isRouted) is { } unfit)
+        {
+            return Fail($"--all-active: {unfit}");
+        }
+
         var existing = ExistingCluster.Find();
         if ((existing.RingConflict(cluster, node) ?? existing.AddressConflict(wanted, isRouted)
             ?? existing.ServiceConflict(services)) is { } conflict)
@@ -119,9 +132,15 @@ internal static class InitCommand
             return Fail($"{conflict}. Nothing was changed");
         }
 
-        if (ApiSection.Plan(kubernetes, vip, existing, problem => Fail(problem)) is not { } api)
+        var fronts = (isRouted ? [] : further ?? []).Select(static a => IPAddress.Parse($"{AddressOf(a)}"));
+        if (ApiSection.Plan(kubernetes, vip, fronts, existing, problem => Fail(problem)) is not { } api)
         {
             return 1;
+        }
+
+        if (further is not null && api.Parameters.Length > 0)
+        {
+            return Fail("--all-active: --kubernetes names this machine, expected API servers on other machines");
         }
 
         if (bgp.Routers.Length > 0 && !BirdFile.Install("init", BirdFile.Text(bgp.As,
@@ -143,7 +162,8 @@ internal static class InitCommand
         WriteMissing(NodeFiles.Key, NodeFiles.NewKey, NodeFiles.Secret);
         if (services.Length == 0 && (api.Text.Length == 0 || !File.Exists(NodeFiles.Balancer)))
         {
-            WriteMissing(NodeFiles.Balancer, static () => Text(StarterFiles.HaproxyCfg));
+            WriteMissing(NodeFiles.Balancer,
+                () => Text(further is null ? StarterFiles.HaproxyCfg : StarterFiles.AllActiveCfg));
         }
 
         string? lines = crm is not null ? File.ReadAllText(crm)
@@ -151,15 +171,21 @@ internal static class InitCommand
                 api.Parameters + (gateway is null ? "" : " protection=auto"),
                 Migrate.InstalledStack.Haproxy().CrmParameters(), services);
         lines = gateway is null ? lines : lines + StarterFiles.ServerGateway(gateway);
-        if (!api.Add() || (services.Length > 0 && !OwnService.Install("init", services))
+        if ((further is null && !api.Add()) || (services.Length > 0 && !OwnService.Install("init", services))
             || !ClusterStart.Service("init")
             || (lines is not null && !ClusterStart.Configure("init", lines)))
         {
             return 1;
         }
 
-        if (floating is not null && gateway is null && services.Length == 0
-            && Check.SpliceTraps.ProtectsOnlyKubernetes())
+        // The balancer can bind only the floating IPs that the cluster has, so the section comes after them.
+        if (further is not null
+            && (Scale.ScaleCommand.Out("init", further) != 0 || !(api with { IsRunning = true }).Add()))
+        {
+            return 1;
+        }
+
+        if (isPlain && further is null && Check.SpliceTraps.ProtectsOnlyKubernetes())
         {
             Console.WriteLine("Connections to Kubernetes API servers survive the crash of a node. Others in mode tcp "
                 + $"can too,\nif their servers accept {vip} as a client: "
@@ -167,6 +193,24 @@ internal static class InitCommand
         }
 
         return Finish(wanted, isRouted, alone);
+    }
+
+    /// <param name="first">Null: the other options allow no further floating IP.</param>
+    private static string? AllActiveProblem(string[] further, UdpAddress? first, bool isRouted)
+    {
+        if (first is not { } floating)
+        {
+            return "it needs --address, and excludes --service and --server-gateway";
+        }
+
+        if (further.Length == 0 && !isRouted)
+        {
+            return "expected a floating IP for each further node after it, or --bgp";
+        }
+
+        return Scale.ScaleCommand.Problem(further)
+            ?? further.Where(a => AddressOf(a) == floating || AddressOf(a)!.Value.IsV6 != floating.IsV6)
+                .Select(static a => $"found {a}, expected another address of the family of --address").FirstOrDefault();
     }
 
     /// <param name="wanted">The floating IP, and that of the servers' segment.</param>
@@ -199,7 +243,7 @@ internal static class InitCommand
     }
 
     /// <summary>Of IP[/LENGTH]; null: it is not that.</summary>
-    private static UdpAddress? AddressOf(string? text) => text?.Split('/') is [var first, .. var rest]
+    public static UdpAddress? AddressOf(string? text) => text?.Split('/') is [var first, .. var rest]
         && UdpAddress.Parse(first) is { } address && (rest is not [var length, ..]
             || (int.TryParse(length, out int bits) && bits >= 0 && bits <= (address.IsV6 ? 128 : 32))) ? address : null;
 

@@ -63,6 +63,7 @@ internal static class InviteCommand
                 using var client = listener.AcceptTcpClientAsync(end.Token).AsTask().GetAwaiter().GetResult();
                 if (Serve(client, code, end.Token, out bool isSpent) is { } joined)
                 {
+                    Scale.ScaleCommand.Welcome(joined);
                     Console.WriteLine("if haproxy.cfg names certificates or maps, send them from here: buoy apply");
                     Console.WriteLine($"{joined} joined");
                     return 0;

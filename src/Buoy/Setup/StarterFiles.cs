@@ -85,6 +85,10 @@ internal static class StarterFiles
 
         """;
 
+    /// <summary>The same for several active nodes.</summary>
+    public static string AllActiveCfg => HaproxyCfg.Replace("\nglobal\n",
+        $"\nglobal\n  # Stick tables add up what all nodes count.\n  {Check.NodeLimits.SumLine}\n");
+
     /// <summary>Its global section and defaults.</summary>
     public static string HaproxyDefaults =>
         HaproxyCfg[..HaproxyCfg.IndexOf("# For each service", StringComparison.Ordinal)];

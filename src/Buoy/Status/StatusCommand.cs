@@ -51,8 +51,9 @@ internal static class StatusCommand
         [
             ("Floating IP", s.FloatingIps.GroupBy(static ip => string.Join(" and ", ip.Nodes.DefaultIfEmpty("no node")))
                 .Select(static g => $"{string.Join(", ", Few(g.Select(static ip => ip.Address)))} on {g.Key}")),
-            ("Clients", s.Clients.Select(static c =>
-                $"{c.At} {c.State}: {c.Arrived} arrived, {c.Accepted} accepted, {c.Answered} responses")),
+            ("Clients", s.Clients.Select(c =>
+                $"{c.At} {c.State}: {c.Arrived} arrived, {c.Accepted} accepted, {c.Answered} responses"
+                + (s.ActiveNodes.Count > 0 ? $" on {c.Node}" : ""))),
             ("Failover", s.Failover),
             ("Nodes", [string.Join("; ", s.Nodes.GroupBy(static n => n.Value, static n => n.Key)
                 .Select(static g => $"{string.Join(", ", Few(g))} {g.Key}"))]),
@@ -66,6 +67,11 @@ internal static class StatusCommand
         foreach (string row in rows.SelectMany(r => Few(r.Values).Select((v, i) => $"{(i > 0 ? "" : r.Label),-13}{v}")))
         {
             yield return row;
+        }
+
+        foreach (var (i, line) in ActiveNodes.Lines(s.ActiveNodes).Index())
+        {
+            yield return i == 0 ? $"\n{"Active nodes",-13}{line}" : $"{"",-13}{line}";
         }
 
         foreach (var (i, problem) in s.Problems.Take(MostProblems).Index())

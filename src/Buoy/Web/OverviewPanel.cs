@@ -35,10 +35,14 @@ internal sealed class OverviewPanel(bool quotes)
         <div class="overview">
         {Card("clients", "Clients", [o.Clients.Card])}
         {Card("address", "Floating IP", o.Addresses)}{Card("takeover", "Failover", o.Takeover)}
+        {(o.Active.Count > 0 ? Card("active", "Active nodes", [.. o.Active.Select(Describe)]) : default)}
         {(o.Files is { } files ? Card("files", "Configuration", [files]) : default)}
         {Card("last", "Last event", [o.LastEvent])}{Card("draining", "Draining", [.. o.Drains])}
         {problems.Select(Problem)}</div>
         """);
+
+    private static Finding Describe(ActiveNode node) =>
+        new(node.Serves ? Health.Good : Health.Neutral, node.Name, $"{node.Text}. {node.Advice}".TrimEnd());
 
     private Html Card(string name, string title, IReadOnlyList<Finding> findings) => Html.Of($"""
         <section class="card {findings.Max(static f => f.Health)}" data-card="{name}"><h2>{title}</h2>

@@ -3,7 +3,6 @@ import random
 import re
 import statistics
 import time
-from pathlib import Path
 
 from lab.routed.site import PLAIN, TUNNEL_PORT, RoutedLab, Speaker
 from lab.system import require, until
@@ -290,37 +289,4 @@ def members(speaker: str, ipv6: bool, rounds: int, each: int) -> RoutedLab:
     lab.crm("-w", "resource", "stop", "lbs")
     for node in lab.nodes:
         expect_nothing_left(lab, node)
-    return lab
-
-
-def machine_seconds() -> float:
-    return sum(int(task.read_text().split()[0]) for task in Path("/proc").glob("[0-9]*/task/*/schedstat")) / 1e9
-
-
-def cost(rounds: int, rate: int = 1500, seconds: float = 4) -> RoutedLab:
-    """One cluster of five, of which 1, 2, 3 and 5 serve in turn, each at the same rate."""
-    lab = RoutedLab("bird", 5)
-    all_active(lab, return_addresses=False)
-    costs: dict[int, list[tuple[float, float]]] = {count: [] for count in (1, 2, 3, 5)}
-    for count in [*costs] * rounds:
-        serving = lab.nodes[:count]
-        for node in lab.nodes:
-            lab.crm("node", "online" if node in serving else "standby", node.name)
-        lab.await_hops(*serving)
-        lab.open(20 * count, protects=False)
-        lab.ask("rate 0")
-        require(30, lambda: "no address" in lab.nodes[0].buoy("drain"), "no node drains")
-        spent = []
-        for load in 0, rate * count:
-            lab.ask(f"load {load}")
-            before = sum(node.cpu_seconds() for node in serving), machine_seconds()
-            time.sleep(seconds)
-            spent.append((sum(node.cpu_seconds() for node in serving) - before[0], machine_seconds() - before[1]))
-        requests = lab.ask("close")["requests"]
-        on_nodes, in_all = ((busy - idle) / requests * 1e6 for idle, busy in zip(*spent))
-        costs[count].append((on_nodes, in_all))
-    for count, pairs in costs.items():
-        nodes, machine = zip(*pairs)
-        lab.notes.append(f"{count} active: {statistics.median(nodes):.1f} µs a request on its node "
-                         f"({min(nodes):.1f} to {max(nodes):.1f}), {statistics.median(machine):.1f} µs in all")
     return lab

@@ -9,6 +9,7 @@ from lab.known import Broken
 from lab.stack import RELEASES, release, runtime
 from lab.system import Failure
 from lab.year import steps
+from lab.year.active import ActiveCluster
 from lab.year.pair import Pair, Runner
 from lab.year.ways import WAYS
 
@@ -27,7 +28,8 @@ def test_year(name, request, record_property):
     seed = int(os.environ.get("BUOY_SEED_FROM", 0 if is_gate else random.randrange(1, 10**6)))
     first = random.Random(f"{seed} {name}").choice(steps.STEPS) if seed else steps.STEPS[0]
     record_property("figures", f"BUOY_SEED_FROM={seed} begins with {first.__name__}")
-    pair = Pair(way := WAYS[name])
+    way = WAYS[name]
+    pair = ActiveCluster(way) if way.form else Pair(way)
     if way.interfaces > 1:
         pair.make_bare()
     pair.add(2)

@@ -6,6 +6,7 @@ from ..container import DEBIAN_12, Container
 from ..machine import Machine
 from ..network import Host, Switch
 from ..owners import Probe
+from ..system import WORK
 
 # The example's interface and segment, and a second pair. Host numbers are the same on both and in IPv6.
 SEGMENTS = {"enp0s3.41": "192.168.4.", "enp0s8": "192.168.5."}
@@ -27,6 +28,19 @@ class Network:
         """As in the example, the floating IP's interface gets no address. Nodes use the second segment and a router."""
         self.is_bare = True
         self.servers.sysctl("ipv4/ip_forward=1")
+
+    def start_router(self, nodes: int, ecmp: bool = False) -> None:
+        """The servers' host becomes the client's router, and takes BGP sessions from so many nodes."""
+        (conf := WORK / "bird.conf").write_text(
+            f"router id {GATEWAY}; protocol device {{}} "
+            f"protocol kernel {{ {'merge paths;' * ecmp} ipv4 {{ export all; }}; }}" + "".join(
+                f"protocol bgp {{ local {GATEWAY} as 65000; neighbor 192.168.4.1{number} as 65001; passive; hold time "
+                "90; error wait time 1, 2; ipv4 { import all; export none; }; }" for number in range(1, nodes + 1)))
+        self.servers.sysctl("ipv4/ip_forward=1", *(f"ipv4/conf/{i}/send_redirects=0" for i in ("all", "eth0")))
+        if ecmp:
+            self.servers.sysctl("ipv4/fib_multipath_hash_fields=0x37", "ipv4/fib_multipath_hash_policy=3")
+        self.client.ip(f"route add default via {GATEWAY}")
+        self.servers.spawn("bird", "-f", "-c", conf, "-s", WORK / "bird.ctl")
 
     def machine(self, number: int, layers: Sequence[Path] = (), bpf: bool = True) -> Container:
         """It is off."""

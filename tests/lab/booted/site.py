@@ -103,13 +103,7 @@ class Site(Cluster):
                        f"buoy init --no-invite --address {c.addresses[0]} --service {c.service}")
 
     def _add_router(self) -> None:
-        (conf := WORK / "bird.conf").write_text(
-            f"router id {GATEWAY}; protocol device {{}} protocol kernel {{ ipv4 {{ export all; }}; }}" + "".join(
-                f"protocol bgp {{ local {GATEWAY} as 65000; neighbor 192.168.4.1{node.number} as 65001; passive; "
-                "hold time 90; error wait time 1, 2; ipv4 { import all; export none; }; }" for node in self.nodes))
-        self.network.servers.sysctl("ipv4/ip_forward=1", *(f"ipv4/conf/{i}/send_redirects=0" for i in ("all", "eth0")))
-        self.network.client.ip(f"route add default via {GATEWAY}")
-        self.network.servers.spawn("bird", "-f", "-c", conf, "-s", WORK / "bird.ctl")
+        self.network.start_router(len(self.nodes))
         for node in self.nodes:
             node.shell(f"buoy init --no-invite --bgp {GATEWAY} --as 65001 --peer-as 65000")
         # Else the floating IP would follow the first session, at a moment that the test does not know.

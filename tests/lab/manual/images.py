@@ -42,8 +42,8 @@ def with_rivals() -> Path:
 
 def for_a_year(suite: str) -> Path:
     """apt can install the services and the programs that Buoy replaces, and reinstall libc6 and systemd."""
-    return _offering("haproxy nginx keepalived corosync pacemaker pacemaker-cli-utils crmsh pcs", "psmisc openssl", "",
-                     suite, kept="libc6 systemd")
+    return _offering("haproxy nginx keepalived corosync pacemaker pacemaker-cli-utils crmsh pcs bird2",
+                     "psmisc openssl", "", suite, kept="libc6 systemd")
 
 
 def socat(suite: str) -> Path:

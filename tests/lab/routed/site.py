@@ -45,10 +45,10 @@ class RoutedLab:
             f"{family}/fib_multipath_hash_{setting}" for family in ("ipv4", "ipv6")
             for setting in ("fields=0x37", "policy=3")))
         self.router.rules("forward", f"udp dport {TUNNEL_PORT} counter")
-        self.client, server = Host("client"), Host("server")
+        self.client, self.server = Host("client"), Host("server")
         self.plug(self.client, CLIENT)
-        self.plug(server, SERVER)
-        server.spawn(*FLOWS, "serve", str(SERVER_PORT))
+        self.plug(self.server, SERVER)
+        self.server.spawn(*FLOWS, "serve", str(SERVER_PORT))
         self.flows = self.client.spawn(*FLOWS, "client", self.floating, str(PROTECTED), str(PLAIN))
         self.nodes = [self.new_node(number) for number in range(1, count + 1)]
         self.start_router()

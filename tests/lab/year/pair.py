@@ -43,6 +43,8 @@ class Way:
     poller: str = "epoll"
     threads: int = 16
     interfaces: int = 1
+    # All nodes are active: "segment" or "bgp".
+    form: str = ""
 
 
 class Pair(Site):
@@ -114,6 +116,9 @@ class Pair(Site):
         active = require(30, only_owner, "one node has the floating IP")
         return active, next(node for node in self.nodes if node is not active)
 
+    def serves(self, node: Container) -> bool:
+        return node is self.roles()[0]
+
     def await_ready(self, seconds: float = 60) -> None:
         """What the manual has an operator wait for before the next node's turn."""
         await_status(self.nodes[0], seconds=seconds)
@@ -128,7 +133,7 @@ class Pair(Site):
         client = traffic.Client(self.client, targets, INTERVAL)
         client.open(["watch"] * WATCHES)
         if promise.keeps == "protected" and self.protects:
-            self._await_protection(WATCHES * len(self.addresses))
+            self.await_protection(WATCHES * len(self.addresses))
         began = now()
         yield
         require(promise.outage + 10, lambda: client.unserved() < 0.5 and client.faultless() > 1, "clients are served")
@@ -144,7 +149,7 @@ class Pair(Site):
                   "wrong-bytes": f.wrong_bytes}
         self.findings |= {f"{step}: {name}": figures for name, is_broken in broken.items() if is_broken}
 
-    def _await_protection(self, count: int) -> None:
+    def await_protection(self, count: int) -> None:
         def protected() -> int:
             metrics = self.roles()[0].shell("buoy metrics")
             return sum(map(int, re.findall(r"(?m)^buoy_protected_connections\S* (\d+)", metrics)))
@@ -154,14 +159,18 @@ class Pair(Site):
     def check(self, step: str) -> None:
         """What holds after every step."""
         self.await_ready()
-        active, _ = self.roles()
+        self.check_owners(step)
         for node in self.nodes:
-            await_status(node, rf"\AOK: clients are served by {active.name}\b", 10)
             if not until(30, lambda: not node.shell("systemctl list-jobs --no-legend").strip(), 0.5):
                 raise Failure(f"{node.name} has waiting jobs:\n{node.shell('systemctl list-jobs')}")
             if failed := node.shell("systemctl --failed --no-legend --plain").strip():
                 self.findings[f"{step}: failed unit"] = f"{node.name}: {failed}"
                 node.shell("systemctl reset-failed")
+
+    def check_owners(self, step: str) -> None:
+        active, _ = self.roles()
+        for node in self.nodes:
+            await_status(node, rf"\AOK: clients are served by {active.name}\b", 10)
             listed = [address for address in self.addresses if f" {address}/" in node.run("ip", "address")]
             if listed != (self.addresses if node is active else []):
                 self.findings[f"{step}: listed"] = f"{active.name} is active, and {node.name} lists {listed}"

@@ -47,7 +47,7 @@ def reboot_in_turn(pair: Pair) -> None:
     for number, node in enumerate(pair.roles() * 2, 1):
         promise = planned_move(pair)
         if promise == UNNOTICED:
-            promise = Promise(keeps="protected") if node is pair.roles()[0] else UNNOTICED
+            promise = Promise(keeps="protected") if pair.serves(node) else UNNOTICED
         with pair.clients(f"reboot {number}", promise):
             reboot(node)
             pair.await_ready()
@@ -116,13 +116,18 @@ def change_file(pair: Pair) -> None:
         else:
             pair.write(path, text)
             on(pair.nodes if pair.runner is Runner.SYSTEMD else active, pair.reload)
-        pair.await_response(f"http://{FLOATING}:{port}/")
+        pair.await_response(f"http://{pair.addresses[0]}:{port}/")
 
 
 def add_floating_ip(pair: Pair) -> None:
     active, _ = pair.roles()
     number = len(pair.addresses) + 1
     address = f"192.168.4.{23 + number}"
+    if pair.way.form:
+        with pair.clients("further floating IP", UNNOTICED):
+            on(active, f"buoy scale out {address if pair.way.form == 'segment' else '10.9.8.4'}")
+        pair.addresses += [address] if pair.way.form == "segment" else []
+        return
 
     def adapted(line: str) -> str:
         line = re.sub(r"(?<= )haproxy$", pair.balancer_id, line.replace("address-2", f"address-{number}"))
@@ -151,6 +156,8 @@ def kill_balancer(node: Container) -> None:
 
 def service_dies_on_standby(pair: Pair) -> None:
     active, passive = pair.roles()
+    if pair.serves(passive):
+        return
     with pair.clients("dead service on the standby", UNNOTICED):
         if pair.runner is Runner.SYSTEMD:
             on(passive, f"systemctl stop {pair.service}")
@@ -192,6 +199,10 @@ def replace_node(pair: Pair) -> None:
     _, (invitation,), _, apply, _ = blocks("With the same name and address")
     # The new machine's logs get the same name.
     (LOGS / f"{dead.name}-replaced.log").write_text(dead.own_logs())
+    if pair.serves(dead):
+        with pair.clients("loss of a node", crash(pair)):
+            dead.cut_power()
+            await_status(active, rf"\AWARNING: clients are served by {active.name}, but a failover would not work")
     with pair.clients("replacement of a node", planned_move(pair)):
         new = pair.replace(dead, dead.number)
         if pair.service:

@@ -7,7 +7,7 @@ from ..manual.pages import await_status, blocks, follow
 from ..manual.site import EXAMPLE, FLOATING, IDLE, INSTALL, SERVERS, UNPACK, invite, on, wait
 from ..stack import AUTHKEY, COROSYNC_CONF, HAPROXY_CFG, RELEASES, corosync_conf, release, statistics
 from ..system import REPOSITORY, Failure, certificate, require
-from . import steps
+from . import active, steps
 from .pair import Pair, Runner, Way
 
 BOTH_ONLINE = "crm_mon -1 | grep 'Online: . lb1 lb2 ]'"
@@ -217,4 +217,5 @@ WAYS = {
     "crmsh": Way(pacemaker_by_crmsh, Runner.RESOURCE, BOTH),
     "pcs": Way(pacemaker_by_pcs, Runner.RESOURCE, BOTH, suite=DEBIAN_12),
     "last-release": Way(last_release, protocols=("api",), protects=True, poller="io_uring", threads=2),
+    **{f"all-active-{form}": active.way_of(form) for form in active.FORMS},
 }

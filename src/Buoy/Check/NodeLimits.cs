@@ -1,0 +1,94 @@
+using System.Net;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Loading;
+using Buoy.Balancer.StickTables;
+using Buoy.Cib;
+
+namespace Buoy.Check;
+
+/// <summary>What a haproxy.cfg means once several nodes run it side by side.</summary>
+/// <param name="SumsCounters">Stick tables add up what all nodes count.</param>
+internal sealed record NodeLimits(BalancerConfig Config, bool SumsCounters)
+{
+    public const string Variable = "BUOY_COUNTERS", SumLine = $"setenv {Variable} cluster";
+
+    private IEnumerable<ProxyConfig> Proxies => Config.Proxies.Where(static p => !p.Disabled);
+
+    /// <summary>Null: the files are missing or wrong, which others report.</summary>
+    public static NodeLimits? Load(IReadOnlyList<string> files)
+    {
+        var options = LoadOptions.OfThisNode();
+        string? counters = options.Variable(Variable);
+        return ConfigurationLoader.Load(files, options with { Export = Note }).Config is { } config
+            ? new(config, counters == "cluster") : null;
+
+        void Note(string name, string? value)
+        {
+            if (name == Variable)
+            {
+                counters = value;
+            }
+        }
+    }
+
+    public void Print(TextWriter output)
+    {
+        var lines = Proxies.Select(p => (Place: $"{p.Place}, {p.Name}", Limits: Of(p)))
+            .Prepend((Place: "global", Limits: OfGlobal())).Where(static s => s.Limits.Any()).ToList();
+        if (lines.Count > 0)
+        {
+            output.WriteLine("\nLimits that count on each active node, so the cluster allows a multiple");
+            lines.ForEach(s => output.WriteLine($"  {s.Place}: {string.Join(", ", s.Limits)}"));
+        }
+    }
+
+    /// <summary>The section that connects from one of these addresses, which only one node can do.</summary>
+    public ProxyConfig? ConnectingFrom(IEnumerable<CibPrimitive> floating) => Proxies.FirstOrDefault(p =>
+        p.Servers.Select(static s => s.Source?.Address).Append(p.Source?.Address).Intersect(Parse(floating)).Any());
+
+    public IEnumerable<Trap> Traps(AllActive layout)
+    {
+        foreach (var p in Proxies.Where(p => !SumsCounters && p.StickTable?.Stores.Any(IsSummed) == true))
+        {
+            yield return new Trap($"{p.StickTable!.Place}",
+                $"each active node counts for itself in the stick table of {p.Name}, so its limits multiply",
+                $"put '{SumLine}' into the global section");
+        }
+
+        // Return addresses have no clients.
+        List<IPAddress> fronts = layout.Shared.Count > 0 ? [] : [.. Parse(layout.Single)];
+        var bound = Proxies.SelectMany(static p => p.Binds).Select(static b => b.EndPoint?.Address).ToList();
+        var named = Proxies.SelectMany(static p => p.Binds).FirstOrDefault(b => fronts.Contains(b.EndPoint?.Address!));
+        if (named is not null && fronts.Except(bound).ToList() is [_, ..] unbound)
+        {
+            yield return new Trap($"{named.Place}",
+                $"'bind {named.Text}' names one floating IP, and no line names {string.Join(" or ", unbound)}",
+                "add a bind line for each and run 'buoy apply', before DNS sends clients there");
+        }
+    }
+
+    private static IEnumerable<IPAddress> Parse(IEnumerable<CibPrimitive> floating) =>
+        floating.SelectMany(static p => p.Addresses).Where(static a => IPAddress.IsValid(a)).Select(IPAddress.Parse);
+
+    private static bool IsSummed(StickStore store) => store.Type is not (
+        StickData.ServerId or StickData.ServerKey or StickData.Gpt0 or StickData.Gpt or StickData.ConnCur);
+
+    private static IEnumerable<string> Given(IEnumerable<(string Keyword, int? Value)> limits) =>
+        limits.Where(static l => l.Value > 0).Select(static l => $"{l.Keyword} {l.Value}").Distinct();
+
+    private IEnumerable<string> OfGlobal() => Given(
+    [
+        ("maxconn", Config.Global.MaxConn), ("maxconnrate", Config.Global.ConnectionRate),
+        ("maxsessrate", Config.Global.SessionRate),
+    ]);
+
+    private static IEnumerable<string> Of(ProxyConfig p) =>
+    [
+        .. Given(p.HasFrontend ? [("maxconn", p.MaxConn), ("rate-limit sessions", p.SessionRate)] : []),
+        .. Given(p.Binds.Select(static b => ("bind maxconn", b.MaxConn))),
+        .. Given(p.HasBackend ? [("fullconn", p.FullConn)] : []),
+        .. Given(p.Servers.Select(static s => ("server maxconn", s.MaxConn))),
+        .. Given(p.Servers.Select(static s => ("server maxqueue", (int?)s.MaxQueue))),
+        .. (p.StickTable?.Stores ?? []).Where(static s => s.Type == StickData.ConnCur).Select(static _ => "conn_cur"),
+    ];
+}

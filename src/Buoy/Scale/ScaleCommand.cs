@@ -1,0 +1,157 @@
+using System.CommandLine;
+using Buoy.Agents;
+using Buoy.Check;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Linux;
+using Buoy.Setup;
+using Buoy.Shell.Cluster;
+using Buoy.Shell.Metrics;
+
+namespace Buoy.Scale;
+
+/// <summary><c>buoy scale</c>: from one active node to all of them, and back, each as one change of the CIB.</summary>
+internal static class ScaleCommand
+{
+    public const string Further = "on one segment, a floating IP for each further node; behind a BGP router, a return "
+        + "address for each node, which only protected connections need";
+
+    /// <summary>Automation runs the same command on all nodes at once, and only one change wins.</summary>
+    private const int MostTries = 3;
+
+    public static Command Create()
+    {
+        var further = new Argument<string[]>("ip") { Description = Further, Arity = ArgumentArity.ZeroOrMore };
+        var outwards = new Command("out", "Makes all nodes active. It can be repeated, with further addresses.")
+        {
+            further,
+        };
+        var inwards = new Command("in", "Goes back to one active node, which gets all floating IPs.");
+        outwards.SetAction(p => Out("scale out", p.GetValue(further) ?? []));
+        inwards.SetAction(static _ => Run("scale in", static (plan, _) => plan.In(), Report));
+        return new Command("scale", "Changes a running cluster between one active node and all of them. No request "
+            + "fails.") { outwards, inwards };
+    }
+
+    /// <summary>Why these are not addresses; null: they are.</summary>
+    public static string? Problem(string[] further) =>
+        Array.Find(further, static a => InitCommand.AddressOf(a) is null) is { } wrong
+            ? $"found '{wrong}', expected an IP address, as in 192.0.2.11 or 192.0.2.11/24" : null;
+
+    public static int Out(string word, string[] further) => Run(word, (plan, facts) =>
+    {
+        if ((Problem(further) ?? Obstacle(plan, facts, further)) is { } problem)
+        {
+            throw ScalePlan.Refusal(problem);
+        }
+
+        plan.Out(further);
+        plan.Spread([.. Nodes(facts)]);
+    }, Report);
+
+    /// <summary>Gives a node that has just been invited a floating IP, if one waits for it.</summary>
+    public static void Welcome(string node)
+    {
+        if (ExistingCluster.Find().IsScaledOut)
+        {
+            _ = Run("invite", (plan, facts) => plan.Spread([.. Nodes(facts).Union([node])]), static (_, _) => 0);
+        }
+    }
+
+    /// <summary>The nodes that serve come first, so that the first floating IP stays where it is.</summary>
+    private static IEnumerable<string> Nodes(ClusterFacts facts) => facts.Cib.Nodes().Select(static n => n.Uname)
+        .Union(facts.Membership.Members.Where(static m => m.Name == m.NameOrAddress).Select(static m => m.Name))
+        .OrderBy(name => facts.Membership.Serving?.Values.Contains(name) != true);
+
+    private static string? Obstacle(ScalePlan plan, ClusterFacts facts, string[] further)
+    {
+        var own = facts.Membership.Members.SelectMany(static m => m.Addresses).SelectMany(ExistingCluster.Resolve)
+            .Select(static ip => UdpAddress.Parse($"{ip}")).ToList();
+        if (Array.Find(further, a => own.Contains(InitCommand.AddressOf(a))) is { } taken)
+        {
+            return $"{taken} is a node's own address, expected a free one";
+        }
+
+        return LimitsOf(plan.Balancer)?.ConnectingFrom(plan.Addresses) is { } section
+            ? $"{section.Place}: {section.Name} has a floating IP as its 'source', which only one node can use" : null;
+    }
+
+    private static string? Unfit(ClusterFacts facts)
+    {
+        if (facts.IsPod)
+        {
+            return "a pod's resources come from its manifest";
+        }
+
+        if (new Shell.Status.StatusView(facts.Cib, DateTimeOffset.Now).Status.MaintenanceMode)
+        {
+            return "the cluster is in maintenance mode; end it first: crm configure property maintenance-mode=false";
+        }
+
+        return facts.Membership.Traffic?.FirstOrDefault(static t => t.ClientRate is null) is { } old
+            ? $"{old.Node} runs an earlier release; upgrade all nodes first" : null;
+    }
+
+    private static NodeLimits? LimitsOf(CibPrimitive balancer)
+    {
+        var words = BalancerSetup.ArgumentsOf(
+            balancer.Value("conffile") ?? NodeFiles.Balancer, balancer.Value("extraconf"));
+        return NodeLimits.Load([.. words.Skip(1).Where((_, i) => words[i] == "-f")]);
+    }
+
+    private static int Run(
+        string word, Action<ScalePlan, ClusterFacts> change, Func<ControlConnection, ScalePlan, int> report)
+    {
+        using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(90));
+        for (int tries = 1; ; tries++)
+        {
+            try
+            {
+                var facts = ClusterFacts.Ask(daemon);
+                var plan = Unfit(facts) is { } why ? throw ScalePlan.Refusal(why) : new ScalePlan(facts.Cib.Root);
+                change(plan, facts);
+                if (plan.Operations is [_, ..] operations)
+                {
+                    new LiveCibSource(daemon).Apply(operations, facts.Cib.Version, "buoy-scale");
+                }
+
+                return report(daemon, plan);
+            }
+            catch (CibException e) when (e.Status == ControlStatus.OldData && tries < MostTries)
+            {
+                // Somebody else has changed the configuration, so the plan is made again.
+            }
+            catch (CibException e)
+            {
+                Console.Error.WriteLine($"buoy {word}: {ControlConnection.Explain(e)}");
+                return 1;
+            }
+        }
+    }
+
+    /// <summary>1: a floating IP runs nowhere.</summary>
+    private static int Report(ControlConnection daemon, ScalePlan plan)
+    {
+        daemon.Call(ControlCommand.WaitIdle, null, ("timeout", "60"));
+        var facts = ClusterFacts.Ask(daemon);
+        var view = new Shell.Status.StatusView(facts.Cib, DateTimeOffset.Now);
+        var places = plan.Addresses.Where(static p => !p.IsDisabled)
+            .Select(p => (Address: p, Nodes: string.Join(" and ", ResourceQueries.NodesOf(view, p.Id)))).ToList();
+        foreach (var (address, nodes) in places)
+        {
+            Console.WriteLine($"{address.Value("ip")} ({address.Id}) is on "
+                + (nodes == "" ? "no node; buoy status says why" : nodes));
+        }
+
+        if (AllActive.Of(facts.Cib.Root) is { } layout && LimitsOf(plan.Balancer) is { } limits)
+        {
+            limits.Print(Console.Out);
+            foreach (var trap in limits.Traps(layout))
+            {
+                Console.WriteLine($"\n{trap.Place}: {trap.Text}\n  {trap.Advice}");
+            }
+        }
+
+        return places.Exists(static p => p.Nodes == "") ? 1 : 0;
+    }
+}
