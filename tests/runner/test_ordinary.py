@@ -43,3 +43,18 @@ class OrdinaryTests(unittest.TestCase):
         closed = {"status": "closed"}
         self.assertEqual(["ended"], findings("held h2 member", closed, closed, {}))
         self.assertEqual([], findings("held h2 member", closed, closed, closed))
+
+    def test_shutdown_may_end_a_connection_whose_counterpart_is_older_than_a_reload(self):
+        def judge(steps, ours, rival):
+            """The second step meets the connections on different nodes, so only the third is compared."""
+            records = [Record([{"new tcp member": USUAL, "kept tcp member": USUAL | answer}
+                               for answer in ({"node": node}, {"connection": second}, {"connection": third})], [{}] * 3)
+                       for node, second, third in (("passive", ours, "new"), ("active", rival, "kept"))]
+            return list(Comparison(Plan("database", steps), *records, records[0]).verdict.findings)
+
+        steps = "rule reload; reboot_passive; maintenance socket"
+        self.assertEqual([], judge(steps, ours="new", rival="kept"))
+        self.assertEqual(["ended"], judge(steps, ours="new", rival="new"))
+        self.assertEqual(["ended"], judge(steps, ours="kept", rival="kept"))
+        self.assertEqual(["ended"], judge("touch; reboot_passive; maintenance socket", ours="new", rival="kept"))
+        self.assertEqual(["ended"], judge("rule reload; reboot_passive; touch", ours="new", rival="kept"))

@@ -13,6 +13,8 @@ CONNECTION_STAYS = "a connection that outlives a move or a crash keeps its certi
 PROTECTED = "servers see the floating IP if they are Kubernetes API servers, or if the last release made the cluster"
 UNPROTECTED = "in a new cluster, other TCP connections end with their node"
 SHUTDOWN_REACHES = "shutdown-sessions also reaches a protected connection from before a reload"
+ESCAPES_BY_AGE = "shutdown-sessions ends a connection whose counterpart escapes only by being older than a reload"
+RELOADS = ("reload", "apply")
 ENDS_A_NODE = ("crash", "reboot_active", "reboot_passive", "reboots")
 
 
@@ -78,12 +80,25 @@ class Comparison:
             if theirs[aspect] != survived or not is_alike:
                 continue
             was_protected = theirs.get("source") == "floating" != _before(self.ours, step, twin).get("source")
+            escaped_by_age = (self._is_older_than_a_reload(other, step, client)
+                              and not self._is_older_than_a_reload(self.ours, step, client))
             if was_protected and self.plan.site != "example" and self.plan.steps[step].endswith(ENDS_A_NODE):
                 self.verdict.intended[UNPROTECTED] += 1
             elif is_shut_down and _before(self.ours, step, twin).get("source") == "floating":
                 self.verdict.intended[SHUTDOWN_REACHES] += 1
+            elif is_shut_down and escaped_by_age:
+                self.verdict.intended[ESCAPES_BY_AGE] += 1
             else:
                 self._find("ended", step, client, f"the connection has ended, but not with {who}")
+
+    def _is_older_than_a_reload(self, record: Record, step: int, client: str) -> bool:
+        """Such a connection is in a previous process, which gets no runtime command."""
+        for earlier in reversed(range(step)):
+            if record.answers[earlier][client]["connection"] == "new":
+                return False
+            if self.plan.steps[earlier].endswith(RELOADS):
+                return True
+        return False
 
 
 def _before(record: Record, step: int, client: str) -> Answer:
