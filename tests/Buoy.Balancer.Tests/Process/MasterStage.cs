@@ -125,6 +125,15 @@ internal sealed partial class MasterStage : IDisposable
     /// </summary>
     public void WaitForMaster(string reloads)
     {
+        if (_original is not null)
+        {
+            // HAProxy lists a worker before it has read its files.
+            int loads = int.Parse(reloads.Split(' ')[0], CultureInfo.InvariantCulture) + 1;
+            Assert.True(
+                SpinWait.SpinUntil(() => Lines().Count(LoadResult().IsMatch) >= loads, Patience),
+                $"HAProxy has not loaded its files {loads} times:\n{string.Join('\n', Lines())}");
+        }
+
         string seen = "";
         Assert.True(
             SpinWait.SpinUntil(
@@ -143,11 +152,16 @@ internal sealed partial class MasterStage : IDisposable
                 },
                 Patience),
             $"the master does not say '{reloads}' but: {seen}\n{string.Join('\n', Lines())}");
-        if (_original is not null && reloads.Split(' ') is [var count, _, "0]"])
-        {
-            // HAProxy lists a worker before it has read its files.
-            WaitForLine("Loading success.", int.Parse(count, CultureInfo.InvariantCulture) + 1);
-        }
+    }
+
+    /// <summary>
+    /// HAProxy's master logs the result of a load before it installs its signal handlers. Until then it ignores a
+    /// reload, and dies of SIGTERM without its workers. Buoy gets the signal at once.
+    /// </summary>
+    public void Signal(int pid, int signal)
+    {
+        WaitUntilHaproxyIsIdle(pid);
+        ProcessControl.Kill(pid, signal);
     }
 
     /// <summary>Waits until a line was said <paramref name="times"/> times.</summary>
@@ -258,15 +272,40 @@ internal sealed partial class MasterStage : IDisposable
         };
         socket.Connect(new UnixDomainSocketEndPoint(Path.Combine(Folder, name)));
         socket.Send(Encoding.ASCII.GetBytes(command + "\n"));
+        if (name == "m.sock")
+        {
+            // HAProxy's master never closes a session whose half-close arrives while it refuses a prefix such as @77.
+            WaitUntilHaproxyIsIdle(_processes[^1].Id);
+        }
+
         socket.Shutdown(SocketShutdown.Send);
         var all = new MemoryStream();
         var buffer = new byte[65536];
-        for (int n; (n = socket.Receive(buffer)) > 0;)
+        try
         {
-            all.Write(buffer, 0, n);
+            for (int n; (n = socket.Receive(buffer)) > 0;)
+            {
+                all.Write(buffer, 0, n);
+            }
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.TimedOut)
+        {
+            Assert.Fail($"{(_original is null ? "Buoy" : "HAProxy")} has not closed {name} after '{command}', "
+                + $"and has sent: {Encoding.Latin1.GetString(all.ToArray())}");
         }
 
         return Encoding.Latin1.GetString(all.ToArray());
+    }
+
+    /// <summary>A process that sleeps has done all that it was woken for.</summary>
+    private void WaitUntilHaproxyIsIdle(int pid)
+    {
+        if (_original is not null)
+        {
+            Assert.True(
+                SpinWait.SpinUntil(() => File.ReadAllText($"/proc/{pid}/stat").Contains(") S "), Patience),
+                $"HAProxy's process {pid} stays busy");
+        }
     }
 
     private void Read(StreamReader from)
@@ -279,6 +318,9 @@ internal sealed partial class MasterStage : IDisposable
             }
         }
     }
+
+    [GeneratedRegex("Loading success|Failed to load worker")]
+    private static partial Regex LoadResult();
 
     [GeneratedRegex(@"\(\d+\)|(?<=Process )\d+")]
     private static partial Regex Number();

@@ -20,7 +20,7 @@ public sealed class MasterTests
     public void Master_Signalled_EndsAsTheOriginal(int signal) => MasterStage.Compare(stage =>
     {
         var p = stage.StartMaster();
-        ProcessControl.Kill(p.Id, signal);
+        stage.Signal(p.Id, signal);
         return stage.End(p);
     });
 
@@ -32,7 +32,7 @@ public sealed class MasterTests
     public void Worker_Ends_MasterFollowsAsTheOriginal(int signal) => MasterStage.Compare(stage =>
     {
         var p = stage.StartMaster();
-        ProcessControl.Kill(stage.Worker(), signal);
+        stage.Signal(stage.Worker(), signal);
         return stage.End(p);
     });
 
@@ -45,15 +45,15 @@ public sealed class MasterTests
         told.Append(stage.Processes());
         using var held = stage.Connect();
         told.Append(MasterStage.Talk(held)).Append('\n');
-        ProcessControl.Kill(p.Id, ProcessControl.SigUsr2);
+        stage.Signal(p.Id, ProcessControl.SigUsr2);
         stage.WaitForMaster("1 [failed: 0]");
         stage.WaitForLine("Proxy bb stopped");
         told.Append(stage.Processes());
         File.AppendAllText(stage.Config, "nonsense\n");
-        ProcessControl.Kill(p.Id, ProcessControl.SigHup);
+        stage.Signal(p.Id, ProcessControl.SigHup);
         stage.WaitForMaster("2 [failed: 1]");
         told.Append(stage.Processes()).Append(MasterStage.Talk(held)).Append('\n');
-        ProcessControl.Kill(p.Id, ProcessControl.SigTerm);
+        stage.Signal(p.Id, ProcessControl.SigTerm);
         return told + stage.End(p);
     });
 
@@ -72,7 +72,7 @@ public sealed class MasterTests
             "@1 set weight nosuch/none 3", "show cli sockets", "reloa",
         ];
         string told = string.Concat(commands.Select(c => $"== {c}\n{stage.Master(c)}"));
-        ProcessControl.Kill(p.Id, ProcessControl.SigTerm);
+        stage.Signal(p.Id, ProcessControl.SigTerm);
         stage.End(p);
         return Control.CliClient.WithoutHelpTexts(told).Replace(worker.ToString(CultureInfo.InvariantCulture), "W");
     });
@@ -119,10 +119,10 @@ public sealed class MasterTests
         Next("READY");
         stage.WaitForMaster("0 [failed: 0]");
         told.Clear();
-        ProcessControl.Kill(p.Id, ProcessControl.SigUsr2);
+        stage.Signal(p.Id, ProcessControl.SigUsr2);
         Next("READY");
         stage.WaitForMaster("1 [failed: 0]");
-        ProcessControl.Kill(p.Id, ProcessControl.SigTerm);
+        stage.Signal(p.Id, ProcessControl.SigTerm);
         Next("STOPPING");
         stage.End(p);
         return System.Text.RegularExpressions.Regex.Replace(string.Join('\n', told), @"(?<=USEC=)\d+", "N");
