@@ -269,6 +269,40 @@ public sealed class AddressHostTests
         });
 
     [Fact]
+    public void NewClient_ThatCameInThePause_NeedsNoFurtherTurn() => Run(Vip, t =>
+    {
+        t.Take();
+        using var listener = new TcpListener(Vip, 8443);
+        listener.Start();
+        int reported = 0;
+        t.Kernel.AwaitNewClients(flows => reported += flows.Count);
+        using var first = new TcpClient($"{Vip}", 8443);
+        t.Loop.Until(() => reported == 1);
+        using var second = new TcpClient($"{Vip}", 8443);
+        t.Loop.RunOnce(0);
+        Assert.Equal(1, reported);
+        t.Kernel.AwaitNewClients(flows => reported += flows.Count);
+        Assert.Equal(2, reported);
+    });
+
+    [Fact]
+    public void UnreadReport_OfALostNode_IsReadForTheResets() => Run(Vip, t =>
+    {
+        var client = t.QueueReport();
+        t.Take();
+        t.Loop.Until(() => t.Stored.Contains(client));
+    });
+
+    [Fact]
+    public void UnreadReport_OfAPreviousDaemon_IsReadWithItsKey() => Run(Vip, t =>
+    {
+        var client = t.QueueReport();
+        t.HearKey([.. Enumerable.Repeat((byte)1, Heartbeats.KeyBytes)]);
+        t.Take();
+        t.Loop.Until(() => t.Stored.Contains(client));
+    });
+
+    [Fact]
     public void DaemonThatEnds_StoresAlsoItsYoungestClients() => Run(Vip, t =>
     {
         t.Take();
@@ -381,6 +415,8 @@ public sealed class AddressHostTests
     {
         private readonly KernelWatch _watch;
         private readonly SocketTable _sockets = new();
+        private readonly Heartbeats _receiver = new([]);
+        private readonly Queue<byte[]> _unread = new();
         private readonly AddressNode _node;
         private readonly SharedSockets _shared;
 
@@ -392,6 +428,7 @@ public sealed class AddressHostTests
             (Rules, _shared) = (new(Loop), new(Loop, Stack, _sockets, _node.IsMember));
             Kernel = new LinuxAddressKernel(Loop, new("vip", link, info, Rules, Stack, _sockets, _shared, _node, this));
             _node.SetNodes([1, 2], []);
+            _receiver.SetKey(1, _node.Heartbeats.Key);
             Host = _node.Host("vip");
 
             // No test shall fail because its machine is busy for a second.
@@ -446,7 +483,27 @@ public sealed class AddressHostTests
         }
 
         public void Send(ReadOnlySpan<byte> datagram) => Told.AddRange(
-            NewClients.Is(datagram) ? NewClients.Read(datagram, _ => Node.Heartbeats.Key)!.Value.Flows : []);
+            NewClients.Is(datagram) ? NewClients.Read(datagram, _receiver)!.Value.Flows : []);
+
+        public void HearKey(byte[] key) => _node.Hear(2, [AddressNode.StatusMark, 1, .. key]);
+
+        /// <summary>The other node reports a client, and nothing wakes this one for it.</summary>
+        public FlowKey QueueReport()
+        {
+            var sender = new Heartbeats(new byte[Heartbeats.KeyBytes]);
+            var client = FlowKey.Of([10, 9, 0, 2], 5000, 443);
+            HearKey(sender.Key);
+            _unread.Enqueue(NewClients.Write(sender, 2, Host.Name, [client], v4: true));
+            return client;
+        }
+
+        public void ReadNewClients()
+        {
+            while (_unread.TryDequeue(out byte[]? report))
+            {
+                _node.HearHeartbeat(report);
+            }
+        }
 
         public void Ask(LinkAddress mac, IPAddress address, Action<bool> answered) => answered(false);
 

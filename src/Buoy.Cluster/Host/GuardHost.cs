@@ -74,6 +74,8 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
 
     public void Read() => _link.Read();
 
+    public void ReadNewClients() => _link.ReadNewClients();
+
     public void Listen(bool isAwaited) => _link.Await(isAwaited);
 
     public void Ask(LinkAddress mac, IPAddress address, Action<bool> answered) => _link.Ask(mac, address, answered);

@@ -5,6 +5,7 @@ using Buoy.Membership;
 using Buoy.Network;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
+using Buoy.Network.GuardHost;
 
 namespace Buoy.Cluster.Host;
 
@@ -31,6 +32,7 @@ internal sealed class GuardLink : IDisposable
     private readonly StationTable _table;
     private readonly Dictionary<ulong, Action<bool>> _open = [];
     private readonly List<UdpSocket> _sockets = [];
+    private readonly List<NewClientsInbox> _inboxes = [];
     private readonly byte[] _buffer = new byte[Heartbeats.MostBytes];
     private readonly DiskQueue _disk = new("stations");
     private bool _isAwaited = true;
@@ -90,6 +92,7 @@ internal sealed class GuardLink : IDisposable
         }
 
         _sockets.Clear();
+        _inboxes.ForEach(static inbox => inbox.Dispose());
         _disk.Dispose();
     }
 
@@ -108,6 +111,8 @@ internal sealed class GuardLink : IDisposable
     }
 
     public void Read() => _sockets.ForEach(OnReadable);
+
+    public void ReadNewClients() => _inboxes.ForEach(static inbox => inbox.Flush());
 
     /// <summary>Waking up for each heartbeat would be a third of what a node at rest costs.</summary>
     public void Await(bool isAwaited)
@@ -147,9 +152,14 @@ internal sealed class GuardLink : IDisposable
     {
         try
         {
-            var socket = UdpSocket.Open(new UdpEndpoint(any, Port), 256 * 1024, reuseAddress: false);
+            var bound = new UdpEndpoint(any, Port);
+            var socket = UdpSocket.Open(bound, 256 * 1024, reuseAddress: false);
             _sockets.Add(socket);
             _loop.Add(socket.Fd, PollEvents.Readable, _ => OnReadable(socket));
+            if (NewClientsInbox.Open(_loop, _context, socket, bound) is { } inbox)
+            {
+                _inboxes.Add(inbox);
+            }
         }
         catch (LinuxException e)
         {

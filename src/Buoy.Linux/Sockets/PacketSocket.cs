@@ -14,6 +14,7 @@ public sealed unsafe partial class PacketSocket : IDisposable
     public const ushort ProtocolIPv4 = 0x0800, ProtocolArp = 0x0806, ProtocolIPv6 = 0x86DD;
 
     private const byte OtherHost = 3;
+    private const int AttachFilter = 26;
     private const int AfPacket = 17, SockDgram = 2, SockCloexec = 0x80000, SockNonblock = 0x800, Eagain = 11, Eintr = 4;
     private readonly int _interface;
     private readonly ushort _protocol;
@@ -133,12 +134,12 @@ public sealed unsafe partial class PacketSocket : IDisposable
         _ = setsockopt(Fd, 1, 33, &bytes, sizeof(int)) == 0 ? 0 : setsockopt(Fd, 1, 8, &bytes, sizeof(int));
 
     /// <summary>A socket receives only what the program of <see cref="Filter"/> steps lets through.</summary>
-    internal static void Attach(int fd, ReadOnlySpan<ulong> program)
+    internal static void Attach(int fd, ReadOnlySpan<ulong> program, int option = AttachFilter)
     {
         fixed (ulong* p = program)
         {
             SockFprog attach = new() { Length = (ushort)program.Length, Filter = p };
-            Check(setsockopt(fd, 1, 26, &attach, sizeof(SockFprog)), "setsockopt SO_ATTACH_FILTER");
+            Check(setsockopt(fd, 1, option, &attach, sizeof(SockFprog)), "setsockopt SO_ATTACH_FILTER");
         }
     }
 

@@ -14,6 +14,7 @@ public sealed unsafe partial class UdpSocket : IDisposable
     private const int Inet = 2;
     private const int Inet6 = 10;
     private const int MaxAddress = 28;
+    private const int ReusePort = 15;
 
     // udp(7): the level, and the options for many datagrams in one call.
     private const int SolUdp = 17, UdpSegment = 103, UdpGro = 104;
@@ -36,7 +37,45 @@ public sealed unsafe partial class UdpSocket : IDisposable
     /// <summary>Opens and binds. Throws <see cref="LinuxException"/>.</summary>
     /// <param name="receiveBuffer">SO_RCVBUF, bytes; the kernel may give less.</param>
     /// <param name="reuseAddress">Others on this host may bind the same.</param>
-    public static UdpSocket Open(UdpEndpoint bind, int receiveBuffer, bool reuseAddress)
+    public static UdpSocket Open(UdpEndpoint bind, int receiveBuffer, bool reuseAddress) =>
+        Open(bind, receiveBuffer, reuseAddress, sharesPort: false);
+
+    /// <summary>
+    /// Opens a second socket at this one's address, which gets the datagrams that begin with a prefix. This one keeps
+    /// the others. After a <see cref="LinuxException"/> it keeps all.
+    /// </summary>
+    public UdpSocket Divert(UdpEndpoint bound, ReadOnlySpan<byte> prefix, int receiveBuffer)
+    {
+        const ushort LoadByte = 0x30, IsEqual = 0x15, Return = 0x06;
+        const int AttachReusePortFilter = 51;
+
+        // The filter returns a socket's index, in the order of their binds.
+        List<ulong> filter = [];
+        for (int i = 0; i < prefix.Length; i++)
+        {
+            byte toLastStep = (byte)((2 * (prefix.Length - i)) - 1);
+            filter.Add(PacketSocket.Filter(LoadByte, 0, 0, (uint)i));
+            filter.Add(PacketSocket.Filter(IsEqual, 0, toLastStep, prefix[i]));
+        }
+
+        filter.AddRange([PacketSocket.Filter(Return, 0, 0, 1), PacketSocket.Filter(Return, 0, 0, 0)]);
+
+        // The first bind did not share the port, so it has failed if another process had it.
+        SetInt(1, ReusePort, 1);
+        var second = Open(bound, receiveBuffer, reuseAddress: false, sharesPort: true);
+        try
+        {
+            PacketSocket.Attach(Fd, [.. filter], AttachReusePortFilter);
+            return second;
+        }
+        catch (LinuxException)
+        {
+            second.Dispose();
+            throw;
+        }
+    }
+
+    private static UdpSocket Open(UdpEndpoint bind, int receiveBuffer, bool reuseAddress, bool sharesPort)
     {
         bool v6 = bind.Address.IsV6;
         var socket = new UdpSocket(Check(socket_(v6 ? Inet6 : Inet, 2 | 0x800 | 0x80000, 0), "socket"), v6);
@@ -51,6 +90,11 @@ public sealed unsafe partial class UdpSocket : IDisposable
             if (reuseAddress)
             {
                 socket.SetInt(1, 2, 1);
+            }
+
+            if (sharesPort)
+            {
+                socket.SetInt(1, ReusePort, 1);
             }
 
             if (v6)

@@ -129,6 +129,8 @@ public sealed partial class AddressNode
         }
         else if (message is [_, KeyKind, .. { Length: Heartbeats.KeyBytes } key])
         {
+            // The last reports of a previous daemon can be verified only with its key.
+            Link?.ReadNewClients();
             _current.Add(sender);
             if (Heartbeats.SetKey(sender, key))
             {
@@ -168,7 +170,7 @@ public sealed partial class AddressNode
     {
         if (NewClients.Is(datagram))
         {
-            if (NewClients.Read(datagram, Heartbeats.KeyOf) is var (node, resource, flows))
+            if (NewClients.Read(datagram, Heartbeats) is var (node, resource, flows))
             {
                 _named.GetValueOrDefault(resource)?.PeerOf(node).NewClients.Add(flows, Clock.Now);
             }

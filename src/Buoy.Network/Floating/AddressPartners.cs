@@ -48,6 +48,11 @@ public interface IHeartbeatLink
     {
     }
 
+    /// <summary>Hands over the reports of new clients that have arrived, and wait to be read.</summary>
+    void ReadNewClients()
+    {
+    }
+
     /// <summary>False: datagrams wait for <see cref="Read"/>, and do not wake the daemon.</summary>
     void Listen(bool isAwaited)
     {

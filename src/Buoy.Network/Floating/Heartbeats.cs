@@ -55,10 +55,10 @@ public sealed class Heartbeats(byte[] key)
     /// <summary>The statuses that fit one packet.</summary>
     public const int MostAddresses = 32;
 
-    public const int KeyBytes = 32;
+    public const int KeyBytes = 32, SumBytes = 16;
     public const int MostBytes = HeadBytes + (MostPeers * EchoBytes) + (MostAddresses * EntryBytes) + 1 + SumBytes;
 
-    private const int MostPeers = 32, HeadBytes = 27, EchoBytes = 13, SumBytes = 16;
+    private const int MostPeers = 32, HeadBytes = 27, EchoBytes = 13;
     private const int EntryBytes = 4 + AddressStatus.Bytes;
     private readonly Dictionary<uint, PeerContact> _peers = [];
 
@@ -80,8 +80,6 @@ public sealed class Heartbeats(byte[] key)
     public static bool Is(ReadOnlySpan<byte> datagram) => datagram.StartsWith(Mark);
 
     public PeerContact Of(uint node) => _peers.TryGetValue(node, out var peer) ? peer : _peers[node] = new();
-
-    public byte[]? KeyOf(uint node) => _peers.GetValueOrDefault(node)?.Key;
 
     /// <summary>A member's key. True: it is that of another daemon than before.</summary>
     public bool SetKey(uint node, ReadOnlySpan<byte> theirs)
@@ -155,10 +153,7 @@ public sealed class Heartbeats(byte[] key)
 
         to[at] = 0;
         at += Rests ? 1 : 0;
-        Span<byte> sum = stackalloc byte[HMACSHA256.HashSizeInBytes];
-        Sign(_ownSum ??= IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, key), to[..at], sum);
-        sum[..SumBytes].CopyTo(to[at..]);
-        return at + SumBytes;
+        return Sign(to, at);
     }
 
     /// <summary>Takes a datagram. False: it is no member's, or has come before by another path.</summary>
@@ -179,9 +174,7 @@ public sealed class Heartbeats(byte[] key)
             return false;
         }
 
-        Span<byte> sum = stackalloc byte[HMACSHA256.HashSizeInBytes];
-        Sign(_theirSums[node], text, sum);
-        if (!CryptographicOperations.FixedTimeEquals(sum[..SumBytes], datagram[^SumBytes..]))
+        if (!IsSignedBy(node, datagram))
         {
             return false;
         }
@@ -210,7 +203,28 @@ public sealed class Heartbeats(byte[] key)
         return true;
     }
 
-    private static void Sign(IncrementalHash hmac, ReadOnlySpan<byte> text, Span<byte> sum)
+    /// <summary>Appends this daemon's HMAC to so many bytes, and returns the new length.</summary>
+    internal int Sign(Span<byte> datagram, int length)
+    {
+        Span<byte> sum = stackalloc byte[HMACSHA256.HashSizeInBytes];
+        Hash(_ownSum ??= IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, key), datagram[..length], sum);
+        sum[..SumBytes].CopyTo(datagram[length..]);
+        return length + SumBytes;
+    }
+
+    internal bool IsSignedBy(uint node, ReadOnlySpan<byte> datagram)
+    {
+        if (!_theirSums.TryGetValue(node, out var hmac))
+        {
+            return false;
+        }
+
+        Span<byte> sum = stackalloc byte[HMACSHA256.HashSizeInBytes];
+        Hash(hmac, datagram[..^SumBytes], sum);
+        return CryptographicOperations.FixedTimeEquals(sum[..SumBytes], datagram[^SumBytes..]);
+    }
+
+    private static void Hash(IncrementalHash hmac, ReadOnlySpan<byte> text, Span<byte> sum)
     {
         hmac.AppendData(text);
         _ = hmac.GetHashAndReset(sum);

@@ -98,7 +98,8 @@ public interface IAddressKernel : IDisposable
 
     /// <summary>
     /// Calls back with up to <see cref="NewClients.AtOnce"/> connections whose SYN has arrived, and then pauses until
-    /// any address calls again. It listens from the first call until <see cref="Close"/>.
+    /// any address calls again. It listens from the first call until <see cref="Close"/>. The callback can come before
+    /// this returns.
     /// </summary>
     void AwaitNewClients(Action<IReadOnlyList<FlowKey>> heard);
 

@@ -146,7 +146,13 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
             var peer = host.Peers[i];
             peer.NewClients.Listed = peer.Contact.Clients;
             peer.NewClients.Forget(peer.Contact.HeardAt);
-            if (peer.Clients.Count + peer.NewClients.Count > 0 && server is { } s && IsLost(m, peer, s))
+            if (server is not { } s || !IsLost(m, peer, s))
+            {
+                continue;
+            }
+
+            node.Link?.ReadNewClients();
+            if (peer.Clients.Count + peer.NewClients.Count > 0)
             {
                 taken += s.Node == node.Node ? peer.Clients.Count : 0;
                 _lost.Add([.. peer.Clients, .. peer.NewClients.Take()], areCertain: s.Node == node.Node);
@@ -235,10 +241,17 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
 
     private void TellNew(IAddressKernel kernel, IReadOnlyList<FlowKey> flows)
     {
-        node.Link?.Send(NewClients.Write(node.Heartbeats.Key, node.Node, host.Name, flows,
-            kernel.Address.IsIPv4()));
+        node.Link?.Send(NewClients.Write(node.Heartbeats, node.Node, host.Name, flows, kernel.Address.IsIPv4()));
         node.NewClientsAt = Math.Max(node.NewClientsAt, Now - BurstMs) + NewClients.GapMs;
-        node.Clock.After(Math.Max(0, node.NewClientsAt - Now), () => Listen(kernel));
+        long gapMs = node.NewClientsAt - Now;
+        if (gapMs > 0)
+        {
+            node.Clock.After(gapMs, () => Listen(kernel));
+        }
+        else
+        {
+            Listen(kernel);
+        }
     }
 
     /// <summary>The node that clients reach, as far as this one can tell.</summary>

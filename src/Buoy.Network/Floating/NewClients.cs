@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Security.Cryptography;
 using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
@@ -21,7 +20,7 @@ public sealed class NewClients
     /// <summary>The pause after a datagram, on average. It bounds what a SYN flood costs both nodes.</summary>
     public const int GapMs = 5;
 
-    private const int KeepMs = 4 * ClientLedger.LookMs, Most = 200_000, HeadBytes = 14, SumBytes = 16;
+    private const int KeepMs = 4 * ClientLedger.LookMs, Most = 200_000, HeadBytes = 14, SumBytes = Heartbeats.SumBytes;
     /// <summary>A node with many connections looks at them less often.</summary>
     private const int ListedPerMs = 15;
     private readonly Queue<(long At, FlowKey Flow)> _flows = new();
@@ -31,21 +30,29 @@ public sealed class NewClients
     /// <summary>How many connections the node's ledgers have.</summary>
     public int Listed { get; set; }
 
-    private static ReadOnlySpan<byte> Mark => "BUOYC"u8;
+    internal static ReadOnlySpan<byte> Mark => "BUOYC"u8;
 
     public static bool Is(ReadOnlySpan<byte> datagram) => datagram.StartsWith(Mark);
 
-    public static byte[] Write(byte[] key, uint node, uint resource, IEnumerable<FlowKey> flows, bool v4)
+    public static byte[] Write(Heartbeats keys, uint node, uint resource, IReadOnlyList<FlowKey> flows, bool v4)
     {
-        byte[] text = [.. Mark, .. new byte[8], (byte)FlowKey.Bytes(v4), .. flows.SelectMany(f => f.ToBytes(v4))];
-        BinaryPrimitives.WriteUInt32BigEndian(text.AsSpan(5), node);
-        BinaryPrimitives.WriteUInt32BigEndian(text.AsSpan(9), resource);
-        return [.. text, .. HMACSHA256.HashData(key, text).AsSpan(0, SumBytes)];
+        int size = FlowKey.Bytes(v4);
+        byte[] datagram = new byte[HeadBytes + (flows.Count * size) + SumBytes];
+        Mark.CopyTo(datagram);
+        BinaryPrimitives.WriteUInt32BigEndian(datagram.AsSpan(5), node);
+        BinaryPrimitives.WriteUInt32BigEndian(datagram.AsSpan(9), resource);
+        datagram[HeadBytes - 1] = (byte)size;
+        for (int i = 0; i < flows.Count; i++)
+        {
+            flows[i].Write(datagram.AsSpan(HeadBytes + (i * size), size));
+        }
+
+        _ = keys.Sign(datagram, datagram.Length - SumBytes);
+        return datagram;
     }
 
     /// <summary>Null: it is no member's.</summary>
-    public static (uint Node, uint Resource, FlowKey[] Flows)? Read(
-        ReadOnlySpan<byte> datagram, Func<uint, byte[]?> keyOf)
+    public static (uint Node, uint Resource, FlowKey[] Flows)? Read(ReadOnlySpan<byte> datagram, Heartbeats keys)
     {
         if (datagram.Length < HeadBytes + SumBytes)
         {
@@ -55,15 +62,23 @@ public sealed class NewClients
         var text = datagram[..^SumBytes];
         uint node = BinaryPrimitives.ReadUInt32BigEndian(text[5..]);
         int size = text[HeadBytes - 1];
-        return keyOf(node) is { } key && (size == FlowKey.Bytes(true) || size == FlowKey.Bytes(false))
-            && (text.Length - HeadBytes) % size == 0 && CryptographicOperations.FixedTimeEquals(
-                HMACSHA256.HashData(key, text).AsSpan(0, SumBytes), datagram[^SumBytes..])
-            ? (node, BinaryPrimitives.ReadUInt32BigEndian(text[9..]),
-                [.. text[HeadBytes..].ToArray().Chunk(size).Select(static f => FlowKey.Read(f))])
-            : null;
+        bool hasWholeFlows = (size == FlowKey.Bytes(true) || size == FlowKey.Bytes(false))
+            && (text.Length - HeadBytes) % size == 0;
+        if (!hasWholeFlows || !keys.IsSignedBy(node, datagram))
+        {
+            return null;
+        }
+
+        var flows = new FlowKey[(text.Length - HeadBytes) / size];
+        for (int i = 0; i < flows.Length; i++)
+        {
+            flows[i] = FlowKey.Read(text.Slice(HeadBytes + (i * size), size));
+        }
+
+        return (node, BinaryPrimitives.ReadUInt32BigEndian(text[9..]), flows);
     }
 
-    public void Add(IEnumerable<FlowKey> flows, long now)
+    public void Add(ReadOnlySpan<FlowKey> flows, long now)
     {
         foreach (var flow in flows)
         {

@@ -32,18 +32,24 @@ public readonly record struct FlowKey(UInt128 Client, ushort ClientPort, ushort 
     /// <summary>In network order.</summary>
     public byte[] ToBytes(bool v4)
     {
-        byte[] b = new byte[Bytes(v4)];
-        if (v4)
+        byte[] bytes = new byte[Bytes(v4)];
+        Write(bytes);
+        return bytes;
+    }
+
+    /// <summary>Fills <paramref name="key"/>, whose length is <see cref="Bytes"/>.</summary>
+    public void Write(Span<byte> key)
+    {
+        if (key.Length == Bytes(v4: true))
         {
-            BinaryPrimitives.WriteUInt32BigEndian(b, (uint)Client);
+            BinaryPrimitives.WriteUInt32BigEndian(key, (uint)Client);
         }
         else
         {
-            BinaryPrimitives.WriteUInt128BigEndian(b, Client);
+            BinaryPrimitives.WriteUInt128BigEndian(key, Client);
         }
 
-        BinaryPrimitives.WriteUInt16BigEndian(b.AsSpan(b.Length - 4), ClientPort);
-        BinaryPrimitives.WriteUInt16BigEndian(b.AsSpan(b.Length - 2), Port);
-        return b;
+        BinaryPrimitives.WriteUInt16BigEndian(key[^4..], ClientPort);
+        BinaryPrimitives.WriteUInt16BigEndian(key[^2..], Port);
     }
 }

@@ -10,6 +10,10 @@ namespace Buoy.Network.GuardHost;
 /// Hears the SYNs for the floating IPs of a family on any interface. Those that are not read in time stay in the
 /// kernel, which drops the rest: a flood costs the daemon nothing more.
 /// </summary>
+/// <remarks>
+/// A report costs one turn of the loop. With few clients the socket stays in the poller. With many it stays out, and
+/// the caller's timer reads it.
+/// </remarks>
 internal sealed class SynListener(EventLoop loop)
 {
     /// <summary>The longest IPv4 header, and the ports.</summary>
@@ -19,13 +23,14 @@ internal sealed class SynListener(EventLoop loop)
     private const int BufferBytes = 2 << 20;
 
     private const int IPv6HeaderBytes = 40;
-    private readonly Dictionary<IPAddress, Action<IReadOnlyList<FlowKey>>> _heard = [];
+    private readonly Dictionary<IPAddress, Receiver> _heard = [];
+    private readonly Queue<Receiver> _due = new();
     private readonly byte[] _packet = new byte[PacketBytes];
 
     /// <summary>The kernel's filter: one address, and the bits that all have in common.</summary>
     private byte[] _first = [], _mask = [];
     private PacketSocket? _socket;
-    private bool _isAwaited;
+    private bool _isAwaited, _isPolled, _isReporting;
 
     public static FlowKey FlowOf(byte[] packet, bool v4)
     {
@@ -37,16 +42,17 @@ internal sealed class SynListener(EventLoop loop)
     /// <inheritdoc cref="IAddressKernel.AwaitNewClients"/>
     public void Await(IPAddress address, Action<IReadOnlyList<FlowKey>> heard)
     {
-        if (!_heard.ContainsKey(address))
+        if (!_heard.TryGetValue(address, out var receiver))
         {
             Include(address.GetAddressBytes());
+            _heard[address] = receiver = new Receiver();
         }
 
-        _heard[address] = heard;
-        if (!_isAwaited)
+        receiver.Heard = heard;
+        _isAwaited = true;
+        if (!_isPolled && !_isReporting)
         {
-            loop.Add(_socket!.Fd, PollEvents.Readable, _ => Read());
-            _isAwaited = true;
+            Read();
         }
     }
 
@@ -72,7 +78,7 @@ internal sealed class SynListener(EventLoop loop)
 
     private void Replace(PacketSocket? socket)
     {
-        Pause();
+        SetPolled(false);
         _socket?.Dispose();
         _socket = socket;
     }
@@ -80,29 +86,68 @@ internal sealed class SynListener(EventLoop loop)
     private void Read()
     {
         bool v4 = _first.Length == 4;
-        var flows = new List<(IPAddress To, FlowKey Flow)>();
-        while (flows.Count < NewClients.AtOnce && _socket!.Receive(_packet) >= 0)
+        int count = 0;
+        for (; count < NewClients.AtOnce && _socket!.Receive(_packet) >= 0; count++)
         {
-            flows.Add((new IPAddress(v4 ? _packet.AsSpan(16, 4) : _packet.AsSpan(24, 16)), FlowOf(_packet, v4)));
+            if (_heard.TryGetValue(new IPAddress(v4 ? _packet.AsSpan(16, 4) : _packet.AsSpan(24, 16)), out var to))
+            {
+                if (to.Flows is null)
+                {
+                    to.Flows = [];
+                    _due.Enqueue(to);
+                }
+
+                to.Flows.Add(FlowOf(_packet, v4));
+            }
         }
 
-        if (flows.Count == NewClients.AtOnce || flows.Exists(f => _heard.ContainsKey(f.To)))
-        {
-            Pause();
-        }
+        _isAwaited = count < NewClients.AtOnce && _due.Count == 0;
+        Report();
+        SetPolled(_isAwaited);
+    }
 
-        foreach (var same in flows.GroupBy(static f => f.To, static f => f.Flow))
+    private void Report()
+    {
+        _isReporting = true;
+        try
         {
-            _heard.GetValueOrDefault(same.Key)?.Invoke([.. same]);
+            while (_due.TryDequeue(out var receiver))
+            {
+                var flows = receiver.Flows!;
+                receiver.Flows = null;
+                receiver.Heard!(flows);
+            }
+        }
+        finally
+        {
+            _isReporting = false;
         }
     }
 
-    private void Pause()
+    private void SetPolled(bool isPolled)
     {
-        if (_isAwaited)
+        if (isPolled == _isPolled)
         {
-            _isAwaited = false;
+            return;
+        }
+
+        if (isPolled)
+        {
+            loop.Add(_socket!.Fd, PollEvents.Readable, _ => Read());
+        }
+        else
+        {
             loop.Remove(_socket!.Fd);
         }
+
+        _isPolled = isPolled;
+    }
+
+    private sealed class Receiver
+    {
+        public Action<IReadOnlyList<FlowKey>>? Heard { get; set; }
+
+        /// <summary>Those that are read and not yet reported.</summary>
+        public List<FlowKey>? Flows { get; set; }
     }
 }

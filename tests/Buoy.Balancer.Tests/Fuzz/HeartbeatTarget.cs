@@ -16,7 +16,8 @@ internal sealed class HeartbeatTarget : IFuzzTarget
         var (sender, room) = (new Heartbeats(Key), new byte[Heartbeats.MostBytes]);
         sender.SetKey(1, Key);
         int length = sender.Write(room, 2, 1, true, [(7, new AddressStatus())], 5);
-        return [room[..(length - SumBytes)], NewClients.Write(Key, 2, 7, [default], true)[..^SumBytes], new byte[99]];
+        byte[] report = NewClients.Write(sender, 2, 7, [default], true);
+        return [room[..(length - SumBytes)], report[..^SumBytes], new byte[99]];
     }
 
     public byte[] Grow(byte[] input, Random random) => [.. input, .. random.GetItems<byte>([0, 1, 255], 8)];
@@ -28,9 +29,9 @@ internal sealed class HeartbeatTarget : IFuzzTarget
         _receiver.SetKey(2, Key);
         var plain = Guarded.Copy(input);
         var signed = Guarded.Copy([.. input, .. HMACSHA256.HashData(Key, input)[..SumBytes]]);
-        Assert.False(Read(plain) || NewClients.Read(plain, _receiver.KeyOf) is not null, "it is not signed");
+        Assert.False(Read(plain) || NewClients.Read(plain, _receiver) is not null, "it is not signed");
         Assert.False(Read(signed) && Read(signed), "a recording counts");
-        Assert.False(NewClients.Read(signed, _receiver.KeyOf)?.Flows.Length > input.Length);
+        Assert.False(NewClients.Read(signed, _receiver)?.Flows.Length > input.Length);
         _ = StatusMessage.Read(plain);
         _ = HandoverCodec.Decode(plain);
     }

@@ -1,6 +1,7 @@
 """announce=route with real BIRD and FRR: one active node, and all of them."""
 import random
 import re
+import select
 import statistics
 import time
 from pathlib import Path
@@ -290,6 +291,26 @@ def members(speaker: str, ipv6: bool, rounds: int, each: int) -> RoutedLab:
     lab.crm("-w", "resource", "stop", "lbs")
     for node in lab.nodes:
         expect_nothing_left(lab, node)
+    return lab
+
+
+def newest_clients() -> RoutedLab:
+    """One of three active nodes dies with idle clients that only its reports have named."""
+    lab = RoutedLab("bird", 3)
+    all_active(lab)
+    lab.open(1)
+    node, clients = lab.nodes[0], [lab.client.socket(lab.floating) for _ in range(300)]
+    for client in clients:
+        client.connect((lab.floating, PLAIN))
+    established = node.run("ss", "-Htn", "state", "established", f"sport = :{PLAIN}")
+    ports = {int(line.rpartition(":")[2]) for line in established.splitlines()}
+    lost = {client for client in clients if client.getsockname()[1] in ports}
+    # The daemon has had a turn when it has responded.
+    node.buoy("crm_node", "-l")
+    node.cut_power()
+    until(10, lambda: lost <= set(select.select(clients, [], [], 0)[0]))
+    reset = set(select.select(clients, [], [], 0)[0])
+    lab.check(lost and reset == lost, f"{len(reset & lost)} of {len(lost)} got a reset, and {len(reset - lost)} others")
     return lab
 
 

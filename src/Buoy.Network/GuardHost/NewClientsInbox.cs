@@ -1,0 +1,87 @@
+using Buoy.Linux;
+using Buoy.Network.Floating;
+
+namespace Buoy.Network.GuardHost;
+
+/// <summary>
+/// Lets the other nodes' reports of <see cref="NewClients"/> wait in the kernel, because they are needed only when
+/// their node is lost. They come to the heartbeats' port, where a filter sorts them into a socket of their own.
+/// </summary>
+/// <remarks>The first report wakes the daemon. While more keep coming, a timer reads them in batches.</remarks>
+public sealed class NewClientsInbox : IDisposable
+{
+    /// <summary>The buffer holds what one node can send in this time, over eight paths.</summary>
+    private const int WaitMs = AddressTimes.RenewMs, BufferBytes = 2 << 20;
+
+    private readonly EventLoop _loop;
+    private readonly AddressNode _node;
+    private readonly UdpSocket _socket;
+    private readonly byte[] _buffer = new byte[Heartbeats.MostBytes];
+    private EventLoop.LoopTimer? _timer;
+
+    private NewClientsInbox(EventLoop loop, AddressNode node, UdpSocket socket)
+    {
+        (_loop, _node, _socket) = (loop, node, socket);
+        AwaitFirst();
+    }
+
+    /// <summary>Null: the kernel refuses the filter, and the reports stay with the heartbeats.</summary>
+    public static NewClientsInbox? Open(EventLoop loop, AddressNode node, UdpSocket heartbeats, UdpEndpoint bound)
+    {
+        try
+        {
+            return new NewClientsInbox(loop, node, heartbeats.Divert(bound, NewClients.Mark, BufferBytes));
+        }
+        catch (LinuxException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Hands over the reports that wait for the timer.</summary>
+    public void Flush()
+    {
+        if (_timer is { Pending: true })
+        {
+            _ = Read();
+        }
+    }
+
+    public void Dispose()
+    {
+        _timer?.Cancel();
+        _loop.Remove(_socket.Fd);
+        _socket.Dispose();
+    }
+
+    private void AwaitFirst() => _loop.Add(_socket.Fd, PollEvents.Readable, _ =>
+    {
+        _loop.Remove(_socket.Fd);
+        ReadBatch();
+    });
+
+    private void ReadBatch()
+    {
+        if (Read())
+        {
+            // Each of the other nodes may be active, and they share the buffer.
+            int senders = Math.Clamp(_node.Nodes.Count - 1, 1, WaitMs);
+            _timer = _loop.ScheduleAligned(WaitMs / senders, ReadBatch);
+        }
+        else
+        {
+            AwaitFirst();
+        }
+    }
+
+    private bool Read()
+    {
+        bool hasRead = false;
+        for (int length; (length = _socket.Receive(_buffer, out _)) >= 0; hasRead = true)
+        {
+            _node.HearHeartbeat(_buffer.AsSpan(0, length));
+        }
+
+        return hasRead;
+    }
+}
