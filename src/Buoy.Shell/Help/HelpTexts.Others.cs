@@ -82,7 +82,7 @@ internal static partial class HelpTexts
           Stops resources until they are started again.
           > stop web
         reload RSC …
-          Has a balancer load its changed haproxy.cfg on every node; no connection ends.
+          Has a balancer load its changed haproxy.cfg on every node; no request fails.
           > reload haproxy-resource
         restart RSC …
           Stops resources and starts them again; their connections end.

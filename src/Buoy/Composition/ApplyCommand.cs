@@ -18,7 +18,7 @@ internal static class ApplyCommand
         var force = new Option<bool>("--force") { Description = "also replace newer files that another node serves" };
         var root = new Command("apply", "Makes this node's haproxy.cfg, and the files that it names, those of all "
             + "nodes. It shows the difference, validates on every node, and loads everywhere or nowhere. No "
-            + "connection ends.")
+            + "request fails.")
         {
             resource, undo, force,
         };

@@ -38,7 +38,7 @@ internal static class CommandTree
             ApplyCommand.Diff, ApplyCommand.DiffFailed),
         new("apply [--undo]", "validate and load this node's haproxy.cfg and its files on all nodes",
             ApplyCommand.Apply),
-        new("reload", "load a changed haproxy.cfg without closing connections", ReloadCommand.Create),
+        new("reload", "load a changed haproxy.cfg without failing a request", ReloadCommand.Create),
         new("drain [--now]", "list or close connections that drain after a planned move", DrainCommand.Create),
         new("disconnect CLIENT", "close a client's connections on all nodes", DisconnectCommand.Create),
         new("crm [LEVEL COMMAND ...]", "configure and operate the cluster, as with crmsh", null),

@@ -6,7 +6,7 @@ using Buoy.Shell.Cluster;
 namespace Buoy.Composition;
 
 /// <summary>
-/// <c>buoy reload</c>: the balancers of this node, or of all, load their changed haproxy.cfg; no connection ends.
+/// <c>buoy reload</c>: the balancers of this node, or of all, load their changed haproxy.cfg; no request fails.
 /// </summary>
 internal static class ReloadCommand
 {

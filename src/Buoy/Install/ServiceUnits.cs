@@ -74,7 +74,7 @@ internal static class ServiceUnits
             # Optional. BUOY_SPLICE=off keeps this node out of connection protection.
             EnvironmentFile=-/etc/default/buoy
             ExecStart={prefix}/bin/buoy cluster{(onCorosync ? " --engine corosync" : "")}
-            # corosync.conf on every node, then this node's haproxy.cfg. No connection ends.
+            # corosync.conf on every node, then this node's haproxy.cfg. No request fails.
             ExecReload={prefix}/bin/buoy corosync-cfgtool -R
             ExecReload={prefix}/bin/buoy reload
             # The balancer outlives the daemon: old connections go on, and the next daemon finds it again.
