@@ -121,6 +121,23 @@ public sealed class CheckTests
         }
     }
 
+    [Fact]
+    public void UnknownParameter_OfABuiltInAgent_IsNamed()
+    {
+        var cib = Cib.CibDocument.Parse("""
+            <cib><configuration><crm_config/><nodes/><resources>
+            <primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="a">
+            <nvpair id="b" name="ip" value="192.0.2.1"/><nvpair id="c" name="protecton" value="auto"/>
+            </instance_attributes></primitive>
+            <primitive id="other" class="ocf" provider="site" type="Own"><instance_attributes id="d">
+            <nvpair id="e" name="any" value="1"/></instance_attributes></primitive>
+            </resources><constraints/></configuration></cib>
+            """);
+        var trap = Assert.Single(Traps.Of(new CheckedFiles(null, null, cib)), t => t.Text.Contains("is not known"));
+        Assert.Equal(("address", "parameter \"protecton\" is not known, and has no effect"), (trap.Place, trap.Text));
+        Assert.StartsWith("did you mean protection?", trap.Advice);
+    }
+
     [Theory]
     [InlineData("fencing-enabled=false", true)]
     [InlineData("stonith-enabled=FALSE", true)]

@@ -40,7 +40,35 @@ public sealed class CommandTreeTests
             var alone = Run(name == "explain" ? [name, "address"] : name == "disconnect" ? [name, "::2"] : [name]);
             Assert.Equal(Clients[name], alone.Status);
             Assert.Contains("to start it: systemctl start buoy", name == "status" ? alone.Output : alone.Errors);
+            Assert.DoesNotContain("cibadmin", alone.Errors);
         }
+    }
+
+    [Theory]
+    [InlineData("stauts", 64, "\nbuoy: did you mean status?\n")]
+    [InlineData("migrate /dev/null /nonexistent.conf", 1, "buoy migrate: /nonexistent.conf: no such file\n")]
+    [InlineData("migrate /dev", 1, "buoy migrate: /dev: is a directory, expected a file\n")]
+    [InlineData("migrate --keep-haproxy /dev/null", 1, "To go on using your own HAProxy, use --keep-service\n")]
+    public void Mistake_IsNamed(string line, int status, string message)
+    {
+        var result = Run(line.Split(' '));
+        Assert.Equal(status, result.Status);
+        Assert.EndsWith(message, result.Errors);
+    }
+
+    [Fact]
+    public void Explain_MistypedResource_SuggestsTheNearest()
+    {
+        string file = Path.GetTempFileName();
+        File.WriteAllText(file, """
+            <cib><configuration><crm_config/><nodes/><resources>
+            <primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2"/>
+            </resources><constraints/></configuration><status/></cib>
+            """);
+        var result = Run("explain", "adress", "-x", file);
+        File.Delete(file);
+        Assert.Equal(105, result.Status);
+        Assert.Equal("explain: there is no resource 'adress'\nexplain: did you mean address?\n", result.Errors);
     }
 
     [Theory]

@@ -14,13 +14,14 @@ public static class ExplainCommand
     /// <param name="now">The time by which rules and expiries are judged.</param>
     /// <param name="open">Opens a CIB: of a file, or of the live cluster for "".</param>
     /// <param name="write">Takes what is printed.</param>
+    /// <param name="suggest">Gives a hint for an unknown name, from the known ones.</param>
     /// <returns>
     /// 0; 65 for a CIB that is none; 66 for one that cannot be read; 105 for a resource or node
     /// that is not there.
     /// </returns>
     public static int Run(
         ExplainRequest request, DateTimeOffset now, PatternMatcher patterns, Func<string, TextReader> open,
-        Action<string> write)
+        Action<string> write, Func<string, IEnumerable<string>, string?>? suggest = null)
     {
         var (resource, node, file, json) = request;
         XElement cib;
@@ -49,17 +50,29 @@ public static class ExplainCommand
         if (Explain.Of(cib, now, patterns, resource) is not { } all)
         {
             write($"explain: there is no resource '{resource}'\n");
+            Suggest(resource, cib.Element("configuration")!.Elements("resources").Descendants()
+                .Where(static e => e.Name.LocalName is "primitive" or "group" or "clone" or "master")
+                .Attributes("id").Select(static id => id.Value));
             return 105;
         }
 
         if (node is not null && !all.Any(e => e.Nodes.Any(n => n.Node == node)))
         {
             write($"explain: there is no node '{node}'\n");
+            Suggest(node, all.SelectMany(static e => e.Nodes).Select(static n => n.Node));
             return 105;
         }
 
         write(json ? Json(all, node) : string.Join('\n', all.Select(e => e.ToText(node))));
         return 0;
+
+        void Suggest(string unknown, IEnumerable<string> known)
+        {
+            if (suggest?.Invoke(unknown, known) is { } hint)
+            {
+                write($"explain: {hint}\n");
+            }
+        }
     }
 
     private static string Json(IReadOnlyList<Explanation> all, string? node)

@@ -1,10 +1,11 @@
 using Buoy.Catalog;
 using Buoy.Cib;
+using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Configure;
 
 /// <summary>Typing errors in resources of the built-in agents, which the cluster would take without a word.</summary>
-internal static class BuiltInWarnings
+public static class BuiltInWarnings
 {
     private static readonly string[] Interpreters = ["sh", "bash", "python3", "perl"];
 
@@ -12,12 +13,27 @@ internal static class BuiltInWarnings
     /// </summary>
     public static IEnumerable<string> OfParameter(CibPrimitive resource, string name)
     {
-        if (BuiltInAgents.Find($"{resource.Class}:{resource.Provider}:{resource.Type}") is { } agent
-            && !ConfigurationChecker.IsCommonParameter(name) && agent.Parameters.All(p => p.Name != name))
+        if (AdviceIfUnknown(resource, name) is { } advice)
         {
-            yield return $"{resource.Id}: parameter \"{name}\" is not known, and has no effect; "
-                + $"crm ra info {agent.Name} lists the parameters";
+            yield return $"{resource.Id}: parameter \"{name}\" is not known, and has no effect; {advice}";
         }
+    }
+
+    /// <summary>Null: the agent has this parameter, or is not built in.</summary>
+    public static string? AdviceIfUnknown(CibPrimitive resource, string name)
+    {
+        if (BuiltInAgents.Find($"{resource.Class}:{resource.Provider}:{resource.Type}") is not { } agent)
+        {
+            return null;
+        }
+
+        List<string> names = [.. agent.Parameters.Select(static p => p.Name)];
+        if (ConfigurationChecker.IsCommonParameter(name) || names.Contains(name))
+        {
+            return null;
+        }
+
+        return $"{Nearest.Question(name, names)} crm ra info {agent.Name} lists the parameters".TrimStart();
     }
 
     /// <summary>A check's script that is missing, or a mark that names no floating IP.</summary>

@@ -4,6 +4,7 @@ using Buoy.Lab;
 using Buoy.Linux;
 using Buoy.Scheduler;
 using Buoy.Shell;
+using Buoy.Shell.Language;
 using Buoy.Shell.Tools;
 
 namespace Buoy.Composition;
@@ -85,6 +86,11 @@ internal static class Commands
     public static int Unknown(string name)
     {
         Console.Error.WriteLine($"buoy: unknown command '{name}'. 'buoy help' lists the commands.");
+        if (Nearest.Question(name, CommandTree.All.Select(static e => e.Name).Concat(Names)) is { } question)
+        {
+            Console.Error.WriteLine($"buoy: {question}");
+        }
+
         return Control.ControlStatus.Usage;
     }
 

@@ -1,7 +1,9 @@
 using System.CommandLine;
+using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Scheduler;
 using Buoy.Shell;
+using Buoy.Shell.Language;
 
 namespace Buoy.Composition;
 
@@ -24,8 +26,22 @@ internal static class ViewCommands
         view.CompletionSources.Add("latest", "info");
         var root = new Command(
             "history", "Lists failovers and planned moves, with their cause and the time of each step.") { view };
-        root.SetAction(p => Crm.Run(["history", .. p.GetValue(view) ?? []], Console.In, Console.Out, Console.Error));
+        root.SetAction(p => PrintHistory(p.GetValue(view) ?? []));
         return root;
+    }
+
+    private static int PrintHistory(string[] view)
+    {
+        // The shell would report a missing daemon in crmsh's words, as a failure of cibadmin.
+        bool needsDaemon = view is [] or ["latest" or "info", ..];
+        using var daemon = ControlClient.TryConnect();
+        if (needsDaemon && daemon is null)
+        {
+            Console.Error.WriteLine($"buoy history: {ControlClient.Absence() ?? "not connected to the cluster"}");
+            return 1;
+        }
+
+        return Crm.Run(["history", .. view], Console.In, Console.Out, Console.Error);
     }
 
     public static Command Explain()
@@ -49,7 +65,7 @@ internal static class ViewCommands
                 new ExplainRequest(p.GetValue(resource)!, p.GetValue(node), p.GetValue(file), p.GetValue(json));
             string text = "";
             int status = ExplainCommand.Run(
-                request, DateTimeOffset.UtcNow, PosixRegex.Match, Commands.OpenCib, t => text += t);
+                request, DateTimeOffset.UtcNow, PosixRegex.Match, Commands.OpenCib, t => text += t, Nearest.Question);
             (status == 0 ? Console.Out : Console.Error).Write(text);
             return status;
         });

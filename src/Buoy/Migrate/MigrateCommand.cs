@@ -29,11 +29,12 @@ internal static class MigrateCommand
         };
         var keep = new Option<bool>("--keep-haproxy")
         {
-            Description = "without a file: HAProxy goes on serving until the package that replaces it takes over",
+            Description = "without a file: prepare to replace HAProxy, which serves only until Buoy's package takes "
+                + "over (to go on using HAProxy, see --keep-service)",
         };
         var keepService = new Option<bool>("--keep-service")
         {
-            Description = "with keepalived.conf: your own HAProxy stays, and the cluster only checks it "
+            Description = "with keepalived.conf: do not replace your own HAProxy; the cluster only checks it "
                 + "(the default with the package buoy-cluster)",
         };
         var stateless = new Option<bool>("--stateless")
@@ -55,14 +56,24 @@ internal static class MigrateCommand
     private static int Migrate(
         string[] files, string? into, string[] nodes, bool keepsHaproxy, bool keepsService, bool isStateless)
     {
+        if (Read(files) is not { } texts)
+        {
+            return 1;
+        }
+
         try
         {
-            List<(string Name, string Text)> texts = [.. files.Select(static f => (f, File.ReadAllText(f)))];
             bool writes = texts is [var first, ..] && !first.Text.TrimStart().StartsWith('<');
-            if ((keepsHaproxy && files.Length > 0) || (!writes && (into is not null || nodes.Length > 0)))
+            if (keepsHaproxy && files.Length > 0)
             {
-                throw new FormatException("--into and --node need the file of keepalived or kube-vip, and "
-                    + "--keep-haproxy takes no file");
+                throw new FormatException("--keep-haproxy takes no file: it prepares to replace this machine's "
+                    + "HAProxy. To go on using your own HAProxy, use --keep-service");
+            }
+
+            bool asksForFiles = into is not null || nodes.Length > 0;
+            if (asksForFiles && !writes)
+            {
+                throw new FormatException("--into and --node need the file of keepalived or kube-vip");
             }
 
             if ((keepsService || isStateless) && (!writes || KubeVipManifest.IsOne(texts[0].Text)))
@@ -82,6 +93,33 @@ internal static class MigrateCommand
             Console.Error.WriteLine($"buoy migrate: {(files.Length > 0 ? $"{files[0]}: " : "")}{e.Message}");
             return 1;
         }
+    }
+
+    /// <summary>Null: a file cannot be read, and a message has named it.</summary>
+    private static List<(string Name, string Text)>? Read(string[] files)
+    {
+        List<(string Name, string Text)> texts = [];
+        foreach (string file in files)
+        {
+            try
+            {
+                texts.Add((file, File.ReadAllText(file)));
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                string reason = e switch
+                {
+                    FileNotFoundException or DirectoryNotFoundException => "no such file",
+                    _ when Directory.Exists(file) => "is a directory, expected a file",
+                    UnauthorizedAccessException => "permission denied",
+                    _ => e.Message,
+                };
+                Console.Error.WriteLine($"buoy migrate: {file}: {reason}");
+                return null;
+            }
+        }
+
+        return texts;
     }
 
     private static int Deliver(string file, IMigrationPlan plan, string? into)
