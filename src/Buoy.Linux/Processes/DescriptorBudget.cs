@@ -32,7 +32,10 @@ public static unsafe partial class DescriptorBudget
     {
         long before = ControlSocket.DescriptorLimit();
         ProcessControl.SetOpenFiles(count);
-        s_original = before < count ? (ulong)before : s_original;
+        if (before < count)
+        {
+            s_original = (ulong)before;
+        }
     }
 
     /// <summary>This process could not open one more socket.</summary>

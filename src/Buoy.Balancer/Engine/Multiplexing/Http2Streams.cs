@@ -136,7 +136,11 @@ internal sealed unsafe class Http2Streams<TPoller>(
             : session.Tls is not null || _shard.Channels.TlsOf(&c->Client) is not null;
         channel.IsUpgrade = c->Has(StreamFlags.UpgradeRequest) && c->RequestBody.Kind == BodyKind.None;
         (session.QuietSince, session.OwesResponse) = (session.OwesResponse ? session.QuietSince : _shard.Now, true);
-        session.SentSinceIdle = session.Live == 0 ? 0 : session.SentSinceIdle;
+        if (session.Live == 0)
+        {
+            session.SentSinceIdle = 0;
+        }
+
         session.Live++;
         return s;
     }

@@ -484,7 +484,11 @@ internal sealed unsafe class ServerPath<TPoller>(
             }
 
             var server = _config.Servers[c->Server];
-            server = c->Has(StreamFlags.WebSocketRequest) ? server.ForWebSockets : server;
+            if (c->Has(StreamFlags.WebSocketRequest))
+            {
+                server = server.ForWebSockets;
+            }
+
             if (!_wire.Connect(s, server, _names.Note(c, s), isRetry: c->Retries > 0))
             {
                 return Connected(s);
