@@ -310,7 +310,9 @@ public sealed class DataPlane : IDataPlane
     }
 
     /// <inheritdoc/>
-    public void Ping(Action allAnswered) => PostAll(new Command(CommandKind.Ping, Payload: AfterAll(allAnswered)));
+    public void Ping(Action allAnswered) => RunOnEachShard(AfterAll(allAnswered));
+
+    internal void RunOnEachShard(Action action) => PostAll(new Command(CommandKind.Ping, Payload: action));
 
     /// <inheritdoc/>
     public void Pulse(Action allAnswered, bool wakes = true)

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Balance;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
@@ -222,7 +223,11 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     public ILogSink Logs { get; }
 
     /// <summary>%rt: counts requests (HTTP) and sessions (TCP) from 0, if a log or a rule can ask.</summary>
-    public uint NextRequestNumber() => Interlocked.Increment(ref _requests) - 1;
+    public uint NextRequestNumber()
+    {
+        SharedMemory.Count(SharedAccess.CommonWrite);
+        return Interlocked.Increment(ref _requests) - 1;
+    }
 
     /// <summary>Variables of the scope "proc".</summary>
     public ProcessVariables ProcessVariables => State.Variables;
@@ -265,6 +270,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     {
         get
         {
+            SharedMemory.Count(SharedAccess.ThreadRead, State.Shards - 1);
             int sum = 0;
             for (int i = 0; i < State.Shards; i++)
             {
@@ -276,9 +282,16 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     }
 
     /// <inheritdoc/>
-    public int Connections(int server) => _counted[server]
-        ? Volatile.Read(ref _serverConnections[server])
-        : (int)State.Counters.Sum(State.Counters.Server(server), Counter.SessionsCurrent);
+    public int Connections(int server)
+    {
+        if (!_counted[server])
+        {
+            return (int)State.Counters.Sum(State.Counters.Server(server), Counter.SessionsCurrent);
+        }
+
+        SharedMemory.Count(SharedAccess.ServerRead);
+        return Volatile.Read(ref _serverConnections[server]);
+    }
 
     /// <inheritdoc/>
     public uint LastChange(int server) => Volatile.Read(ref _lastChange[server]);
@@ -289,6 +302,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     /// <inheritdoc/>
     public int NextTurn(int backend, int length, int loop)
     {
+        SharedMemory.Count(SharedAccess.CommonWrite);
         ref uint turn = ref Turn(backend);
         while (true)
         {
@@ -376,6 +390,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
             return true;
         }
 
+        SharedMemory.Count(SharedAccess.ServerWrite);
         ref int connections = ref _serverConnections[server];
         int limit = Limit(server), seen;
         do
@@ -396,6 +411,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     {
         if (_counted[server])
         {
+            SharedMemory.Count(SharedAccess.ServerWrite);
             Interlocked.Increment(ref _serverConnections[server]);
             Stamp(server);
         }
@@ -405,6 +421,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     {
         if (_counted[server])
         {
+            SharedMemory.Count(SharedAccess.ServerWrite);
             Interlocked.Decrement(ref _serverConnections[server]);
             Stamp(server);
         }
@@ -426,6 +443,8 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     {
         if (_stamped[server])
         {
+            SharedMemory.Count(SharedAccess.ServerWrite);
+            SharedMemory.Count(SharedAccess.CommonWrite);
             Volatile.Write(ref _lastChange[server], Interlocked.Increment(ref _changes));
         }
     }

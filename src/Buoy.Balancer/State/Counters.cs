@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.State;
 
@@ -171,6 +172,7 @@ public sealed unsafe class Counters : IDisposable
     /// <summary>Sum over the shards. For the …Max counters of times use <see cref="Max"/>.</summary>
     public long Sum(int entity, Counter counter)
     {
+        SharedMemory.Count(SharedAccess.ThreadRead, Shards - 1);
         long sum = 0;
         for (int s = 0; s < Shards; s++)
         {

@@ -1,5 +1,6 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
+using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.StickTables;
 
@@ -28,7 +29,14 @@ internal sealed unsafe class StickStripe(int numbers, StickNames names)
     }
 
     /// <summary>Guards the stripe and its entries.</summary>
-    public Lock Gate { get; } = new();
+    public Lock Gate
+    {
+        get
+        {
+            SharedMemory.Count(SharedAccess.TableLock);
+            return field;
+        }
+    } = new();
 
     /// <summary>Held while a key is added. It is taken before the gate of any stripe, never after.</summary>
     public Lock Adding { get; } = new();

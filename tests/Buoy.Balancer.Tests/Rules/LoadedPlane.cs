@@ -10,14 +10,15 @@ using Buoy.Balancer.Tests.Engine;
 
 namespace Buoy.Balancer.Tests.Rules;
 
-/// <summary>One shard and its logs, on a configuration in which @BIND@ is its address.</summary>
+/// <summary>A data plane and its logs, on a configuration in which @BIND@ is its address.</summary>
 internal sealed class LoadedPlane : IDisposable
 {
     private readonly DataPlane _plane;
     private readonly Counters _counters;
     private readonly ServerTable _table;
 
-    public LoadedPlane(string file, string text, Func<BalancerConfig, BalancerConfig>? change = null)
+    public LoadedPlane(
+        string file, string text, Func<BalancerConfig, BalancerConfig>? change = null, int shards = 1)
     {
         File.WriteAllText(file, text.Replace("@BIND@", $"127.0.0.1:{Port}") + "\n");
         var result = ConfigurationLoader.Load([file]);
@@ -33,8 +34,9 @@ internal sealed class LoadedPlane : IDisposable
         Logs = new LogSink(Config, new LogIdentity("t", null, 1));
         Assert.Empty(Logs.Open());
         Logs.Start();
-        _counters = new Counters(1, Config.Proxies.Count, Config.Servers.Count, Config.Binds.Count);
-        _plane = new DataPlane(new BalancerState(Config, _counters, _table, 1), Logs, null, TlsChannels.For(Config));
+        _counters = new Counters(shards, Config.Proxies.Count, Config.Servers.Count, Config.Binds.Count);
+        var state = new BalancerState(Config, _counters, _table, shards);
+        _plane = new DataPlane(state, Logs, null, TlsChannels.For(Config));
         Assert.Empty(_plane.Bind());
         _plane.Start();
     }
@@ -45,13 +47,20 @@ internal sealed class LoadedPlane : IDisposable
 
     public LogSink Logs { get; }
 
-    /// <summary>Bytes that the shard's thread has taken from the managed heap.</summary>
-    public long Allocated()
+    /// <summary>Bytes that the shards' threads have taken from the managed heap.</summary>
+    public long Allocated() => OnEachShard(GC.GetAllocatedBytesForCurrentThread).Sum();
+
+    public long[] OnEachShard(Func<long> read)
     {
-        long bytes = -1;
-        _plane.Ping(() => Volatile.Write(ref bytes, GC.GetAllocatedBytesForCurrentThread()));
-        Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref bytes) >= 0, 30_000));
-        return bytes;
+        long[] values = new long[_counters.Shards];
+        int begun = -1, done = 0;
+        _plane.RunOnEachShard(() =>
+        {
+            values[Interlocked.Increment(ref begun)] = read();
+            Interlocked.Increment(ref done);
+        });
+        Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref done) == values.Length, 30_000));
+        return values;
     }
 
     public string Exchange(string request)

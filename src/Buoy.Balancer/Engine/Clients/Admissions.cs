@@ -1,4 +1,5 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Engine;
@@ -200,6 +201,7 @@ internal sealed class Admissions(Plane plane)
     /// <summary>To be read before the counts: a place that moves from here to there is then never missed.</summary>
     private Promised Claimed(int bind, int except)
     {
+        SharedMemory.Count(SharedAccess.ThreadRead, _shards - 1);
         Promised promised = default;
         for (int shard = 0; shard < _shards; shard++)
         {

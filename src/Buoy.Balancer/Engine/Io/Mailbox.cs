@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Buoy.Balancer.Language;
 using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;
@@ -29,6 +30,7 @@ internal sealed unsafe class Mailbox : IMailbox, IDisposable
     /// <inheritdoc/>
     public void Post(in Command command)
     {
+        SharedMemory.Count(SharedAccess.Message);
         _mail.Enqueue(command);
         Wake();
     }

@@ -1,4 +1,5 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Engine;
@@ -413,6 +414,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         int shards = _plane.Mailboxes.Length;
         for (int i = (behind + 1) % shards; i != borrower; i = (i + 1) % shards)
         {
+            SharedMemory.Count(SharedAccess.ThreadRead);
             if (Volatile.Read(ref _counters.Block(i, _counters.Server(server))[(int)Counter.IdleConnections]) > 0)
             {
                 return i;

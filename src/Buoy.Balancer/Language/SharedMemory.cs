@@ -1,0 +1,40 @@
+using System.Diagnostics;
+
+namespace Buoy.Balancer.Language;
+
+/// <summary>A use of memory that other threads write too. Each can move a cache line between cores.</summary>
+internal enum SharedAccess
+{
+    /// <summary>A read of one other thread's counter. Their number grows with the threads.</summary>
+    ThreadRead,
+
+    /// <summary>A read of a cell of the process, a proxy or a bind.</summary>
+    CommonRead,
+    CommonWrite,
+    ServerRead,
+    ServerWrite,
+    TableLock,
+
+    /// <summary>A message to a shard.</summary>
+    Message,
+}
+
+/// <summary>
+/// Counts each thread's shared accesses in debug builds, since a test cannot measure contention on few cores.
+/// </summary>
+internal static class SharedMemory
+{
+    [ThreadStatic]
+    private static Counts t_counts;
+
+    [Conditional("DEBUG")]
+    public static void Count(SharedAccess access, int times = 1) => t_counts[(int)access] += times;
+
+    public static long OfThisThread(SharedAccess access) => t_counts[(int)access];
+
+    [System.Runtime.CompilerServices.InlineArray((int)SharedAccess.Message + 1)]
+    private struct Counts
+    {
+        private long _first;
+    }
+}

@@ -1,0 +1,78 @@
+using System.Net;
+using System.Net.Sockets;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Tests.Control;
+using Buoy.Balancer.Tests.Health;
+using Buoy.Balancer.Tests.Rules;
+
+namespace Buoy.Balancer.Tests.Engine;
+
+/// <summary>What the work of one shard costs the other cores.</summary>
+public sealed class SharedMemoryTests
+{
+    private const int Shards = 16, Rounds = 20;
+
+    [Fact]
+    public void Request_WithTlsLogTableAndLeastConn_SharesOnlyServersAndItsTableEntry()
+    {
+        using var d = new Scratch();
+        using var log = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));
+        using var server = Backend.Http(static _ => "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok");
+        using var plane = new LoadedPlane(d["cfg"], $$"""
+            listen l
+            mode http
+            bind @BIND@ ssl crt {{new TestAuthority(Path.GetDirectoryName(d["cfg"])!).Client}}
+            log {{log.Client.LocalEndPoint}} local0
+            option httplog
+            stick-table type ip size 1k expire 1h store http_req_rate(10s)
+            http-request track-sc0 src
+            http-request deny if { sc_http_req_rate(0) gt 99999 }
+            balance leastconn
+            server-template s 4 127.0.0.1:{{server.Port}} pool-purge-delay 1h
+            """, shards: Shards);
+        using var client = new HttpClient(new SocketsHttpHandler
+        {
+            UseProxy = false, MaxConnectionsPerServer = 1,
+            SslOptions = { RemoteCertificateValidationCallback = static (_, _, _, _) => true },
+        });
+        var accesses = AccessesOf(plane, () => client.GetStringAsync($"https://127.0.0.1:{plane.Port}/").Wait());
+        Assert.Equal("ThreadRead 60, CommonWrite 3, ServerRead 4, ServerWrite 4, TableLock 5", accesses);
+        Assert.True(log.Available > 0);
+    }
+
+    [Fact]
+    public void Connection_FarBelowMaxConn_ReadsNoOtherThread()
+    {
+        using var d = new Scratch();
+        using var plane = new LoadedPlane(d["cfg"], """
+            global
+            maxconn 4000
+            frontend f
+            mode http
+            maxconn 2000
+            bind @BIND@
+            monitor-uri /
+            """, shards: Shards);
+        string accesses = AccessesOf(plane, () => plane.Exchange("GET / HTTP/1.0\r\n\r\n"));
+        Assert.Equal("ThreadRead 45, CommonWrite 1", accesses);
+    }
+
+    /// <summary>The accesses for each call, once pools and tables are filled.</summary>
+    private static string AccessesOf(LoadedPlane plane, Action work)
+    {
+        var kinds = Enum.GetValues<SharedAccess>();
+        long[] before = Run(), after = Run();
+        return string.Join(", ", kinds.Where(kind => after[(int)kind] != before[(int)kind])
+            .Select(kind => $"{kind} {(after[(int)kind] - before[(int)kind]) / (double)Rounds}"));
+
+        long[] Run()
+        {
+            for (int i = 0; i < Rounds; i++)
+            {
+                work();
+            }
+
+            return [.. kinds.Select(kind => plane.OnEachShard(() => SharedMemory.OfThisThread(kind)).Sum())];
+        }
+    }
+}
