@@ -79,6 +79,12 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
     /// <summary>When the first file was opened, ms.</summary>
     internal long LoadBegunAt { get; init; } = Linux.EventLoop.Now;
 
+    /// <summary>A format or an expression has %rt or txn.id32.</summary>
+    internal bool UsesRequestNumber { get; init; }
+
+    /// <summary>How old the other threads' part of %bc may be on a busy thread.</summary>
+    internal int BackendCountPeriodMs { get; init; } = 10;
+
     internal IReadOnlyList<IExtension> Extensions
     {
         get;

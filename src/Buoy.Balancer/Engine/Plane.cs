@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Balance;
@@ -102,16 +103,28 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     /// <summary>Ints between two shards' cells: one pair of cache lines each.</summary>
     private const int Pad = 32;
     private readonly int* _active;
-    private readonly int* _serverConnections;
-    private readonly uint* _lastChange;
+    private readonly ServerLoad* _loads;
     private readonly uint* _turns;
     private readonly bool[] _counted;
     private readonly bool[] _stamped;
     private readonly int* _serverQueue;
     private readonly int[] _minConn;
     private readonly int[] _fullConn;
-    private uint _changes;
-    private uint _requests;
+
+    /// <summary>Log lines would otherwise add up a server's connections over all shards.</summary>
+    private readonly bool _countsAllServers;
+
+    /// <summary>It has a cache line of its own, since every request reads the fields of this object.</summary>
+    private readonly uint* _requests = (uint*)Alloc(Pad);
+
+    /// <summary>Not padded: leastconn reads those of a whole backend, which so takes fewer cache lines.</summary>
+    private struct ServerLoad
+    {
+        public int Connections;
+
+        /// <summary>The clock orders the changes of all shards without a shared counter.</summary>
+        public long ChangedAt;
+    }
 
     public Plane(BalancerState state, ILogSink logs, ILocalService? local, IChannels? channels = null)
     {
@@ -132,11 +145,14 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         _active = Alloc(state.Shards * Pad);
         Waiting = Alloc(state.Config.Proxies.Count + 1);
         Queues = new QueueOrder(state.Config.Proxies.Count, state.Shards);
+        Clients = new ClientCounts(state.Config);
+        bool hasScriptsOrAgents = state.Config.Extensions.Any(static e => e is not ITransport);
+        NumbersRequests = state.Config.UsesRequestNumber || hasScriptsOrAgents;
         Admissions = new Admissions(this);
         Shortage = new DescriptorShortage(this);
         int servers = state.Servers.Count;
-        _serverConnections = Alloc(servers + 1);
-        _lastChange = (uint*)Alloc(servers + 1);
+        _loads = (ServerLoad*)Alloc((servers + 1) * (sizeof(ServerLoad) / sizeof(int)));
+        _countsAllServers = state.Shards > 1 && state.Config.Proxies.Any(static p => p.Logs.Count > 0);
         _turns = (uint*)Alloc(state.Config.Proxies.Count * Pad);
         _counted = new bool[servers];
         _stamped = new bool[servers];
@@ -165,11 +181,16 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         }
 
         var backend = State.Config.Proxies[s.Proxy];
-        _counted[s.Index] = s.Dynamic || s.MaxConn > 0 || s.MinConn > 0 || backend.BalanceFactor > 0
+        _counted[s.Index] = _countsAllServers || s.Dynamic || s.MaxConn > 0 || s.MinConn > 0 || backend.BalanceFactor > 0
             || backend.Balance.Algorithm is "leastconn" or "random" or "first";
         _stamped[s.Index] = backend.Balance.Algorithm == "leastconn";
         _minConn[s.Index] = s.MinConn < s.MaxConn ? s.MinConn.Value : 0;
-        _lastChange[s.Index] = Interlocked.Increment(ref _changes);
+        Stamp(s.Index);
+        bool bringsExpressions = s.Dynamic && (s.ProxyValues.Length > 0 || s.Tls.TrafficName is not null);
+        if (bringsExpressions)
+        {
+            NumbersRequests = true;
+        }
     }
 
     private void SetVariables(BalancerConfig config)
@@ -222,11 +243,14 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
     public ILogSink Logs { get; }
 
+    /// <summary>Something can ask for the number of a request.</summary>
+    public bool NumbersRequests { get; private set; }
+
     /// <summary>%rt: counts requests (HTTP) and sessions (TCP) from 0, if a log or a rule can ask.</summary>
     public uint NextRequestNumber()
     {
         SharedMemory.Count(SharedAccess.CommonWrite);
-        return Interlocked.Increment(ref _requests) - 1;
+        return Interlocked.Increment(ref *_requests) - 1;
     }
 
     /// <summary>Variables of the scope "proc".</summary>
@@ -266,20 +290,9 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     /// <summary>Places that a shard is about to fill, in the same cache line; only that shard writes it.</summary>
     public ref long ClaimOf(int shard) => ref *(long*)(_active + (shard * Pad) + 2);
 
-    public int ActiveConnections
-    {
-        get
-        {
-            SharedMemory.Count(SharedAccess.ThreadRead, State.Shards - 1);
-            int sum = 0;
-            for (int i = 0; i < State.Shards; i++)
-            {
-                sum += Volatile.Read(ref Active(i));
-            }
+    public ClientCounts Clients { get; }
 
-            return sum;
-        }
-    }
+    public int ActiveConnections => Clients.Total;
 
     /// <inheritdoc/>
     public int Connections(int server)
@@ -290,11 +303,11 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         }
 
         SharedMemory.Count(SharedAccess.ServerRead);
-        return Volatile.Read(ref _serverConnections[server]);
+        return Volatile.Read(ref _loads[server].Connections);
     }
 
     /// <inheritdoc/>
-    public uint LastChange(int server) => Volatile.Read(ref _lastChange[server]);
+    public long LastChange(int server) => Volatile.Read(ref _loads[server].ChangedAt);
 
     /// <inheritdoc/>
     public ref uint Turn(int backend) => ref _turns[backend * Pad];
@@ -391,7 +404,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         }
 
         SharedMemory.Count(SharedAccess.ServerWrite);
-        ref int connections = ref _serverConnections[server];
+        ref int connections = ref _loads[server].Connections;
         int limit = Limit(server), seen;
         do
         {
@@ -412,7 +425,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         if (_counted[server])
         {
             SharedMemory.Count(SharedAccess.ServerWrite);
-            Interlocked.Increment(ref _serverConnections[server]);
+            Interlocked.Increment(ref _loads[server].Connections);
             Stamp(server);
         }
     }
@@ -422,7 +435,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         if (_counted[server])
         {
             SharedMemory.Count(SharedAccess.ServerWrite);
-            Interlocked.Decrement(ref _serverConnections[server]);
+            Interlocked.Decrement(ref _loads[server].Connections);
             Stamp(server);
         }
     }
@@ -433,9 +446,9 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         (Channels as IDisposable)?.Dispose();
         NativeMemory.AlignedFree(_active);
         NativeMemory.AlignedFree(Waiting);
-        NativeMemory.AlignedFree(_serverConnections);
+        NativeMemory.AlignedFree(_loads);
         NativeMemory.AlignedFree(_serverQueue);
-        NativeMemory.AlignedFree(_lastChange);
+        NativeMemory.AlignedFree(_requests);
         NativeMemory.AlignedFree(_turns);
     }
 
@@ -444,8 +457,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         if (_stamped[server])
         {
             SharedMemory.Count(SharedAccess.ServerWrite);
-            SharedMemory.Count(SharedAccess.CommonWrite);
-            Volatile.Write(ref _lastChange[server], Interlocked.Increment(ref _changes));
+            Volatile.Write(ref _loads[server].ChangedAt, Stopwatch.GetTimestamp());
         }
     }
 

@@ -216,7 +216,7 @@ public sealed class ConfigurationLoader
             LogForwards = [.. _sections.LogForwards.Select(f => f.Build())],
             Caches = caches, Peers = peers, Mailers = _sections.Mailers.ConvertAll(m => m.Build()),
             Programs = _sections.Programs.ConvertAll(p => p.Build()),
-            LogProfiles = _context.LogProfiles,
+            LogProfiles = _context.LogProfiles, UsesRequestNumber = _context.Samples.UsesRequestNumber,
             OtherLogs = _context.OtherLogs, LoadBegunAt = _begunAt,
             Extensions = [.. _context.Extensions.SelectMany(static e => e.Parts)], SkippedQuic = _context.Quic.Skipped,
             AcmeSections = _sections.Acme.ConvertAll(a => a.Build()),

@@ -37,6 +37,11 @@ internal sealed unsafe partial class LogFormat : IFormatString
         var samples = new List<SampleExpression>();
         var reader = new Reader(text, Take);
         error = reader.Read() ?? "";
+        if (reader.Parts.Exists(static part => part.Variable == LogVariable.RequestCounter))
+        {
+            context.Added?.UsesRequestNumber = true;
+        }
+
         return error.Length > 0
             ? null : new LogFormat(reader.Parts) { _samples = [.. samples], ForMessage = forMessage };
 

@@ -18,9 +18,6 @@ internal enum LogNeeds : byte
     /// <summary>Values of samples.</summary>
     Samples = 2,
 
-    /// <summary>The number of the request.</summary>
-    RequestNumber = 4,
-
     /// <summary>The id of <c>unique-id-format</c>.</summary>
     UniqueId = 8,
 
@@ -57,7 +54,6 @@ internal sealed unsafe partial class LogFormat
                 LogVariable.BackendSourceIp or LogVariable.BackendSourcePort or LogVariable.ServerIp
                     or LogVariable.ServerPort
                     => LogNeeds.ServerAddresses,
-                LogVariable.RequestCounter => LogNeeds.RequestNumber,
                 LogVariable.FrontendIp or LogVariable.FrontendPort => LogNeeds.LocalAddress,
                 LogVariable.LogCounter => LogNeeds.LineNumber,
                 LogVariable.UniqueId => LogNeeds.PrintedId,

@@ -57,6 +57,9 @@ internal sealed class StickLayout
     /// <summary>Numbers an entry has.</summary>
     public int Length { get; }
 
+    public bool CountsBytes => Stores(StickData.BytesInCnt) || Stores(StickData.BytesInRate)
+        || Stores(StickData.BytesOutCnt) || Stores(StickData.BytesOutRate);
+
     /// <summary>Another node counts too, so it needs this one's edits and not their results.</summary>
     public bool RecordsEdits { get; set; }
 

@@ -51,7 +51,7 @@ internal sealed class TrackedCounters
 
     public void Count(StickEvents events, long now)
     {
-        if (!Any)
+        if (!Any || events == StickEvents.None)
         {
             return;
         }
@@ -68,7 +68,13 @@ internal sealed class TrackedCounters
         }
 
         var change = new Bytes(fromClient, toClient);
-        Apply(now, ref change);
+        foreach (var counter in All)
+        {
+            if (counter is { Table: { Layout.CountsBytes: true } table, Entry: { } entry })
+            {
+                table.Apply(entry, now, ref change);
+            }
+        }
     }
 
     public void CountGlitches(int count, long now)

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using Buoy.Balancer.Engine;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.State;
 using Buoy.Balancer.Tests.Control;
 using Buoy.Balancer.Tests.Health;
 using Buoy.Balancer.Tests.Rules;
@@ -29,14 +31,16 @@ public sealed class SharedMemoryTests
             http-request deny if { sc_http_req_rate(0) gt 99999 }
             balance leastconn
             server-template s 4 127.0.0.1:{{server.Port}} pool-purge-delay 1h
-            """, shards: Shards);
+            """, static config => config with { BackendCountPeriodMs = int.MaxValue }, Shards);
         using var client = new HttpClient(new SocketsHttpHandler
         {
             UseProxy = false, MaxConnectionsPerServer = 1,
             SslOptions = { RemoteCertificateValidationCallback = static (_, _, _, _) => true },
         });
         var accesses = AccessesOf(plane, () => client.GetStringAsync($"https://127.0.0.1:{plane.Port}/").Wait());
-        Assert.Equal("ThreadRead 60, CommonWrite 3, ServerRead 4, ServerWrite 4, TableLock 5", accesses);
+
+        // The reads are %ac and %fc, the load of four servers, and %sc. The locks track, read and release the entry.
+        Assert.Equal("CommonRead 2, ServerRead 5, ServerWrite 4, TableLock 3", accesses);
         Assert.True(log.Available > 0);
     }
 
@@ -54,7 +58,45 @@ public sealed class SharedMemoryTests
             monitor-uri /
             """, shards: Shards);
         string accesses = AccessesOf(plane, () => plane.Exchange("GET / HTTP/1.0\r\n\r\n"));
-        Assert.Equal("ThreadRead 45, CommonWrite 1", accesses);
+        Assert.Equal("CommonRead 2, CommonWrite 6", accesses);
+    }
+
+    [Theory]
+    [InlineData("http-request return status 200 hdr n %rt")]
+    [InlineData("http-request return status 200 hdr n %[txn.id32]")]
+    [InlineData("unique-id-format %rt\nhttp-request return status 200 hdr n %[unique-id]")]
+    public void RequestNumber_ThatARuleAsksFor_CountsTheRequestsOfAllShards(string lines)
+    {
+        using var d = new Scratch();
+        using var plane = new LoadedPlane(
+            d["cfg"], $"frontend f\nmode http\nbind @BIND@\nhttp-request deny if METH_HEAD\n{lines}", shards: 4);
+        for (int i = 0; i < Rounds; i += 2)
+        {
+            Assert.Contains($"\nn: {i}\r", plane.Exchange("GET / HTTP/1.0\r\n\r\n"));
+            Assert.Contains(" 403 ", plane.Exchange("HEAD / HTTP/1.0\r\n\r\n"));
+        }
+    }
+
+    [Fact]
+    public unsafe void BackendStreams_OnABusyShard_LagBehindOtherShardsForOnePeriod()
+    {
+        const int Reads = BackendStreams.ReadsInPeriod;
+        using var counters = new Counters(2, 1, 0, 0);
+        var streams = new BackendStreams(counters, shard: 0, proxies: 1, periodMs: 10);
+        for (int i = 1; i <= Reads; i++)
+        {
+            Assert.Equal(i, AfterOneMore(shard: 1, now: 100));
+        }
+
+        Assert.Equal(Reads, AfterOneMore(shard: 1, now: 109));
+        Assert.Equal(Reads + 1, AfterOneMore(shard: 0, now: 109));
+        Assert.Equal(Reads + 2, streams.Of(0, now: 110));
+
+        int AfterOneMore(int shard, long now)
+        {
+            StreamCounters.Enter(counters.Block(shard, counters.Backend(0)));
+            return streams.Of(0, now);
+        }
     }
 
     /// <summary>The accesses for each call, once pools and tables are filled.</summary>

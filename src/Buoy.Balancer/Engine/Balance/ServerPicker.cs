@@ -11,7 +11,7 @@ internal interface IServerLoad
     int Connections(int server);
 
     /// <summary>Grows with every connection taken or given back; orders servers of equal load (leastconn).</summary>
-    uint LastChange(int server);
+    long LastChange(int server);
 
     /// <summary>
     /// Next position in a backend's turn of <paramref name="length"/>, after whose end it goes on at
@@ -272,7 +272,7 @@ internal sealed class LeastConnPicker : ServerPicker
         int best = None;
         long bestLoad = 0;
         long bestWeight = 1;
-        uint bestChange = 0;
+        long bestChange = 0;
         bool isLarge = Candidates.Length > Large;
         int at = isLarge ? load.NextTurn(Backend, Candidates.Length, 0) : 0;
         for (int i = 0; i < Candidates.Length; i++, at = at + 1 == Candidates.Length ? 0 : at + 1)
@@ -295,9 +295,9 @@ internal sealed class LeastConnPicker : ServerPicker
             }
 
             long mine = connections > 0 ? connections + 1 : 0;
-            uint change = load.LastChange(server);
+            long change = load.LastChange(server);
             long order = (mine * bestWeight) - (bestLoad * weight);
-            if (best < 0 || order < 0 || (order == 0 && (int)(change - bestChange) < 0))
+            if (best < 0 || order < 0 || (order == 0 && change < bestChange))
             {
                 (best, bestLoad, bestWeight, bestChange) = (server, mine, weight, change);
             }

@@ -43,7 +43,7 @@ internal sealed unsafe class Acceptor<TPoller>(
     where TPoller : struct, IPoller
 {
     /// <summary>Most connections that a listener takes in one turn.</summary>
-    private const int AcceptBatch = 64;
+    private const int AcceptBatch = Admissions.LargestClaim;
 
     /// <summary>
     /// Turns in a row that took all they might before a listener may take twice as many. To ask for one more than there
@@ -331,7 +331,7 @@ internal sealed unsafe class Acceptor<TPoller>(
 
     private Stream* Count(Stream* c)
     {
-        Volatile.Write(ref _plane.Active(_id), _plane.Active(_id) + 1);
+        _plane.Clients.Add(c->Frontend, c->Bind, 1);
         Enter(c->FrontendCounters);
         Enter(c->BindCounters);
         c->FrontendCounters[(int)Counter.ConnectionsTotal]++;
@@ -391,7 +391,7 @@ internal sealed unsafe class Acceptor<TPoller>(
     {
         c->FrontendCounters[(int)Counter.SessionsCurrent]--;
         c->BindCounters[(int)Counter.SessionsCurrent]--;
-        Volatile.Write(ref _plane.Active(_id), _plane.Active(_id) - 1);
+        _plane.Clients.Add(c->Frontend, c->Bind, -1);
         _admissions.Offer(_shard.Now);
     }
 

@@ -1,6 +1,5 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
-using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Engine;
 
@@ -33,8 +32,8 @@ internal sealed class Backlog(int shard, int bind)
 /// </summary>
 internal sealed class Admissions(Plane plane)
 {
+    public const int LargestClaim = 64;
     private readonly BalancerConfig _config = plane.State.Config;
-    private readonly Counters _counters = plane.State.Counters;
     private readonly int _shards = plane.State.Shards;
     private readonly int[] _tlsBinds = [.. plane.State.Config.Binds.Where(HasTls).Select(static b => b.Index)];
     private readonly Lock _lock = new();
@@ -62,6 +61,13 @@ internal sealed class Admissions(Plane plane)
         Keep(shard, bind, most);
         if (!IsAnyWaiting())
         {
+            // Far from a limit there is room whatever the others have claimed, so their cells need not be read.
+            int worst = (_shards - 1) * LargestClaim;
+            if (Room(bind, new Promised { All = worst, Tls = worst, Frontend = worst, Bind = worst }, now) >= most)
+            {
+                return most;
+            }
+
             return Keep(shard, bind, Math.Clamp(Room(bind, Claimed(bind, except: shard), now), 0, most));
         }
 
@@ -256,12 +262,12 @@ internal sealed class Admissions(Plane plane)
 
         if (Volatile.Read(ref plane.FrontendMaxConn[bind.Proxy]) is > 0 and var frontend)
         {
-            room = Math.Min(room, frontend - Clients(_counters.Frontend(bind.Proxy)) - promised.Frontend);
+            room = Math.Min(room, frontend - plane.Clients.OfFrontend(bind.Proxy) - promised.Frontend);
         }
 
         if (bind.MaxConn is > 0 and int own)
         {
-            room = Math.Min(room, own - Clients(_counters.Bind(index)) - promised.Bind);
+            room = Math.Min(room, own - plane.Clients.OfBind(index) - promised.Bind);
         }
 
         return (int)room;
@@ -280,11 +286,9 @@ internal sealed class Admissions(Plane plane)
         long left = limits.TlsConnections;
         foreach (int bind in _tlsBinds)
         {
-            left -= Clients(_counters.Bind(bind));
+            left -= plane.Clients.OfBind(bind);
         }
 
         return Math.Min(room, left);
     }
-
-    private long Clients(int entity) => _counters.Sum(entity, Counter.SessionsCurrent);
 }

@@ -76,7 +76,7 @@ internal sealed unsafe class Hedges<TPoller>(
         public int Connections(int server) =>
             Math.Max(shard.Plane.Connections(server), IsOut(server) ? 1 : 0);
 
-        public uint LastChange(int server) => shard.Plane.LastChange(server);
+        public long LastChange(int server) => shard.Plane.LastChange(server);
 
         public int NextTurn(int backend, int length, int loop) => shard.Plane.NextTurn(backend, length, loop);
 

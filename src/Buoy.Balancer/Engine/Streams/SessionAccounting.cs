@@ -44,7 +44,7 @@ internal sealed unsafe class SessionAccounting
     private readonly LogNeeds[]? _logNeeds;
     private readonly StreamTexts _uniqueIds;
     private (LogAddress? Source, LogAddress? Server)[] _serverEnds = [];
-    private readonly bool _numbered;
+    private readonly BackendStreams _backendStreams;
     private readonly bool _hasSteps;
 
     /// <summary>By section: the profiles of its targets.</summary>
@@ -72,6 +72,7 @@ internal sealed unsafe class SessionAccounting
         _context = new LogContext(_config, HostName.Full, Environment.ProcessId);
         _requestLines = new(_clients);
         _uniqueIds = new(_clients);
+        _backendStreams = new(_counters, _id, _config.Proxies.Count, _config.BackendCountPeriodMs);
         _head = work.Head;
         _scratch = work.Scratch;
         _destinations = destinations;
@@ -99,14 +100,11 @@ internal sealed unsafe class SessionAccounting
             _serverSamples[p.Index] = [.. _profiles[p.Index].SelectMany(static profile => profile.Formats)
                 .Append(SessionLine.Of(p)).Append(p.Formats?.Structured).SelectMany(f => f?.ServerSamples ?? [])];
             _hasSteps |= p.LogSteps is not null;
-            _numbered |= (needs[p.Index] & LogNeeds.RequestNumber) != 0;
         }
 
         _logNeeds = needs.Any(n => n != LogNeeds.None) ? needs : null;
         if (_streams.Run is { Scope: var scope })
         {
-            // Any rule, script or sample may ask for the number.
-            _numbered = true;
             scope.Session = DescribeNow;
             scope.Progress = () => SoFar(_streams.Described) with { Status = StatusIn(scope) };
             scope.Multiplexed = server => Multiplexed(_streams.Described, server);
@@ -383,7 +381,6 @@ internal sealed unsafe class SessionAccounting
         bool untaken = c->Backend < 0 && c->EndPhase == (byte)'C'; // no backend: it never was a stream's request
         bool tarpit = http && c->EndPhase == (byte)'T'; // its time counts as waiting, and the request's is not told
         bool isDropped = c->EndCause == 'P' && c->Status == 0 && st is { Phase: > RulePhase.FrontendContent };
-        var counters = _counters;
         var ends = (needs & LogNeeds.ServerAddresses) != 0 ? ServerEnds(c) : default;
         return new SessionLog
         {
@@ -417,11 +414,9 @@ internal sealed unsafe class SessionAccounting
             BytesToClient = c->BytesOut,
             Termination = Termination(c),
             ActiveConnections = _plane.ActiveConnections,
-            FrontendConnections = (int)counters.Sum(counters.Frontend(c->Frontend), Counter.SessionsCurrent),
-            BackendConnections = c->Backend < 0
-                ? 0 : Math.Max(0, (int)counters.Sum(counters.Backend(c->Backend), Counter.SessionsCurrent) - 1),
-            ServerConnections = c->Server < 0
-                ? 0 : (int)counters.Sum(counters.Server(c->Server), Counter.SessionsCurrent),
+            FrontendConnections = _plane.Clients.OfFrontend(c->Frontend),
+            BackendConnections = c->Backend < 0 ? 0 : Math.Max(0, _backendStreams.Of(c->Backend, _shard.Now) - 1),
+            ServerConnections = c->Server < 0 ? 0 : _plane.Connections(c->Server),
             Retries = c->Retries + c->Hedged,
             Redispatched = c->Has(StreamFlags.Redispatched),
             BackendQueue = c->WaitsFor < 0 ? c->QueuePosition : 0,
@@ -448,7 +443,7 @@ internal sealed unsafe class SessionAccounting
             UniqueId = (needs & LogNeeds.PrintedId) != 0 ? scope.UniqueId : null,
             BytesFromClient = scope.IsResponse ? c->BytesIn : 0,
             BackendConnections = scope.Backend < 0
-                ? 0 : (int)_counters.Sum(_counters.Backend(scope.Backend), Counter.SessionsCurrent)
+                ? 0 : _backendStreams.Of(scope.Backend, _shard.Now)
                 + (c->Has(StreamFlags.InBackend) ? 0 : 1),
             ServerSource = s != null ? LogAddress.Of(s->Fd, remote: false) : ServerEnds(c).Source,
             ServerAddress = s != null ? LogAddress.Of(s->Fd, remote: true) : ServerEnds(c).Server,
@@ -470,7 +465,7 @@ internal sealed unsafe class SessionAccounting
     /// <summary>A session (TCP) or request (HTTP) begins.</summary>
     public void NumberRequest(Stream* c)
     {
-        if (_numbered)
+        if (_plane.NumbersRequests)
         {
             c->Number = _plane.NextRequestNumber();
         }
@@ -565,7 +560,7 @@ internal sealed unsafe class SessionAccounting
             IdleMs = c->Begin - c->IdleFrom, BindId = _config.Binds[c->Bind].Id,
             Request = c->Has(StreamFlags.Http) ? _requestLines.Of(c) : null,
             ActiveConnections = _plane.ActiveConnections,
-            FrontendConnections = (int)_counters.Sum(_counters.Frontend(c->Frontend), Counter.SessionsCurrent),
+            FrontendConnections = _plane.Clients.OfFrontend(c->Frontend),
             Scope = (Needs(c) & LogNeeds.Samples) != 0 ? scope ?? LogScope(c, named: false) : null,
         };
         _config.Proxies[c->Frontend].Formats!.UniqueId!.Write(ref text, _context, log, 0, LogFlags.Argument);
@@ -658,7 +653,7 @@ internal sealed unsafe class SessionAccounting
             Termination = c->Has(StreamFlags.Http)
                 ? "PR--" : "PR", RequestMs = -1, QueueMs = -1, ConnectMs = -1, ResponseMs = -1,
             BindId = _config.Binds[c->Bind].Id, ActiveConnections = _plane.ActiveConnections,
-            FrontendConnections = (int)_counters.Sum(_counters.Frontend(c->Frontend), Counter.SessionsCurrent),
+            FrontendConnections = _plane.Clients.OfFrontend(c->Frontend),
             Scope = scope, Step = LogStep.Error,
             Tls = scope.ClientTls is { } tls ? new TlsLog(tls.Version, tls) : null,
         };

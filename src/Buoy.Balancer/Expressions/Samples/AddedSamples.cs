@@ -6,4 +6,7 @@ internal sealed class AddedSamples
     public Dictionary<string, FetchEntry> Fetches { get; } = [];
 
     public Dictionary<string, ConverterEntry> Converters { get; } = [];
+
+    /// <summary>Set by the parsers. Requests are numbered only then, because all threads share the counter.</summary>
+    public bool UsesRequestNumber { get; set; }
 }

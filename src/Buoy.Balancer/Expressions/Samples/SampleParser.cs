@@ -35,6 +35,11 @@ internal static class SampleParser
             return null;
         }
 
+        if (fetch.Name == "txn.id32")
+        {
+            context.Added?.UsesRequestNumber = true;
+        }
+
         var arguments = Arguments(word, ref at, fetch.Arguments, name, null, context, out error, out _);
         if (arguments is null)
         {

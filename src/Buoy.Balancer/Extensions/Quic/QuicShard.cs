@@ -169,7 +169,7 @@ internal sealed unsafe class QuicShard : IShardTransport
     }
 
     /// <summary>A process that stops must wait for handshakes too: their clients may have sent a request.</summary>
-    private void HoldProcess(int change) => _ = Interlocked.Add(ref Host.Shard.Plane.Active(Host.Shard.Id), change);
+    private void HoldProcess(int change) => Host.Shard.Plane.Clients.AddToTotal(change);
 
     public void Send(QuicListener listener, in DatagramPath path, ReadOnlySpan<byte> packets, int segment)
     {
