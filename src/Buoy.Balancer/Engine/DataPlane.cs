@@ -352,7 +352,7 @@ public sealed class DataPlane : IDataPlane
 
         foreach (var shard in _shards)
         {
-            shard.DropLoans();
+            shard.DropMail();
         }
 
         _shared.Close();

@@ -28,6 +28,9 @@ internal enum CommandKind
     /// <summary>Places are reserved for clients that wait at this shard's listeners.</summary>
     Admit,
 
+    /// <summary>Serve the <see cref="AcceptedClient"/> in the payload.</summary>
+    TakeClient,
+
     /// <summary>Close pipes and idle connections (<see cref="DescriptorShortage"/>).</summary>
     FreeDescriptors,
 
@@ -91,8 +94,8 @@ internal interface IShard : IMailbox, IDisposable
     /// <inheritdoc cref="IDataPlane.Pulse"/>
     void Pulse(Action answered, bool wakes);
 
-    /// <summary>After all shards ended: closes what was lent to this one too late.</summary>
-    void DropLoans();
+    /// <summary>After all shards ended: closes the sockets that were sent to this one too late.</summary>
+    void DropMail();
 }
 
 /// <summary>
@@ -284,7 +287,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
     public DescriptorShortage Shortage { get; }
 
-    /// <summary>Clients connected on a shard; only that shard writes it.</summary>
+    /// <summary>Clients of a shard, and those on their way to it (Interlocked).</summary>
     public ref int Active(int shard) => ref _active[shard * Pad];
 
     /// <summary>Places that a shard is about to fill, in the same cache line; only that shard writes it.</summary>

@@ -153,13 +153,17 @@ internal sealed unsafe class Shard<TPoller> : IShard
     }
 
     /// <inheritdoc/>
-    public void DropLoans()
+    public void DropMail()
     {
         while (_mail.TryTake(out var m))
         {
             if (m.Payload is Loan { Fd: >= 0 } loan)
             {
                 _ = close(loan.Fd);
+            }
+            else if (m.Payload is AcceptedClient client)
+            {
+                _ = close(client.Fd);
             }
         }
     }
@@ -472,6 +476,14 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     break;
                 case CommandKind.Admit:
                     _acceptor.Resume();
+                    break;
+                case CommandKind.TakeClient:
+                    var client = _acceptor.Take((AcceptedClient)m.Payload!);
+                    if (client != null)
+                    {
+                        _flow.Begin(client);
+                    }
+
                     break;
                 case CommandKind.FreeDescriptors:
                     _shard.ShortUntil = MonotonicMs() + DescriptorShortage.Lasts;

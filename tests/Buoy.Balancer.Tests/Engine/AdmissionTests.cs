@@ -62,6 +62,33 @@ public sealed class AdmissionTests
     }
 
     [Fact]
+    public async Task LongConnections_OnManyShards_AreSpreadEvenly()
+    {
+        const int Shards = 8;
+        using var echo = Backend.Echo();
+        using var h = new Harness([echo.Port], shards: Shards);
+        var clients = new List<Socket>();
+        for (int i = 0; i < 2 * Shards; i++)
+        {
+            clients.Add(h.Connect());
+            clients[i].Send("x"u8);
+            Assert.Equal("x", Harness.ReadUntil(clients[i], "x"));
+        }
+
+        var listing = new TaskCompletionSource<IReadOnlyList<SessionInfo>>(
+            TaskCreationOptions.RunContinuationsAsynchronously);
+        h.Plane.Sessions(listing.SetResult);
+        var sessions = await listing.Task;
+        var counts = sessions.CountBy(static s => SessionList.ShardOf(s.Id)).Select(static count => count.Value);
+        Assert.Equal(Enumerable.Repeat(2, Shards), counts);
+        Assert.Equal(clients.Select(static c => $"{c.LocalEndPoint}").Order(),
+            sessions.Select(static s => $"{s.Source}").Order());
+        Assert.Equal(clients.Count, h.Plane.ActiveConnections);
+        clients.ForEach(static c => c.Dispose());
+        Assert.True(SpinWait.SpinUntil(() => h.Plane.ActiveConnections == 0, 30_000));
+    }
+
+    [Fact]
     public void Claim_OfTheLastPlaces_LeavesNoneForAnotherShard()
     {
         using var h = new Harness([], shards: 2, frontend: p => p with { MaxConn = 3 });

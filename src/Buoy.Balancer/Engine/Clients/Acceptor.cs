@@ -66,6 +66,7 @@ internal sealed unsafe class Acceptor<TPoller>(
     private readonly TimerWheel _wheel = wheel;
     private readonly RunQueue _runQueue = runQueue;
     private readonly ClientCensus _census = new(shard.Plane.State.Tallies);
+    private readonly ClientSpread _spread = new(shard.Plane, shard.Id);
     private readonly List<nint> _listeners = [];
     private readonly Dictionary<int, nint> _unwatched = [];
     private readonly Admissions _admissions = shard.Plane.Admissions;
@@ -105,7 +106,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         return l;
     }
 
-    /// <summary>What the clients of a transport's bind have in common. It has no socket.</summary>
+    /// <summary>For clients that a transport or another shard has accepted. It has no socket.</summary>
     private Listener* ListenerOf(BindConfig bind) => (Listener*)(_unwatched.TryGetValue(bind.Index, out nint known)
         ? known : _unwatched[bind.Index] = (nint)Make(-1, bind, shared: false));
 
@@ -116,7 +117,7 @@ internal sealed unsafe class Acceptor<TPoller>(
     public Stream* Take(BindConfig bind, in SocketAddressBytes address, bool hasFailed)
     {
         bool hasPlace = hasFailed || _admissions.Claim(_id, bind.Index, 1, _shard.Now) > 0;
-        var c = hasPlace ? Take(ListenerOf(bind), -1, address) : null;
+        var c = hasPlace ? Admit(ListenerOf(bind), -1, address) : null;
         Release();
         return c;
     }
@@ -225,7 +226,7 @@ internal sealed unsafe class Acceptor<TPoller>(
             if (fd >= 0)
             {
                 _shard.NoteDescriptor(fd);
-                var c = Take(l, fd, address);
+                var c = Admit(l, fd, address);
                 _admissions.Keep(_id, l->Entrance.Bind, _places - _taken - 1);
                 if (c == null)
                 {
@@ -273,6 +274,48 @@ internal sealed unsafe class Acceptor<TPoller>(
         return null;
     }
 
+    /// <summary>Counts a new client for the limits. Null: another shard serves it, or the kernel refuses.</summary>
+    private Stream* Admit(Listener* l, int fd, in SocketAddressBytes address)
+    {
+        var bind = _config.Binds[l->Entrance.Bind];
+        if (_plane.AcceptRate > 0)
+        {
+            _plane.CountRate();
+        }
+
+        if (_config.Proxies[bind.Proxy].SessionRate > 0)
+        {
+            _plane.SessionRates[bind.Proxy].Count();
+        }
+
+        if (_config.Global.Tuning.TlsRate > 0 && bind.Tls is { IsOn: true })
+        {
+            _plane.TlsRate.Count();
+        }
+
+        bool mayMove = fd >= 0 && !_isDraining;
+        int owner = mayMove ? _spread.Choose(_shard.Now) : _id;
+        CountClient(owner, &l->Entrance, 1);
+        if (owner == _id)
+        {
+            return Take(l, fd, address);
+        }
+
+        var client = new AcceptedClient(fd, bind.Index, address);
+        _plane.Mailboxes[owner].Post(new Command(CommandKind.TakeClient, Payload: client));
+        return null;
+    }
+
+    private void CountClient(int owner, Entrance* entrance, int change)
+    {
+        Interlocked.Add(ref _plane.Active(owner), change);
+        _plane.Clients.Add(entrance->Frontend, entrance->Bind, change);
+    }
+
+    /// <summary>Null where the kernel refuses.</summary>
+    public Stream* Take(AcceptedClient client) =>
+        Take(ListenerOf(_config.Binds[client.Bind]), client.Fd, client.Address);
+
     /// <summary>A client's connection, registered and counted; null where the kernel refuses.</summary>
     private Stream* Take(Listener* l, int fd, in SocketAddressBytes address)
     {
@@ -285,22 +328,8 @@ internal sealed unsafe class Acceptor<TPoller>(
         {
             _ = close(fd);
             _clients.Return(&c->Client);
+            FreePlace(&l->Entrance);
             return null;
-        }
-
-        if (_plane.AcceptRate > 0)
-        {
-            _plane.CountRate();
-        }
-
-        if (_config.Proxies[c->Frontend].SessionRate > 0)
-        {
-            _plane.SessionRates[c->Frontend].Count();
-        }
-
-        if (_config.Global.Tuning.TlsRate > 0 && _config.Binds[c->Bind].Tls is { IsOn: true })
-        {
-            _plane.TlsRate.Count();
         }
 
         _census.Accept(c);
@@ -324,6 +353,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         _ = Sockets.Write(client.Address, client.Port, &c->Address);
         c->Entrance = &((Listener*)found)->Entrance;
         c->Client.LastActivity = _shard.Now;
+        CountClient(_id, c->Entrance, 1);
         return Count(c);
 
         System.Net.IPEndPoint? At(nint listener) => _config.Binds[((Listener*)listener)->Entrance.Bind].EndPoint;
@@ -331,7 +361,6 @@ internal sealed unsafe class Acceptor<TPoller>(
 
     private Stream* Count(Stream* c)
     {
-        _plane.Clients.Add(c->Frontend, c->Bind, 1);
         Enter(c->FrontendCounters);
         Enter(c->BindCounters);
         c->FrontendCounters[(int)Counter.ConnectionsTotal]++;
@@ -391,7 +420,12 @@ internal sealed unsafe class Acceptor<TPoller>(
     {
         c->FrontendCounters[(int)Counter.SessionsCurrent]--;
         c->BindCounters[(int)Counter.SessionsCurrent]--;
-        _plane.Clients.Add(c->Frontend, c->Bind, -1);
+        FreePlace(c->Entrance);
+    }
+
+    private void FreePlace(Entrance* entrance)
+    {
+        CountClient(_id, entrance, -1);
         _admissions.Offer(_shard.Now);
     }
 
