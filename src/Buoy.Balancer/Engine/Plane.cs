@@ -79,6 +79,9 @@ internal readonly record struct Command(
 internal interface IMailbox
 {
     void Post(in Command command);
+
+    /// <summary>Fills the loan on the caller's thread. False: the shard is busy, or has nothing that fits.</summary>
+    bool TryLend(Loan loan) => false;
 }
 
 /// <summary>A shard, whatever poller it uses.</summary>

@@ -40,6 +40,9 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
     /// <summary>By proxy: the version of its list of servers that tables of this shard were made of.</summary>
     private readonly int[] _listed;
+
+    /// <summary>The shard's thread holds it except while it waits for events. See <see cref="TryLend"/>.</summary>
+    private readonly Lock _turn = new();
     private Thread? _thread;
     private UdpSection[] _udp = [];
     private volatile Action? _pulse;
@@ -122,6 +125,25 @@ internal sealed unsafe class Shard<TPoller> : IShard
     public void Post(in Command command) => _mail.Post(command);
 
     /// <inheritdoc/>
+    public bool TryLend(Loan loan)
+    {
+        if (!_turn.TryEnter())
+        {
+            return false;
+        }
+
+        try
+        {
+            // The link stays dead until the next turn ends, so an event that the wait has fetched for it is skipped.
+            return _pool.Fill(loan);
+        }
+        finally
+        {
+            _turn.Exit();
+        }
+    }
+
+    /// <inheritdoc/>
     public void Pulse(Action answered, bool wakes)
     {
         if (_isWaiting && !wakes)
@@ -170,6 +192,8 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
     private void Run()
     {
+        // It stays held after the thread has ended, since nothing is left to lend then.
+        _turn.Enter();
         _shard.Begin();
         Expressions.Patterns.PatternCache.Use(_config.Global.Tuning.PatternCache);
         _wire.Begin();
@@ -190,7 +214,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         {
             uint longest = Math.Min((uint)FlushLogs(), (uint)(_transport?.WaitMs ?? -1));
             _isWaiting = true;
-            int n = _wire.Wait(events, MaxEvents, (int)longest);
+            int n = Wait(events, _runQueue.IsEmpty ? (int)Math.Min((uint)_wheel.NextWait(_shard.Now), longest) : 0);
             _isWaiting = false;
             _shard.Now = MonotonicMs();
             Link* gone;
@@ -240,6 +264,20 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _wire.CloseAll();
         _transport?.Dispose();
         _wire.End();
+    }
+
+    private int Wait(Readiness* events, int timeoutMs)
+    {
+        bool lendsMeanwhile = TPoller.ReleasesWhileWaiting && _shard.Plane.SharesIdle;
+        if (!lendsMeanwhile)
+        {
+            return _wire.Wait(events, MaxEvents, timeoutMs);
+        }
+
+        _turn.Exit();
+        int count = _wire.Wait(events, MaxEvents, timeoutMs);
+        _turn.Enter();
+        return count;
     }
 
     private int FlushLogs()
@@ -521,6 +559,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     break;
                 case CommandKind.Lent:
                     _flow.OnLent((Loan)m.Payload!);
+                    _pool.Recycle((Loan)m.Payload!);
                     break;
                 case CommandKind.Spliced:
                     _flow.OnSpliced((Buoy.Splice.SpliceMessage)m.Payload!);

@@ -61,6 +61,26 @@ public sealed class SharedMemoryTests
         Assert.Equal("CommonRead 2, CommonWrite 6", accesses);
     }
 
+    [Fact]
+    public async Task IdleConnections_ThatBusyShardsTakeFromEachOther_CarryEachResponseToItsClient()
+    {
+        const int Clients = 8, Requests = 300;
+        using var d = new Scratch();
+        using var server = Backend.Http(
+            static request => $"HTTP/1.1 200 OK\r\ncontent-length: 8\r\n\r\n{request.Split(' ')[1]}");
+        using var plane = new LoadedPlane(
+            d["cfg"], $"listen l\nmode http\nbind @BIND@\nserver-template s 31 127.0.0.1:{server.Port}", shards: 8);
+        await Task.WhenAll(Enumerable.Range(0, Clients).Select(async number =>
+        {
+            using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+            for (int i = 0; i < Requests; i++)
+            {
+                string path = $"/{number}/{i:D5}";
+                Assert.Equal(path, await client.GetStringAsync($"http://127.0.0.1:{plane.Port}{path}"));
+            }
+        }));
+    }
+
     [Theory]
     [InlineData("http-request return status 200 hdr n %rt")]
     [InlineData("http-request return status 200 hdr n %[txn.id32]")]

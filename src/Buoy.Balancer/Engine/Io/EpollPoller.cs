@@ -54,6 +54,8 @@ internal unsafe struct EpollPoller : IPoller
         return true;
     }
 
+    public static bool ReleasesWhileWaiting => true;
+
     public readonly bool Settle(int fd) => true;
 
     public readonly void CloseDescriptor(int fd)

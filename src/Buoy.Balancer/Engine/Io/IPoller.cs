@@ -42,6 +42,9 @@ internal unsafe interface IPoller
     /// </summary>
     bool Release(int fd);
 
+    /// <summary>Another thread may call <see cref="Release"/> during a <see cref="Wait"/>.</summary>
+    static virtual bool ReleasesWhileWaiting => false;
+
     /// <summary>
     /// All that came on a watched connection was handed out, and what comes from now on stays in its socket. False: not
     /// yet, ask again after the next <see cref="Wait"/>.

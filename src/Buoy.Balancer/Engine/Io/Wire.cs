@@ -58,9 +58,8 @@ internal sealed unsafe partial class Wire<TPoller>(
     /// <summary>The shard ends, or never began.</summary>
     public void End() => _poller.Close();
 
-    /// <summary>Waits for events, or until the next time that somebody waits for.</summary>
-    public int Wait(Readiness* into, int max, int longestMs) => _poller.Wait(
-        into, max, !_runQueue.IsEmpty ? 0 : (int)Math.Min((uint)_wheel.NextWait(_shard.Now), (uint)longestMs));
+    /// <inheritdoc cref="IPoller.Wait"/>
+    public int Wait(Readiness* into, int max, int timeoutMs) => _poller.Wait(into, max, timeoutMs);
 
     /// <inheritdoc cref="IPoller.WatchReadable"/>
     public int WatchReadable(Link* c, Wakes wakes = Wakes.All) => _poller.WatchReadable(c->Fd, (nint)c, wakes);

@@ -9,7 +9,8 @@ namespace Buoy.Balancer.Engine;
 /// <para>
 /// Kept connections move to where they are needed (manual 3.2, "tune.idle-pool.shared"): a shard that has none for a
 /// request asks those whose counters show some, by mailbox. So the pool of each shard stays its own, and who finds a
-/// connection at home pays nothing for the others.
+/// connection at home pays nothing for the others. With epoll, a lender that waits for events is not woken: the
+/// borrower takes the connection itself.
 /// </para>
 /// </summary>
 internal sealed unsafe class ConnectionPool<TPoller>(
@@ -32,6 +33,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     private readonly IMultiplexer _carriers = carriers;
     private readonly Wire<TPoller> _wire = wire;
     private readonly TimerWheel _wheel = wheel;
+    private readonly Stack<Loan> _spareLoans = new();
 
     /// <summary>By server: the first of its list.</summary>
     private readonly nint[] _idle = new nint[shard.Servers.Count];
@@ -377,9 +379,11 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
     // Between shards.
 
-    /// <summary>Asks another shard for a connection to the stream's server. False where nobody has one.</summary>
-    public bool Ask(Stream* c)
+    /// <summary>Asks another shard for a connection to the stream's server. True: the response comes later.</summary>
+    /// <param name="borrowed">Otherwise the connection, or null if nobody has one.</param>
+    public bool Ask(Stream* c, out Link* borrowed)
     {
+        borrowed = null;
         var reuse = _config.Proxies[c->Backend].HttpReuse;
         bool first = !c->Has(StreamFlags.NotFirst);
         var server = _config.Servers[c->Server];
@@ -398,13 +402,21 @@ internal sealed unsafe class ConnectionPool<TPoller>(
             return false;
         }
 
-        _plane.Mailboxes[lender].Post(new Command(CommandKind.Lend, Payload: new Loan
+        var loan = _spareLoans.TryPop(out var spare) ? spare : new Loan { Borrower = _id };
+        (loan.Stream, loan.Generation, loan.Server, loan.Fd) = (c->Client.Index, c->Client.Generation, c->Server, -1);
+        loan.Proven = first && reuse == HttpReuse.Aggressive;
+        if (TPoller.ReleasesWhileWaiting && _plane.Mailboxes[lender].TryLend(loan))
         {
-            Borrower = _id, Stream = c->Client.Index, Generation = c->Client.Generation, Server = c->Server,
-            Proven = first && reuse == HttpReuse.Aggressive,
-        }));
+            borrowed = Borrowed(loan);
+            Recycle(loan);
+            return false;
+        }
+
+        _plane.Mailboxes[lender].Post(new Command(CommandKind.Lend, Payload: loan));
         return true;
     }
+
+    public void Recycle(Loan loan) => _spareLoans.Push(loan);
 
     /// <summary>
     /// The next shard behind one, and before the borrower, that keeps a connection to a server; -1 = none.
@@ -427,6 +439,14 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     /// <summary>Another shard asks.</summary>
     public void Lend(Loan loan)
     {
+        int next = Fill(loan) ? -1 : Lender(loan.Server, _id, loan.Borrower);
+        _plane.Mailboxes[next >= 0 ? next : loan.Borrower].Post(
+            new Command(next >= 0 ? CommandKind.Lend : CommandKind.Lent, Payload: loan));
+    }
+
+    /// <summary>Gives up a connection that fits. It may run on the borrower's thread, while this shard waits.</summary>
+    public bool Fill(Loan loan)
+    {
         for (var s = (Link*)_idle[loan.Server]; s != null; s = s->ListNext)
         {
             if (s->Owner != 0 || _names.HasKey(s)
@@ -438,13 +458,12 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
             Unlink(s, CountersOf(loan.Server));
             (loan.Fd, loan.Uses, loan.Epoch) = (s->Fd, s->Uses, _sockets.EpochOf(s));
+            loan.HasNoDelay = s->Has(LinkFlags.Hurries);
             _wire.Bury(s);
-            break;
+            return true;
         }
 
-        int next = loan.Fd >= 0 ? -1 : Lender(loan.Server, _id, loan.Borrower);
-        _plane.Mailboxes[next >= 0 ? next : loan.Borrower].Post(
-            new Command(next >= 0 ? CommandKind.Lend : CommandKind.Lent, Payload: loan));
+        return false;
     }
 
     /// <summary>The answer to what this shard asked for; null = nobody had one.</summary>
@@ -460,6 +479,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         _names.Forget(s);
         _sockets.SetEpoch(s, loan.Epoch);
         s->Flags = LinkFlags.Connected | LinkFlags.WriteReady | LinkFlags.Reused | LinkFlags.Spoke;
+        s->Set(LinkFlags.Hurries, loan.HasNoDelay);
         if (_wire.Watch(s))
         {
             return s;

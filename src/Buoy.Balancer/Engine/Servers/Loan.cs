@@ -7,18 +7,21 @@ namespace Buoy.Balancer.Engine;
 internal sealed class Loan
 {
     /// <summary>The shard that asks, and the stream there.</summary>
-    public required int Borrower { get; init; }
-    public required int Stream { get; init; }
-    public required int Generation { get; init; }
-    public required int Server { get; init; }
+    public int Borrower { get; set; }
+    public int Stream { get; set; }
+    public int Generation { get; set; }
+    public int Server { get; set; }
 
     /// <summary>
     /// Only a connection that was used again before (http-reuse aggressive, a client's first request).
     /// </summary>
-    public required bool Proven { get; init; }
+    public bool Proven { get; set; }
 
     /// <summary>The connection, -1 = nobody had one.</summary>
     public int Fd { get; set; } = -1;
+
+    /// <summary>TCP_NODELAY is set already.</summary>
+    public bool HasNoDelay { get; set; }
 
     /// <summary>How often it was used again.</summary>
     public int Uses { get; set; }

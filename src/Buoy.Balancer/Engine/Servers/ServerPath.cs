@@ -227,9 +227,10 @@ internal sealed unsafe class ServerPath<TPoller>(
             _wire.Hold(c, payload, length);
         }
 
-        if (!c->Has(StreamFlags.Http) || !_pool.Ask(c))
+        Link* borrowed = null;
+        if (!c->Has(StreamFlags.Http) || !_pool.Ask(c, out borrowed))
         {
-            return Connect(c);
+            return GoOnWith(c, borrowed);
         }
 
         // Without a peer until another shard answers.
