@@ -127,6 +127,19 @@ public sealed unsafe class TicketKeys
         return Volatile.Read(ref _keys)[0];
     }
 
+    private static byte[]? Find(byte[][] keys, ReadOnlySpan<byte> name)
+    {
+        foreach (byte[] key in keys)
+        {
+            if (key.AsSpan().StartsWith(name))
+            {
+                return key;
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>OpenSSL makes a ticket, or has one that a client brought.</summary>
     [UnmanagedCallersOnly]
     private static int OnTicket(nint ssl, byte* name, byte* vector, nint cipher, nint hash, int makes)
@@ -144,7 +157,7 @@ public sealed unsafe class TicketKeys
         else
         {
             byte[][] all = Volatile.Read(ref keys._keys);
-            key = Array.Find(all, k => k.AsSpan(0, NameSize).SequenceEqual(new ReadOnlySpan<byte>(name, NameSize)));
+            key = Find(all, new ReadOnlySpan<byte>(name, NameSize));
             if (key is null)
             {
                 return Unknown;

@@ -14,14 +14,26 @@ public sealed unsafe class TlsConnection : IDisposable
     private static readonly string[] UsualProtocols = ["h2", "http/1.1", "h3"];
     private readonly TlsShard _shard;
     private nint _ssl;
-    private LateMessages _late = new();
+    private LateMessages _late;
 
     private TlsConnection(nint ssl, TlsShard shard, bool isClient)
     {
-        (_ssl, _shard, IsClient) = (ssl, shard, isClient);
-        _ = BIO_up_ref(shard.Bio);
-        OpenSsl.SSL_set_bio(ssl, shard.Bio, shard.Bio);
+        (_shard, IsClient) = (shard, isClient);
+        Begin(ssl);
     }
+
+    /// <summary>Nothing of the object's previous connection may remain.</summary>
+    private void Begin(nint ssl)
+    {
+        Generation++;
+        (_ssl, _late, Hello, Secrets, IsStapled) = (ssl, new(), null, [], null);
+        (Error, RefusedCertificate, CertificateError, AuthorityError, AuthorityDepth) = (0, 0, 0, 0, 0);
+        _ = BIO_up_ref(_shard.Bio);
+        OpenSsl.SSL_set_bio(ssl, _shard.Bio, _shard.Bio);
+    }
+
+    /// <summary>Changes when the object is reused. Whoever keeps it beyond its close must compare this.</summary>
+    public int Generation { get; private set; }
 
     /// <summary>We opened it.</summary>
     public bool IsClient { get; }
@@ -101,12 +113,13 @@ public sealed unsafe class TlsConnection : IDisposable
     internal nint Pointer => _ssl != 0 ? _ssl : throw new ObjectDisposedException(nameof(TlsConnection));
 
     /// <summary>A client's connection.</summary>
-    internal static TlsConnection Accept(TlsServerContext context, TlsShard shard)
+    internal static TlsConnection Accept(TlsServerContext context, TlsShard shard, TlsConnection? closed)
     {
         nint ssl = OpenSsl.SSL_new(context.Pointer);
         GC.KeepAlive(context);
         SSL_set_accept_state(ssl);
-        return new TlsConnection(ssl, shard, isClient: false);
+        closed?.Begin(ssl);
+        return closed ?? new TlsConnection(ssl, shard, isClient: false);
     }
 
     /// <summary>A connection to a server.</summary>

@@ -104,7 +104,9 @@ public sealed unsafe class TlsEntrance(
         : null;
 
     /// <summary>A client's connection begins.</summary>
-    public TlsConnection Open(TlsShard shard) => TlsConnection.Accept(Volatile.Read(ref _names)!.First, shard);
+    /// <param name="closed">An earlier client's connection on this shard, whose object is reused.</param>
+    public TlsConnection Open(TlsShard shard, TlsConnection? closed = null) =>
+        TlsConnection.Accept(Volatile.Read(ref _names)!.First, shard, closed);
 
     /// <summary>
     /// The client said whom it wants. Before anything else is decided, the connection gets that context.

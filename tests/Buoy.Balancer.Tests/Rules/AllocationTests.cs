@@ -57,6 +57,10 @@ public sealed class AllocationTests
         Assert.Equal(0, BytesPerRequest("mode http;" + Features[feature], transport));
 
     [Fact]
+    public void NewTlsConnection_WithLogAndTable_AllocatesNothing() =>
+        Assert.Equal(0, BytesPerRequest($"mode http;{Features["httpslog"]};{Features["track-sc"]}", "tls close"));
+
+    [Fact]
     public void TcpSession_WithLogAndRules_AllocatesNothing() => Assert.Equal(
         0, BytesPerRequest(Log + "option tcplog;tcp-request content reject if { src 192.0.2.1 }", "close"));
 
@@ -87,7 +91,7 @@ public sealed class AllocationTests
         using var log = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));
         using var server = Backend.Http(static _ => "HTTP/1.1 200 OK\r\nserver: s\r\ncontent-type: text/html\r\n"
             + "transfer-encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n");
-        bool tls = transport is "tls" or "h2";
+        bool tls = transport is "tls" or "tls close" or "h2";
         File.WriteAllText(d["map"], "/page l\n");
         using var plane = new LoadedPlane(d["cfg"], $"""
             listen l
@@ -98,7 +102,7 @@ public sealed class AllocationTests
         using var client = new HttpClient(new SocketsHttpHandler
         {
             AllowAutoRedirect = false, UseProxy = false, UseCookies = false,
-            PooledConnectionLifetime = transport == "close" ? TimeSpan.Zero : Timeout.InfiniteTimeSpan,
+            PooledConnectionLifetime = transport.EndsWith("close") ? TimeSpan.Zero : Timeout.InfiniteTimeSpan,
             SslOptions = { RemoteCertificateValidationCallback = static (_, _, _, _) => true },
         })
         {

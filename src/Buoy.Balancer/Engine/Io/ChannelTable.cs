@@ -11,6 +11,7 @@ internal sealed unsafe class ChannelTable
     private struct Slot
     {
         public IChannel? Channel;
+        public ISocketBelow? Socket;
     }
 
     /// <summary>By link of clients, of servers that may be kept, and of others.</summary>
@@ -38,14 +39,22 @@ internal sealed unsafe class ChannelTable
 
     public void Add(Link* link, IChannel channel)
     {
+        SlotOf(link).Channel = channel;
+        link->Flags |= LinkFlags.Channeled;
+    }
+
+    /// <summary>It stays for the next link in this place, so that a new connection allocates none.</summary>
+    public ref ISocketBelow? SocketOf(Link* link) => ref SlotOf(link).Socket;
+
+    private ref Slot SlotOf(Link* link)
+    {
         ref var table = ref TableOf(link);
         if (table.Length <= link->Index)
         {
             Array.Resize(ref table, Math.Max(link->Index + 1, 2 * table.Length));
         }
 
-        table[link->Index].Channel = channel;
-        link->Flags |= LinkFlags.Channeled;
+        return ref table[link->Index];
     }
 
     /// <summary>The link is closed.</summary>

@@ -3,6 +3,16 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;
 
+internal enum SocketRead : byte
+{
+    /// <summary>It was not read, it filled the buffer, or it has an end to report.</summary>
+    MayHaveMore,
+
+    /// <summary>It had no more bytes, but its end may follow them.</summary>
+    Short,
+    WouldBlock,
+}
+
 /// <content>
 /// Where bytes come from and go to: a plain socket, by a direct call, or a link's channel. What is kept of a link
 /// (<see cref="Link.Out"/>, the outbox) has not yet been through its channel.
@@ -17,18 +27,10 @@ internal sealed unsafe partial class Wire<TPoller>
     /// <summary>What the socket last gave during the latest <see cref="Receive"/> from a channel.</summary>
     private SocketRead _lastRead;
 
-    private enum SocketRead : byte
-    {
-        /// <summary>It was not read, it filled the buffer, or it has an end to report.</summary>
-        MayHaveMore,
-
-        /// <summary>It had no more bytes, but its end may follow them.</summary>
-        Short,
-        WouldBlock,
-    }
-
     private sealed class SocketBelow(Wire<TPoller> wire, int fd) : ISocketBelow
     {
+        public void Reuse(int descriptor) => fd = descriptor;
+
         public nint Receive(byte* into, nint length)
         {
             nint read = wire._poller.Receive(fd, into, length);
@@ -47,12 +49,19 @@ internal sealed unsafe partial class Wire<TPoller>
     /// opened (<see cref="Open(Link*)"/>).
     /// </summary>
     public bool Accept(Link* c, BindConfig bind, ReadOnlySpan<byte> first) =>
-        _shard.Plane.Channels is { } channels && Attach(c, channels.Accept(bind, new SocketBelow(this, c->Fd), first));
+        _shard.Plane.Channels is { } channels && Attach(c, channels.Accept(bind, ReusedSocket(c), first));
+
+    private SocketBelow ReusedSocket(Link* c)
+    {
+        var socket = (SocketBelow)(_channels.SocketOf(c) ??= SocketOf(c));
+        socket.Reuse(c->Fd);
+        return socket;
+    }
 
     /// <summary>Likewise a connection to a server.</summary>
     public bool Connect(Link* s, ServerConfig server, string? name, bool isRetry) =>
         _shard.Plane.Channels is { } channels
-        && Attach(s, channels.Connect(server, new SocketBelow(this, s->Fd), name, isRetry));
+        && Attach(s, channels.Connect(server, ReusedSocket(s), name, isRetry));
 
     public ISocketBelow SocketOf(Link* link) => new SocketBelow(this, link->Fd);
 

@@ -18,6 +18,7 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     /// </summary>
     private const int SendBuffer = 63 << 10;
 
+    private readonly int _tlsGeneration;
     private int _turn;
     private List<Http2Channel>? _unsettled;
 
@@ -25,8 +26,12 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
 
     public Http2Connection Connection { get; } = connection;
 
-    /// <summary>The connection's TLS; null = it is a clear one.</summary>
-    public Buoy.Tls.TlsConnection? Tls { get; init; }
+    /// <summary>The connection's TLS; null = it is a clear one, or closed and reused for another client.</summary>
+    public Buoy.Tls.TlsConnection? Tls
+    {
+        get => field?.Generation == _tlsGeneration ? field : null;
+        init => (field, _tlsGeneration) = (value, value?.Generation ?? 0);
+    }
 
     /// <summary>Streams whose links are not closed.</summary>
     public int Live { get; set; }

@@ -22,7 +22,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
 
     private readonly TlsConnection _tls = tls;
     private readonly TlsShard _shard = shard;
-    private readonly ISocketBelow _below = below;
+    private ISocketBelow _below = below;
     private Rest _unread;
     private Rest _unsent;
 
@@ -122,6 +122,18 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
 
     /// <inheritdoc/>
     public bool IsFlooded { get; private set; }
+
+    /// <summary>Where it goes when it is closed; null = it is not reused.</summary>
+    public Stack<TlsChannel>? Pool { get; init; }
+
+    /// <summary>Makes a closed channel that of a new client.</summary>
+    public void Reopen(TlsEntrance entrance, ISocketBelow socket)
+    {
+        _ = entrance.Open(_shard, closed: _tls);
+        (_below, Failure, IsFlooded) = (socket, ConnectionError.None, false);
+        _holdsOne = _isPartlyRead = _isEmpty = _hasSpoken = _hasHeard = false;
+        _isAgreed = _isOpen = _isOver = _isBroken = false;
+    }
 
     /// <summary>Bytes that came before it was there.</summary>
     public void Begin(ReadOnlySpan<byte> first) => _unread.PutBack(first);
@@ -294,6 +306,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
         _tls.Dispose();
         _unread.Drop();
         _unsent.Drop();
+        Pool?.Push(this);
     }
 
     private void LeaveSession()

@@ -8,6 +8,7 @@ namespace Buoy.Balancer.Engine.Tls;
 internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDisposable
 {
     private readonly ThreadLocal<TlsShard> _trays = new(static () => new TlsShard(), trackAllValues: true);
+    private readonly ThreadLocal<Stack<TlsChannel>> _closed = new(static () => new());
     private readonly ServerSessions _sessions = new();
 
     /// <summary>What the lines of a configuration need; null = all connections are plain ones.</summary>
@@ -23,20 +24,30 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDispos
             return null;
         }
 
-        var trays = _trays.Value!;
-        var channel = new TlsChannel(entrance.Open(trays), trays, below) { KeepsHello = keepsHellos };
+        var closed = _closed.Value!;
+        if (closed.TryPop(out var channel))
+        {
+            channel.Reopen(entrance, below);
+        }
+        else
+        {
+            var trays = _trays.Value!;
+            channel = new TlsChannel(entrance.Open(trays), trays, below) { KeepsHello = keepsHellos, Pool = closed };
+        }
+
         channel.Begin(first);
         return channel;
     }
 
     /// <inheritdoc/>
-    public IChannel? Connect(ServerConfig server, ISocketBelow below, string? name, bool isRetry = false)
-    {
-        if (server.Tls is not { IsOn: true, Context: { } context } tls)
-        {
-            return null;
-        }
+    public IChannel? Connect(ServerConfig server, ISocketBelow below, string? name, bool isRetry = false) =>
+        server.Tls is { IsOn: true, Context: { } context } ? Connect(server, context, below, name, isRetry) : null;
 
+    /// <summary>A method of its own, or a connection without TLS would allocate the closure too.</summary>
+    private TlsChannel Connect(
+        ServerConfig server, TlsClientContext context, ISocketBelow below, string? name, bool isRetry)
+    {
+        var tls = server.Tls;
         var trays = _trays.Value!;
         var key = new ServerSessions.Key(server.Index, name, context);
         using var earlier = tls.NoReuse || isRetry ? null : _sessions.Find(key);
@@ -57,6 +68,7 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDispos
         }
 
         _trays.Dispose();
+        _closed.Dispose();
         _sessions.Dispose();
     }
 }
