@@ -1,5 +1,6 @@
 using System.Numerics;
 using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
 
 namespace Buoy.Balancer.Filters;
 
@@ -53,8 +54,11 @@ internal sealed unsafe class Deflater
 
     private static byte* Compress(byte* input, nint length, bool last, byte* output, ushort* seen, uint* codes)
     {
+        // A condition within an argument of Put would make the compiler keep the bits in memory, not in registers.
+        uint header = last ? 0b011u : 0b010u;
+        int endBits = EndOfBlockBits + (last ? 0 : 3);
         var bits = new Bits { Next = output };
-        bits.Put(last ? 0b011u : 0b010u, 3);
+        bits.Put(header, 3);
         nint at = 0;
         if (length > 0)
         {
@@ -62,28 +66,30 @@ internal sealed unsafe class Deflater
             bits.Put(codes[input[at++]]);
         }
 
-        while (at + sizeof(ulong) <= length)
+        while (at + Vector128<byte>.Count <= length)
         {
-            ulong ahead = Unsafe.ReadUnaligned<ulong>(input + at);
-            ushort* slot = seen + (((uint)ahead * 2654435761u) >> (32 - HashBits));
+            uint ahead = Unsafe.ReadUnaligned<uint>(input + at);
+            ushort* slot = seen + ((ahead * 2654435761u) >> (32 - HashBits));
             nint earlier = *slot;
             *slot = (ushort)at;
-            ulong difference = ahead ^ Unsafe.ReadUnaligned<ulong>(input + earlier);
-            if ((uint)difference != 0)
+            if (ahead != Unsafe.ReadUnaligned<uint>(input + earlier))
             {
                 bits.Put(codes[(byte)ahead]);
                 at++;
                 continue;
             }
 
-            nint match = 0;
-            while (difference == 0 && (match += sizeof(ulong)) < LongestMatch && at + match + sizeof(ulong) <= length)
+            // Most matches end within one vector, so the processor predicts this loop.
+            nint match = 0, equal;
+            do
             {
-                difference = Unsafe.ReadUnaligned<ulong>(input + at + match)
-                    ^ Unsafe.ReadUnaligned<ulong>(input + earlier + match);
+                var same = Vector128.Equals(
+                    Vector128.Load(input + at + match), Vector128.Load(input + earlier + match));
+                equal = BitOperations.TrailingZeroCount(~same.ExtractMostSignificantBits());
+                match += equal;
             }
+            while (equal == Vector128<byte>.Count && match < LongestMatch && at + match + equal <= length);
 
-            match += (BitOperations.TrailingZeroCount(difference) >> 3) & 7;
             uint distance = (uint)(at - earlier - 1), code = codes[Lengths + match];
             int extra = BitOperations.Log2(distance | 2) - 1;
             uint far = codes[Distances + (uint)(2 * extra) + (distance >> extra)]
@@ -98,7 +104,7 @@ internal sealed unsafe class Deflater
         }
 
         // An empty stored block brings a stream that goes on to the end of a byte.
-        bits.Put(0, EndOfBlockBits + (last ? 0 : 3));
+        bits.Put(0, endBits);
         bits.Put(0, -bits.Count & 7);
         if (!last)
         {
