@@ -187,8 +187,8 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         }
 
         var backend = State.Config.Proxies[s.Proxy];
-        _counted[s.Index] = _countsAllServers || s.Dynamic || s.MaxConn > 0 || s.MinConn > 0 || backend.BalanceFactor > 0
-            || backend.Balance.Algorithm is "leastconn" or "random" or "first";
+        _counted[s.Index] = _countsAllServers || s.Dynamic || s.MaxConn > 0 || s.MinConn > 0
+            || backend.BalanceFactor > 0 || backend.Balance.Algorithm is "leastconn" or "random" or "first";
         _stamped[s.Index] = backend.Balance.Algorithm == "leastconn";
         _minConn[s.Index] = s.MinConn < s.MaxConn ? s.MinConn.Value : 0;
         Stamp(s.Index);
