@@ -9,17 +9,43 @@ import statistics
 import subprocess
 import sys
 from collections.abc import Iterable
+from typing import NamedTuple
 
 from .system import PROGRAM, REPOSITORY
 
 PAGES = [REPOSITORY / "docs/dev/figures.md"]
 BLOCK = re.compile(r"(?s)(<!-- bench: (\S+) -->\n).*?(<!-- end -->)")
-# The arguments of bench/run.sh. The methods in figures.md describe these.
-BENCHMARKS = {
-    "outages": "", "chart": "", "pair": "", "site": "", "table": "", "splice-cost": "--seconds 1",
-    "extensions": "", "http3": "", "udp": "", "scheduler": "4,50,stopped 16,100,stopped",
-    "ring": "--nodes 2,5 --sizes 100,64000 --seconds 0.6", "ring-crash": "-n 2 -t 3000"}
 Table = dict[str, dict[str, list[float]]]
+
+
+class Benchmark(NamedTuple):
+    """The arguments of bench/run.sh, and how the balancer runs. The methods in figures.md describe these."""
+    arguments: str
+    poller: str = "epoll"
+    threads: str = "1 thread"
+
+    def title(self, version: str) -> str:
+        return ", ".join(filter(None, [f"version {version}", self.poller, self.threads]))
+
+
+ALL_CORES = f"{len(os.sched_getaffinity(0))} threads"
+# For the lab's machines that do not inherit BUOY_POLLER.
+BY_KERNEL = "default poller"
+BENCHMARKS = {
+    "outages": Benchmark("outages", BY_KERNEL, ALL_CORES),
+    "chart": Benchmark("chart", BY_KERNEL, ALL_CORES),
+    "pair": Benchmark("pair", BY_KERNEL, ALL_CORES),
+    "site": Benchmark("site"),
+    "site-uring": Benchmark("site --table site-uring -w empty,site -r 5", "io_uring"),
+    "site-threads": Benchmark("site --table site-threads -w empty,site -r 5 -t 16", threads="16 threads"),
+    "table": Benchmark("table", threads="1 and 2 threads"),
+    "splice-cost": Benchmark("splice-cost --seconds 1"),
+    "extensions": Benchmark("extensions"),
+    "http3": Benchmark("http3"),
+    "udp": Benchmark("udp"),
+    "scheduler": Benchmark("scheduler 4,50,stopped 16,100,stopped", poller="", threads=""),
+    "ring": Benchmark("ring --nodes 2,5 --sizes 100,64000 --seconds 0.6", poller="", threads=""),
+    "ring-crash": Benchmark("ring-crash -n 2 -t 3000", poller="", threads="")}
 
 
 def record(table: str, row: str, column: str, rounds: Iterable[float]) -> None:
@@ -67,9 +93,11 @@ def update(name: str, version: str) -> None:
     records = REPOSITORY / f"out/figures/{name}.tsv"
     records.parent.mkdir(parents=True, exist_ok=True)
     records.write_text("")
-    subprocess.run(["bash", REPOSITORY / "bench/run.sh", name, *BENCHMARKS[name].split()], check=True,
-                   env=os.environ | {"BUOY_FIGURES": str(records)})
-    texts = rewrite([page.read_text() for page in PAGES], records.read_text(), version)
+    benchmark = BENCHMARKS[name]
+    poller = "" if benchmark.poller == BY_KERNEL else benchmark.poller
+    subprocess.run(["bash", REPOSITORY / "bench/run.sh", *benchmark.arguments.split()], check=True,
+                   env=os.environ | {"BUOY_FIGURES": str(records), "BUOY_POLLER": poller})
+    texts = rewrite([page.read_text() for page in PAGES], records.read_text(), benchmark.title(version))
     for page, text in zip(PAGES, texts):
         page.write_text(text)
 
@@ -86,7 +114,7 @@ def main() -> int:
     for name in names or BENCHMARKS:
         print(f"== {name}", flush=True)
         try:
-            update(name, f"version {version}")
+            update(name, version)
         except (subprocess.CalledProcessError, ValueError) as error:
             failures.append(f"bench figures: the tables of '{name}' are unchanged: {error}\n")
     sys.stderr.writelines(failures)

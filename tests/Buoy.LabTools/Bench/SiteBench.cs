@@ -25,18 +25,33 @@ internal static class SiteBench
         };
         var newest = new Option<string>("--newest") { Description = "tests/newest.sh: its HAProxy and its OpenSSL" };
         var own = new Option<string>("--ours") { Description = "how Buoy is run; {cfg} is the configuration's path" };
+        var before = new Option<string>("--before")
+        {
+            Description = "another build of Buoy, measured in the same run", HelpName = "PROGRAM",
+        };
+        var table = new Option<string>("--table")
+        {
+            DefaultValueFactory = _ => "site", Description = "the table that ./buoy bench figures writes",
+        };
         var root = new Command("site", "Measures the balancer with logs and rules, beside HAProxy. Needs root.")
         {
-            rows, rounds, seconds, threads, connections, rate, newest, own,
+            rows, rounds, seconds, threads, connections, rate, newest, own, before, table,
         };
         root.SetAction(p =>
         {
             var chosen = p.GetValue(rows)!.Split(',').Select(name => Array.Find(all, r => r.Name == name)
                 ?? throw new LabException($"no workload '{name}'; --help lists them")).ToList();
             string? loader = p.GetValue(newest);
-            string ours = p.GetValue(own) ?? (loader is null ? "" : "env NEWEST_PROGRAM=")
-                + $"{LabTools.Measured} {loader} balancer -db -f {{cfg}}";
+            string CommandOf(string program) =>
+                (loader is null ? "" : "env NEWEST_PROGRAM=") + $"{program} {loader} balancer -db -f {{cfg}}";
+            string ours = p.GetValue(own) ?? CommandOf(LabTools.Measured);
             string[] commands = [ours, .. Enumerable.Repeat($"{loader} -db -f {{cfg}}", loader is null ? 0 : 2)];
+            if (p.GetValue(before) is { } earlier)
+            {
+                commands = loader is not null ? [.. commands, CommandOf(Path.GetFullPath(earlier))]
+                    : throw new LabException("--before needs HAProxy 3.2, which tests/originals.sh installs");
+            }
+
             int cpus = Environment.ProcessorCount, n = p.GetValue(threads);
             Console.WriteLine($"HAProxy: {loader ?? "not installed"}. Pairs are Buoy / HAProxy.\n\n"
                 + "| workload | CPU ratio | (noise) | CPU µs | p99.9 µs | memory MB | requests/s |\n"
@@ -47,16 +62,17 @@ internal static class SiteBench
                 {
                     Site = (row, p.GetValue(rate), p.GetValue(connections)),
                 };
-                Console.WriteLine(
-                    $"| {row.Name} | {Compare(row.Name, commands, setting, p.GetValue(rounds), p.GetValue(seconds))}");
+                Compare(p.GetValue(table)!, row.Name, commands, setting, p.GetValue(rounds), p.GetValue(seconds));
             }
         });
         return BalancerBench.Invoke(root, args);
     }
 
-    private static string Compare(string row, string[] commands, BenchSide.Setting setting, int rounds, double seconds)
+    private static void Compare(
+        string table, string row, string[] commands, BenchSide.Setting setting, int rounds, double seconds)
     {
-        string[] names = [BenchTable.Ours, BenchTable.Haproxy, BenchTable.Again];
+        const int Before = 3;
+        string[] names = [BenchTable.Ours, BenchTable.Haproxy, BenchTable.Again, "before"];
         var sides = new List<BenchSide>();
         using var interrupted = BalancerBench.OnSignal(PosixSignal.SIGINT, sides);
         using var terminated = BalancerBench.OnSignal(PosixSignal.SIGTERM, sides);
@@ -78,7 +94,7 @@ internal static class SiteBench
 
             if (sides.Count > 1)
             {
-                void Record(string column, IEnumerable<double> of) => FigureLog.Record("site", $"`{row}`", column, of);
+                void Record(string column, IEnumerable<double> of) => FigureLog.Record(table, $"`{row}`", column, of);
                 Record("CPU time", FigureLog.Ratios(found[0], found[1], static f => f.Cpu));
                 Record("noise", FigureLog.Ratios(found[2], found[1], static f => f.Cpu));
                 Record("p99.9", FigureLog.Ratios(found[0], found[1], static f => At(0.999, f.Times)));
@@ -87,12 +103,21 @@ internal static class SiteBench
 
             string Ratio(int i) =>
                 sides.Count == 1 ? "" : $"{At(0.5, found[i].Zip(found[1], static (a, b) => a.Cpu / b.Cpu)):F2}";
-            string Pair(Func<int, string> of) => sides.Count == 1 ? of(0) : $"{of(0)} / {of(1)}";
-            return string.Join(
-                " | ", Ratio(0), Ratio(2), Pair(i => $"{At(0.5, found[i].Select(static f => f.Cpu)):F1}"),
-                Pair(i => $"{At(0.999, found[i].SelectMany(static f => f.Times))}"),
-                Pair(i => $"{sides[i].Memory("Rss:") / 1e6:F0}"),
-                Pair(i => $"{found[i].Average(static f => f.Times.Length) / seconds:F0}")) + " |";
+            void Print(string title, int side)
+            {
+                string Pair(Func<int, string> of) => sides.Count == 1 ? of(side) : $"{of(side)} / {of(1)}";
+                Console.WriteLine($"| {title} | " + string.Join(
+                    " | ", Ratio(side), Ratio(2), Pair(i => $"{At(0.5, found[i].Select(static f => f.Cpu)):F1}"),
+                    Pair(i => $"{At(0.999, found[i].SelectMany(static f => f.Times))}"),
+                    Pair(i => $"{sides[i].Memory("Rss:") / 1e6:F0}"),
+                    Pair(i => $"{found[i].Average(static f => f.Times.Length) / seconds:F0}")) + " |");
+            }
+
+            Print(row, 0);
+            if (sides.Count > Before)
+            {
+                Print($"{row}, before", Before);
+            }
         }
         finally
         {
