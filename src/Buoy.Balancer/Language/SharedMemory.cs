@@ -28,9 +28,9 @@ internal static class SharedMemory
     private static Counts t_counts;
 
     [Conditional("DEBUG")]
-    public static void Count(SharedAccess access, int times = 1) => t_counts[(int)access] += times;
+    public static void Count(SharedAccess access, int times = 1) => OfThisThread(access) += times;
 
-    public static long OfThisThread(SharedAccess access) => t_counts[(int)access];
+    public static ref long OfThisThread(SharedAccess access) => ref t_counts[(int)access];
 
     [System.Runtime.CompilerServices.InlineArray((int)SharedAccess.Message + 1)]
     private struct Counts
