@@ -1,7 +1,9 @@
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Balance;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
@@ -25,6 +27,9 @@ internal enum CommandKind
 
     /// <summary>Places are reserved for clients that wait at this shard's listeners.</summary>
     Admit,
+
+    /// <summary>Serve the <see cref="AcceptedClient"/> in the payload.</summary>
+    TakeClient,
 
     /// <summary>Close pipes and idle connections (<see cref="DescriptorShortage"/>).</summary>
     FreeDescriptors,
@@ -74,6 +79,9 @@ internal readonly record struct Command(
 internal interface IMailbox
 {
     void Post(in Command command);
+
+    /// <summary>Fills the loan on the caller's thread. False: the shard is busy, or has nothing that fits.</summary>
+    bool TryLend(Loan loan) => false;
 }
 
 /// <summary>A shard, whatever poller it uses.</summary>
@@ -89,8 +97,8 @@ internal interface IShard : IMailbox, IDisposable
     /// <inheritdoc cref="IDataPlane.Pulse"/>
     void Pulse(Action answered, bool wakes);
 
-    /// <summary>After all shards ended: closes what was lent to this one too late.</summary>
-    void DropLoans();
+    /// <summary>After all shards ended: closes the sockets that were sent to this one too late.</summary>
+    void DropMail();
 }
 
 /// <summary>
@@ -101,16 +109,28 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     /// <summary>Ints between two shards' cells: one pair of cache lines each.</summary>
     private const int Pad = 32;
     private readonly int* _active;
-    private readonly int* _serverConnections;
-    private readonly uint* _lastChange;
+    private readonly ServerLoad* _loads;
     private readonly uint* _turns;
     private readonly bool[] _counted;
     private readonly bool[] _stamped;
     private readonly int* _serverQueue;
     private readonly int[] _minConn;
     private readonly int[] _fullConn;
-    private uint _changes;
-    private uint _requests;
+
+    /// <summary>Log lines would otherwise add up a server's connections over all shards.</summary>
+    private readonly bool _countsAllServers;
+
+    /// <summary>It has a cache line of its own, since every request reads the fields of this object.</summary>
+    private readonly uint* _requests = (uint*)Alloc(Pad);
+
+    /// <summary>Not padded: leastconn reads those of a whole backend, which so takes fewer cache lines.</summary>
+    private struct ServerLoad
+    {
+        public int Connections;
+
+        /// <summary>The clock orders the changes of all shards without a shared counter.</summary>
+        public long ChangedAt;
+    }
 
     public Plane(BalancerState state, ILogSink logs, ILocalService? local, IChannels? channels = null)
     {
@@ -131,11 +151,14 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         _active = Alloc(state.Shards * Pad);
         Waiting = Alloc(state.Config.Proxies.Count + 1);
         Queues = new QueueOrder(state.Config.Proxies.Count, state.Shards);
+        Clients = new ClientCounts(state.Config);
+        bool hasScriptsOrAgents = state.Config.Extensions.Any(static e => e is not ITransport);
+        NumbersRequests = state.Config.UsesRequestNumber || hasScriptsOrAgents;
         Admissions = new Admissions(this);
         Shortage = new DescriptorShortage(this);
         int servers = state.Servers.Count;
-        _serverConnections = Alloc(servers + 1);
-        _lastChange = (uint*)Alloc(servers + 1);
+        _loads = (ServerLoad*)Alloc((servers + 1) * (sizeof(ServerLoad) / sizeof(int)));
+        _countsAllServers = state.Shards > 1 && state.Config.Proxies.Any(static p => p.Logs.Count > 0);
         _turns = (uint*)Alloc(state.Config.Proxies.Count * Pad);
         _counted = new bool[servers];
         _stamped = new bool[servers];
@@ -164,11 +187,16 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         }
 
         var backend = State.Config.Proxies[s.Proxy];
-        _counted[s.Index] = s.Dynamic || s.MaxConn > 0 || s.MinConn > 0 || backend.BalanceFactor > 0
-            || backend.Balance.Algorithm is "leastconn" or "random" or "first";
+        _counted[s.Index] = _countsAllServers || s.Dynamic || s.MaxConn > 0 || s.MinConn > 0
+            || backend.BalanceFactor > 0 || backend.Balance.Algorithm is "leastconn" or "random" or "first";
         _stamped[s.Index] = backend.Balance.Algorithm == "leastconn";
         _minConn[s.Index] = s.MinConn < s.MaxConn ? s.MinConn.Value : 0;
-        _lastChange[s.Index] = Interlocked.Increment(ref _changes);
+        Stamp(s.Index);
+        bool bringsExpressions = s.Dynamic && (s.ProxyValues.Length > 0 || s.Tls.TrafficName is not null);
+        if (bringsExpressions)
+        {
+            NumbersRequests = true;
+        }
     }
 
     private void SetVariables(BalancerConfig config)
@@ -221,8 +249,15 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
     public ILogSink Logs { get; }
 
+    /// <summary>Something can ask for the number of a request.</summary>
+    public bool NumbersRequests { get; private set; }
+
     /// <summary>%rt: counts requests (HTTP) and sessions (TCP) from 0, if a log or a rule can ask.</summary>
-    public uint NextRequestNumber() => Interlocked.Increment(ref _requests) - 1;
+    public uint NextRequestNumber()
+    {
+        SharedMemory.Count(SharedAccess.CommonWrite);
+        return Interlocked.Increment(ref *_requests) - 1;
+    }
 
     /// <summary>Variables of the scope "proc".</summary>
     public ProcessVariables ProcessVariables => State.Variables;
@@ -255,33 +290,30 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
     public DescriptorShortage Shortage { get; }
 
-    /// <summary>Clients connected on a shard; only that shard writes it.</summary>
+    /// <summary>Clients of a shard, and those on their way to it (Interlocked).</summary>
     public ref int Active(int shard) => ref _active[shard * Pad];
 
     /// <summary>Places that a shard is about to fill, in the same cache line; only that shard writes it.</summary>
     public ref long ClaimOf(int shard) => ref *(long*)(_active + (shard * Pad) + 2);
 
-    public int ActiveConnections
-    {
-        get
-        {
-            int sum = 0;
-            for (int i = 0; i < State.Shards; i++)
-            {
-                sum += Volatile.Read(ref Active(i));
-            }
+    public ClientCounts Clients { get; }
 
-            return sum;
+    public int ActiveConnections => Clients.Total;
+
+    /// <inheritdoc/>
+    public int Connections(int server)
+    {
+        if (!_counted[server])
+        {
+            return (int)State.Counters.Sum(State.Counters.Server(server), Counter.SessionsCurrent);
         }
+
+        SharedMemory.Count(SharedAccess.ServerRead);
+        return Volatile.Read(ref _loads[server].Connections);
     }
 
     /// <inheritdoc/>
-    public int Connections(int server) => _counted[server]
-        ? Volatile.Read(ref _serverConnections[server])
-        : (int)State.Counters.Sum(State.Counters.Server(server), Counter.SessionsCurrent);
-
-    /// <inheritdoc/>
-    public uint LastChange(int server) => Volatile.Read(ref _lastChange[server]);
+    public long LastChange(int server) => Volatile.Read(ref _loads[server].ChangedAt);
 
     /// <inheritdoc/>
     public ref uint Turn(int backend) => ref _turns[backend * Pad];
@@ -289,6 +321,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     /// <inheritdoc/>
     public int NextTurn(int backend, int length, int loop)
     {
+        SharedMemory.Count(SharedAccess.CommonWrite);
         ref uint turn = ref Turn(backend);
         while (true)
         {
@@ -376,7 +409,8 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
             return true;
         }
 
-        ref int connections = ref _serverConnections[server];
+        SharedMemory.Count(SharedAccess.ServerWrite);
+        ref int connections = ref _loads[server].Connections;
         int limit = Limit(server), seen;
         do
         {
@@ -396,7 +430,8 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     {
         if (_counted[server])
         {
-            Interlocked.Increment(ref _serverConnections[server]);
+            SharedMemory.Count(SharedAccess.ServerWrite);
+            Interlocked.Increment(ref _loads[server].Connections);
             Stamp(server);
         }
     }
@@ -405,7 +440,8 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     {
         if (_counted[server])
         {
-            Interlocked.Decrement(ref _serverConnections[server]);
+            SharedMemory.Count(SharedAccess.ServerWrite);
+            Interlocked.Decrement(ref _loads[server].Connections);
             Stamp(server);
         }
     }
@@ -416,9 +452,9 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         (Channels as IDisposable)?.Dispose();
         NativeMemory.AlignedFree(_active);
         NativeMemory.AlignedFree(Waiting);
-        NativeMemory.AlignedFree(_serverConnections);
+        NativeMemory.AlignedFree(_loads);
         NativeMemory.AlignedFree(_serverQueue);
-        NativeMemory.AlignedFree(_lastChange);
+        NativeMemory.AlignedFree(_requests);
         NativeMemory.AlignedFree(_turns);
     }
 
@@ -426,7 +462,8 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     {
         if (_stamped[server])
         {
-            Volatile.Write(ref _lastChange[server], Interlocked.Increment(ref _changes));
+            SharedMemory.Count(SharedAccess.ServerWrite);
+            Volatile.Write(ref _loads[server].ChangedAt, Stopwatch.GetTimestamp());
         }
     }
 

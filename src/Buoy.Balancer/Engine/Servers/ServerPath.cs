@@ -227,9 +227,10 @@ internal sealed unsafe class ServerPath<TPoller>(
             _wire.Hold(c, payload, length);
         }
 
-        if (!c->Has(StreamFlags.Http) || !_pool.Ask(c))
+        Link* borrowed = null;
+        if (!c->Has(StreamFlags.Http) || !_pool.Ask(c, out borrowed))
         {
-            return Connect(c);
+            return GoOnWith(c, borrowed);
         }
 
         // Without a peer until another shard answers.
@@ -484,7 +485,11 @@ internal sealed unsafe class ServerPath<TPoller>(
             }
 
             var server = _config.Servers[c->Server];
-            server = c->Has(StreamFlags.WebSocketRequest) ? server.ForWebSockets : server;
+            if (c->Has(StreamFlags.WebSocketRequest))
+            {
+                server = server.ForWebSockets;
+            }
+
             if (!_wire.Connect(s, server, _names.Note(c, s), isRetry: c->Retries > 0))
             {
                 return Connected(s);
