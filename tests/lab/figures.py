@@ -34,7 +34,7 @@ BY_KERNEL = "default poller"
 BENCHMARKS = {
     "outages": Benchmark("outages", BY_KERNEL, ALL_CORES),
     "chart": Benchmark("chart", BY_KERNEL, ALL_CORES),
-    "pair": Benchmark("pair", BY_KERNEL, ALL_CORES),
+    "pair": Benchmark("pair", threads=ALL_CORES),
     "site": Benchmark("site"),
     "site-uring": Benchmark("site --table site-uring -w empty,site -r 5", "io_uring"),
     "site-threads": Benchmark("site --table site-threads -w empty,site -r 5 -t 16", threads="16 threads"),
