@@ -238,7 +238,7 @@ public sealed unsafe class TlsConnection : IDisposable
             OpenSsl.SSL_free(_ssl);
             OpenSsl.X509_free(RefusedCertificate);
             RefusedCertificate = 0;
-            _ssl = 0;
+            (_ssl, Hello, Secrets) = (0, null, []);
         }
     }
 

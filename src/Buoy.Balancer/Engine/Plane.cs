@@ -152,7 +152,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         Waiting = Alloc(state.Config.Proxies.Count + 1);
         Queues = new QueueOrder(state.Config.Proxies.Count, state.Shards);
         Clients = new ClientCounts(state.Config);
-        bool hasScriptsOrAgents = state.Config.Extensions.Any(static e => e is not ITransport);
+        bool hasScriptsOrAgents = state.Config.Extensions.Any(static e => e is IShardExtension);
         NumbersRequests = state.Config.UsesRequestNumber || hasScriptsOrAgents;
         Admissions = new Admissions(this);
         Shortage = new DescriptorShortage(this);

@@ -28,11 +28,15 @@ public sealed class TlsReuseTests
                       where !f.IsInitOnly && f.Name != "_ssl" && !f.Name.Contains("Generation")
                       select (Owner: owner, Field: f, Fresh: f.GetValue(owner))).ToList();
         channel.Close();
+        channel.Close();
         fields.ForEach(static f => f.Field.SetValue(f.Owner, UsedValue(f.Field.FieldType)));
 
         Assert.Same(channel, channels.Accept(bind, null!, default));
         Assert.All(fields, static f => Assert.Equal(f.Fresh, f.Field.GetValue(f.Owner)));
         Assert.Null(session.Tls);
+        var second = channels.Accept(bind, null!, default)!;
+        Assert.NotSame(channel, second);
+        second.Close();
         channel.Close();
     }
 

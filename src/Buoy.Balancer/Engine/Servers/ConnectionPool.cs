@@ -449,9 +449,10 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     {
         for (var s = (Link*)_idle[loan.Server]; s != null; s = s->ListNext)
         {
-            if (s->Owner != 0 || _names.HasKey(s)
-                || _sockets.IsRetired(s) || (loan.Proven && !s->Has(LinkFlags.Reused))
-                || !_wire.Release(s))
+            bool fits = s->Owner == 0 && !_names.HasKey(s) && !_sockets.IsRetired(s)
+                && (!loan.Proven || s->Has(LinkFlags.Reused));
+            bool isUsable = fits && (!TPoller.ReleasesWhileWaiting || Loan.IsQuiet(s->Fd));
+            if (!isUsable || !_wire.Release(s))
             {
                 continue;
             }

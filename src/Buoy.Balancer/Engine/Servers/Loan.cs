@@ -1,3 +1,5 @@
+using static Buoy.Linux.DataSyscalls;
+
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
@@ -28,4 +30,15 @@ internal sealed class Loan
 
     /// <summary>Its server's epoch when it was opened.</summary>
     public int Epoch { get; set; }
+
+    /// <summary>
+    /// The server has neither closed an idle connection nor sent anything. A lender that has not run since would not
+    /// know, and its event is dropped with the link.
+    /// </summary>
+    public static unsafe bool IsQuiet(int fd)
+    {
+        byte first;
+        int* errno = ErrnoLocation();
+        return recv(fd, &first, 1, MSG_PEEK) < 0 && *errno == EAGAIN;
+    }
 }

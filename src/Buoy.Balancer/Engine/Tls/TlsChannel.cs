@@ -296,6 +296,12 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     /// <inheritdoc/>
     public void Close()
     {
+        // Twice in the pool, it would serve two clients.
+        if (_tls.IsClosed)
+        {
+            return;
+        }
+
         if (_isBroken && !_hasHeard)
         {
             Rejected?.Invoke();
