@@ -249,6 +249,9 @@ public sealed record ProtectionDetails(
 {
     /// <summary>What the running balancers have found; null: none has reported, as up to release 0.5.0.</summary>
     public IReadOnlyList<BackendReport>? Backends { get; init; }
+
+    /// <summary>The members that continue connections and send no such report, so they run 0.5.0 or older.</summary>
+    public IReadOnlyList<string>? OlderNodes { get; init; }
 }
 
 /// <summary>A section of haproxy.cfg through which a node's balancer protects no connection, for one reason.</summary>

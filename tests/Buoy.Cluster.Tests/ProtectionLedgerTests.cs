@@ -37,6 +37,15 @@ public sealed class ProtectionLedgerTests
     }
 
     [Fact]
+    public void Member_ThatSendsFiguresAndNoFindings_IsOlder()
+    {
+        _ledger.SetFindings(1, null);
+        Assert.Empty(_ledger.Older);
+        Report(2, s_ready);
+        Assert.Equal([2u], _ledger.Older);
+    }
+
+    [Fact]
     public void Note_WrittenAndRead_IsTheSame_AndNoRecordToAnEarlierRelease()
     {
         var note = new ProtectionNote(true, "kein Zugriff für BPF",

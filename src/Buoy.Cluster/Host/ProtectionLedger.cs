@@ -87,6 +87,9 @@ internal sealed class ProtectionLedger
         }
     }
 
+    /// <inheritdoc cref="ProtectionDetails.OlderNodes"/>
+    public IEnumerable<uint> Older => Members.Where(m => IsAble(m) && !_findings.ContainsKey(m));
+
     /// <summary>What the members' balancers have found; null: none has reported.</summary>
     public IReadOnlyList<BackendReport>? Findings(Func<uint, string> name) =>
         _findings.Values.All(static f => f is null) ? null :

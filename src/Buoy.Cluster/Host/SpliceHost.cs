@@ -99,6 +99,7 @@ internal sealed class SpliceHost : IDisposable
         _plan.IsQuiet(_ledger) ? [] : _ledger.Reasons(name, _plan.IsOff), _plan.IsQuiet(_ledger))
     {
         Backends = _ledger.Findings(name),
+        OlderNodes = [.. _ledger.Older.Select(name)],
     };
 
     /// <summary>
@@ -234,12 +235,12 @@ internal sealed class SpliceHost : IDisposable
         // The first release logs each message that it does not know, and its members show only after the exchange.
         if (_ledger.Members.Count > 1 && !_stale && !_controller.Syncing && _controller.AllKnow)
         {
-            // The note goes first: figures alone would call this node able.
+            // Figures go last: alone they would call this node able, and of an earlier release.
             Send(Note, OwnNote().Write(), ref _sentNote);
             if (OwnFigures() is { } figures)
             {
-                Send(Figures, ProtectedConnections.Write(figures), ref _sentFigures);
                 Send(Findings, BackendFinding.Write(_service?.Findings), ref _sentFindings);
+                Send(Figures, ProtectedConnections.Write(figures), ref _sentFigures);
             }
         }
     }

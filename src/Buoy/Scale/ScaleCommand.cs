@@ -7,6 +7,7 @@ using Buoy.Linux;
 using Buoy.Setup;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
+using Buoy.Shell.Overview;
 
 namespace Buoy.Scale;
 
@@ -76,7 +77,7 @@ internal static class ScaleCommand
             ? $"{section.Place}: {section.Name} has a floating IP as its 'source', which only one node can use" : null;
     }
 
-    private static string? Unfit(ClusterFacts facts)
+    internal static string? Unfit(ClusterFacts facts)
     {
         if (facts.IsPod)
         {
@@ -88,8 +89,10 @@ internal static class ScaleCommand
             return "the cluster is in maintenance mode; end it first: crm configure property maintenance-mode=false";
         }
 
-        return facts.Membership.Traffic?.FirstOrDefault(static t => t.ClientRate is null) is { } old
-            ? $"{old.Node} runs an earlier release; upgrade all nodes first" : null;
+        // Such a node would not follow the change in place if it is active, and would claim all protected connections.
+        return (facts.Membership.Traffic ?? []).Where(static t => t.ClientRate is null).Select(static t => t.Node)
+            .Concat(facts.Membership.ProtectionDetails?.OlderNodes ?? [])
+            .Select(static node => $"{node} runs an earlier release; upgrade all nodes first").FirstOrDefault();
     }
 
     private static NodeLimits? LimitsOf(CibPrimitive balancer)
@@ -141,6 +144,11 @@ internal static class ScaleCommand
         {
             Console.WriteLine($"{address.Value("ip")} ({address.Id}) is on "
                 + (nodes == "" ? "no node; buoy status says why" : nodes));
+        }
+
+        foreach (string line in ActiveNodes.Lines([.. ActiveNodes.Of(facts, view).Where(static n => !n.Serves)]))
+        {
+            Console.WriteLine(line);
         }
 
         if (AllActive.Of(facts.Cib.Root) is { } layout && LimitsOf(plan.Balancer) is { } limits)

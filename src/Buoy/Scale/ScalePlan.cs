@@ -15,6 +15,9 @@ internal sealed class ScalePlan
     private const string HomeScore = "10000";
     private const string HomeEnd = "-home", ReturnPrefix = "return-";
 
+    /// <summary>The description by which a return address is known while only one node is active.</summary>
+    private const string ReturnMark = "return address";
+
     private static readonly string[] Ends = ["rsc", "with-rsc", "first", "then"];
     private readonly XElement _before, _cib, _resources, _constraints;
     private readonly CibPrimitive _balancer;
@@ -44,7 +47,7 @@ internal sealed class ScalePlan
 
     public CibPrimitive Balancer => _balancer;
 
-    /// <summary>The floating IPs that are colocated with the balancer. Others follow one of these.</summary>
+    /// <summary>The floating IPs that are colocated with the balancer.</summary>
     public List<CibPrimitive> Addresses => [.. new CibResources(_cib).Primitives
         .Where(p => p.IsBuiltInFloatingIp && Between(p).Exists(static c => c.Name == "rsc_colocation"))];
 
@@ -71,6 +74,13 @@ internal sealed class ScalePlan
                 $"a move or a ban is in force; end it first: crm resource clear {(string?)move.Attribute("rsc")}");
         }
 
+        // Such as a gateway of the servers, which would lead all their responses to one node.
+        if (new ResourceTies(_cib).Of(_balancer.Id).Except([_balancer.Id, .. Addresses.Select(static p => p.Id)])
+            .FirstOrDefault() is { } follower)
+        {
+            throw Refusal($"{follower} follows another floating IP, expected each to be colocated with {_balancer.Id}");
+        }
+
         bool isRouted = IsRouted(Addresses[0]);
         if (Addresses.Find(p => IsRouted(p) != isRouted) is { } other && !Addresses.Exists(IsCloned))
         {
@@ -79,7 +89,7 @@ internal sealed class ScalePlan
 
         var (known, wasCloned) = (Addresses, IsCloned(_balancer));
         List<CibPrimitive> shared = !isRouted || known.Exists(IsCloned) ? []
-            : known.FindAll(static p => !p.Id.StartsWith(ReturnPrefix, StringComparison.Ordinal));
+            : known.FindAll(static p => !Description(p).EndsWith(ReturnMark, StringComparison.Ordinal));
         shared.ForEach(Clone);
         Clone(_balancer);
         (wasCloned ? shared : known).ForEach(Tie);
@@ -98,6 +108,14 @@ internal sealed class ScalePlan
     public void In()
     {
         Locations(Addresses).Where(IsOwnHome).Remove();
+        foreach (var address in Addresses.Exists(IsCloned) ? Addresses.FindAll(static p => !IsCloned(p)) : [])
+        {
+            if (!Description(address).EndsWith(ReturnMark, StringComparison.Ordinal))
+            {
+                address.Element.SetAttributeValue("description", $"{Description(address)} {ReturnMark}".TrimStart());
+            }
+        }
+
         foreach (var resource in Addresses.Append(_balancer).Where(IsCloned))
         {
             var clone = resource.Element.Parent!;
@@ -133,6 +151,8 @@ internal sealed class ScalePlan
 
     private static bool IsOwnHome(XElement location) => (string?)location.Attribute("score") == HomeScore
         && IdOf(location).StartsWith((string?)location.Attribute("rsc") + HomeEnd, StringComparison.Ordinal);
+
+    private static string Description(CibPrimitive p) => (string?)p.Element.Attribute("description") ?? "";
 
     private static bool IsCloned(CibPrimitive p) => p.Element.Parent!.Name == "clone";
 

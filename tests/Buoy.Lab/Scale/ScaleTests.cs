@@ -41,10 +41,11 @@ public sealed class ScaleTests : IDisposable
     [Fact]
     public void In_KeepsAllAddressesTogether_AndOutAgainSharesNoReturnAddress()
     {
-        var cib = Change(Out(Cib(Routed), "192.0.2.10"), static plan => plan.In());
+        var byHand = CibDocument.Parse(Out(Cib(Routed), "192.0.2.10").ToXml().Replace("return-1", "back1"));
+        var cib = Change(byHand, static plan => plan.In());
         Assert.Null(AllActive.Of(cib.Root));
         Assert.Empty(Homes(cib));
-        Assert.Equal(["address", "haproxy", "return-1"], new ResourceTies(cib.Root, true).Of("address").Order());
+        Assert.Equal(["address", "back1", "haproxy"], new ResourceTies(cib.Root, true).Of("address").Order());
         Assert.Equal("address", Assert.Single(AllActive.Of(Out(cib).Root)!.Shared).Id);
     }
 
@@ -53,10 +54,15 @@ public sealed class ScaleTests : IDisposable
     [InlineData("", "2001:db8::1", "expected an address of the family")]
     [InlineData("primitive other IPaddr2 params ip=192.0.2.10", "192.0.2.10", "belongs to the resource other")]
     [InlineData("location cli-prefer-address address inf: a", "192.0.2.10", "crm resource clear address")]
+    [InlineData("primitive gate IPaddr2 params ip=10.0.0.1\ncolocation c inf: gate address", "", "gate follows")]
     [InlineData("group both address haproxy", "192.0.2.10", "is part of both")]
     [InlineData("primitive up ocf:buoy:Check params script=true\ncolocation c inf: up address", "", "up is tied")]
     public void Out_OfWhatItCannotChange_IsRefused(string more, string further, string why) => Assert.Contains(why,
         Assert.Throws<CibException>(() => Out(Cib($"{Segment}{more}\n"), further == "" ? [] : [further])).Message);
+
+    [Fact]
+    public void Scaling_WithAStandbyOfAnEarlierRelease_IsRefused() => Assert.StartsWith("b runs an earlier release",
+        ScaleCommand.Unfit(Running(Pair with { ProtectionDetails = new("", [], [], false) { OlderNodes = ["b"] } })));
 
     [Fact]
     public void Status_NamesSharesAndLosses_AndTheCommandForReturnAddresses()
