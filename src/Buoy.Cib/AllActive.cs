@@ -4,7 +4,7 @@ namespace Buoy.Cib;
 
 /// <summary>
 /// A cluster whose nodes serve side by side. Either they share a routed floating IP, or the balancer is a clone and has
-/// floating IPs that need not run on one node.
+/// floating IPs of one family that need not run on one node.
 /// </summary>
 /// <param name="Shared">The floating IPs that all nodes have.</param>
 /// <param name="Single">Those that one node has at a time. Beside a shared one they are return addresses.</param>
@@ -30,6 +30,7 @@ public sealed record AllActive(IReadOnlyList<CibPrimitive> Shared, IReadOnlyList
 
         var (tied, colocations) = (new ResourceTies(cib).Of(clone.Id), new ResourceTies(cib, onOneNode: true));
         List<CibPrimitive> served = [.. addresses[false].Where(p => tied.Contains(p.Id))];
-        return served.DistinctBy(p => colocations.Of(p.Id)).Count() > 1 ? new([], served) : null;
+        var families = served.GroupBy(static p => p.Value("ip")?.Contains(':'));
+        return families.Any(same => same.DistinctBy(p => colocations.Of(p.Id)).Count() > 1) ? new([], served) : null;
     }
 }

@@ -99,9 +99,9 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     public bool Fails(uint node, string resource, string kind) => _theirs.Any(t =>
         t.Value == long.MaxValue && (t.Key.Node, t.Key.Need.Resource, t.Key.Need.Kind) == (node, resource, kind));
 
-    /// <summary>Whether another node fails any check for a resource now.</summary>
-    public bool FailsAny(uint node, string resource) =>
-        _theirs.Any(t => t.Value == long.MaxValue && t.Key.Node == node && t.Key.Need.Resource == resource);
+    /// <summary>Whether another node fails any check for a floating IP or its balancer now.</summary>
+    public bool FailsAny(uint node, string address, string? balancer) => _theirs.Any(t => t.Value == long.MaxValue
+        && t.Key.Node == node && (t.Key.Need.Resource == address || t.Key.Need.Resource == balancer));
 
     /// <summary>One for each resource and kind.</summary>
     public IEnumerable<(string Resource, string Kind, string Reason)> Lacks() =>

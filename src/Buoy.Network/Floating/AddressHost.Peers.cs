@@ -109,7 +109,7 @@ public sealed partial class AddressHost
 
         foreach (var peer in _peers)
         {
-            peer.HasNetworkFault = m.IsShared && _node.Fitness.FailsAny(peer.Node, Resource);
+            peer.IsImpaired = m.IsShared && _node.Fitness.FailsAny(peer.Node, Resource, Plan.Balancer);
         }
 
         _forwarder.Look(p.Kernel);

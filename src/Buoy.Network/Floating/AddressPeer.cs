@@ -28,8 +28,8 @@ public sealed class AddressPeer(uint node, PeerContact contact)
 
     public bool IsInView { get; set; }
 
-    /// <summary>It fails a check of the address's network. Kept only while all nodes are active.</summary>
-    public bool HasNetworkFault { get; set; }
+    /// <summary>It fails a check for the address or its balancer. Kept only while all nodes are active.</summary>
+    public bool IsImpaired { get; set; }
 
     /// <summary>Its status is translated from the messages of an earlier release.</summary>
     public bool IsLegacy { get; private set; }

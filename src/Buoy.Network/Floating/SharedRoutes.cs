@@ -42,7 +42,7 @@ internal sealed class SharedRoutes
         }
 
         // A node that drains follows the others' epoch, but its route keeps the one that it was announced with.
-        if (!isLost && peer.HasNetworkFault && epoch <= route.Epoch)
+        if (!isLost && peer.IsImpaired && epoch <= route.Epoch)
         {
             _routes.Remove(peer);
             return "has left, and may not reach the router";

@@ -57,13 +57,18 @@ internal sealed record NodeLimits(BalancerConfig Config, bool SumsCounters)
 
         // Return addresses have no clients.
         List<IPAddress> fronts = layout.Shared.Count > 0 ? [] : [.. Parse(layout.Single)];
-        var bound = Proxies.SelectMany(static p => p.Binds).Select(static b => b.EndPoint?.Address).ToList();
-        var named = Proxies.SelectMany(static p => p.Binds).FirstOrDefault(b => fronts.Contains(b.EndPoint?.Address!));
-        if (named is not null && fronts.Except(bound).ToList() is [_, ..] unbound)
+        var ports = Proxies.SelectMany(static p => p.Binds).Where(b => fronts.Contains(b.EndPoint?.Address!))
+            .GroupBy(static b => (b.EndPoint!.Port, b.EndPoint.AddressFamily)).DistinctBy(static g => g.First().Text);
+        foreach (var port in ports)
         {
-            yield return new Trap($"{named.Place}",
-                $"'bind {named.Text}' names one floating IP, and no line names {string.Join(" or ", unbound)}",
-                "add a bind line for each and run 'buoy apply', before DNS sends clients there");
+            var unbound = fronts.Where(a => a.AddressFamily == port.Key.AddressFamily)
+                .Except(port.Select(static b => b.EndPoint!.Address)).ToList();
+            if (unbound.Count > 0)
+            {
+                yield return new Trap($"{port.First().Place}", $"'bind {port.First().Text}' names one floating IP, and "
+                    + $"no line has that port for {string.Join(" or ", unbound)}",
+                    "add a bind line for each and run 'buoy apply', before DNS sends clients there");
+            }
         }
     }
 

@@ -143,7 +143,8 @@ internal static class ScaleCommand
         foreach (var (address, nodes) in places)
         {
             Console.WriteLine($"{address.Value("ip")} ({address.Id}) is on "
-                + (nodes == "" ? "no node; buoy status says why" : nodes));
+                + (nodes == "" ? $"no node; buoy status says why. To remove it: crm configure delete {address.Id}"
+                    : nodes));
         }
 
         foreach (string line in ActiveNodes.Lines([.. ActiveNodes.Of(facts, view).Where(static n => !n.Serves)]))
@@ -158,6 +159,12 @@ internal static class ScaleCommand
             {
                 Console.WriteLine($"\n{trap.Place}: {trap.Text}\n  {trap.Advice}");
             }
+        }
+
+        if (places.Count > 1 && AllActive.Of(facts.Cib.Root) is null)
+        {
+            Console.WriteLine("Before you delete one of these, remove its bind lines from haproxy.cfg: no balancer "
+                + "starts with a bind to a missing address.");
         }
 
         return places.Exists(static p => p.Nodes == "") ? 1 : 0;

@@ -55,6 +55,7 @@ public sealed class ScaleTests : IDisposable
     [InlineData("primitive other IPaddr2 params ip=192.0.2.10", "192.0.2.10", "belongs to the resource other")]
     [InlineData("location cli-prefer-address address inf: a", "192.0.2.10", "crm resource clear address")]
     [InlineData("primitive gate IPaddr2 params ip=10.0.0.1\ncolocation c inf: gate address", "", "gate follows")]
+    [InlineData("primitive six IPaddr2 params ip=2001:db8::1\ncolocation c inf: six haproxy", "", "name the further")]
     [InlineData("group both address haproxy", "192.0.2.10", "is part of both")]
     [InlineData("primitive up ocf:buoy:Check params script=true\ncolocation c inf: up address", "", "up is tied")]
     public void Out_OfWhatItCannotChange_IsRefused(string more, string further, string why) => Assert.Contains(why,
@@ -115,7 +116,7 @@ public sealed class ScaleTests : IDisposable
               maxconnrate 50
               {global}
             listen web
-              bind 192.0.2.9:80
+              bind 192.0.2.9:80,192.0.2.9:81,192.0.2.10:81
               stick-table type ip size 9 store conn_cur,conn_rate(9s)
               server a 192.0.2.21:80 maxconn 7
               server b 192.0.2.22:80 maxconn 7 source 192.0.2.9
@@ -125,7 +126,7 @@ public sealed class ScaleTests : IDisposable
         limits.Print(output);
         Assert.Matches("global: maxconnrate 50\n.*web: server maxconn 7, conn_cur\n$", $"{output}");
         Assert.Equal(warnings, limits.Traps(layout).Count());
-        Assert.EndsWith("no line names 192.0.2.10", limits.Traps(layout).Last().Text);
+        Assert.EndsWith("no line has that port for 192.0.2.10", limits.Traps(layout).Last().Text);
         Assert.Equal("web", limits.ConnectingFrom(layout.Single)?.Name);
     }
 

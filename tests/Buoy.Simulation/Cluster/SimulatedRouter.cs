@@ -18,6 +18,9 @@ internal sealed class SimulatedRouter(ClusterWorld world)
     /// <summary>The provider's API responds to nobody.</summary>
     public bool IsApiDown { get; set; }
 
+    /// <summary>A node whose updates are lost, although it passes the checks of its network.</summary>
+    public Machine? Ignored { get; set; }
+
     /// <summary>The nodes that get packets.</summary>
     public List<Machine> Best => [.. world.Machines.Where(m =>
         _routes.TryGetValue(m, out uint metric) && metric == _routes.Values.Min())];
@@ -57,7 +60,7 @@ internal sealed class SimulatedRouter(ClusterWorld world)
             {
                 world.After(_updatedAt[machine] == at ? LongestUpdateMs : long.MaxValue / 2, Arrive);
             }
-            else if (machine.ReachesGateway)
+            else if (machine.ReachesGateway && machine != Ignored)
             {
                 _ = _routes.Remove(machine);
                 _ = metric is { } m && _routes.TryAdd(machine, m);

@@ -34,6 +34,14 @@ public sealed class WithdrawalTests
         });
 
     [Fact]
+    public void Node_WhoseWithdrawalIsLost_IsOutbid() => Play(Three, static world =>
+    {
+        (world.Router!.Ignored, world.Machines[0].Impairment) = (world.Machines[0], Impairment.Servers);
+        world.Run(LeavesMs);
+        AssertHops(world, world.Machines.Skip(1), 5000);
+    });
+
+    [Fact]
     public void LastNode_NeverWithdraws_AndMakesWayForTheFirstThatIsRepaired() => Play(Three, static world =>
     {
         foreach (var machine in world.Machines)

@@ -62,7 +62,7 @@ def test_from_a_pair_to_three_and_back(form, pytestconfig):
                 third.save_journal()
                 cluster.nodes.remove(third)
                 cluster.check("the removal")
-                follow(first, back)
+                assert "remove its bind lines" in on(first, *back)
                 await_status(first, r"\AOK: clients are served by lb\d, and a failover would work")
                 # Longer than the keepalives would need to end a connection.
                 time.sleep(8)
