@@ -88,7 +88,7 @@ internal sealed class ProtectionLedger
     }
 
     /// <inheritdoc cref="ProtectionDetails.OlderNodes"/>
-    public IEnumerable<uint> Older => Members.Where(m => IsAble(m) && !_findings.ContainsKey(m));
+    public IEnumerable<uint> Older => _figures.Keys.Except(_findings.Keys);
 
     /// <summary>What the members' balancers have found; null: none has reported.</summary>
     public IReadOnlyList<BackendReport>? Findings(Func<uint, string> name) =>

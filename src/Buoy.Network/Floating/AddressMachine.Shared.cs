@@ -40,13 +40,18 @@ public sealed partial class AddressMachine
 
     private void DecideShared(in Survey seen)
     {
-        _epoch = Math.Max(_epoch, seen.Epoch);
         if (IsStarted || seen.AnyStarted)
         {
             _startedAt = _now;
         }
 
-        Outbid();
+        // A node whose lease has ended drops its packets, so its route must not keep up with the others'.
+        if (Role != AddressRole.Active || _facts.Answers)
+        {
+            _epoch = Math.Max(_epoch, seen.Epoch);
+            Outbid();
+        }
+
         if (Role == AddressRole.Active && _facts.GuardWants)
         {
             AnswerStart(null);

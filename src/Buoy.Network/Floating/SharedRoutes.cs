@@ -56,6 +56,10 @@ internal sealed class SharedRoutes
         return null;
     }
 
-    private static bool IsLost(AddressPeer peer, long now) =>
-        peer.Contact.HadContact ? now - peer.Contact.ContactAt >= AddressTimes.TakeMs : !peer.IsInView;
+    private static bool IsLost(AddressPeer peer, long now)
+    {
+        bool isOutvoted = peer is { IsInView: false, Status: { Role: AddressRole.Active, Answers: false } };
+        return isOutvoted
+            || (peer.Contact.HadContact ? now - peer.Contact.ContactAt >= AddressTimes.TakeMs : !peer.IsInView);
+    }
 }

@@ -57,17 +57,21 @@ internal sealed record NodeLimits(BalancerConfig Config, bool SumsCounters)
 
         // Return addresses have no clients.
         List<IPAddress> fronts = layout.Shared.Count > 0 ? [] : [.. Parse(layout.Single)];
-        var ports = Proxies.SelectMany(static p => p.Binds).Where(b => fronts.Contains(b.EndPoint?.Address!))
-            .GroupBy(static b => (b.EndPoint!.Port, b.EndPoint.AddressFamily)).DistinctBy(static g => g.First().Text);
+        var named = Proxies.SelectMany(static p => p.Binds).Where(b => fronts.Contains(b.EndPoint?.Address!)).ToList();
+        var portsOf = named.ToLookup(static b => b.EndPoint!.Address, static b => b.EndPoint!.Port);
+        var ports = named.GroupBy(static b => (b.EndPoint!.Port, b.EndPoint.AddressFamily))
+            .DistinctBy(static g => g.First().Text);
         foreach (var port in ports)
         {
-            var unbound = fronts.Where(a => a.AddressFamily == port.Key.AddressFamily)
+            // An address with a port that this one lacks belongs to another service.
+            var unbound = fronts.Where(a => a.AddressFamily == port.Key.AddressFamily
+                    && !portsOf[a].Except(portsOf[port.First().EndPoint!.Address]).Any())
                 .Except(port.Select(static b => b.EndPoint!.Address)).ToList();
             if (unbound.Count > 0)
             {
                 yield return new Trap($"{port.First().Place}", $"'bind {port.First().Text}' names one floating IP, and "
                     + $"no line has that port for {string.Join(" or ", unbound)}",
-                    "add a bind line for each and run 'buoy apply', before DNS sends clients there");
+                    "if DNS is to send the same clients there, first add a bind line for each and run 'buoy apply'");
             }
         }
     }

@@ -19,6 +19,7 @@ internal static class ScaleCommand
 
     /// <summary>Automation runs the same command on all nodes at once, and only one change wins.</summary>
     private const int MostTries = 3;
+    private const string Older = "runs an earlier release; upgrade all nodes first";
 
     public static Command Create()
     {
@@ -64,8 +65,14 @@ internal static class ScaleCommand
         .Union(facts.Membership.Members.Where(static m => m.Name == m.NameOrAddress).Select(static m => m.Name))
         .OrderBy(name => facts.Membership.Serving?.Values.Contains(name) != true);
 
-    private static string? Obstacle(ScalePlan plan, ClusterFacts facts, string[] further)
+    internal static string? Obstacle(ScalePlan plan, ClusterFacts facts, string[] further)
     {
+        // It would claim all protected connections.
+        if (facts.Membership.ProtectionDetails?.OlderNodes is [var standby, ..])
+        {
+            return $"{standby} {Older}";
+        }
+
         var own = facts.Membership.Members.SelectMany(static m => m.Addresses).SelectMany(ExistingCluster.Resolve)
             .Select(static ip => UdpAddress.Parse($"{ip}")).ToList();
         if (Array.Find(further, a => own.Contains(InitCommand.AddressOf(a))) is { } taken)
@@ -77,7 +84,7 @@ internal static class ScaleCommand
             ? $"{section.Place}: {section.Name} has a floating IP as its 'source', which only one node can use" : null;
     }
 
-    internal static string? Unfit(ClusterFacts facts)
+    private static string? Unfit(ClusterFacts facts)
     {
         if (facts.IsPod)
         {
@@ -89,10 +96,9 @@ internal static class ScaleCommand
             return "the cluster is in maintenance mode; end it first: crm configure property maintenance-mode=false";
         }
 
-        // Such a node would not follow the change in place if it is active, and would claim all protected connections.
-        return (facts.Membership.Traffic ?? []).Where(static t => t.ClientRate is null).Select(static t => t.Node)
-            .Concat(facts.Membership.ProtectionDetails?.OlderNodes ?? [])
-            .Select(static node => $"{node} runs an earlier release; upgrade all nodes first").FirstOrDefault();
+        // It would not follow the change in place.
+        return facts.Membership.Traffic?.FirstOrDefault(static t => t.ClientRate is null) is { } active
+            ? $"{active.Node} {Older}" : null;
     }
 
     private static NodeLimits? LimitsOf(CibPrimitive balancer)
@@ -161,12 +167,14 @@ internal static class ScaleCommand
             }
         }
 
-        if (places.Count > 1 && AllActive.Of(facts.Cib.Root) is null)
+        bool hasFailed = places.Exists(static p => p.Nodes == "");
+        bool hasSpare = places.Count > 1 && AllActive.Of(facts.Cib.Root) is null;
+        if (hasFailed || hasSpare)
         {
             Console.WriteLine("Before you delete one of these, remove its bind lines from haproxy.cfg: no balancer "
                 + "starts with a bind to a missing address.");
         }
 
-        return places.Exists(static p => p.Nodes == "") ? 1 : 0;
+        return hasFailed ? 1 : 0;
     }
 }

@@ -78,7 +78,8 @@ internal sealed class ScalePlan
         if (new ResourceTies(_cib).Of(_balancer.Id).Except([_balancer.Id, .. Addresses.Select(static p => p.Id)])
             .FirstOrDefault() is { } follower)
         {
-            throw Refusal($"{follower} follows another floating IP, expected each to be colocated with {_balancer.Id}");
+            throw Refusal($"{follower} follows another floating IP. If it is the servers' gateway, only one node can "
+                + $"be active. Otherwise colocate it with {_balancer.Id}");
         }
 
         bool isRouted = IsRouted(Addresses[0]);

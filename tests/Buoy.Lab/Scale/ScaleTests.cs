@@ -62,8 +62,19 @@ public sealed class ScaleTests : IDisposable
         Assert.Throws<CibException>(() => Out(Cib($"{Segment}{more}\n"), further == "" ? [] : [further])).Message);
 
     [Fact]
-    public void Scaling_WithAStandbyOfAnEarlierRelease_IsRefused() => Assert.StartsWith("b runs an earlier release",
-        ScaleCommand.Unfit(Running(Pair with { ProtectionDetails = new("", [], [], false) { OlderNodes = ["b"] } })));
+    public void Out_WithAStandbyOfAnEarlierRelease_IsRefused()
+    {
+        var facts = Running(Pair with { ProtectionDetails = new("", [], [], false) { OlderNodes = ["b"] } });
+        Assert.StartsWith("b runs an earlier release", ScaleCommand.Obstacle(new(facts.Cib.Root), facts, []));
+    }
+
+    [Fact]
+    public void Check_OfTwoServicesWithAnAddressEach_MissesNoBind()
+    {
+        var layout = AllActive.Of(Out(Cib(Segment), "192.0.2.10").Root)!;
+        File.WriteAllText(_file, "frontend web\n bind 192.0.2.9:443\nfrontend database\n bind 192.0.2.10:5432\n");
+        Assert.Empty(NodeLimits.Load([_file])!.Traps(layout));
+    }
 
     [Fact]
     public void Status_NamesSharesAndLosses_AndTheCommandForReturnAddresses()

@@ -11,7 +11,7 @@ internal sealed class SimulatedRouter(ClusterWorld world)
     public const int ApiMs = 2000;
     private const int LongestUpdateMs = 200, HoldMs = 90_000, ProbeMs = 500;
     private readonly Dictionary<Machine, uint> _routes = [];
-    private readonly Dictionary<Machine, long> _updatedAt = [];
+    private readonly Dictionary<Machine, long> _updatedAt = [], _appliedAt = [];
     private readonly Random _chance = new(world.Chance.Next());
     private int _hash;
 
@@ -60,8 +60,9 @@ internal sealed class SimulatedRouter(ClusterWorld world)
             {
                 world.After(_updatedAt[machine] == at ? LongestUpdateMs : long.MaxValue / 2, Arrive);
             }
-            else if (machine.ReachesGateway && machine != Ignored)
+            else if (machine.ReachesGateway && machine != Ignored && at > _appliedAt.GetValueOrDefault(machine))
             {
+                _appliedAt[machine] = at;
                 _ = _routes.Remove(machine);
                 _ = metric is { } m && _routes.TryAdd(machine, m);
                 world.Tell(machine.Name, metric is null ? "has no route" : $"has a route with metric {metric}");

@@ -16,6 +16,10 @@ public sealed class WithdrawalTests
     public void DrawnScenarios_KeepEveryInvariant() =>
         Assert.Empty(ClusterStory.Many(1, 20, ClusterCommand.AllActive).Failures);
 
+    [Fact]
+    public void Node_ThatIsSilentWithoutAMajority_LosesItsShare() =>
+        Assert.Empty(ClusterStory.Many(204, 1, ClusterCommand.AllActive).Failures);
+
     [Theory]
     [InlineData("Servers", "Optional")]
     [InlineData("Servers", "Mandatory")]

@@ -10,7 +10,10 @@ from lab.system import PROGRAM, WORK, each, now, require
 from .bgp import all_active
 
 COUNTS, PORTS = (1, 2, 4, 8), {"plain": 8001, "table": 8002}
-RATE, SECONDS, CONNECTIONS, CLIENTS = 2000, 3, 400, 10_000
+RATE, SECONDS, CONNECTIONS, CLIENTS = 1500, 3, 400, 2000
+# The last changes of a table have reached all nodes after this.
+REPLICATION = 0.3
+DICE = random.Random(1)
 DEFAULTS = "defaults\n  mode http\n  timeout connect 5s\n  timeout client 1h\n  timeout server 1h\n"
 BALANCER = f"""global
   stats socket /run/haproxy/admin.sock level admin
@@ -43,14 +46,15 @@ def run_only(lab, count):
 
 def load(connections, seconds):
     """One request at a time, evenly spaced. In bursts a single node would save wake-ups that several cannot."""
-    dice, began = random.Random(1), now()
+    began = now()
     for number in range(int(RATE * seconds)):
         time.sleep(max(0, began + number / RATE - now()))
         connection = connections[number % len(connections)]
         connection.send(b"GET / HTTP/1.1\r\nhost: lab\r\nx-client: 10.0.%d.%d\r\n\r\n"
-                        % divmod(dice.randrange(CLIENTS), 256))
+                        % divmod(DICE.randrange(CLIENTS), 256))
         response = connection.recv(4096)
         assert response.startswith(b"HTTP/1.1 200") and response.endswith(b"x" * 1000), response
+    time.sleep(REPLICATION)
 
 
 def spent(lab, work):
@@ -73,13 +77,13 @@ def sample(lab, kind):
     load(connections, 2)
     shares = [100 * int(node.stat(kind, "FRONTEND", "scur")) / CONNECTIONS for node in lab.running()]
     seconds, cpu, sent = spent(lab, lambda: load(connections, SECONDS))
-    time.sleep(0.3)
     rest, rest_cpu, rest_sent = spent(lab, lambda: time.sleep(SECONDS))
     for connection in connections:
         connection.close()
     return {"µs a request": 1e6 * (cpu - rest_cpu * seconds / rest) / (RATE * SECONDS),
             "bytes a request": (sent - rest_sent * seconds / rest) / (RATE * SECONDS),
-            "least share, %": min(shares), "largest share, %": max(shares), "requests/s": RATE * SECONDS / seconds,
+            "least share, %": min(shares), "largest share, %": max(shares),
+            "requests/s": RATE * SECONDS / (seconds - REPLICATION),
             "a node at rest, % of a core": 100 * rest_cpu / rest / len(shares),
             "all at rest, kB/s": rest_sent / rest / 1000}
 

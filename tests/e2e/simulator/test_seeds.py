@@ -11,8 +11,8 @@ pytestmark = pytest.mark.outside
 
 @pytest.mark.parametrize("name", re.findall(r"simulator/seed\[(.*?)]", " ".join(known.load())))
 def test_seed(name):
-    """A name is SEED, impaired-SEED, routed-SEED or witness-SEED. A suffix .N is its --timing."""
-    *kinds, seed = name.split("-")
+    """A name is SEED, or an option and a seed, as in impaired-SEED. A suffix .N is its --timing."""
+    *kinds, seed = name.rsplit("-", 1)
     seed, _, timing = seed.partition(".")
     # The command builds the simulator, and two builds would collide.
     with turns.lock("simulator"):

@@ -19,7 +19,10 @@ OUTAGE, CONNECTIONS = 0.5, 24
 
 
 def power_cut(cluster, dead):
-    """For how long new clients were delayed, and the longest wait on a connection of another node."""
+    """
+    For how long new clients were hit, and which part of them. Then the longest wait on another node's connections,
+    which are used every 0.1 s, and how many requests to another node's address were delayed.
+    """
     targets = [f"{protocol}@{address}" for protocol in ("tcp", "http") for address in cluster.addresses]
     client = traffic.Client(cluster.client, targets, 0.005)
     client.open(["echo"] * (CONNECTIONS // len(cluster.addresses)))
@@ -39,10 +42,12 @@ def power_cut(cluster, dead):
     # A protected connection has no socket, so behind a router its node is not known.
     others = [c for c in seen.connections if is_foreign(c.target) or (c.protocol == "http" and c.port not in ports)]
     assert not [c for c in seen.connections if c.why and (c.protocol == "tcp" or c in others or c.why == "hangs")]
-    delayed = [(target, at) for target, at in seen.delayed if at > began - 0.1]
-    starts = [at for _, at in delayed]
-    waits = [c.wait for c in others] + [traffic.RETRANSMISSION for target, _ in delayed if is_foreign(target)]
-    return max(starts) - min(starts) + seen.interval, max(waits)
+    starts = [at for target, at in seen.delayed if at > began - 0.1 and not is_foreign(target)]
+    first, last = min(starts), max(starts)
+    # Behind a router a new client's node is not known either, but about two thirds must be served meanwhile.
+    served = sum(first < at < last for times in seen.served.values() for at in times)
+    strays = sum(at > began and is_foreign(target) for target, at in seen.delayed)
+    return last - first + seen.interval, len(starts) / (len(starts) + served), max(c.wait for c in others), strays
 
 
 @pytest.mark.parametrize("form", FORMS)
@@ -62,8 +67,8 @@ def test_all_active(form, record_property, pytestconfig):
             rounds.append(power_cut(cluster, node))
             boot(node)
             cluster.check(f"the return of {node.name}")
-        outages, waits = zip(*rounds)
-        figures = (f"its share: {', '.join(f'{s:.2f}' for s in outages)} s; "
-                   f"the others' longest wait: {', '.join(f'{s:.3f}' for s in waits)} s")
+        figures = "; ".join(f"{100 * part:.0f} % of new clients for {seconds:.2f} s, others wait {wait:.2f} s, "
+                            f"{strays} of theirs delayed" for seconds, part, wait, strays in rounds)
         record_property("figures", figures)
-        assert statistics.median(outages) <= OUTAGE and statistics.median(waits) < traffic.RETRANSMISSION, figures
+        seconds, part, wait, strays = map(statistics.median, zip(*rounds))
+        assert seconds <= OUTAGE and part < 0.5 and wait < traffic.RETRANSMISSION and not strays, figures
