@@ -8,6 +8,7 @@ import pytest
 
 from lab import traffic
 from lab.container import DEBIAN_13
+from lab.manual.pages import await_status
 from lab.manual.site import boot, on
 from lab.system import now
 from lab.year.active import FORMS, ActiveCluster, new_cluster
@@ -65,6 +66,8 @@ def test_all_active(form, record_property, pytestconfig):
         rounds = []
         for node in cluster.nodes:
             rounds.append(power_cut(cluster, node))
+            # Only a container can boot within the token. The takeover would then count as a needless one.
+            await_status(next(other for other in cluster.nodes if other is not node), f"{node.name} is offline")
             boot(node)
             cluster.check(f"the return of {node.name}")
         figures = "; ".join(f"{100 * part:.0f} % of new clients for {seconds:.2f} s, others wait {wait:.2f} s, "
