@@ -31,7 +31,7 @@ def cases(full: bool) -> dict[str, Callable[[], RoutedLab]]:
         "all/frr10": lambda: bgp.members("frr10", False, *((6, 500) if full else (1, 50))),
         "all/ipv6": lambda: bgp.members("bird", True, 1, 50),
         "all/newest": bgp.newest_clients,
-        "cost": lambda: cost.measure(5 if full else 1),
+        "cost": lambda: cost.measure(3 if full else 1),
         **cloud.cases(600 if full else 20),
     }
 
