@@ -184,9 +184,11 @@ public sealed partial class AddressNode
             return;
         }
 
-        if (_follows && Clock.Now - _beatAt >= TickMs / 2)
+        if (_follows)
         {
-            PlanBeat(0);
+            // Without a response this node would be late at the next tick. The pause keeps two standbys from
+            // responding to each other without end.
+            PlanBeat((int)Math.Max(0, _beatAt + (TickMs / 2) - Clock.Now));
         }
 
         while (_informed.TryDequeue(out var host))
