@@ -2,9 +2,9 @@ using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
 
-// A cloned address with announce=route: every node is active, and the router spreads the packets. All have one epoch,
-// and so one metric. Nothing is released or taken over. A node joins the circle before it announces the address, and
-// drains after it has withdrawn it.
+// A cloned address with announce=route: every node is active, and the router spreads the packets. All with a lease
+// have one epoch, and so one metric. Nothing is released or taken over. A node joins the circle before it announces the
+// address, and drains after it has withdrawn it.
 public sealed partial class AddressMachine
 {
     /// <summary>The other nodes must have put this one into their circle before a connection begins here.</summary>

@@ -35,7 +35,9 @@ internal sealed class SharedRoutes
             return null;
         }
 
-        if (isLost && route.Bids < MostBids && epoch <= peer.Status.Epoch)
+        // Release 0.5.0 matches each bid while it lives, so one is kept for its silence.
+        int mostBids = peer.Beats(now) ? MostBids : MostBids + 1;
+        if (isLost && route.Bids < mostBids && epoch <= peer.Status.Epoch)
         {
             _routes[peer] = route with { Bids = route.Bids + 1 };
             return "is out of contact";
