@@ -15,6 +15,10 @@ internal static class AgentEnvironment
     /// <summary>Where the tools that agents call find this daemon.</summary>
     private const string ForTools = "BUOY_RUN";
 
+    /// <summary>The operator's settings for the balancer. Its other BUOY_ variables are the daemon's to set.</summary>
+    private static readonly string[] BalancerSettings =
+        ["BUOY_COUNTERS", "BUOY_HEDGE", "BUOY_POLLER", "BUOY_STATS_CLUSTER"];
+
     private const string SystemPath = "/usr/sbin:/usr/bin:/sbin:/bin";
 
     /// <summary>The daemon's own environment without what belongs to agents or to the daemon alone.</summary>
@@ -36,8 +40,19 @@ internal static class AgentEnvironment
     }
 
     /// <summary>With what haproxy.service would add. It is read each time, so a reload applies a change.</summary>
-    public static Dictionary<string, string> ForBalancer() =>
-        Inherited().UnionBy(Linux.UnitVariables.OfBalancer(), static v => v.Key).ToDictionary();
+    public static Dictionary<string, string> ForBalancer()
+    {
+        var env = Inherited().UnionBy(Linux.UnitVariables.OfBalancer(), static v => v.Key).ToDictionary();
+        foreach (string name in BalancerSettings)
+        {
+            if (Environment.GetEnvironmentVariable(name) is { Length: > 0 } value)
+            {
+                _ = env.TryAdd(name, value);
+            }
+        }
+
+        return env;
+    }
 
     /// <summary>The inherited environment, in which this cluster's tools and the system's are found.</summary>
     public static Dictionary<string, string> WithPath(AgentExecutorOptions options)

@@ -2,6 +2,7 @@
 import functools
 import os
 import random
+import re
 
 import pytest
 
@@ -18,6 +19,13 @@ def prepare(name):
     Pair.prepare(WAYS[name].suite)
     if name == "last-release":
         release(RELEASES[-1])
+
+
+def uses_io_uring(node):
+    pid = re.search(r"(?m)^Pid: (\d+)", runtime(node, "show info"))[1]
+    descriptors = node.shell(f"ls -l /proc/{pid}/fd || true")
+    assert "[eventpoll]" in descriptors
+    return "[io_uring]" in descriptors
 
 
 @pytest.mark.limit(2400)
@@ -39,6 +47,7 @@ def test_year(name, request, record_property):
         pair.check("the way in")
         if pair.runner is Runner.CLUSTER:
             assert f"Nbthread: {way.threads}\n" in runtime(pair.roles()[0], "show info")
+            assert way.poller != "epoll" or not uses_io_uring(pair.roles()[0])
         steps.live(pair, first)
     except Failure as failure:
         pair.findings["stopped"] = str(failure)
