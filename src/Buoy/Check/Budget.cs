@@ -99,7 +99,8 @@ internal static class Budget
             if (wait < token)
             {
                 yield return ($"  with {ip.Id} early", EarlyPolicy.Refusal(cib, ip.Id, out _) is { } refusal
-                    ? $"not possible: {refusal}" : plan.NoEarly is null ? $"{time} (its parameter early_takeover)"
+                    ? $"not possible: {refusal}"
+                    : plan.NoEarly is null ? $"{time} (its parameter early_takeover), in place of the time above"
                     : $"{time}, if its parameter early_takeover were not false");
             }
 

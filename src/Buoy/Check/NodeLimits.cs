@@ -63,9 +63,9 @@ internal sealed record NodeLimits(BalancerConfig Config, bool SumsCounters)
             .DistinctBy(static g => g.First().Text);
         foreach (var port in ports)
         {
-            // An address with a port that this one lacks belongs to another service.
-            var unbound = fronts.Where(a => a.AddressFamily == port.Key.AddressFamily
-                    && !portsOf[a].Except(portsOf[port.First().EndPoint!.Address]).Any())
+            var ownPorts = portsOf[port.First().EndPoint!.Address];
+            bool IsOfAnotherService(IPAddress a) => portsOf.Contains(a) && !portsOf[a].Intersect(ownPorts).Any();
+            var unbound = fronts.Where(a => a.AddressFamily == port.Key.AddressFamily && !IsOfAnotherService(a))
                 .Except(port.Select(static b => b.EndPoint!.Address)).ToList();
             if (unbound.Count > 0)
             {

@@ -77,6 +77,15 @@ public sealed class ScaleTests : IDisposable
     }
 
     [Fact]
+    public void Check_OfAnAddressWithAFurtherPort_NamesThePortThatItLacks()
+    {
+        var layout = AllActive.Of(Out(Cib(Segment), "192.0.2.10").Root)!;
+        File.WriteAllText(_file, "frontend web\n bind 192.0.2.9:80,192.0.2.10:80\n bind 192.0.2.9:443\n"
+            + "frontend stats\n bind 192.0.2.10:8404\n");
+        Assert.Contains(NodeLimits.Load([_file])!.Traps(layout), static t => t.Text.Contains("'bind 192.0.2.9:443'"));
+    }
+
+    [Fact]
     public void Status_NamesSharesAndLosses_AndTheCommandForReturnAddresses()
     {
         var ring = Pair with
