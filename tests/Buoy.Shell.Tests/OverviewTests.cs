@@ -291,6 +291,20 @@ public sealed class OverviewTests
         return new(ring, cib, [], [], []) { IsPod = false };
     }
 
+    [Theory]
+    [InlineData("ip", true)]
+    [InlineData("", false)]
+    public void FurtherAddress_WithoutAConstraint_IsAWarning_OnlyBesideAMarkedCheck(string mark, bool warns)
+    {
+        var cib = WithOwnService(mark);
+        cib.Root.Descendants("resources").Single().Add(System.Xml.Linq.XElement.Parse("""
+            <primitive id="ip2" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="i2">
+            <nvpair id="p2" name="ip" value="192.0.2.10"/></instance_attributes></primitive>
+            """));
+        cib.Root.Descendants("lrm_resources").Single().Add(System.Xml.Linq.XElement.Parse(Started("ip2", "IPaddr2")));
+        Assert.Equal(warns, Of(cib).Problems.Any(static p => p.Title.StartsWith("No check watches")));
+    }
+
     private static CibDocument WithFailedCheck(CibDocument cib, params string[] nodes)
     {
         cib.Root.Descendants("resources").Single().Add(System.Xml.Linq.XElement.Parse(

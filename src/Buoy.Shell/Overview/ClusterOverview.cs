@@ -229,11 +229,15 @@ public sealed class ClusterOverview
                };
     }
 
-    /// <summary>Beside a service of your own, a floating IP without any constraint follows no check.</summary>
+    /// <summary>
+    /// Beside a service of your own, a floating IP without any constraint follows no check. Only marked checks count,
+    /// so that an upgrade does not turn a healthy cluster's status into a warning.
+    /// </summary>
     private IEnumerable<Finding> UncheckedAddresses()
     {
         var cib = Facts.Cib.Root;
-        var watched = ServiceChecks.Of(cib, new CibResources(cib)).ConvertAll(static c => c.Address.Id);
+        var watched = ServiceChecks.Of(cib, new CibResources(cib)).FindAll(static c => !c.IsPresumed)
+            .ConvertAll(static c => c.Address.Id);
         if (watched.Count == 0)
         {
             return [];
