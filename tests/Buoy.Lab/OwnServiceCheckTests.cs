@@ -46,13 +46,17 @@ public sealed class OwnServiceCheckTests
     [InlineData("127.0.0.1:53 192.0.2.12:53 127.0.0.1:953", "53")]
     [InlineData("0.0.0.0:80 127.0.0.1:9000 192.0.2.12:9000", "80")]
     [InlineData("192.0.2.12:53", "")]
+    [InlineData("0.0.0.0:80;127.0.0.1:81 192.0.2.12:81", "80")]
     public void Drill_FindsThePort_OfAServiceThatBindsEachAddress(string listeners, string ports) =>
-        Assert.Equal(ports, string.Join(' ', ServicePorts.PortsAt(Floating[0],
-            [.. listeners.Split(' ').Select(static at => new ListeningAt(IPEndPoint.Parse(at), false))])));
+        Assert.Equal(ports, string.Join(' ', ServicePorts.FrontendsAt(Floating[0],
+            [.. listeners.Split(';').Select(static process => ("nginx",
+                Array.ConvertAll(process.Split(' '), static at => new ListeningAt(IPEndPoint.Parse(at), false))))])
+            .Select(static f => f.At.Port)));
 
     [Theory]
     [InlineData("killall -0 named", true)]
     [InlineData("/usr/local/bin/check_haproxy.sh", false)]
+    [InlineData("/usr/local/bin/check.sh", false)]
     public void Drill_ReadsHaproxyCfg_OnlyForHaproxy(string script, bool isAnother) =>
         Assert.Equal(isAnother, ServicePorts.IsAnotherThanHaproxy(Files("vip", "", script).Resources!.Primitives));
 

@@ -21,22 +21,33 @@ internal static class ServicePorts
         return Of(p => named.Contains(p.Name) || p.Units.Any(named.Contains)) is [_, ..] found ? found
             : Of(static p => KnownServices.WithoutData(p.Name) is not null);
 
-        List<Frontend> Of(Predicate<Process> isService) => [.. processes.FindAll(isService)
-            .SelectMany(p => PortsAt(floating, sockets.ListenersOf(p.Pid))
+        List<Frontend> Of(Predicate<Process> isService) =>
+            FrontendsAt(floating, [.. processes.FindAll(isService).Select(p => (p.Name, sockets.ListenersOf(p.Pid)))]);
+    }
+
+    /// <summary>Beside a process that has the floating IP, one that binds other addresses is only its server.</summary>
+    public static List<Frontend> FrontendsAt(
+        IPAddress floating, List<(string Name, IReadOnlyList<ListeningAt> Listeners)> processes)
+    {
+        var ofAll = PortsAt(floating, [.. processes.SelectMany(static p => p.Listeners)]);
+        return [.. processes.SelectMany(p => PortsAt(floating, p.Listeners).Intersect(ofAll)
                 .Select(port => new Frontend(p.Name, new IPEndPoint(floating, port))))
             .DistinctBy(static f => f.At).OrderBy(static f => f.At.Port)];
     }
 
     /// <summary>A check or a unit says which service it is, and none of them names HAProxy.</summary>
-    public static bool IsAnotherThanHaproxy(IReadOnlyList<CibPrimitive> resources) =>
-        (resources.Any(static r => r.IsCheck) || OwnService.Units.Length > 0)
-        && !Names(resources).Any(static name => name.Contains("haproxy", StringComparison.Ordinal));
+    public static bool IsAnotherThanHaproxy(IReadOnlyList<CibPrimitive> resources)
+    {
+        var names = Names(resources);
+        bool isNamed = OwnService.Units.Length > 0 || names.Any(static n => KnownServices.WithoutData(n) is not null);
+        return isNamed && !names.Any(static name => name.Contains("haproxy", StringComparison.Ordinal));
+    }
 
     /// <summary>
     /// The ports that a process has at the floating IP, or will have. One that binds each address of the node, as BIND
     /// does, binds the floating IP only when it arrives.
     /// </summary>
-    public static List<int> PortsAt(IPAddress floating, IReadOnlyList<ListeningAt> listeners)
+    private static List<int> PortsAt(IPAddress floating, IReadOnlyList<ListeningAt> listeners)
     {
         List<int> reached = [.. listeners.Where(IsReached).Select(static l => l.EndPoint.Port)];
         var own = listeners.Select(static l => l.EndPoint).Where(at => at.AddressFamily == floating.AddressFamily)
