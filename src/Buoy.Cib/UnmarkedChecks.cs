@@ -31,21 +31,38 @@ public static partial class UnmarkedChecks
     public static bool MayHaveData(CibPrimitive address) =>
         address.Value("early_takeover")?.ToLowerInvariant() is "false" or "no" or "off" or "0" or "n";
 
+    /// <summary>
+    /// The checks that may ask for a database's primary. Their failure is no lack, but clients must not stay on such a
+    /// node. The mark does not count, because a conversion gives them <see cref="ServiceChecks.None"/>.
+    /// </summary>
+    public static IEnumerable<ServiceCheck> OfPrimaries(XElement cib, CibResources resources) =>
+        from check in resources.Primitives
+        where check.IsCheck && (MayAskService(check) || AsksForRole(check))
+        from address in PenalisedBy(cib, resources, check)
+        where MayHaveData(address)
+        select new ServiceCheck(check, address, IsPresumed: true);
+
     internal static IEnumerable<ServiceCheck> Presume(XElement cib, CibResources resources, List<CibPrimitive> checks)
     {
         var ties = new Lazy<ResourceTies>(() => new ResourceTies(cib));
-        var locations = cib.Elements("configuration").Elements("constraints").Elements("rsc_location");
         return (from check in checks
-                where check.Value("script") is not { } script || !AsksNoService(script)
-                from location in locations
-                where location.Elements("rule").Any(rule => PenalisesFailure(rule, check.Id))
-                from address in ServiceChecks.AddressesIn(resources, (string?)location.Attribute("rsc"))
+                where MayAskService(check)
+                from address in PenalisedBy(cib, resources, check)
                 where !HasBalancer(address) && !(MayHaveData(address) && AsksForRole(check))
                 select new ServiceCheck(check, address, IsPresumed: true)).Distinct();
 
         bool HasBalancer(CibPrimitive address) =>
             ties.Value.Of(address.Id).Any(id => resources.Find(id) is { IsBalancer: true });
     }
+
+    private static IEnumerable<CibPrimitive> PenalisedBy(XElement cib, CibResources resources, CibPrimitive check) =>
+        from location in cib.Elements("configuration").Elements("constraints").Elements("rsc_location")
+        where location.Elements("rule").Any(rule => PenalisesFailure(rule, check.Id))
+        from address in ServiceChecks.AddressesIn(resources, (string?)location.Attribute("rsc"))
+        select address;
+
+    private static bool MayAskService(CibPrimitive check) =>
+        check.Value("script") is not { } script || !AsksNoService(script);
 
     /// <summary>A check for a database's primary fails on a healthy standby.</summary>
     private static bool AsksForRole(CibPrimitive check) => Role().IsMatch($"{check.Id} {check.Value("script")}");

@@ -116,6 +116,19 @@ public sealed class ServiceCheckTests
         Assert.Empty(NodeLack.All(cib));
     }
 
+    [Theory]
+    [InlineData("", "curl -f localhost:8008/primary", "01", true)]
+    [InlineData("", "grep -qx master /run/role", "01", true)]
+    [InlineData("", "curl -f localhost:8008/primary", "10", false)]
+    [InlineData("none", "/etc/keepalived/pg.sh", "01", true)]
+    [InlineData("", "test ! -e /run/maintenance", "01", false)]
+    public void Move_FromADemotedPrimary_EndsConnections(string mark, string script, string results, bool ends)
+    {
+        var cib = Cib("", new Check("c", Plus, results, mark, script));
+        cib.Descendants("primitive").First().Add(Pair("instance_attributes", "early_takeover", "false"));
+        Assert.Equal(ends, FittestNode.LeavesSickService(cib, "vip", "a", "b"));
+    }
+
     /// <summary>The node of the floating IP after the transition; empty: none.</summary>
     private static string Place(XElement cib)
     {

@@ -69,20 +69,21 @@ internal static class FittestNode
     }
 
     /// <summary>
-    /// Whether a floating IP leaves a sick service for a better one. A drain would then keep clients on the sick one,
-    /// because only the built-in balancer can send them away.
+    /// Whether a floating IP leaves a sick service or a demoted primary for a better node. A drain would then keep
+    /// clients there, because only the built-in balancer can send them away.
     /// </summary>
     public static bool LeavesSickService(XElement cib, string address, string? from, string to)
     {
-        var lacks = NodeLack.All(cib).Where(static l => l.Kind == NodeLack.Service).ToList();
-        if (lacks.Count == 0)
+        var failed = ServiceChecks.Failures(cib).ToLookup(static f => f.Node, static f => f.Check);
+        var onlyHere = failed[from ?? ""].Except(failed[to]).ToList();
+        if (onlyHere.Count == 0)
         {
             return false;
         }
 
         var (resources, together) = (new CibResources(cib), new ResourceTies(cib, onOneNode: true).Of(address));
-        var failed = lacks.Where(l => together.Contains(l.Resource)).ToLookup(static l => l.Node, static l => l.Check);
-        return failed[from ?? ""].Except(failed[to]).Any()
-            && !new ResourceTies(cib).Of(address).Any(id => resources.Find(id) is { IsBalancer: true });
+        bool isSick = ServiceChecks.Of(cib, resources).Concat(UnmarkedChecks.OfPrimaries(cib, resources))
+            .Any(s => !s.Check.IsDisabled && onlyHere.Contains(s.Check.Id) && together.Contains(s.Address.Id));
+        return isSick && !new ResourceTies(cib).Of(address).Any(id => resources.Find(id) is { IsBalancer: true });
     }
 }
