@@ -218,6 +218,11 @@ internal static class LabRingBench
         {{string.Join('\n', Enumerable.Range(1, nodes).Select(i => $"  node {{\n    ring0_addr: {LabNetwork.Seed.Node(i)}\n    "
             + $"nodeid: {i}\n    name: {LabNetwork.NodeName(i)}\n  }}"))}}
         }
+        system {
+          sched_rr: no
+          priority: -15
+          move_to_root_cgroup: no
+        }
         quorum {
           provider: corosync_votequorum
         }

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from .machine import Machine
 from .network import Switch
-from .stack import COROSYNC_CONF, Stack, corosync_conf
+from .stack import COROSYNC_CONF, NO_REAL_TIME, Stack, corosync_conf
 from .system import Failure, now, require, until
 
 COMMANDS = {"buoy": ("buoy", "cluster"), "corosync": ("corosync", "-f")}
@@ -54,9 +54,10 @@ def form(stack: str, nodes: int, token: int, links: int = 1, totem: str = "") ->
     switch, daemons = Switch(), []
     members = {f"n{n}": " ".join(f"10.77.{link}.{n}" for link in range(links)) for n in range(1, nodes + 1)}
     totem = f"transport: knet\ntoken: {token}\ntoken_coefficient: 0\n{totem}"
+    system = NO_REAL_TIME if stack == "corosync" else ""
     for number, name in enumerate(members, 1):
         node = Machine(name, number, wire, Stack().layers() if stack == "buoy" else [])
-        node.write(COROSYNC_CONF, corosync_conf(members, totem, encrypted=False, two_node=False))
+        node.write(COROSYNC_CONF, corosync_conf(members, totem, encrypted=False, two_node=False) + system)
         node.power_on()
         daemons.append(Daemon(node, stack))
     if not until(60, lambda: all(daemon.has_members([*members]) for daemon in daemons)):
