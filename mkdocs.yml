@@ -54,6 +54,7 @@ nav:
       - docs/reference/settings.md
       - docs/reference/ring.md
       - docs/reference/haproxy-keywords.md
+      - docs/reference/small-differences.md
       - docs/reference/limits.md
       - docs/reference/maturity.md
       - SECURITY.md

@@ -8,11 +8,11 @@ from typing import NamedTuple
 import tomllib
 
 DIFFERENCES = tomllib.loads(Path(__file__).with_suffix(".toml").read_text())["difference"]
-PAGE = Path(__file__).resolve().parents[2] / "docs/reference/differences.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/reference/small-differences.md"
 MARK = "<!-- The rest of this page is printed by tests/conformance/accepted.py. -->\n"
-TOPICS = {"rules": "Details of rules and samples", "servers": "Details of servers and checks",
-          "http": "Details of HTTP and time-outs", "process": "Details of listeners and the process",
-          "api": "Details of the runtime API", "logs": "Details of logs and statistics"}
+TOPICS = {"rules": "Rules and samples", "servers": "Servers and checks",
+          "http": "HTTP and time-outs", "process": "Listeners and the process",
+          "api": "The runtime API", "logs": "Logs and statistics"}
 BROKEN = "the probe broke"
 
 
@@ -57,6 +57,6 @@ if __name__ == "__main__":
     topic = None
     for entry in sorted(DIFFERENCES, key=lambda entry: list(TOPICS).index(entry["topic"])):
         if topic != (topic := entry["topic"]):
-            print(f"\n### {TOPICS[topic]}")
+            print(f"\n## {TOPICS[topic]}")
         text = "- " + " ".join(entry["reason"].split())
         print(textwrap.fill(text, 120, subsequent_indent="  ", break_on_hyphens=False))

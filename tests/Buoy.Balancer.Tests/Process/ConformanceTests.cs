@@ -14,7 +14,7 @@ public sealed class ConformanceTests
     [Fact]
     public void Page_OfDifferences_IsPrintedFromTheAcceptedOnes() => Assert.Equal(
         Run(new(SharedData.RequireProgram("python3"), [Path.Combine(Tables, "accepted.py")])),
-        File.ReadAllText(Path.Combine(SharedData.Repository, "docs/reference/differences.md")));
+        File.ReadAllText(Path.Combine(SharedData.Repository, "docs/reference/small-differences.md")));
 
     [Fact]
     [Long(Tier.Compare)]
