@@ -1,5 +1,6 @@
 """Gives the MkDocs site the repository's layout, so that the same pages and links work in both."""
 import re
+import shutil
 from pathlib import Path
 
 from mkdocs.structure.files import File, Files
@@ -17,3 +18,11 @@ def on_files(files, config):
 def on_page_markdown(markdown, **_):
     """Unlike CommonMark, Python-Markdown needs an empty line between a paragraph or heading and a list or table."""
     return re.sub(r"(?m)^((?![-|\s]|\d+\. ).+\n)(?=- |1\. |\| )", r"\1\n", markdown)
+
+
+def on_post_build(config):
+    """Debian 12's theme has jQuery under another name than its pages ask for. Without it a phone gets no menu."""
+    site = Path(config["site_dir"])
+    for name in re.findall(r'src="(js/jquery-[^"]+)"', (site / "index.html").read_text(encoding="utf-8")):
+        if not (site / name).exists() and (shipped := next(site.glob("js/jquery-*.js"), None)):
+            shutil.copyfile(shipped, site / name)
