@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Balancer.Engine;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Tests.Engine;
 
@@ -30,6 +31,27 @@ public sealed class IdleCloseTests
         server.Dispose();
         Assert.True(ours.Poll(30_000_000, SelectMode.SelectRead));
         sent += act.Contains("before") ? ours.Send("more"u8) : 0;
-        Assert.Equal(expected, IdleClose.HasCrossed((int)ours.Handle, sent, elapsed, hasError: false));
+        Assert.Equal(expected, IdleClose.HasCrossed((int)ours.Handle, sent, elapsed, false, false));
+    }
+
+    [Theory]
+    [InlineData(4800, 400, "reset", true)]
+    [InlineData(500, 200, "reset", true)]
+    [InlineData(1000, 9000, "reset", true)]
+    [InlineData(20, 400, "reset", false)]
+    [InlineData(4800, 400, "orderly", false)]
+    [InlineData(4800, 400, "orderly, and we sent more", false)]
+    [InlineData(4800, 400, "unanswered probes", false)]
+    [InlineData(4800, 400, "reset with streams", false)]
+    public void LateEnd_IsAnIdleClose_OnlyAsAResetAfterAPause(uint idle, uint elapsed, string end, bool expected)
+    {
+        var tcp = new TcpInfo
+        {
+            State = end == "orderly" ? TcpInfo.CloseWait : TcpInfo.Closed,
+            Probes = (byte)(end.Contains("probes") ? 9 : 0),
+            SinceDataReceived = idle + elapsed,
+        };
+        int unacknowledged = end.Contains("more") ? 24 : 0;
+        Assert.Equal(expected, IdleClose.HasCrossed(tcp, unacknowledged, 200, elapsed, end.Contains("streams")));
     }
 }

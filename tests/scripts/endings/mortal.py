@@ -3,6 +3,7 @@
 /die closes without a response, and /reset with a reset, both after some work.
 /cut closes within the body. /hang never responds. /half closes within the headers.
 After /last the next request meets the close of the idle connection, and is not run: it is still on its way then.
+After /stall that close comes late, when the request has arrived and is unread.
 """
 
 import ctypes
@@ -47,7 +48,11 @@ class Handler(socketserver.StreamRequestHandler):
             time.sleep(0.02)
         if path == "/hang":
             select.select([self.request], [], [])
-        return path not in ("/die", "/reset", "/half", "/cut", "/hang", "/last", "/close")
+        if path == "/stall":
+            select.select([self.request], [], [])
+            time.sleep(0.3)
+            socket.close(self.request.detach())
+        return path not in ("/stall", "/die", "/reset", "/half", "/cut", "/hang", "/last", "/close")
 
     def is_request_on_its_way(self) -> bool:
         """Or the balancer has closed the connection."""

@@ -11,10 +11,11 @@ listen w
   log-format "%HU %ST"
   server s 127.0.0.1:9000 pool-purge-delay 1h
 X
-steps=({1.1,2}\ {'keep die POST','keep reset PATCH','last close POST','keep die PUT'})
+steps=({1.1,2}\ {'keep die POST','keep reset PATCH','last close POST','keep die PUT'} '2 stall close POST')
 for step in "${steps[@]}"; do
   read -r version first second method <<<"$step"
   each=(-sk -m 30 "--http$version" -o /dev/null) name=${step// /-}
+  [ "$first" != stall ] || each+=(--rate 30/m) # The connection is idle between the two requests.
   api shutdown sessions server w/s >/dev/null # It closes the idle connections, each of which could cost a repeat.
   curl "${each[@]}" "https://127.0.0.1:8002/$first" \
     --next "${each[@]}" -w '%{http_code}' -X "$method" -d order "https://127.0.0.1:8002/$second?$name" >"$name"
@@ -33,3 +34,4 @@ done
 #> 2 keep reset PATCH: 502, run 1, logged 502
 #> 2 last close POST: 200, run 1, logged -1 200
 #> 2 keep die PUT: 502, run 2, logged 502
+#> 2 stall close POST: 200, run 1, logged -1 200
