@@ -6,6 +6,20 @@ serve '  maxconn 100' </dev/null
 awk '/open files/ { print $4 }' "/proc/$!/limits"
 finish
 
+# An external check gets the limit that maxconn asks for, as from HAProxy.
+rm -f sock
+printf '#!/bin/sh\necho $$ >pid; exec sleep 60\n' >probe; chmod +x probe
+serve '  maxconn 1000\n  external-check\n  insecure-fork-wanted' <<X
+backend b
+  option external-check
+  external-check command $PWD/probe
+  server s 127.0.0.1:8003 check inter 60s
+X
+thousands() { awk '/open files/ { print int($4 / 1000) }' "/proc/$(cat pid)/limits"; }
+lowered() { [ -s pid ] && [ "$(thousands)" != 5 ]; }
+until_true lowered; echo "check: $(thousands) thousand"
+kill "$(cat pid)"; finish
+
 # Idle connections of HTTP/2 go too.
 rm -f sock
 serve '  maxconn 1000\n  ulimit-n 200' <<'X'
@@ -34,6 +48,7 @@ for n, case in enumerate([Case("hard limit", "download", 1), Case("hard limit", 
     print(case.transfer, seen)
 X
 #> 5000
+#> check: 2 thousand
 #> behind
 #> behind
 #> download {'served': 'all', 'checks': 'arrive', 'beyond the limit': '0', 'whole': 'all'}

@@ -94,7 +94,7 @@ public static class Limits
             {
                 // What maxconn leaves over serves pipes, idle connections and the streams of HTTP/2.
                 long inherited = config.Global.Tuning.Files > 0 ? 0 : ControlSocket.DescriptorLimit();
-                DescriptorBudget.RaiseTo(Math.Max(least, Math.Max(ceiling, inherited)));
+                DescriptorBudget.RaiseTo(Math.Max(least, Math.Max(ceiling, inherited)), forChildren: least);
             }
             else
             {

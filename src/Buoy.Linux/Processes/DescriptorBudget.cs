@@ -10,8 +10,8 @@ public static unsafe partial class DescriptorBudget
 {
     private const int OpenFiles = 7, LargestReserve = 4096;
 
-    /// <summary>The soft limit before <see cref="Raise"/>; 0: it was not raised.</summary>
-    private static ulong s_original;
+    /// <summary>The soft limit that children get; 0: ours.</summary>
+    private static ulong s_forChildren;
 
     /// <summary>Descriptors that optional work may fill. Read each time, since prlimit(1) may change it.</summary>
     public static long Optional => Unreserved(1);
@@ -23,19 +23,15 @@ public static unsafe partial class DescriptorBudget
         if (prlimit(0, OpenFiles, null, &before) == 0 && before.Soft < before.Hard)
         {
             var raised = new Limit(before.Hard, before.Hard);
-            s_original = prlimit(0, OpenFiles, &raised, null) == 0 ? before.Soft : 0;
+            s_forChildren = prlimit(0, OpenFiles, &raised, null) == 0 ? before.Soft : 0;
         }
     }
 
-    /// <summary>Sets the soft limit, as <see cref="ProcessControl.SetOpenFiles"/>. Children keep a lower one.</summary>
-    public static void RaiseTo(long count)
+    /// <summary>Sets the soft limit, as <see cref="ProcessControl.SetOpenFiles"/>. Children get a lower one.</summary>
+    public static void RaiseTo(long count, long forChildren)
     {
-        long before = ControlSocket.DescriptorLimit();
         ProcessControl.SetOpenFiles(count);
-        if (before < count)
-        {
-            s_original = (ulong)before;
-        }
+        s_forChildren = (ulong)forChildren;
     }
 
     /// <summary>This process could not open one more socket.</summary>
@@ -58,16 +54,16 @@ public static unsafe partial class DescriptorBudget
     public static bool IsEssential(int fd) => fd >= Unreserved(2);
 
     /// <summary>
-    /// Gives a child the original soft limit: select(2) ends at 1024, and some programs close every possible number.
+    /// Gives a child a lower soft limit: select(2) ends at 1024, and some programs close every possible number.
     /// posix_spawn(3) cannot do that, and lowering our own limit around it would starve the other threads.
     /// </summary>
     internal static void Restore(int pid)
     {
         Limit its;
-        if (s_original > 0 && prlimit(pid, OpenFiles, null, &its) == 0
+        if (s_forChildren > 0 && prlimit(pid, OpenFiles, null, &its) == 0
             && (long)its.Soft == ControlSocket.DescriptorLimit())
         {
-            its.Soft = Math.Min(its.Soft, s_original);
+            its.Soft = Math.Min(its.Soft, s_forChildren);
             _ = prlimit(pid, OpenFiles, &its, null);
         }
     }
