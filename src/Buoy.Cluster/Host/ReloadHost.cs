@@ -130,7 +130,7 @@ internal sealed class ReloadHost(
             {
                 (r.Rc is Ok or NotRunning ? good : bad).Add($"{node}: " + r.Rc switch
                 {
-                    Ok => $"{r.Resource} has loaded its configuration; no request fails",
+                    Ok => $"{r.Resource} has loaded its configuration; no connection was ended",
                     NotRunning => $"{r.Resource} does not run here; its configuration is good",
                     _ => $"{r.Resource} keeps its previous configuration: {r.Reason}",
                 });

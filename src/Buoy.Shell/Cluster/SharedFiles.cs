@@ -58,7 +58,7 @@ public sealed class SharedFiles(ControlConnection daemon, TextWriter output)
         }
 
         output.Write(isIdle ? "Nothing differs, so nothing was written or reloaded.\n" : "");
-        output.Write($"{request.Resource} has the files on {Names(loaded)}; no request fails.\n");
+        output.Write($"{request.Resource} has the files on {Names(loaded)}; no connection was ended.\n");
         Offline(request, loaded).ForEach(node => output.Write($"{node} is offline and gets them when it returns.\n"));
     }
 
