@@ -63,8 +63,13 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
         name.StartsWith(Prefix, StringComparison.Ordinal) || name.StartsWith(FitterPrefix, StringComparison.Ordinal)
         || name.StartsWith(PartialPrefix, StringComparison.Ordinal);
 
-    /// <summary>What the nodes lack for the resources that are still configured.</summary>
-    public static IEnumerable<NodeLack> All(XElement cib) => Published(cib).Concat(ServiceChecks.Lacks(cib));
+    /// <summary>What the nodes lack for the resources that are still configured. The daemon acts on these.</summary>
+    public static IEnumerable<NodeLack> Certain(XElement cib) =>
+        Published(cib).Concat(ServiceChecks.Lacks(cib, withPresumed: false));
+
+    /// <summary>Those and the presumed ones, for reports. This may read <see cref="ScriptFiles"/>.</summary>
+    public static IEnumerable<NodeLack> All(XElement cib) =>
+        Published(cib).Concat(ServiceChecks.Lacks(cib, withPresumed: true));
 
     private static IEnumerable<NodeLack> Published(XElement cib)
     {

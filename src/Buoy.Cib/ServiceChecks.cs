@@ -20,19 +20,13 @@ public static class ServiceChecks
 
     public const string Passed = "1", Failed = "0";
 
-    public static List<ServiceCheck> Of(XElement cib, CibResources resources)
-    {
-        var checks = resources.Primitives.Where(static p => p.IsCheck).ToList();
-        List<ServiceCheck> marked = [.. from check in checks
-                                        from address in NamesIn(check.Meta(Mark))
-                                            .SelectMany(id => AddressesIn(resources, id))
-                                        select new ServiceCheck(check, address, IsPresumed: false)];
-
-        // A mark that names nothing, as after a typing error, counts as missing.
-        var unmarked = checks.FindAll(c => c.Meta(Mark) != None && !marked.Exists(m => m.Check == c));
-        return [.. marked.Distinct(), .. UnmarkedChecks.Presume(cib, resources, unmarked)
-            .Where(presumed => !marked.Exists(m => m.Address == presumed.Address))];
-    }
+    public static List<ServiceCheck> Marked(CibResources resources) =>
+    [
+        .. from check in resources.Primitives
+           where check.IsCheck
+           from address in NamesIn(check.Meta(Mark)).SelectMany(id => AddressesIn(resources, id)).Distinct()
+           select new ServiceCheck(check, address, IsPresumed: false),
+    ];
 
     /// <summary>The ids in a check's mark.</summary>
     public static IEnumerable<string> NamesIn(string? mark) =>
@@ -53,7 +47,7 @@ public static class ServiceChecks
     }
 
     /// <summary>A stopped check keeps its last result, which says nothing about the service any more.</summary>
-    internal static IEnumerable<NodeLack> Lacks(XElement cib)
+    internal static IEnumerable<NodeLack> Lacks(XElement cib, bool withPresumed)
     {
         var failures = Failures(cib).ToList();
         if (failures.Count == 0)
@@ -61,9 +55,11 @@ public static class ServiceChecks
             return [];
         }
 
-        return from service in Of(cib, new CibResources(cib))
+        var resources = new CibResources(cib);
+        return from service in Marked(resources).Concat(withPresumed ? UnmarkedChecks.Undecided(cib, resources) : [])
                where !service.Check.IsDisabled
                join failure in failures on service.Check.Id equals failure.Check
+               where !service.IsPresumed || UnmarkedChecks.WatchesService(service, resources)
                select new NodeLack(failure.Node, service.Address.Id, NodeLack.Service,
                    $"the check {failure.Check} fails on {failure.Node}", Passing(cib, failure.Check))
                {

@@ -9,46 +9,73 @@ namespace Buoy.Cib;
 /// </summary>
 public static partial class UnmarkedChecks
 {
-    private static readonly string[] ShellWords =
-        ["if", "then", "elif", "else", "fi", "!", "{", "}", "exec", "sh", "bash", "-c"];
-
-    private static readonly string[] OtherCommands =
-    [
-        "test", "[", "[[", "ls", "cat", "stat", "grep", "ping", "ping6", "fping", "arping", "ip", "true", "false",
-        "exit", "echo", "logger", "set",
-    ];
-
-    /// <summary>
-    /// Whether a shell text only looks at files, links or other hosts, as that for a maintenance file does. One unknown
-    /// command is enough to say no.
-    /// </summary>
-    public static bool AsksNoService(string script) => !SignOfService().IsMatch(script)
-        && Separator().Split(Noise().Replace(script, " ")).Select(ProgramOf)
-            .All(static program => program is null || OtherCommands.Contains(program));
-
     /// <summary>The floating IP is not taken over early, which is how a conversion treats a service with data.
     /// </summary>
     public static bool MayHaveData(CibPrimitive address) =>
         address.Value("early_takeover")?.ToLowerInvariant() is "false" or "no" or "off" or "0" or "n";
 
     /// <summary>
-    /// The checks that may ask for a database's primary. Their failure is no lack, but clients must not stay on such a
-    /// node. The mark does not count, because a conversion gives them <see cref="ServiceChecks.None"/>.
+    /// The checks after whose failure clients must not stay on a node, because it may have a sick service or a demoted
+    /// primary. A conversion gives a primary's check <see cref="ServiceChecks.None"/>, so there no mark counts.
     /// </summary>
-    public static IEnumerable<ServiceCheck> OfPrimaries(XElement cib, CibResources resources) =>
-        from check in resources.Primitives
-        where check.IsCheck && (MayAskService(check) || AsksForRole(check))
-        from address in PenalisedBy(cib, resources, check)
-        where MayHaveData(address)
-        select new ServiceCheck(check, address, IsPresumed: true);
-
-    internal static IEnumerable<ServiceCheck> Presume(XElement cib, CibResources resources, List<CibPrimitive> checks)
+    public static IEnumerable<ServiceCheck> AgainstDrain(XElement cib, CibResources resources)
     {
-        var ties = new Lazy<ResourceTies>(() => new ResourceTies(cib));
-        return (from check in checks
-                where MayAskService(check)
+        var ofPrimaries = from check in resources.Primitives
+                          where check.IsCheck && (MayAskService(check) || AsksForRole(check))
+                          from address in PenalisedBy(cib, resources, check)
+                          where MayHaveData(address)
+                          select new ServiceCheck(check, address, IsPresumed: true);
+        return Candidates(cib, resources)
+            .Where(static c => !ScriptSigns.IsMaintenanceFile(c.Check.Value("script") ?? "")).Concat(ofPrimaries);
+    }
+
+    /// <summary>The checks of which only the operator can say for certain whether they watch the service.</summary>
+    public static IEnumerable<ServiceCheck> Undecided(XElement cib, CibResources resources) =>
+        Candidates(cib, resources).Where(static c => MayAskService(c.Check));
+
+    /// <summary>
+    /// Whether an undecided check shows that it watches a service that runs on every node. It changes exit statuses
+    /// and alerts, so in doubt the answer is no. This reads <see cref="ScriptFiles"/>.
+    /// </summary>
+    internal static bool WatchesService(ServiceCheck candidate, CibResources resources)
+    {
+        var check = candidate.Check;
+        string text = check.Value("script") is { } script ? TextOf(script) : $"pidof {check.Value("process")}";
+        bool isForPrimary = ScriptSigns.AsksForPrimary(text) || (MayHaveData(candidate.Address) && AsksForRole(check));
+        bool asksService = ScriptSigns.AsksService(text) && !ScriptSigns.AsksNoService(ScriptFiles.Body(text));
+        return asksService && !isForPrimary && !IsStoppedOnStandby(text, resources);
+    }
+
+    private static bool IsStoppedOnStandby(string check, CibResources resources) => resources.Primitives
+        .Select(static p => p.Value("on_passive")).OfType<string>()
+        .SelectMany(static command => ScriptSigns.StopsOnStandby(TextOf(command)))
+        .Any(stop => KnownServices.WithoutData(check) is not { } service
+            || stop.Contains(service, StringComparison.OrdinalIgnoreCase));
+
+    private static string TextOf(string command)
+    {
+        try
+        {
+            return ScriptFiles.Text(command, directory: "");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // Not every user of the status may read root's scripts.
+            return command;
+        }
+    }
+
+    /// <summary>
+    /// The unmarked checks of floating IPs that have neither a marked one nor the built-in balancer. A mark that names
+    /// nothing, as after a typing error, counts as missing.
+    /// </summary>
+    private static IEnumerable<ServiceCheck> Candidates(XElement cib, CibResources resources)
+    {
+        var (marked, ties) = (ServiceChecks.Marked(resources), new Lazy<ResourceTies>(() => new ResourceTies(cib)));
+        return (from check in resources.Primitives
+                where check.IsCheck && check.Meta(ServiceChecks.Mark) != ServiceChecks.None
                 from address in PenalisedBy(cib, resources, check)
-                where !HasBalancer(address) && !(MayHaveData(address) && AsksForRole(check))
+                where !marked.Exists(m => m.Check == check || m.Address == address) && !HasBalancer(address)
                 select new ServiceCheck(check, address, IsPresumed: true)).Distinct();
 
         bool HasBalancer(CibPrimitive address) =>
@@ -62,7 +89,7 @@ public static partial class UnmarkedChecks
         select address;
 
     private static bool MayAskService(CibPrimitive check) =>
-        check.Value("script") is not { } script || !AsksNoService(script);
+        check.Value("script") is not { } script || !ScriptSigns.AsksNoService(script);
 
     /// <summary>A check for a database's primary fails on a healthy standby.</summary>
     private static bool AsksForRole(CibPrimitive check) => Role().IsMatch($"{check.Id} {check.Value("script")}");
@@ -83,20 +110,6 @@ public static partial class UnmarkedChecks
             ("eq" or "gte", "1") or ("ne" or "gt", "0") => false,
             _ => null,
         };
-
-    private static string? ProgramOf(string command) => Path.GetFileName(command
-        .Split([' ', '\t', '\r'], StringSplitOptions.RemoveEmptyEntries)
-        .FirstOrDefault(static word => !word.Contains('=') && !ShellWords.Contains(Path.GetFileName(word))));
-
-    [GeneratedRegex(@"\.(pid|sock|socket)\b|/proc/|/dev/(tcp|udp)/")]
-    private static partial Regex SignOfService();
-
-    /// <summary>Redirections between descriptors, and quoting. A quote after "=" belongs to an assignment.</summary>
-    [GeneratedRegex(@"\d?>&\d|&>|\w+=(""[^""$`]*""|'[^']*')|[\\'""]")]
-    private static partial Regex Noise();
-
-    [GeneratedRegex(@"[;&|\n`(]")]
-    private static partial Regex Separator();
 
     [GeneratedRegex("(?<![a-z])(primary|master|leader|recovery|read.?only)(?![a-z])", RegexOptions.IgnoreCase)]
     private static partial Regex Role();

@@ -92,7 +92,7 @@ internal sealed class TrafficHost(
         _addresses.GetValueOrDefault(resource) ?? (_addresses[resource] = new AddressTraffic(IsImpaired));
 
     private bool IsImpaired(uint id) =>
-        NodeLack.All(controller.Cib).Any(l => l.Node == NameOf(id) && !l.IsMinor && l.Kind != NodeLack.Clients);
+        NodeLack.Certain(controller.Cib).Any(l => l.Node == NameOf(id) && !l.IsMinor && l.Kind != NodeLack.Clients);
 
     private void Look()
     {
@@ -118,7 +118,7 @@ internal sealed class TrafficHost(
     {
         var own = node.Hosts.Where(static h => h.Machine?.Role == AddressRole.Active).ToList();
         var reports = Measure(own);
-        var lacks = new Lazy<List<NodeLack>>(() => [.. NodeLack.All(controller.Cib)]);
+        var lacks = new Lazy<List<NodeLack>>(() => [.. NodeLack.Certain(controller.Cib)]);
         foreach (var (resource, traffic) in _addresses)
         {
             if (!reports.TryGetValue(resource, out var report))

@@ -236,7 +236,7 @@ public sealed class ClusterOverview
     private IEnumerable<Finding> UncheckedAddresses()
     {
         var cib = Facts.Cib.Root;
-        var watched = ServiceChecks.Of(cib, new CibResources(cib)).FindAll(static c => !c.IsPresumed)
+        var watched = ServiceChecks.Marked(new CibResources(cib))
             .ConvertAll(static c => c.Address.Id);
         if (watched.Count == 0)
         {

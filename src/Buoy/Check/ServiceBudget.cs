@@ -91,7 +91,7 @@ internal sealed class ServiceBudget(CheckedFiles f)
     }
 
     private static bool IsPreference(CibPrimitive check) => check.Meta(ServiceChecks.Mark) is { } mark
-        ? mark == ServiceChecks.None : check.Value("script") is { } script && UnmarkedChecks.AsksNoService(script);
+        ? mark == ServiceChecks.None : check.Value("script") is { } script && ScriptSigns.AsksNoService(script);
 
     private static bool IsCloned(CibPrimitive p) =>
         p.Element.Ancestors().Any(static a => a.Name.LocalName is "clone" or "master");

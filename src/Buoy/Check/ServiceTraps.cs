@@ -6,8 +6,8 @@ namespace Buoy.Check;
 internal static class ServiceTraps
 {
     public static IEnumerable<Trap> Of(CheckedFiles f) => f.Cib is null ? [] :
-        from service in ServiceChecks.Of(f.Cib.Root, f.Resources!)
-        where service.IsPresumed && !UnmarkedChecks.MayHaveData(service.Address)
+        from service in UnmarkedChecks.Undecided(f.Cib.Root, f.Resources!)
+        where !UnmarkedChecks.MayHaveData(service.Address)
         group service.Address.Id by service.Check.Id into addresses
         let set = $"crm resource meta {addresses.Key} set {ServiceChecks.Mark}"
         select new Trap(addresses.Key,

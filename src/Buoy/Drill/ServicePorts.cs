@@ -1,6 +1,5 @@
 using System.Net;
 using Buoy.Cib;
-using Buoy.Migrate;
 using Buoy.Network;
 using Buoy.Setup;
 

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Buoy.Cib;
 
 namespace Buoy.Migrate;
 
@@ -192,7 +193,7 @@ internal sealed class KeepalivedResources
     /// <summary>How it is known that the service behind these checks has no data; null: it is not.</summary>
     private string? WhyNoData(List<string> subjects)
     {
-        string text = string.Join('\n', subjects.Select(s => KeepalivedScripts.Text(s, _directory)));
+        string text = string.Join('\n', subjects.Select(s => ScriptFiles.Text(s, _directory)));
         bool hasChecks = _file.All().Any(static s => s.Name is "track_script" or "track_process");
 
         // A second instance is often another service's.

@@ -1,11 +1,11 @@
 using System.Text.RegularExpressions;
+using Buoy.Cib;
 
 namespace Buoy.Migrate;
 
 /// <summary>Reads the scripts of a keepalived.conf, and names those that cannot work without keepalived.</summary>
 internal static partial class KeepalivedScripts
 {
-    private const int LongestScript = 1 << 20;
     private const string QuotedText = @"\\.|'[^']*'|""[^""]*""";
 
     /// <summary>The command for /bin/sh. keepalived 2 uses no shell, unless the command begins with "&lt;".</summary>
@@ -43,7 +43,7 @@ internal static partial class KeepalivedScripts
     public static void Inspect(KeepalivedStatement statement, string directory)
     {
         string program = statement.Value.Trim().Split(' ')[0];
-        if (program.StartsWith('/') && Locate(program, directory) is null)
+        if (program.StartsWith('/') && ScriptFiles.Locate(program, directory) is null)
         {
             statement.Remark = $"{program} is not on this machine, so it was not read. It must be on every node, "
                 + "and must not stop or query keepalived";
@@ -55,7 +55,7 @@ internal static partial class KeepalivedScripts
             statement.Refuse($"{program} is not executable. keepalived ignores it, but here it fails");
         }
 
-        var lines = Lines(statement.Value, "its command", directory, []).ToList();
+        var lines = ScriptFiles.Lines(statement.Value, "its command", directory, []).ToList();
         if (lines.Find(static l => UsesKeepalived().IsMatch(Messages().Replace(l.Text, ""))).Place is { } place)
         {
             statement.Refuse($"{place} stops or queries keepalived, which will not run. To fail over, let a check "
@@ -68,41 +68,6 @@ internal static partial class KeepalivedScripts
         }
     }
 
-    /// <summary>A command with the scripts that it names, without their comment lines.</summary>
-    public static string Text(string command, string directory) =>
-        string.Join('\n', Lines(command, "", directory, []).Select(static l => l.Text));
-
-    /// <summary>A line, and the lines of the scripts that it names.</summary>
-    private static IEnumerable<(string Text, string? Place)> Lines(
-        string line, string place, string directory, HashSet<string> seen) => line.TrimStart().StartsWith('#') ? [] :
-    [
-        (line, place),
-        .. from path in Paths().Matches(line).Select(m => Locate(m.Value, directory)).OfType<string>()
-           where seen.Add(path)
-           from inner in Script(path, line.TrimStart().StartsWith(path, StringComparison.Ordinal)).Index()
-           from found in Lines(inner.Item, $"{path}:{inner.Index + 1}", directory, seen)
-           select found,
-    ];
-
-    private static string? Locate(string path, string directory) =>
-        Array.Find([path, Path.Join(directory, Path.GetFileName(path))], File.Exists);
-
-    /// <summary>Empty for a compiled program, for data, and for the system's own scripts.</summary>
-    private static string[] Script(string path, bool isProgram)
-    {
-        var file = File.ResolveLinkTarget(path, returnFinalTarget: true) as FileInfo ?? new FileInfo(path);
-        bool isNamedSo = Path.GetExtension(path) is ".sh" or ".py";
-        if (file is not { Exists: true, Length: > 0 and < LongestScript }
-            || !(isProgram || isNamedSo || file.UnixFileMode.HasFlag(UnixFileMode.UserExecute))
-            || (!isProgram && !isNamedSo && Path.GetDirectoryName(path) is "/bin" or "/usr/bin" or "/usr/sbin"))
-        {
-            return [];
-        }
-
-        string text = File.ReadAllText(path);
-        return text.Contains('\0') ? [] : text.Split('\n');
-    }
-
     [GeneratedRegex(QuotedText)]
     private static partial Regex Quoted();
 
@@ -111,9 +76,6 @@ internal static partial class KeepalivedScripts
 
     [GeneratedRegex(@"[|;<>$`]|&&|\s&|^\s*(\[\[|exit\b|!|\()")]
     private static partial Regex ShellSyntax();
-
-    [GeneratedRegex(@"(?<![\w.$}:/])(/[\w.@+-]+){2,}")]
-    private static partial Regex Paths();
 
     [GeneratedRegex(@"\b(echo|logger|printf|log)\s(?:(?!\$\()[^;&|`])*|\s#.*")]
     private static partial Regex Messages();

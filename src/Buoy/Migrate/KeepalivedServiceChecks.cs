@@ -30,8 +30,8 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
     public void Add(
         string unit, List<TrackedCheck> tracked, bool hasNoData, bool hasBalancer, IEnumerable<string> onBackup)
     {
-        var others = tracked.FindAll(c => c.Script is { } script && UnmarkedChecks.AsksNoService(Body(script)));
-        _preferences.AddRange(others.Where(static c => !UnmarkedChecks.AsksNoService(c.Script!))
+        var others = tracked.FindAll(c => c.Script is not null && ScriptSigns.AsksNoService(ScriptFiles.Body(TextOf(c))));
+        _preferences.AddRange(others.Where(static c => !ScriptSigns.AsksNoService(c.Script!))
             .Select(static c => c.Id));
 
         // Such a check fails on a healthy standby. With a mark, no move by hand could go there.
@@ -40,8 +40,8 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
         _preferences.AddRange(onlyOnActive.Select(static c => c.Id));
         _onlyOnActive.AddRange(onlyOnActive.Select(c => (c.Id, unit)).Distinct());
 
-        // So does one for a database's primary, also beside a proxy. The status cannot read a script's file.
-        var ofPrimary = tracked.FindAll(c => c.Weight != 0 && AsksForPrimary().IsMatch(TextOf(c)));
+        // So does one for a database's primary, also beside a proxy.
+        var ofPrimary = tracked.FindAll(c => c.Weight != 0 && ScriptSigns.AsksForPrimary(TextOf(c)));
         _preferences.AddRange(ofPrimary.Select(static c => c.Id));
         if (!hasNoData)
         {
@@ -64,12 +64,10 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
     }
 
     private string TextOf(TrackedCheck check) =>
-        check.Process ?? KeepalivedScripts.Text(check.Script ?? "", directory);
+        check.Process ?? ScriptFiles.Text(check.Script ?? "", directory);
 
-    /// <summary>One script often serves all states, so its cases for the other states do not count.</summary>
-    private IEnumerable<string> StoppedServices(string command) =>
-        CaseOfAnotherState().Replace(KeepalivedScripts.Text(command, directory), "").Split('\n', ';', '&', '|')
-            .Where(static line => Stops().IsMatch(line)).Select(KnownServices.WithoutData).OfType<string>();
+    private IEnumerable<string> StoppedServices(string command) => ScriptSigns
+        .StopsOnStandby(ScriptFiles.Text(command, directory)).Select(KnownServices.WithoutData).OfType<string>();
 
     private bool NamesService(TrackedCheck check)
     {
@@ -77,20 +75,6 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
         return KnownServices.WithoutData($"{text}; {check.Id}") is not null || AsksThisNode().IsMatch(text);
     }
 
-    /// <summary>The lines of the script that a command runs, or else the command.</summary>
-    private string Body(string command) =>
-        KeepalivedScripts.Text(command, directory).Split('\n', 2) is [_, var lines] ? lines : command;
-
     [GeneratedRegex(@"(\b(curl|wget|nc|ncat|dig|nslookup|host)\s|/dev/tcp/).*(localhost|127\.0\.0\.1|::1\b)")]
     private static partial Regex AsksThisNode();
-
-    /// <summary>The usual questions to Patroni, PostgreSQL and Redis.</summary>
-    [GeneratedRegex(@":\d+/(primary|master|leader|read-write)\b|pg_is_in_recovery|role:master")]
-    private static partial Regex AsksForPrimary();
-
-    [GeneratedRegex(@"(?ims)^\s*[""']?(master|fault|stop)[""']?\s*\).*?;;")]
-    private static partial Regex CaseOfAnotherState();
-
-    [GeneratedRegex(@"^(?!\s*(echo|logger|printf)\s).*(\s(stop|quit)(\s|$)|\b(pkill|killall) +(-(9|KILL|TERM) +)?\w)")]
-    private static partial Regex Stops();
 }

@@ -83,13 +83,24 @@ public sealed class ServiceCheckTests
     [InlineData("none", "pgrep nginx", "01", false)]
     [InlineData("", "pgrep nginx", "01", true)]
     [InlineData("", "/usr/bin/test ! -e /run/maintenance", "01", false)]
+    [InlineData("", "[[ -f /etc/nginx/down ]] && exit 1 || exit 0", "01", false)]
+    [InlineData("", "/bin/bash -c 'if [ -f /run/down ]; then exit 1; fi'", "01", false)]
+    [InlineData("", "! grep -Eqs '^[[:space:]]*[-+]?0*[1-9]' /run/offline", "01", false)]
+    [InlineData("", "grep -q ok /run/health", "01", true)]
+    [InlineData("", "test -e /run/healthy", "01", true)]
+    [InlineData("", "[ ! -e /run/healthy ] && exit 1 || exit 0", "01", true)]
+    [InlineData("", "test ! -e /run/down && grep -q ok /run/health", "01", true)]
+    [InlineData("", "ping -c 1 192.0.2.1", "01", true)]
+    [InlineData("", "/opt/unknown", "01", true)]
+    [InlineData("none", "ping -c 1 192.0.2.1", "01", false)]
     public void Move_EndsConnections_OnlyToLeaveASickService(string mark, string script, string results, bool ends) =>
         Assert.Equal(ends,
             FittestNode.LeavesSickService(Cib("", new Check("alive", Fault, results, mark, script)), "vip", "a", "b"));
 
     [Theory]
     [InlineData(Fault, "killall -0 haproxy", true)]
-    [InlineData(Plus, "/etc/keepalived/check.sh", true)]
+    [InlineData(Plus, "/nowhere/check_nginx.sh", true)]
+    [InlineData(Plus, "/nowhere/nginx/check.sh", false)]
     [InlineData(Minus, "test -e /run/nginx.pid", true)]
     [InlineData(Minus, "redis-cli ping", true)]
     [InlineData(Minus, "test ! -e /run/down && curl -s localhost", true)]
@@ -100,9 +111,36 @@ public sealed class ServiceCheckTests
     [InlineData(Minus, "! grep -Eqs '^[[:space:]]*[-+]?0*[1-9]' /run/offline", false)]
     [InlineData(Minus, "grep -qx 1 /sys/class/net/eth1/carrier", false)]
     [InlineData(Minus, "ping -c 1 192.0.2.1 >/dev/null 2>&1", false)]
-    public void UnmarkedCheck_IsPresumedToWatchTheService_UnlessItCannot(string rules, string script, bool isLack) =>
+    public void UnmarkedCheck_IsPresumedToWatchTheService_IfItShowsThat(string rules, string script, bool isLack) =>
         Assert.Equal(isLack ? [("b", "vip", true)] : [], NodeLack.All(Cib("", new Check("c", rules, "10", "", script)))
             .Select(static l => (l.Node, l.Resource, l.IsPresumed)));
+
+    [Theory]
+    [InlineData("curl -fs http://localhost/", "true", true)]
+    [InlineData("[ $(ps -C shop --no-header | wc -l) != 0 ]", "true", true)]
+    [InlineData("mysqladmin ping", "true", true)]
+    [InlineData("# for nginx\ntest ! -e /run/nginx-off", "true", false)]
+    [InlineData("mountpoint -q /fast", "true", false)]
+    [InlineData("psql -tc 'select pg_is_in_recovery()' | grep -q f", "true", false)]
+    [InlineData("pidof nginx", "systemctl stop nginx", false)]
+    [InlineData("pidof shop", "systemctl stop shop", false)]
+    [InlineData("pidof nginx", "systemctl stop cron", true)]
+    public void UnmarkedCheck_InAFile_IsJudgedByItsLines(string lines, string onPassive, bool isLack)
+    {
+        string path = Path.Join(Path.GetTempPath(), $"{Guid.NewGuid():N}.sh");
+        File.WriteAllText(path, $"#!/bin/sh\n{lines}\n");
+        try
+        {
+            var cib = Cib("", new Check("c", Plus, "10", "", path));
+            cib.Descendants("primitive").ElementAt(1).Add(Pair("instance_attributes", "on_passive", onPassive));
+            Assert.Equal(isLack, NodeLack.All(cib).Any());
+            Assert.Empty(NodeLack.Certain(cib));
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+    }
 
     [Fact]
     public void UnmarkedCheck_BesideAMarkedOne_IsAPreference() =>

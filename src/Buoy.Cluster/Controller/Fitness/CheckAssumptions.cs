@@ -29,8 +29,8 @@ internal static class CheckAssumptions
     /// <summary>The floating IPs that run on a node where a marked check of their service has failed.</summary>
     public static List<CheckedResource> WithoutService(XElement cib, CibResources resources) =>
     [
-        .. from lack in NodeLack.All(cib)
-           where lack is { Check: not null, IsPresumed: false }
+        .. from lack in NodeLack.Certain(cib)
+           where lack.Check is not null
                && resources.Find(lack.Resource) is { IsSharedFloatingIp: false }
                && !resources.Primitives.Any(p => HandlesFault(p, lack.Check))
            from node in EarlyPolicy.HoldersOf(cib, lack.Resource)

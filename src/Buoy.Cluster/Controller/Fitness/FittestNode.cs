@@ -22,7 +22,7 @@ internal static class FittestNode
     public static IEnumerable<(string Address, XElement Node, int Score)> Scores(
         XElement cib, Func<string, uint?> serverOf)
     {
-        var lacks = NodeLack.All(cib).Where(static l => !l.IsPresumed).ToList();
+        var lacks = NodeLack.Certain(cib).ToList();
         var states = cib.Elements("status").Elements("node_state").ToDictionary(static s => s, NodeLack.AttributesOf);
         if (lacks.Count == 0 && !states.Values.Any(static a => a.Keys.Any(NodeLack.IsChecked)))
         {
@@ -82,7 +82,7 @@ internal static class FittestNode
         }
 
         var (resources, together) = (new CibResources(cib), new ResourceTies(cib, onOneNode: true).Of(address));
-        bool isSick = ServiceChecks.Of(cib, resources).Concat(UnmarkedChecks.OfPrimaries(cib, resources))
+        bool isSick = ServiceChecks.Marked(resources).Concat(UnmarkedChecks.AgainstDrain(cib, resources))
             .Any(s => !s.Check.IsDisabled && onlyHere.Contains(s.Check.Id) && together.Contains(s.Address.Id));
         return isSick && !new ResourceTies(cib).Of(address).Any(id => resources.Find(id) is { IsBalancer: true });
     }

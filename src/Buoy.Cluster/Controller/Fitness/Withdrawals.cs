@@ -46,7 +46,7 @@ internal static class Withdrawals
 
         // What concerns the whole node, such as a full disk, keeps no client from being served.
         string[] concerned = balancer.Length > 0 ? [address.Id, balancer] : [address.Id];
-        var lacks = NodeLack.All(cib).Where(l => !l.IsPresumed && concerned.Contains(l.Resource.Split(':')[0]))
+        var lacks = NodeLack.Certain(cib).Where(l => concerned.Contains(l.Resource.Split(':')[0]))
             .ToLookup(static l => l.Node);
         return
         [

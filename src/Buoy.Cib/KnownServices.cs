@@ -1,16 +1,19 @@
 using System.Text.RegularExpressions;
 
-namespace Buoy.Migrate;
+namespace Buoy.Cib;
 
 /// <summary>
 /// Tells from the names of programs whether a service has no data, so that two nodes may serve it for a moment. What is
 /// not known counts as having data.
 /// </summary>
-internal static partial class KnownServices
+public static partial class KnownServices
 {
     /// <summary>The proxy, web server or DNS server that a text names; null: none, or also a data store.</summary>
     public static string? WithoutData(string text) =>
         Stateless().Match(text) is { Success: true } found && !Stores().IsMatch(text) ? found.Value : null;
+
+    /// <summary>Whether a text names a service, with data or without.</summary>
+    public static bool IsNamedIn(string text) => Stateless().IsMatch(text) || Stores().IsMatch(text);
 
     [GeneratedRegex("(?<![a-z])(haproxy|nginx|openresty|apache2|httpd|lighttpd|caddy|traefik|envoy|varnishd?|squid"
         + "|named(?! +[a-z$])|bind9|unbound|dnsmasq|dnsdist|coredns|kresd|pdns|pihole|apiserver)(?![a-z])",
