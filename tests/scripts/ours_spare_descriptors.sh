@@ -8,17 +8,17 @@ finish
 
 # An external check gets the limit that maxconn asks for, as from HAProxy.
 rm -f sock
-printf '#!/bin/sh\necho $$ >pid; exec sleep 60\n' >probe; chmod +x probe
+printf '#!/bin/sh\necho $$ >probing; exec /bin/sleep 60\n' >probe; chmod +x probe
 serve '  maxconn 1000\n  external-check\n  insecure-fork-wanted' <<X
 backend b
   option external-check
   external-check command $PWD/probe
   server s 127.0.0.1:8003 check inter 60s
 X
-thousands() { awk '/open files/ { print int($4 / 1000) }' "/proc/$(cat pid)/limits"; }
-lowered() { [ -s pid ] && [ "$(thousands)" != 5 ]; }
+thousands() { awk '/open files/ { print int($4 / 1000) }' "/proc/$(cat probing)/limits"; }
+lowered() { [ -s probing ] && [ "$(thousands)" != 5 ]; }
 until_true lowered; echo "check: $(thousands) thousand"
-kill "$(cat pid)"; finish
+kill "$(cat probing)"; finish
 
 # Idle connections of HTTP/2 go too.
 rm -f sock

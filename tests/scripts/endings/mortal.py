@@ -14,8 +14,10 @@ import struct
 import subprocess
 import time
 
-SO_ATTACH_FILTER, BPF_RET = 26, 6
-DROP_ALL = ctypes.create_string_buffer(struct.pack("HBBI", BPF_RET, 0, 0, 0))
+SO_ATTACH_FILTER, LOAD_BYTE, JUMP_IF_SET, RETURN, TCP_FLAGS, PUSH = 26, 0x30, 0x45, 6, 13, 8
+# Acknowledgements pass. Without them the response times out, and the congestion window then holds the FIN back.
+STEPS = [(LOAD_BYTE, 0, 0, TCP_FLAGS), (JUMP_IF_SET, 0, 1, PUSH), (RETURN, 0, 0, 0), (RETURN, 0, 0, 0xFFFF)]
+DROP_DATA = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in STEPS))
 
 
 class Handler(socketserver.StreamRequestHandler):
@@ -34,7 +36,7 @@ class Handler(socketserver.StreamRequestHandler):
         if path in ("/die", "/reset"):
             time.sleep(0.3)
         if path == "/last":
-            program = struct.pack("HP", 1, ctypes.addressof(DROP_ALL))
+            program = struct.pack("HP", len(STEPS), ctypes.addressof(DROP_DATA))
             self.request.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, program)
         if path == "/reset":
             self.request.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
