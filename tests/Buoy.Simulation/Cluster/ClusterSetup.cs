@@ -50,6 +50,8 @@ internal sealed record ClusterSetup
     /// <summary>The kind of the order from address to balancer. A mandatory one stops both together.</summary>
     public string Order { get; init; } = "Mandatory";
 
+    public string Interleave { get; init; } = "true";
+
     /// <summary>A drawn scenario has <see cref="ImpairingFaults"/>.</summary>
     public bool IsImpaired { get; init; }
 
@@ -114,7 +116,7 @@ internal sealed record ClusterSetup
     private string EndOfClone => IsShared ? "</clone>" : "";
 
     private string CloneOf(string id) => !IsShared ? "" : $"<clone id='{id}'><meta_attributes id='{id}-m'>"
-        + $"<nvpair name='interleave' value='true' id='{id}-i'/></meta_attributes>";
+        + $"<nvpair name='interleave' value='{Interleave}' id='{id}-i'/></meta_attributes>";
 
     private string WitnessOptions => !HasWitness ? ""
         : "<nvpair name=\"quorum-witness\" value=\"witness\" id=\"witness\"/>"

@@ -108,6 +108,14 @@ public sealed class WithdrawalTests
         AssertHops(world, world.Machines, 2 * LeavesMs);
     });
 
+    [Fact]
+    public void Node_WhoseReturnWouldRestartAllBalancers_KeepsItsRoute() =>
+        Play(Three with { Order = "Mandatory", Interleave = "false" }, static world =>
+        {
+            world.Machines[0].Impairment = Impairment.Servers;
+            AssertHops(world, world.Machines, 2 * LeavesMs);
+        });
+
     private static void AssertHops(ClusterWorld world, IEnumerable<Machine> hops, int forMs)
     {
         for (long end = world.Now + forMs; world.Now < end; world.Run(50))

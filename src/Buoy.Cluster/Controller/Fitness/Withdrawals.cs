@@ -34,12 +34,38 @@ internal static class Withdrawals
     private static bool WaitsFor(Candidate node, Candidate active) =>
         (node.IsRecovering && !node.ServesMoreThan(active)) || (node.IsChecked && active.ServesMoreThan(node));
 
+    /// <summary>
+    /// After a mandatory order, a clone without interleave restarts on all nodes when one node's address returns.
+    /// </summary>
+    private static bool RestartsOtherNodes(XElement cib, CibResources resources, CibPrimitive address)
+    {
+        var constraints = cib.Elements("configuration").Elements("constraints");
+        string? byDefault = cib.Elements("configuration").Elements("rsc_defaults").Descendants("nvpair")
+            .FirstOrDefault(static pair => (string?)pair.Attribute("name") == "interleave")?.Attribute("value")?.Value;
+        var later = from order in constraints.Elements("rsc_order")
+                    where (string?)(order.Attribute("kind") ?? order.Attribute("score"))
+                        is not ("Optional" or "Serialize" or "0")
+                    from id in order.Attributes("first").Concat(order.Attributes("then"))
+                        .Concat(order.Descendants("resource_ref").Attributes("id"))
+                        .SkipWhile(id => !address.IsWithin(id.Value)).Skip(1)
+                    from resource in resources.Primitives
+                    where resource.IsWithin(id.Value)
+                    select resource;
+        return later.Any(resource =>
+            (resource.Meta("interleave") ?? byDefault)?.ToLowerInvariant() is not ("true" or "yes" or "on" or "1"));
+    }
+
     /// <summary>Empty: the configuration lets no lack move this address.</summary>
     private static List<Candidate> Candidates(XElement cib, CibResources resources, CibPrimitive address)
     {
         bool isWanted = EarlyPolicy.IsOn(address, FittestNode.Parameter) && EarlyPolicy.IsWanted(address);
         var tied = new ResourceTies(cib).Of(address.Id);
         if (!isWanted || EarlyPolicy.Refusal(cib, resources, tied, out string balancer) is not null)
+        {
+            return [];
+        }
+
+        if (RestartsOtherNodes(cib, resources, address))
         {
             return [];
         }
