@@ -27,8 +27,8 @@ public static partial class ScriptFiles
     ];
 
     /// <param name="directory">Where a copy from another machine may lie. Empty: nowhere.</param>
-    public static string? Locate(string path, string directory) =>
-        Array.Find<string>(directory == "" ? [path] : [path, Path.Join(directory, Path.GetFileName(path))], File.Exists);
+    public static string? Locate(string path, string directory) => Array.Find<string>(
+        directory == "" ? [path] : [path, Path.Join(directory, Path.GetFileName(path))], File.Exists);
 
     /// <summary>Empty for a compiled program, for data, and for the system's own scripts.</summary>
     private static string[] Script(string path, bool isProgram)

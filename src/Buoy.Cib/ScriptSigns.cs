@@ -26,6 +26,10 @@ public static partial class ScriptSigns
     public static bool AsksService(string script) => SignOfService().IsMatch(script) || Probe().IsMatch(script)
         || KnownServices.IsNamedIn(Directories().Replace(script, " "));
 
+    /// <summary>What a script only prints says nothing about what it asks. A message in a pipe may be a query.
+    /// </summary>
+    public static string WithoutMessages(string script) => Message().Replace(script, "echo ");
+
     public static bool AsksForPrimary(string script) => PrimaryQuery().IsMatch(script);
 
     /// <summary>
@@ -57,8 +61,12 @@ public static partial class ScriptSigns
     private static partial Regex Separator();
 
     [GeneratedRegex(@"(?<![\w.-])(pgrep|pidof|p?kill|killall|ps|systemctl|service|docker|podman|ss|netstat|lsof|curl"
-        + @"|wget|nc|ncat|netcat|socat|nmap|dig|nslookup)\s|/init\.d/|localhost|127\.0\.0\.1")]
+        + @"|wget|nc|ncat|netcat|socat|nmap|dig|nslookup|fuser|supervisorctl|check_(tcp|http|procs)|\w+[_-]cli)\s"
+        + @"|/init\.d/|localhost|127\.0\.0\.1")]
     private static partial Regex Probe();
+
+    [GeneratedRegex(@"(?m)\b(echo|logger|printf|log) (?>""[^""\n]*""|'[^'\n]*'|[^;&|>\n])*(?=[;&>]|\|\||$)")]
+    private static partial Regex Message();
 
     [GeneratedRegex(@"/[\w./-]*/")]
     private static partial Regex Directories();
@@ -69,13 +77,14 @@ public static partial class ScriptSigns
         + @"([\s;&|]|then|else|fi|true|false|exit +\d+|2?> */dev/null)*$")]
     private static partial Regex FileTest();
 
-    /// <summary>The usual questions to Patroni, PostgreSQL and Redis.</summary>
-    [GeneratedRegex(@":\d+/(primary|master|leader|read-write)\b|pg_is_in_recovery|role:master")]
+    /// <summary>The usual questions to Patroni, Vault, PostgreSQL and Redis.</summary>
+    [GeneratedRegex(@":\d+/(primary|master|leader|read-write)\b|pg_is_in_recovery|role:master|/v1/sys/health(?!\?)")]
     private static partial Regex PrimaryQuery();
 
     [GeneratedRegex(@"(?ims)^\s*[""']?(master|fault|stop)[""']?\s*\).*?;;")]
     private static partial Regex CaseOfAnotherState();
 
-    [GeneratedRegex(@"^(?!\s*(echo|logger|printf)\s).*(\s(stop|quit)(\s|$)|\b(pkill|killall) +(-(9|KILL|TERM) +)?\w)")]
+    [GeneratedRegex(@"^(?!\s*(echo|logger|printf)\s).*(\s(stop|quit)(?! +(slave|replica))(\s|$)|compose\s(.*\s)?down\b"
+        + @"|\b(p?kill|killall) +(-(9|KILL|TERM) +)?[\w$`])")]
     private static partial Regex Stops();
 }

@@ -59,7 +59,7 @@ public static class ServiceChecks
         return from service in Marked(resources).Concat(withPresumed ? UnmarkedChecks.Undecided(cib, resources) : [])
                where !service.Check.IsDisabled
                join failure in failures on service.Check.Id equals failure.Check
-               where !service.IsPresumed || UnmarkedChecks.WatchesService(service, resources)
+               where !service.IsPresumed || UnmarkedChecks.WatchesService(cib, resources, service, failure.Node)
                select new NodeLack(failure.Node, service.Address.Id, NodeLack.Service,
                    $"the check {failure.Check} fails on {failure.Node}", Passing(cib, failure.Check))
                {

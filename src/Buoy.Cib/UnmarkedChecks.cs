@@ -34,25 +34,34 @@ public static partial class UnmarkedChecks
         Candidates(cib, resources).Where(static c => MayAskService(c.Check));
 
     /// <summary>
-    /// Whether an undecided check shows that it watches a service that runs on every node. It changes exit statuses
+    /// Whether an undecided check shows that it watches a service that should run on a node. That changes exit statuses
     /// and alerts, so in doubt the answer is no. This reads <see cref="ScriptFiles"/>.
     /// </summary>
-    internal static bool WatchesService(ServiceCheck candidate, CibResources resources)
+    internal static bool WatchesService(XElement cib, CibResources resources, ServiceCheck candidate, string node)
     {
-        var check = candidate.Check;
-        string text = check.Value("script") is { } script ? TextOf(script) : $"pidof {check.Value("process")}";
-        bool isForPrimary = ScriptSigns.AsksForPrimary(text) || (MayHaveData(candidate.Address) && AsksForRole(check));
+        var (check, address, _) = candidate;
+        string command = check.Value("script") ?? $"pidof {check.Value("process")}";
+        string text = ScriptSigns.WithoutMessages(TextOf(command) ?? $"{command} {check.Id}");
         bool asksService = ScriptSigns.AsksService(text) && !ScriptSigns.AsksNoService(ScriptFiles.Body(text));
-        return asksService && !isForPrimary && !IsStoppedOnStandby(text, resources);
+        bool isForPrimary = ScriptSigns.AsksForPrimary(text)
+            || (MayHaveData(address) && Role().IsMatch($"{check.Id} {text}"));
+        bool isActive = cib.Elements("status").Elements("node_state")
+            .Any(state => (string?)state.Attribute("uname") == node && LrmHistory.RanLast(state, address.Id));
+        return asksService && !isForPrimary && (isActive || !MayBeStoppedOnStandby(text, resources));
     }
 
-    private static bool IsStoppedOnStandby(string check, CibResources resources) => resources.Primitives
-        .Select(static p => p.Value("on_passive")).OfType<string>()
-        .SelectMany(static command => ScriptSigns.StopsOnStandby(TextOf(command)))
-        .Any(stop => KnownServices.WithoutData(check) is not { } service
-            || stop.Contains(service, StringComparison.OrdinalIgnoreCase));
+    private static bool MayBeStoppedOnStandby(string check, CibResources resources)
+    {
+        string? service = KnownServices.WithoutData(check);
+        return resources.Primitives.Select(static p => p.Value("on_passive")).OfType<string>()
+            .Any(command => TextOf(command) is not { } text || ScriptSigns.StopsOnStandby(text).Any(MayConcernIt));
 
-    private static string TextOf(string command)
+        bool MayConcernIt(string stop) => service is null
+            || Array.Exists([service, "$", "compose"], word => stop.Contains(word, StringComparison.OrdinalIgnoreCase));
+    }
+
+    /// <summary>Null: it is unreadable, as root's own scripts are for the metrics' user.</summary>
+    private static string? TextOf(string command)
     {
         try
         {
@@ -60,8 +69,7 @@ public static partial class UnmarkedChecks
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Not every user of the status may read root's scripts.
-            return command;
+            return null;
         }
     }
 

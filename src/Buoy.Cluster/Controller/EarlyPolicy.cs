@@ -120,7 +120,7 @@ public static class EarlyPolicy
     /// <summary>The states of the members that run it.</summary>
     public static IEnumerable<XElement> HoldersOf(XElement cib, string address) => cib.Elements("status")
         .Elements("node_state")
-        .Where(n => (string?)n.Attribute("in_ccm") is not "false" && StatusWriter.RanLast(n, address));
+        .Where(n => (string?)n.Attribute("in_ccm") is not "false" && LrmHistory.RanLast(n, address));
 
     /// <summary>All addresses that could ask for it.</summary>
     public static IEnumerable<string> Addresses(XElement cib) =>
@@ -221,7 +221,7 @@ public static class EarlyPolicy
     }
 
     private static bool Runs(XElement cib, string node, string resource) =>
-        StatusWriter.FindNodeByName(cib.Element("status")!, node) is { } state && StatusWriter.RanLast(state, resource);
+        StatusWriter.FindNodeByName(cib.Element("status")!, node) is { } state && LrmHistory.RanLast(state, resource);
 
     internal static bool IsSpecial(XElement clone) => clone.Elements("meta_attributes").Elements("nvpair")
         .Any(static p => (string?)p.Attribute("name") is "promotable" or "globally-unique"

@@ -303,13 +303,6 @@ internal static class StatusWriter
         node.Element("lrm")?.Element("lrm_resources")?.Elements("lrm_resource")
             .FirstOrDefault(x => (string?)x.Attribute("id") == resource);
 
-    /// <summary>After its last single operation, as far as the history tells, the resource runs there.</summary>
-    public static bool RanLast(XElement node, string resource) =>
-        FindResource(node, resource)?.Elements("lrm_rsc_op")
-            .FirstOrDefault(o => (string?)o.Attribute("id") == $"{resource}_last_0") is { } last
-        && (string?)last.Attribute("operation") is "start" or "monitor" or "promote" or "migrate_from"
-        && (string?)last.Attribute("rc-code") is "0" or "8" or "190" or "191";
-
     /// <summary>Its last single operation promoted it there, or found it promoted.</summary>
     public static bool IsPromoted(XElement node, string resource) => Operation(node, resource, "last_0") is { } last
         && ((string?)last.Attribute("operation"), (string?)last.Attribute("rc-code"))

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Membership;
 using Buoy.Membership.Witness;
 using Buoy.Network.Floating;
@@ -50,7 +51,7 @@ internal sealed class WitnessStanding : IAddressQuorum
 
     bool IAddressQuorum.RunsElsewhere(string resource) => (Client.Applies || _majority.Applies) && States.Any(n =>
         (string?)n.Attribute("in_ccm") is not "false" && (string?)n.Attribute("id") != $"{_controller.NodeId}"
-        && StatusWriter.RanLast(n, resource));
+        && LrmHistory.RanLast(n, resource));
 
     /// <summary>Carries out what the core wants done.</summary>
     public required Action<WitnessEffect> Carry { get; init; }

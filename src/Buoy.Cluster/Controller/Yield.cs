@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller;
@@ -18,7 +19,7 @@ internal static class Yield
         ControllerOptions options, int transition)
     {
         var stops = new List<InFlight>();
-        foreach (var (id, order) in lastOrders.Where(o => StatusWriter.RanLast(own, o.Key))
+        foreach (var (id, order) in lastOrders.Where(o => LrmHistory.RanLast(own, o.Key))
             .OrderBy(static o => o.Key, StringComparer.Ordinal))
         {
             var stop = order with
@@ -48,7 +49,7 @@ internal static class Yield
         {
             var awake = all.Where(a => GivesWay(s, a.Said)).ToList();
             var stops = s.Yields!.Where(y => y.Action.Resource is { } r && !MayRunTwice(cib, r.Id)
-                && !(areCurrent && FollowsEpochs(r.Type)) && awake.Any(a => StatusWriter.RanLast(a.State, r.Id)
+                && !(areCurrent && FollowsEpochs(r.Type)) && awake.Any(a => LrmHistory.RanLast(a.State, r.Id)
                 || inFlight.Any(f => f.Node == a.Name && f.Action.Task == "start" && !failed.Contains(f.TransitionKey)
                     && f.Action.Resource?.Id == r.Id))).ToList();
             if (stops.Count > 0)

@@ -30,7 +30,8 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
     public void Add(
         string unit, List<TrackedCheck> tracked, bool hasNoData, bool hasBalancer, IEnumerable<string> onBackup)
     {
-        var others = tracked.FindAll(c => c.Script is not null && ScriptSigns.AsksNoService(ScriptFiles.Body(TextOf(c))));
+        var others = tracked.FindAll(c => c.Script is not null
+            && ScriptSigns.AsksNoService(ScriptFiles.Body(TextOf(c))));
         _preferences.AddRange(others.Where(static c => !ScriptSigns.AsksNoService(c.Script!))
             .Select(static c => c.Id));
 

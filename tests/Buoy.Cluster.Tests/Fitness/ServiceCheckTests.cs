@@ -125,6 +125,18 @@ public sealed class ServiceCheckTests
     [InlineData("pidof nginx", "systemctl stop nginx", false)]
     [InlineData("pidof shop", "systemctl stop shop", false)]
     [InlineData("pidof nginx", "systemctl stop cron", true)]
+    [InlineData("pidof nginx", "systemctl stop $S", false)]
+    [InlineData("pidof nginx", "kill $(cat /run/nginx.pid)", false)]
+    [InlineData("pidof nginx", "kill -HUP $(cat /run/nginx.pid)", true)]
+    [InlineData("pidof nginx", "docker compose down", false)]
+    [InlineData("mysqladmin ping || echo 'the master is down'", "mysql -e ' stop slave '", true)]
+    [InlineData("mysql -Nse 'select @@read_only' | grep -q 0", "true", false)]
+    [InlineData("echo 'select @@read_only;' | mysql | grep -q 0", "true", false)]
+    [InlineData("redis-cli role | grep -q master", "true", false)]
+    [InlineData("curl -f http://127.0.0.1:8200/v1/sys/health", "true", false)]
+    [InlineData("fuser 80/tcp", "true", true)]
+    [InlineData("echo >/dev/tcp/127.0.0.1/80", "true", true)]
+    [InlineData("if [ -f /run/down ]; then echo \"$(date) nginx rests\" >>log; exit 1; fi", "true", false)]
     public void UnmarkedCheck_InAFile_IsJudgedByItsLines(string lines, string onPassive, bool isLack)
     {
         string path = Path.Join(Path.GetTempPath(), $"{Guid.NewGuid():N}.sh");
@@ -133,6 +145,7 @@ public sealed class ServiceCheckTests
         {
             var cib = Cib("", new Check("c", Plus, "10", "", path));
             cib.Descendants("primitive").ElementAt(1).Add(Pair("instance_attributes", "on_passive", onPassive));
+            cib.Descendants("primitive").First().Add(Pair("instance_attributes", "early_takeover", "false"));
             Assert.Equal(isLack, NodeLack.All(cib).Any());
             Assert.Empty(NodeLack.Certain(cib));
         }
@@ -140,6 +153,14 @@ public sealed class ServiceCheckTests
         {
             File.Delete(path);
         }
+    }
+
+    [Fact]
+    public void Service_ThatIsStoppedOnTheStandby_IsStillNeededOnTheActiveNode()
+    {
+        var cib = Cib("", new Check("c", Plus, "00", ""));
+        cib.Descendants("primitive").ElementAt(1).Add(Pair("instance_attributes", "on_passive", "nginx -s stop"));
+        Assert.Equal(["a"], NodeLack.All(cib).Select(static l => l.Node));
     }
 
     [Fact]

@@ -22,7 +22,7 @@ internal sealed class AddressChanges(ControllerDesk desk)
         {
             if (before.GetValueOrDefault(id, place) != place
                 && StatusWriter.FindNodeByName(desk.Cib.Status, desk.NodeName) is { } own
-                && !StatusWriter.RanLast(own, id) && !StatusWriter.CannotStop(own, id))
+                && !LrmHistory.RanLast(own, id) && !StatusWriter.CannotStop(own, id))
             {
                 desk.Send(new CleanupMessage(0, 0, id, desk.NodeName));
             }

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Cluster.Controller.Transitions;
 
@@ -78,7 +79,7 @@ internal sealed class ResultRecorder(
     {
         string id = r.Resource.Id;
         if (r.Task == "stop" && !failed && StatusWriter.IsKnownSinceFailure(node, id)
-            && desk.Cib.Status.Elements("node_state").Where(n => StatusWriter.RanLast(n, id)).SequenceEqual([node]))
+            && desk.Cib.Status.Elements("node_state").Where(n => LrmHistory.RanLast(n, id)).SequenceEqual([node]))
         {
             _released[id] = desk.Now.Ms;
         }
