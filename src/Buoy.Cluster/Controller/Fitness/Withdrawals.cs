@@ -36,8 +36,9 @@ internal static class Withdrawals
 
     /// <summary>
     /// After a mandatory order, a clone without interleave restarts on all nodes when one node's address returns.
+    /// Orders form chains, so each one among the tied resources counts.
     /// </summary>
-    private static bool RestartsOtherNodes(XElement cib, CibResources resources, CibPrimitive address)
+    private static bool RestartsOtherNodes(XElement cib, List<CibPrimitive> tied)
     {
         var constraints = cib.Elements("configuration").Elements("constraints");
         string? byDefault = cib.Elements("configuration").Elements("rsc_defaults").Descendants("nvpair")
@@ -46,13 +47,12 @@ internal static class Withdrawals
                     where (string?)(order.Attribute("kind") ?? order.Attribute("score"))
                         is not ("Optional" or "Serialize" or "0")
                     from id in order.Attributes("first").Concat(order.Attributes("then"))
-                        .Concat(order.Descendants("resource_ref").Attributes("id"))
-                        .SkipWhile(id => !address.IsWithin(id.Value)).Skip(1)
-                    from resource in resources.Primitives
+                        .Concat(order.Descendants("resource_ref").Attributes("id")).Skip(1)
+                    from resource in tied
                     where resource.IsWithin(id.Value)
                     select resource;
-        return later.Any(resource =>
-            (resource.Meta("interleave") ?? byDefault)?.ToLowerInvariant() is not ("true" or "yes" or "on" or "1"));
+        return later.Any(resource => (resource.Meta("interleave") ?? byDefault)?.ToLowerInvariant()
+            is not ("true" or "yes" or "on" or "y" or "1"));
     }
 
     /// <summary>Empty: the configuration lets no lack move this address.</summary>
@@ -65,7 +65,7 @@ internal static class Withdrawals
             return [];
         }
 
-        if (RestartsOtherNodes(cib, resources, address))
+        if (RestartsOtherNodes(cib, [.. resources.Primitives.Where(p => p != address && tied.Contains(p.Id))]))
         {
             return [];
         }
