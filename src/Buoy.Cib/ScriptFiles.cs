@@ -8,7 +8,7 @@ public static partial class ScriptFiles
     private const int LongestScript = 1 << 20;
 
     /// <summary>A command with the scripts that it names, without their comment lines.</summary>
-    public static string Text(string command, string directory) =>
+    public static string Text(string command, string? directory) =>
         string.Join('\n', Lines(command, "", directory, []).Select(static l => l.Text));
 
     /// <summary>The scripts' lines in a <see cref="Text"/>, or else its command.</summary>
@@ -16,7 +16,7 @@ public static partial class ScriptFiles
 
     /// <summary>A line, and the lines of the scripts that it names.</summary>
     public static IEnumerable<(string Text, string? Place)> Lines(
-        string line, string place, string directory, HashSet<string> seen) => line.TrimStart().StartsWith('#') ? [] :
+        string line, string place, string? directory, HashSet<string> seen) => line.TrimStart().StartsWith('#') ? [] :
     [
         (line, place),
         .. from path in Paths().Matches(line).Select(m => Locate(m.Value, directory)).OfType<string>()
@@ -26,9 +26,9 @@ public static partial class ScriptFiles
            select found,
     ];
 
-    /// <param name="directory">Where a copy from another machine may lie. Empty: nowhere.</param>
-    public static string? Locate(string path, string directory) => Array.Find<string>(
-        directory == "" ? [path] : [path, Path.Join(directory, Path.GetFileName(path))], File.Exists);
+    /// <param name="directory">Where a copy from another machine may lie. Null: nowhere.</param>
+    public static string? Locate(string path, string? directory) => Array.Find<string>(
+        directory is null ? [path] : [path, Path.Join(directory, Path.GetFileName(path))], File.Exists);
 
     /// <summary>Empty for a compiled program, for data, and for the system's own scripts.</summary>
     private static string[] Script(string path, bool isProgram)

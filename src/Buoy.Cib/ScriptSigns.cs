@@ -24,7 +24,7 @@ public static partial class ScriptSigns
 
     /// <summary>Whether it names a known service, or asks for a process, a unit, a port or a response.</summary>
     public static bool AsksService(string script) => SignOfService().IsMatch(script) || Probe().IsMatch(script)
-        || KnownServices.IsNamedIn(Directories().Replace(script, " "));
+        || KnownServices.IsNamedIn(DirectoriesAndLogs().Replace(script, " "));
 
     /// <summary>What a script only prints says nothing about what it asks. A message in a pipe may be a query.
     /// </summary>
@@ -65,11 +65,12 @@ public static partial class ScriptSigns
         + @"|/init\.d/|localhost|127\.0\.0\.1")]
     private static partial Regex Probe();
 
-    [GeneratedRegex(@"(?m)\b(echo|logger|printf|log) (?>""[^""\n]*""|'[^'\n]*'|[^;&|>\n])*(?=[;&>]|\|\||$)")]
+    [GeneratedRegex(@"(?m)(?<![\w.-])(echo|logger|printf|(?<!/)log) (?>""[^""\n]*""|'[^'\n]*'|[^;&|>\n])*"
+        + @"(?=[;&>]|\|(\|| *(tee|logger|mail)\b)|$)")]
     private static partial Regex Message();
 
-    [GeneratedRegex(@"/[\w./-]*/")]
-    private static partial Regex Directories();
+    [GeneratedRegex(@"/[\w./-]*(\.log\b|/)")]
+    private static partial Regex DirectoriesAndLogs();
 
     /// <summary>One test of a file. Each capture of "not" inverts its result.</summary>
     [GeneratedRegex(@"^(\S*sh +-c +)?(if +)?(?<not>! +)?(\S*/)?((test|\[\[?) +(?<not>! +)?-[efs]|ls|grep -Eqs +\S+)"
@@ -78,7 +79,8 @@ public static partial class ScriptSigns
     private static partial Regex FileTest();
 
     /// <summary>The usual questions to Patroni, Vault, PostgreSQL and Redis.</summary>
-    [GeneratedRegex(@":\d+/(primary|master|leader|read-write)\b|pg_is_in_recovery|role:master|/v1/sys/health(?!\?)")]
+    [GeneratedRegex(@":(\d+|\$\{?\w+}?)/(primary|master|leader|read-write)\b|pg_is_in_recovery|role:master"
+        + @"|/v1/sys/health(?!\S*[?&]standbyok)")]
     private static partial Regex PrimaryQuery();
 
     [GeneratedRegex(@"(?ims)^\s*[""']?(master|fault|stop)[""']?\s*\).*?;;")]

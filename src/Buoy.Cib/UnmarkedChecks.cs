@@ -65,7 +65,7 @@ public static partial class UnmarkedChecks
     {
         try
         {
-            return ScriptFiles.Text(command, directory: "");
+            return ScriptFiles.Text(command, directory: null);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -119,6 +119,6 @@ public static partial class UnmarkedChecks
             _ => null,
         };
 
-    [GeneratedRegex("(?<![a-z])(primary|master|leader|recovery|read.?only)(?![a-z])", RegexOptions.IgnoreCase)]
+    [GeneratedRegex("(?<![a-z])(is)?(primary|master|leader|recovery|read.?only)(?![a-z])", RegexOptions.IgnoreCase)]
     private static partial Regex Role();
 }

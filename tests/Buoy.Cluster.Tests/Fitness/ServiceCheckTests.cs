@@ -137,6 +137,11 @@ public sealed class ServiceCheckTests
     [InlineData("fuser 80/tcp", "true", true)]
     [InlineData("echo >/dev/tcp/127.0.0.1/80", "true", true)]
     [InlineData("if [ -f /run/down ]; then echo \"$(date) nginx rests\" >>log; exit 1; fi", "true", false)]
+    [InlineData("curl -f -o /run/c.log http://127.0.0.1:$PORT/read-write", "true", false)]
+    [InlineData("echo nginx rests | tee -a log; date >>/run/nginx-check.log; test ! -e /run/down", "true", false)]
+    [InlineData("mongo --eval 'db.isMaster()' | grep -q true", "true", false)]
+    [InlineData("curl -f 127.0.0.1:8200/v1/sys/health?perfstandbyok=true", "true", false)]
+    [InlineData("curl -f 127.0.0.1:8200/v1/sys/health?standbyok=true", "true", true)]
     public void UnmarkedCheck_InAFile_IsJudgedByItsLines(string lines, string onPassive, bool isLack)
     {
         string path = Path.Join(Path.GetTempPath(), $"{Guid.NewGuid():N}.sh");
@@ -161,6 +166,16 @@ public sealed class ServiceCheckTests
         var cib = Cib("", new Check("c", Plus, "00", ""));
         cib.Descendants("primitive").ElementAt(1).Add(Pair("instance_attributes", "on_passive", "nginx -s stop"));
         Assert.Equal(["a"], NodeLack.All(cib).Select(static l => l.Node));
+    }
+
+    /// <summary>The directory of a bare "keepalived.conf" is empty. The status has none.</summary>
+    [Fact]
+    public void CopyOfAScript_InTheWorkingDirectory_CountsOnlyForAConversion()
+    {
+        using var copy = File.Create($"{Guid.NewGuid():N}.sh", 1, FileOptions.DeleteOnClose);
+        string name = Path.GetFileName(copy.Name);
+        Assert.Equal(name, ScriptFiles.Locate($"/nowhere/{name}", ""));
+        Assert.Null(ScriptFiles.Locate($"/nowhere/{name}", null));
     }
 
     [Fact]
