@@ -9,14 +9,18 @@ listen w
   bind 127.0.0.1:8002 ssl crt site.pem
   log stdout format raw local0
   log-format "%HU %ST"
+  http-request return if { path /own }
   server s 127.0.0.1:9000 pool-purge-delay 1h
 X
 steps=({1.1,2}\ {'keep die POST','keep reset PATCH','last close POST','keep die PUT'} '2 stall close POST')
 for step in "${steps[@]}"; do
   read -r version first second method <<<"$step"
   each=(-sk -m 30 "--http$version" -o /dev/null) name=${step// /-}
-  [ "$first" != stall ] || each+=(--rate 30/m) # The connection is idle between the two requests.
   api shutdown sessions server w/s >/dev/null # It closes the idle connections, each of which could cost a repeat.
+  if [ "$first" = stall ]; then
+    # The server's connection must have been idle, and the client's must not be new.
+    curl "${each[@]}" https://127.0.0.1:8002/stall; sleep 1; first=own
+  fi
   curl "${each[@]}" "https://127.0.0.1:8002/$first" \
     --next "${each[@]}" -w '%{http_code}' -X "$method" -d order "https://127.0.0.1:8002/$second?$name" >"$name"
 done
