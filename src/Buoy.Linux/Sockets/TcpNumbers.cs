@@ -190,12 +190,12 @@ public struct TcpInfo
     public const byte Timestamps = 1, SelectiveAcks = 2, WindowScale = 4, Congestion = 8;
 
     [FieldOffset(0)] public byte State;
+    [FieldOffset(2)] public byte Retransmits;
     [FieldOffset(3)] public byte Probes;
     [FieldOffset(5)] public byte Options;
     [FieldOffset(6)] public byte Scales;
     [FieldOffset(16)] public uint SendMss;
     [FieldOffset(44)] public uint SinceDataSent;
-    [FieldOffset(52)] public uint SinceDataReceived;
     [FieldOffset(56)] public uint SinceAckReceived;
     [FieldOffset(60)] public uint PathMtu;
     [FieldOffset(64)] public uint ReceiveThreshold;

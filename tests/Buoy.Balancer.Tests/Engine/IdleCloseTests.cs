@@ -5,16 +5,16 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Tests.Engine;
 
-/// <summary>What real sockets tell of a close. The time is given, so no stall changes a result.</summary>
+/// <summary>What real sockets tell of a close.</summary>
 public sealed class IdleCloseTests
 {
     [Theory]
-    [InlineData("closes before the request", 5000, true)]
-    [InlineData("reads and closes", 10, true)]
-    [InlineData("reads and closes", 5000, false)]
-    [InlineData("closes without reading", 90, true)]
-    [InlineData("reads and closes before the rest", 5000, false)]
-    public void Close_OfAServer_HasCrossedTheRequestOrNot(string act, int elapsed, bool expected)
+    [InlineData("closes before the request", false, true)]
+    [InlineData("closes before the request", true, true)]
+    [InlineData("reads and closes", false, false)]
+    [InlineData("closes without reading", false, true)]
+    [InlineData("reads and closes before the rest", true, false)]
+    public void Close_OfAServer_HasCrossedTheRequestOrNot(string act, bool hasStreams, bool expected)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
@@ -31,27 +31,25 @@ public sealed class IdleCloseTests
         server.Dispose();
         Assert.True(ours.Poll(30_000_000, SelectMode.SelectRead));
         sent += act.Contains("before") ? ours.Send("more"u8) : 0;
-        Assert.Equal(expected, IdleClose.HasCrossed((int)ours.Handle, sent, elapsed, false, false));
+        Assert.Equal(expected, IdleClose.HasCrossed((int)ours.Handle, sent, false, hasStreams));
     }
 
     [Theory]
-    [InlineData(4800, 400, "reset", true)]
-    [InlineData(500, 200, "reset", true)]
-    [InlineData(1000, 9000, "reset", true)]
-    [InlineData(20, 400, "reset", false)]
-    [InlineData(4800, 400, "orderly", false)]
-    [InlineData(4800, 400, "orderly, and we sent more", false)]
-    [InlineData(4800, 400, "unanswered probes", false)]
-    [InlineData(4800, 400, "reset with streams", false)]
-    public void LateEnd_IsAnIdleClose_OnlyAsAResetAfterAPause(uint idle, uint elapsed, string end, bool expected)
+    [InlineData("reset", 0, true)]
+    [InlineData("reset within an upload", 24, true)]
+    [InlineData("reset with streams", 0, false)]
+    [InlineData("orderly", 0, false)]
+    [InlineData("orderly within an upload", 24, false)]
+    [InlineData("unanswered probes", 0, false)]
+    [InlineData("unanswered retransmissions", 24, false)]
+    public void End_AfterAnAcknowledgement_HasCrossedOnlyAsAResetOfHttp1(string end, int unacknowledged, bool expected)
     {
         var tcp = new TcpInfo
         {
-            State = end == "orderly" ? TcpInfo.CloseWait : TcpInfo.Closed,
+            State = end.StartsWith("orderly") ? TcpInfo.CloseWait : TcpInfo.Closed,
             Probes = (byte)(end.Contains("probes") ? 9 : 0),
-            SinceDataReceived = idle + elapsed,
+            Retransmits = (byte)(end.Contains("retransmissions") ? 15 : 0),
         };
-        int unacknowledged = end.Contains("more") ? 24 : 0;
-        Assert.Equal(expected, IdleClose.HasCrossed(tcp, unacknowledged, 200, elapsed, end.Contains("streams")));
+        Assert.Equal(expected, IdleClose.HasCrossed(tcp, unacknowledged, 200, end.Contains("streams")));
     }
 }

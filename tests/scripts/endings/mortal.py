@@ -1,6 +1,6 @@
 """A web server that writes each request that it runs to `seen`, and ends it as its target says.
 
-/die closes without a response, and /reset with a reset, both after some work.
+/die closes without a response, and /reset with a reset.
 /cut closes within the body. /hang never responds. /half closes within the headers.
 After /last the next request meets the close of the idle connection, and is not run: it is still on its way then.
 After /stall that close comes late, when the request has arrived and is unread.
@@ -33,8 +33,6 @@ class Handler(socketserver.StreamRequestHandler):
                 return
 
     def respond(self, path: str) -> bool:
-        if path in ("/die", "/reset"):
-            time.sleep(0.3)
         if path == "/last":
             program = struct.pack("HP", len(STEPS), ctypes.addressof(DROP_DATA))
             self.request.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, program)

@@ -246,8 +246,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
         var session = s->Has(LinkFlags.Stream) ? ((Http2Channel)_shard.Channels.StreamOf(s)).Session : null;
         long sent = session?.SentSinceIdle ?? c->BytesIn + c->AddedBytes;
         var connection = session is null ? s : session.Carrier;
-        return IdleClose.HasCrossed(s->Fd, sent, _shard.Now - c->ConnectAt, connection->Has(LinkFlags.Error),
-            hasStreams: session is not null);
+        return IdleClose.HasCrossed(s->Fd, sent, connection->Has(LinkFlags.Error), hasStreams: session is not null);
     }
 
     /// <summary>An operator, or the fall of its server, ends a stream.</summary>
