@@ -16,18 +16,9 @@ internal static class FullConn
     public static int[] Defaults(IReadOnlyList<ProxyConfig> proxies, int limit)
     {
         long[] sums = new long[proxies.Count];
-        var targets = new HashSet<int>();
         foreach (var f in proxies.Where(p => p.HasFrontend))
         {
-            targets.Clear();
-            targets.Add(f.DefaultBackend ?? f.Index);
-            targets.UnionWith(f.Rules?.Backends.Select(b => b.Backend).Where(b => b >= 0) ?? []);
-            if (f.HasBackend)
-            {
-                targets.Add(f.Index);
-            }
-
-            foreach (int target in targets)
+            foreach (int target in FrontendChains.BackendsOf(f))
             {
                 sums[target] += f.MaxConn > 0 ? f.MaxConn : limit;
             }

@@ -19,6 +19,7 @@ internal static class Traps
     public static IEnumerable<Trap> Of(CheckedFiles f) =>
     [
         .. f.Balancer is null ? [] : OfBalancer(f.Balancer).Concat(KubernetesTraps.Of(f.Balancer)),
+        .. f.Balancer is null ? [] : ChainTraps.Of(f.Balancer),
         .. f.Ring is null ? [] : OfRing(f.Ring), .. OfCluster(f), .. UnknownParameters.Of(f),
     ];
 

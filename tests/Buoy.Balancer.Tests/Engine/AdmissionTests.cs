@@ -103,6 +103,27 @@ public sealed class AdmissionTests
     }
 
     [Fact]
+    public void Frontends_AtTheGlobalLimit_TakeTurns()
+    {
+        using var h = new Harness([], global: new GlobalConfig { MaxConn = 1 });
+        var config = h.Config with { Binds = [h.Config.Binds[0], h.Config.Binds[0] with { Index = 1, Proxy = 1 }] };
+        using var counters = new Counters(1, 2, 0, 2);
+        using var servers = new ServerTable(0);
+        using var plane = new Plane(new BalancerState(config, counters, servers, 1), h.Logs, null);
+        Backlog busy = new(shard: 0, bind: 0), quiet = new(shard: 0, bind: 1);
+        plane.Admissions.Wait(busy, length: 100, most: 0, now: 0, out _);
+        plane.Admissions.Wait(quiet, length: 2, most: 0, now: 0, out _);
+        var granted = new List<(int, int)>();
+        for (plane.MaxConn = 2; plane.MaxConn <= 6; plane.MaxConn++)
+        {
+            plane.Admissions.Offer(now: 0);
+            granted.Add((busy.Granted, quiet.Granted));
+        }
+
+        Assert.Equal([(1, 1), (2, 1), (2, 2), (3, 2), (4, 2)], granted);
+    }
+
+    [Fact]
     public void Rate_AskedByAShardWhoseClockIsBehind_KeepsItsCount()
     {
         var rate = new SecondRate();

@@ -27,7 +27,7 @@ internal sealed class Backlog(int shard, int bind)
 /// </para>
 /// <para>
 /// At a limit, clients wait in the backlogs of all shards' sockets. Their arrivals are numbered here, and a place that
-/// comes free is reserved for the lowest number that can use it, whichever shard has freed it.
+/// comes free is reserved for the lowest number of the frontend whose turn it is, whichever shard has freed it.
 /// </para>
 /// </summary>
 internal sealed class Admissions(Plane plane)
@@ -41,6 +41,10 @@ internal sealed class Admissions(Plane plane)
 
     /// <summary>Binds that <see cref="Grant"/> has found full.</summary>
     private readonly HashSet<int> _full = [];
+
+    /// <summary>By frontend: what <see cref="_turns"/> was at its last turn.</summary>
+    private readonly long[] _lastTurns = new long[plane.State.Config.Proxies.Count];
+    private long _turns;
     private long _arrivals;
     private int _backlogCount;
 
@@ -167,11 +171,11 @@ internal sealed class Admissions(Plane plane)
         return Volatile.Read(ref _backlogCount) > 0;
     }
 
-    /// <summary>Reserves free places in the order of arrival. Who waits at a full bind holds up nobody else.</summary>
+    /// <summary>Reserves free places for those who wait. Who waits at a full bind holds up nobody else.</summary>
     private void Grant(long now, Backlog? awake = null)
     {
         _full.Clear();
-        while (Oldest() is { } backlog)
+        while (Next() is { } backlog)
         {
             if (Room(backlog.Bind, Reserved(backlog.Bind, except: -1), now) <= 0)
             {
@@ -180,6 +184,7 @@ internal sealed class Admissions(Plane plane)
             }
 
             backlog.Arrivals.Dequeue();
+            _lastTurns[FrontendOf(backlog)] = ++_turns;
             if (++backlog.Granted == 1 && backlog != awake)
             {
                 Wake(backlog);
@@ -189,20 +194,36 @@ internal sealed class Admissions(Plane plane)
 
     private void Wake(Backlog backlog) => plane.Mailboxes[backlog.Shard].Post(new Command(CommandKind.Admit));
 
-    private Backlog? Oldest()
+    private Backlog? Next()
     {
-        Backlog? oldest = null;
-        long lowest = long.MaxValue;
+        Backlog? next = null;
         foreach (var backlog in _backlogs)
         {
-            if (backlog.Arrivals.TryPeek(out long arrival) && arrival < lowest && !_full.Contains(backlog.Bind))
+            bool mayGetPlace = backlog.Arrivals.Count > 0 && !_full.Contains(backlog.Bind);
+            if (mayGetPlace && (next is null || IsBefore(backlog, next)))
             {
-                (oldest, lowest) = (backlog, arrival);
+                next = backlog;
             }
         }
 
-        return oldest;
+        return next;
     }
+
+    private bool IsBefore(Backlog one, Backlog other)
+    {
+        int first = FrontendOf(one), second = FrontendOf(other);
+        int order = first == second ? 0 : Urgency(first).CompareTo(Urgency(second));
+        return order == 0 ? one.Arrivals.Peek() < other.Arrivals.Peek() : order > 0;
+    }
+
+    /// <summary>
+    /// It grows with each turn of another frontend, so none starves. It grows faster for one with few clients: the
+    /// inner frontend of a chain must catch up, since the outer one's clients hold their places until it serves them.
+    /// </summary>
+    private double Urgency(int frontend) =>
+        (_turns - _lastTurns[frontend] + 1.0) / (plane.Clients.OfFrontend(frontend) + 1);
+
+    private int FrontendOf(Backlog backlog) => _config.Binds[backlog.Bind].Proxy;
 
     /// <summary>To be read before the counts: a place that moves from here to there is then never missed.</summary>
     private Promised Claimed(int bind, int except)
