@@ -16,7 +16,7 @@ internal static class HttpCheckRequest
         CheckHttpSend send, string? state, CheckSamples? samples, IReadOnlyDictionary<string, string>? cases = null)
     {
         string Name(string lower) => cases?.GetValueOrDefault(lower) ?? lower;
-        string version = send.Version ?? "HTTP/1.0";
+        string version = VersionOf(send.Version ?? "HTTP/1.0");
         string uri = send.Uri?.Evaluate(samples) is { Length: > 0 } given ? given : "/";
         var headers = send.Headers.Select(h => (h.Name, Value: h.Value.Evaluate(samples)))
             .Where(h => h.Value.Length > 0).ToList();
@@ -52,5 +52,17 @@ internal static class HttpCheckRequest
         }
 
         return ByteText.Bytes(s.Append("\r\n").Append(body).ToString());
+    }
+
+    /// <summary>
+    /// The connection decides whether HTTP/2 is spoken, and an HTTP/1 server refuses a version above its own. As in
+    /// HAProxy, a text that is no version stays as it is.
+    /// </summary>
+    private static string VersionOf(string named)
+    {
+        bool isAboveHttp10 = named.StartsWith("HTTP/", StringComparison.OrdinalIgnoreCase)
+            && named["HTTP/".Length..] is [>= '2' and <= '9'] or [>= '2' and <= '9', '.', _]
+                or ['1', '.', >= '1' and <= '9'];
+        return isAboveHttp10 ? "HTTP/1.1" : named;
     }
 }
