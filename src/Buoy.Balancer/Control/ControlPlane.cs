@@ -56,6 +56,7 @@ public sealed partial class ControlPlane : IDisposable
         State = state;
         Options = options;
         MaxConn = options.MaxConn;
+        TlsRateLimit = state.Config.Global.Tuning.TlsRate;
         var g = state.Config.Global;
         string? host = g.LogSendHostname is { } h ? (h.Length > 0 ? h : HostName.Full) : null;
         _logs = new LogSink(state.Config, new LogIdentity(g.LogTag ?? "haproxy", host, options.Pid),
@@ -240,6 +241,9 @@ public sealed partial class ControlPlane : IDisposable
     /// <inheritdoc cref="ConnectionRateLimit"/>
     internal int SessionRateLimit { get; set; }
 
+    /// <inheritdoc cref="ConnectionRateLimit"/>
+    internal int TlsRateLimit { get; set; }
+
     /// <summary>Opens what needs privileges or paths outside the chroot: log targets and stats sockets.</summary>
     /// <returns>What failed, in HAProxy's words; empty = all well.</returns>
     public IReadOnlyList<string> Prepare()
@@ -411,6 +415,7 @@ public sealed partial class ControlPlane : IDisposable
         _stopping, _logs.Dropped, _resolvers.Failed, MaxConn)
     {
         ConnectionRateLimit = ConnectionRateLimit, SessionRateLimit = SessionRateLimit, ControlSessions = _cli.Taken,
+        TlsRateLimit = TlsRateLimit,
         Peers = _peers.Connected, ReceivedLogs = _logs.Received,
     };
 

@@ -127,7 +127,7 @@ public sealed class ProxyRuntime(ProxyConfig config)
     /// <summary>Some server of it has a slowstart: its weights are published in sixteenths.</summary>
     public bool HasSlowStart { get; } = config.Servers.Any(s => s.SlowStart > 0);
 
-    /// <summary>Frontend: limit of connections.</summary>
+    /// <summary>Frontend: limit of connections. The runtime API sets 0 to make all new clients wait.</summary>
     public int MaxConn { get; set; } = config.MaxConn;
 
     /// <summary>Frontend: paused on the runtime API.</summary>

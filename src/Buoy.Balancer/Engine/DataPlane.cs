@@ -270,6 +270,13 @@ public sealed class DataPlane : IDataPlane
     }
 
     /// <inheritdoc/>
+    public void SetTlsAcceptRate(int perSecond)
+    {
+        Volatile.Write(ref _plane.TlsAcceptRate, perSecond);
+        PostAll(new Command(CommandKind.Resume));
+    }
+
+    /// <inheritdoc/>
     public void SetAcceptRate(int perSecond)
     {
         Volatile.Write(ref _plane.AcceptRate, perSecond);

@@ -144,7 +144,8 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
             && !(state.Config.Global.Kept.TryGetValue("tune.idle-pool.shared", out string? shared)
             && shared == "off");
         SessionRates = [.. state.Config.Proxies.Select(_ => new SecondRate())];
-        FrontendMaxConn = [.. state.Config.Proxies.Select(p => p.MaxConn)];
+        FrontendMaxConn = [.. state.Config.Proxies.Select(p => p.MaxConn > 0 ? p.MaxConn : int.MaxValue)];
+        TlsAcceptRate = state.Config.Global.Tuning.TlsRate;
         Logs = logs;
         Local = local;
         SetVariables(state.Config);
@@ -227,6 +228,9 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     /// <summary>Connections per second that the process may take, 0 = any number.</summary>
     public int AcceptRate;
 
+    /// <summary>Likewise for connections with TLS.</summary>
+    public int TlsAcceptRate;
+
     /// <summary>Until then (ms) no shard says again that descriptors are exhausted: they all see it at once.</summary>
     public long ExhaustedQuietUntil;
 
@@ -238,7 +242,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     /// <summary>rate-limit sessions: what frontends took in this second, by proxy.</summary>
     public SecondRate[] SessionRates { get; }
 
-    /// <summary>Limits of connections of the frontends, by proxy; 0 = none.</summary>
+    /// <summary>Limits of connections of the frontends, by proxy. At 0, all new clients wait.</summary>
     public int[] FrontendMaxConn { get; }
 
     /// <summary>Connections that <see cref="AcceptRate"/> leaves in this second of the clock (ms).</summary>

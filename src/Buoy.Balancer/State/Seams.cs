@@ -169,6 +169,11 @@ public interface IDataPlane : IDisposable
     {
     }
 
+    /// <summary>Likewise for connections with TLS.</summary>
+    void SetTlsAcceptRate(int perSecond)
+    {
+    }
+
     /// <summary>Asks all shards for their streams; the answer comes on any thread.</summary>
     void Sessions(Action<IReadOnlyList<SessionInfo>> answer) => answer([]);
 

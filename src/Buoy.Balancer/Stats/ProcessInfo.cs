@@ -28,6 +28,9 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
         /// <inheritdoc cref="ConnectionRateLimit"/>
         public int SessionRateLimit { get; init; }
 
+        /// <inheritdoc cref="ConnectionRateLimit"/>
+        public int TlsRateLimit { get; init; }
+
         /// <summary>Connections to the runtime API since the start: the original counts them as any other.</summary>
         public long ControlSessions { get; init; }
 
@@ -135,7 +138,7 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
         Number(31, "MaxSessRate", "MRP", _sessions.Max, "Highest SessRate");
         long handshakes = _handshakes.Read(Handshakes, now), agreements = _agreements.Read(Agreements, now);
         Number(32, "SslRate", "MRP", handshakes, "Clients' TLS handshakes in the last second");
-        Number(33, "SslRateLimit", "CLP", Limit("maxsslrate"), "Limit of SslRate, 0 = none");
+        Number(33, "SslRateLimit", "CLP", at.TlsRateLimit, "Limit of SslRate, 0 = none");
         Number(34, "MaxSslRate", "MMP", _handshakes.Max, "Highest SslRate");
         Number(35, "SslFrontendKeyRate", "MGP", agreements, "Those of them that agreed on new keys");
         Number(36, "SslFrontendMaxKeyRate", "MMP", _agreements.Max, "Highest SslFrontendKeyRate");

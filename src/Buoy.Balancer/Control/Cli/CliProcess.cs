@@ -101,7 +101,7 @@ internal static class CliProcess
         return CliReply.Done;
     }
 
-    /// <summary>set rate-limit connections|sessions global N: both are counted when a connection is accepted.</summary>
+    /// <summary>set rate-limit KIND global N. Connections and sessions are counted when a connection is accepted.</summary>
     public static CliReply RateLimit(CliContext c, string[] words)
     {
         if (words.Length < 4 || words[3] != "global"
@@ -130,8 +130,13 @@ internal static class CliProcess
             case "sessions":
                 p.SessionRateLimit = n;
                 break;
+            case "ssl-sessions":
+                p.TlsRateLimit = n;
+                p.DataPlane?.SetTlsAcceptRate(n);
+                return CliReply.Done;
             default:
-                return CliReply.Done; // no TLS, and compression is not limited
+                return n == 0 ? CliReply.Done
+                    : CliReply.Error("'set rate-limit http-compression' is not supported: only 0 (no limit) applies.");
         }
 
         p.LimitRates();

@@ -186,7 +186,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         }
 
         bool hasRate = _plane.AcceptRate > 0 || _config.Proxies[l->Entrance.Frontend].SessionRate > 0
-            || _config.Global.Tuning.TlsRate > 0;
+            || _plane.TlsAcceptRate > 0;
         if (waits && hasRate)
         {
             // Nobody leaving is what it waits for: the next second is.
@@ -288,7 +288,7 @@ internal sealed unsafe class Acceptor<TPoller>(
             _plane.SessionRates[bind.Proxy].Count();
         }
 
-        if (_config.Global.Tuning.TlsRate > 0 && bind.Tls is { IsOn: true })
+        if (_plane.TlsAcceptRate > 0 && bind.Tls is { IsOn: true })
         {
             _plane.TlsRate.Count();
         }

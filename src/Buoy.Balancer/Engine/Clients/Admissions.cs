@@ -281,7 +281,7 @@ internal sealed class Admissions(Plane plane)
             room = Math.Min(room, plane.SessionRates[bind.Proxy].Room(now, rate) - promised.Frontend);
         }
 
-        if (Volatile.Read(ref plane.FrontendMaxConn[bind.Proxy]) is > 0 and var frontend)
+        if (Volatile.Read(ref plane.FrontendMaxConn[bind.Proxy]) is < int.MaxValue and var frontend)
         {
             room = Math.Min(room, frontend - plane.Clients.OfFrontend(bind.Proxy) - promised.Frontend);
         }
@@ -298,7 +298,8 @@ internal sealed class Admissions(Plane plane)
     private long TlsRoom(long now)
     {
         var limits = _config.Global.Tuning;
-        long room = limits.TlsRate > 0 ? plane.TlsRate.Room(now, limits.TlsRate) : int.MaxValue;
+        int rate = Volatile.Read(ref plane.TlsAcceptRate);
+        long room = rate > 0 ? plane.TlsRate.Room(now, rate) : int.MaxValue;
         if (limits.TlsConnections == 0)
         {
             return room;
