@@ -69,6 +69,9 @@ public sealed unsafe class TlsClientContext : SafeHandle
     /// <summary>Sets SSL_OP_NO_TICKET: up to TLS 1.2, sessions are resumed only by their id.</summary>
     public void RefuseTickets() => _ = OpenSslRecords.SSL_CTX_set_options(handle, 1UL << 14);
 
+    /// <summary>Sets SSL_OP_NO_RENEGOTIATION: a server's request for another handshake is declined.</summary>
+    public void RefuseRenegotiation() => _ = OpenSslRecords.SSL_CTX_set_options(handle, 1UL << 30);
+
     /// <summary>Sets what servers are verified with.</summary>
     public void Trust(TrustStore store) => store.UseIn(handle, sendsNames: false);
 

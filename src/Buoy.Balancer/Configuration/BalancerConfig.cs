@@ -26,6 +26,9 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
     public required IReadOnlyList<ProxyConfig> Proxies { get; init; }
     public IReadOnlyList<ResolversConfig> Resolvers { get; init; } = [];
     public IReadOnlyList<UserListConfig> UserLists { get; init; } = [];
+
+    /// <summary>The healthcheck sections by name.</summary>
+    internal Dictionary<string, Health.ICheckedSection> HealthChecks { get; init; } = [];
     public IReadOnlyList<RingConfig> Rings { get; init; } = [];
 
     /// <summary>mailers sections.</summary>

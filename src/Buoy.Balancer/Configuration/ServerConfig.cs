@@ -46,6 +46,12 @@ public sealed record ServerConfig
     /// <summary><c>check-proto</c>, as <see cref="Protocol"/>.</summary>
     public string? CheckProtocol { get; init; }
 
+    /// <summary>healthcheck: the name of the section that replaces its backend's check.</summary>
+    public string? HealthCheckName { get; init; }
+
+    /// <summary>That section, once all files are read.</summary>
+    public ICheckedSection? HealthCheck { get; init; }
+
     /// <summary>Host part as written: an address or a name.</summary>
     public required string Host { get; init; }
     public required int Port { get; init; }

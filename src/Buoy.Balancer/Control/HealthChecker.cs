@@ -30,7 +30,7 @@ public sealed partial class HealthChecker : IDisposable
     private readonly Func<ServerRuntime, string> _stateHeader;
     private readonly Dictionary<ServerRuntime, Check> _checks = [];
     private readonly Dictionary<ServerRuntime, Check> _agents = [];
-    private readonly Dictionary<int, CheckScript> _scripts = [];
+    private readonly Dictionary<(int Proxy, string? Section), CheckScript> _scripts = [];
 
     /// <summary>Reports each check's end: server, how it ended, duration in ms.</summary>
     /// <param name="loop">The control loop.</param>
@@ -210,12 +210,14 @@ public sealed partial class HealthChecker : IDisposable
         }
 
         var proxy = c.Server.Backend.Config;
-        if (!_scripts.TryGetValue(proxy.Index, out var script))
+        var key = (proxy.Index, c.Server.Config.HealthCheckName);
+        if (!_scripts.TryGetValue(key, out var script))
         {
-            _scripts[proxy.Index] = script =
-                CheckScript.Of(proxy, _config.Global.BufferSize, _config.Global.Tuning.HeadLines) with
+            _scripts[key] = script =
+                CheckScript.Of(c.Server.CheckSection, _config.Global.BufferSize, _config.Global.Tuning.HeadLines) with
                 {
                     HeaderCase = proxy.AdjustsServerCase ? _config.Global.HeaderCase : null,
+                    IsRelaxed = proxy.AcceptsInvalidResponses,
                 };
         }
 
@@ -238,7 +240,7 @@ public sealed partial class HealthChecker : IDisposable
         var t = s.Backend.Config.Timeouts;
         long inter = Interval(c);
         SetDeadline(c, t.Check is null ? inter : Math.Min(t.Connect ?? inter, inter));
-        if (!c.IsAgent && s.Backend.Config.Check == CheckKind.External)
+        if (!c.IsAgent && s.CheckSection.Check == CheckKind.External)
         {
             BeginExternal(c);
             return;
@@ -349,7 +351,7 @@ public sealed partial class HealthChecker : IDisposable
         c.Sent = 0;
         c.TellSent = c.Connected = c.Ended = false;
         c.Rule = rule;
-        c.Tls = c.IsAgent ? null : s.Config.Tls.Open(rule);
+        c.Tls = c.IsAgent ? null : s.Config.Tls.Open(rule, c.Run);
         c.Exchange = null;
         var t = s.Backend.Config.Timeouts;
         if (t.Check is not null)
@@ -469,7 +471,7 @@ public sealed partial class HealthChecker : IDisposable
         string? line = c.Rule is null or { Default: true }
             ? server.CheckProtocol ?? (server.CheckPort is null || server.Protocol == "h2" ? server.Protocol : null)
             : null;
-        return !c.IsAgent && c.Server.Backend.Config.Check == CheckKind.Http
+        return !c.IsAgent && c.Server.CheckSection.Check == CheckKind.Http
             ? c.Rule?.Protocol ?? (c.Tls is { Protocol: { Length: > 0 } agreed } ? agreed : line) : null;
     }
 

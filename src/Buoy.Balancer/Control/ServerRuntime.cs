@@ -14,6 +14,9 @@ public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPA
     /// <summary>Its backend.</summary>
     public ProxyRuntime Backend => backend;
 
+    /// <summary>The section that says how it is checked.</summary>
+    public ICheckedSection CheckSection => config.HealthCheck ?? backend.Config;
+
     /// <summary>Health, operational and administrative state.</summary>
     public ServerHealth Health { get; } = new(
         config.Rise, config.Fall, config.SlowStart ?? 0, config.Check, config.Agent is not null)

@@ -39,6 +39,15 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
 
     private CheckStep? Current => _at >= 0 && _at < script.Steps.Count ? script.Steps[_at] : null;
 
+    /// <summary>The Host header without its port; null if there is none, or if a rule says how to connect.</summary>
+    public string? Host()
+    {
+        var send = script.ImplicitConnect ? script.Steps.OfType<CheckHttpSend>().FirstOrDefault() : null;
+        var header = send?.Headers.FirstOrDefault(
+            static h => h.Name.Equals("host", StringComparison.OrdinalIgnoreCase)).Value;
+        return header?.Evaluate(Samples).Split(':')[0] is { Length: > 0 } host ? host : null;
+    }
+
     /// <summary>Nothing is sent or expected on the connection that is being opened.</summary>
     public bool OnlyConnects => script.Steps.Skip(_at + 1).TakeWhile(static s => s is not CheckConnect)
         .All(static s => s is not (CheckSend or CheckHttpSend or CheckExpect));

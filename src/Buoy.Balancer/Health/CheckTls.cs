@@ -22,6 +22,15 @@ public sealed record CheckTls
     /// <summary>sni: the name that traffic asks for; null = none.</summary>
     internal SampleExpression? TrafficName { get; init; }
 
+    /// <summary>sni-auto: what stands in for a missing <see cref="TrafficName"/> in HTTP mode.</summary>
+    internal SampleExpression? AutomaticName { get; init; }
+
+    /// <summary>check-sni-auto: without check-sni, an HTTP check asks for the host of its request.</summary>
+    public bool ChecksAskForHost { get; init; }
+
+    /// <summary>renegotiate; null = as ssl-default-server-options says.</summary>
+    public bool? Renegotiates { get; init; }
+
     /// <summary>no-ssl-reuse: every connection agrees on keys of its own.</summary>
     public bool NoReuse { get; init; }
 
@@ -90,7 +99,7 @@ public sealed record CheckTls
     /// encrypted.
     /// </summary>
     /// <param name="rule">null = the server line alone says how to connect.</param>
-    public TlsClientSession? Open(CheckConnect? rule)
+    public TlsClientSession? Open(CheckConnect? rule, CheckRun? run = null)
     {
         bool line = rule is null or { Default: true };
         if (Context is null || !(rule is { Tls: true } || (line && Always)))
@@ -98,7 +107,7 @@ public sealed record CheckTls
             return null;
         }
 
-        string? name = rule?.ServerName ?? (line ? ServerName : null);
+        string? name = rule?.ServerName ?? (line ? ServerName : null) ?? (ChecksAskForHost ? run?.Host() : null);
         var protocols = rule?.Protocols ?? (line ? Protocols : null) ?? TrafficProtocols;
         return new TlsClientSession(Context, name, name ?? VerifyName, Wire(protocols));
     }

@@ -52,6 +52,11 @@ internal static class AddressParser
         {
             rest = whole[(at + 1)..];
             string prefix = whole[..at];
+            if (prefix is "stream+fd" or "stream+sockpair" or "stream+abnsz")
+            {
+                prefix = prefix["stream+".Length..];
+            }
+
             bool isOfProxy = offsets || (range && descriptors);
             switch (prefix)
             {

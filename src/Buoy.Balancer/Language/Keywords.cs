@@ -24,10 +24,10 @@ public static class Keywords
     /// <summary>Sections of the language.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Sections { get; } = Table(
         "fcgi-app udp-lb "
-        + "ring log-forward crt-store acme log-profile "
+        + "ring log-forward crt-store acme log-profile healthcheck "
         + "global defaults frontend backend listen resolvers userlist http-errors cache peers mailers program",
         "",
-        "traces healthcheck");
+        "traces");
 
     /// <summary>Keywords of the global section.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Global { get; } = Table(
@@ -168,11 +168,10 @@ public static class Keywords
         + "no-tlsv13 "
         + "curves sigalgs client-sigalgs init-state "
         + "sni ssl no-ssl ssl-reuse no-ssl-reuse ssl-max-ver ssl-min-ver verify verifyhost "
-        + "no-tls-tickets tls-tickets",
+        + "no-tls-tickets tls-tickets "
+        + "sni-auto no-sni-auto check-sni-auto no-check-sni-auto renegotiate no-renegotiate healthcheck",
         "allow-0rtt no-tfo tfo no-check-reuse-pool",
-        "no-verifyhost "
-        + "check-sni-auto no-check-sni-auto healthcheck quic-cc-algo renegotiate no-renegotiate sni-auto "
-        + "no-sni-auto tcp-md5sig",
+        "no-verifyhost quic-cc-algo tcp-md5sig",
         IgnoredKeywords.Server.Keys);
 
     /// <summary>Options of a server line that take a value; the others of <see cref="Server"/> are switches.</summary>
@@ -193,7 +192,7 @@ public static class Keywords
         + "npn "
         + "observe on-error on-marked-down on-marked-up pool-low-conn pool-max-conn pool-purge-delay port proto "
         + "proxy-v2-options rise send-proxy send-proxy-v2 send-proxy-v2-ssl send-proxy-v2-ssl-cn slowstart sni source "
-        + "socks4 ssl "
+        + "socks4 ssl healthcheck sni-auto no-sni-auto check-sni-auto no-check-sni-auto renegotiate no-renegotiate "
         + "ssl-max-ver ssl-min-ver tfo tls-tickets track usesrc verify verifyhost weight ws").Split(' '));
 
     /// <summary>Accepted options of a bind line that take a value.</summary>
@@ -209,9 +208,10 @@ public static class Keywords
 
     /// <summary>What may follow <c>stats</c> in a proxy.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Stats { get; } = Table(
-        "admin enable uri realm auth refresh scope hide-version show-node show-desc show-legends http-request",
+        "admin enable uri realm auth refresh scope hide-version show-node show-desc show-legends http-request "
+        + "show-version",
         "",
-        "show-version",
+        "",
         IgnoredKeywords.Stats.Keys);
 
     /// <summary>Algorithms of <c>balance</c>.</summary>

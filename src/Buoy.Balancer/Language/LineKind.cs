@@ -14,7 +14,7 @@ internal sealed record LineKind(string Name, string Options)
 
     private static readonly string[] TlsPrefixes = ("ssl no-ssl tls- no-tls force- ca- no-ca- crt crl- default-crt "
         + "cipher curves ecdhe verify sni strict-sni no-strict-sni alpn no-alpn sigalgs client-sigalgs prefer-client "
-        + "generate-").Split(' ');
+        + "generate- no-sni-auto renegotiate no-renegotiate").Split(' ');
 
     public static readonly LineKind
         StatsSocket = new("a stats socket", $"{Stream} accept-proxy level expose-fd severity-output"),

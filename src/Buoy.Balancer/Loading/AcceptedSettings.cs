@@ -82,7 +82,7 @@ internal static class AcceptedSettings
         }
         else if (In(Choices, k) || k == "profiling.tasks")
         {
-            bool known = a is "on" or "off" || (a == "auto" && k == "profiling.tasks");
+            bool known = a is "on" or "off" || (k, a) is ("profiling.tasks", "auto") or ("tune.idle-pool.shared", "full");
             wrong = known ? null
                 : $"'{k}' expects either 'on'{(k == "profiling.tasks" ? ", 'auto'," : "")} or 'off' but got '{a}'.";
         }
@@ -135,5 +135,6 @@ internal static class AcceptedSettings
             or "prefer-client-ciphers" or "force-sslv3" or "force-tlsv10" or "force-tlsv11" or "force-tlsv12"
             or "force-tlsv13" or "ssl-min-ver" or "ssl-max-ver" or "SSLv3" or "TLSv1.0" or "TLSv1.1" or "TLSv1.2"
             or "TLSv1.3" or "allow-0rtt" or "tls-tickets"
+        || (option is "renegotiate" or "no-renegotiate" && keyword == "ssl-default-server-options")
         || (option is "strict-sni" or "no-strict-sni" && keyword == "ssl-default-bind-options");
 }

@@ -26,6 +26,7 @@ internal sealed class ConfigurationFinisher(
         var binds = new TlsParsers.BindTlsFinisher(context, global);
         foreach (var proxy in proxies)
         {
+            HealthCheckParser.Finish(context, proxy);
             Check(proxy);
             CheckFinisher.Check(context, proxy, global);
             tls.Finish(proxy);
@@ -91,7 +92,7 @@ internal sealed class ConfigurationFinisher(
                 .Select(r => r with { Family = global.DnsFamily })],
             UserLists = [.. userLists.Select(u => u.Build())],
             Certificates = context.Certificates, Tickets = context.Tickets, Patterns = context.Patterns,
-            Variables = context.Rules.Variables,
+            Variables = context.Rules.Variables, HealthChecks = context.HealthChecks,
         };
     }
 
@@ -289,7 +290,6 @@ internal sealed class ConfigurationFinisher(
                 + $"for 'bind {bind.Text}' at [{bind.Place}].");
         }
 
-        string[] checks = proxy.Settings.Check == CheckKind.Http ? ["h1", "h2", "fcgi"] : ["none"];
         foreach (var server in proxy.Servers)
         {
             if (server.Protocol is { } given && !usable.Contains(given))
@@ -299,7 +299,8 @@ internal sealed class ConfigurationFinisher(
                     + $"server '{server.Name}' at [{server.Place}].");
             }
 
-            if (server.Check && server.CheckProtocol is { } check && !checks.Contains(check))
+            bool checksWithHttp = (server.HealthCheck ?? proxy.Settings).Check == CheckKind.Http;
+            if (server.Check && server.CheckProtocol is { } check && checksWithHttp == (check == "none"))
             {
                 context.Add(Severity.Alert,
                     $"config : config: proxy '{proxy.Name}': server '{server.Name}' uses an incompatible "

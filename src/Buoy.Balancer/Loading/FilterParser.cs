@@ -93,11 +93,19 @@ internal static class FilterParser
                 context.Alert(
                     $"parsing [{context.Place}] : missing argument for 'filter' in {proxy.TypeName} '{proxy.Name}'.");
                 return;
-            case "compression" when settings.Filters.Exists(f => f.Kind == kind):
+            case "compression" or "comp-req" or "comp-res" when settings.Filters.Exists(f => f.Kind == kind):
                 context.Alert($"'filter' : '{proxy.Name}: Proxy supports only one compression filter\n'");
                 return;
             case "compression":
                 name = "";
+                break;
+            case "comp-req":
+                name = "";
+                settings.Compression = (settings.Compression ?? new()) with { CompressesRequests = true };
+                break;
+            case "comp-res":
+                name = "";
+                settings.Compression = (settings.Compression ?? new()) with { CompressesResponses = true };
                 break;
             case "cache" when name.Length == 0:
                 context.Alert("'filter' : 'cache : expects a <name> argument'");
@@ -119,7 +127,7 @@ internal static class FilterParser
                 }
 
                 break;
-            case "opentracing" or "comp-req" or "comp-res":
+            case "opentracing":
                 context.NotSupported($"filter {kind}");
                 return;
             default:
@@ -177,6 +185,7 @@ internal static class FilterParser
             }
 
             CheckOrder(p, used);
+            KeepFilteredDirections(settings);
         }
 
         void Alert(ProxyBuilder p, string text) => context.Add(Severity.Alert,
@@ -185,9 +194,10 @@ internal static class FilterParser
         void CheckOrder(ProxyBuilder p, List<CacheReference> used)
         {
             var filters = p.Settings.Filters;
-            bool others = filters.Exists(f => f.Kind is not ("cache" or "compression"));
-            int compression = filters.FindIndex(f => f.Kind == "compression");
-            if (others && compression < 0 && p.Settings.Compression is not null)
+            bool others = filters.Exists(f => f.Kind is not ("cache" or "compression" or "comp-req" or "comp-res"));
+            int compression = filters.FindIndex(f => f.Kind is "compression" or "comp-res");
+            bool isDeclared = compression >= 0 || filters.Exists(f => f.Kind == "comp-req");
+            if (others && !isDeclared && p.Settings.Compression is not null)
             {
                 Alert(p, "require an explicit filter declaration to use HTTP compression");
             }
@@ -205,6 +215,18 @@ internal static class FilterParser
                 Alert(p, "unable to enable the compression filter before any cache filter.");
                 Alert(p, $"unable to enable the compression filter before the cache '{filters[cache].Name}'.");
             }
+        }
+    }
+
+    /// <summary>With the filter for only one direction, the other one is not compressed.</summary>
+    private static void KeepFilteredDirections(ProxySettings settings)
+    {
+        bool ofRequests = settings.Filters.Exists(static f => f.Kind is "compression" or "comp-req");
+        bool ofResponses = settings.Filters.Exists(static f => f.Kind is "compression" or "comp-res");
+        if (ofRequests != ofResponses && settings.Compression is { } config)
+        {
+            settings.Compression = ofRequests
+                ? config with { CompressesResponses = false } : config with { CompressesRequests = false };
         }
     }
 

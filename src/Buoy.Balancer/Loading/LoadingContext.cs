@@ -37,6 +37,9 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
     /// <summary>Keys for them that several balancers share.</summary>
     public TicketFiles TicketFiles { get; } = new();
 
+    /// <summary>The healthcheck sections by name.</summary>
+    public Dictionary<string, Health.ICheckedSection> HealthChecks { get; } = [];
+
     public ServiceLines Lines => field ??= new(this);
 
     public QuicBinds Quic => field ??= new(this);

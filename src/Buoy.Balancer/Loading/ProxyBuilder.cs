@@ -7,7 +7,7 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>What a defaults section can set and the sections after it start from.</summary>
-internal sealed class ProxySettings
+internal sealed class ProxySettings : ICheckedSection
 {
     public ProxyMode Mode { get; set; } = ProxyMode.Tcp;
     public bool Disabled { get; set; }

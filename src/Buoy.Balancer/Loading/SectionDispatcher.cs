@@ -103,6 +103,9 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
             case "crt-store" when context.AtMost(1):
                 _line = new TlsParsers.CertificateStoreParser(context, name).Parse;
                 break;
+            case "healthcheck":
+                _line = new CheckParsers.HealthCheckParser(context).Begin(name);
+                break;
             case "log-profile":
                 _line = new LogProfileParser(context, name).Parse;
                 break;

@@ -88,8 +88,8 @@ internal static class StatsParser
                 }
 
                 break;
-            case "hide-version":
-                s = s with { HideVersion = true };
+            case "hide-version" or "show-version":
+                s = s with { HideVersion = context[1] == "hide-version" };
                 break;
             case "show-node":
                 if (a.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('-' or '_' or '.')))

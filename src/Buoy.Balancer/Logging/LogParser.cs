@@ -124,7 +124,7 @@ internal static class LogParser
             return $"tcp@{Bracketed(tcp)}:{(tcp.Port == 0 ? 514 : tcp.Port)}";
         }
 
-        if (text.StartsWith("fd@", StringComparison.Ordinal) && int.TryParse(text.AsSpan(3), out int open))
+        if (text.Split('@') is ["fd" or "stream+fd" or "dgram+fd", var number] && int.TryParse(number, out int open))
         {
             return $"fd@{open}"; // a pipe or file, not only a socket
         }

@@ -156,7 +156,19 @@ internal sealed class StreamRules : IDisposable
 
     public int? TunnelTimeout { get; set; }
 
+    public int? ConnectTimeout { get; set; }
+
+    public int? QueueTimeout { get; set; }
+
+    public int? TarpitTimeout { get; set; }
+
     public int? ClientTimeout { get; set; }
+
+    /// <summary>By how much filters have shortened the body.</summary>
+    public long RequestBytesSaved { get; set; }
+
+    /// <inheritdoc cref="RequestBytesSaved"/>
+    public long ResponseBytesSaved { get; set; }
 
     /// <summary>set-retries, and whose rule it was.</summary>
     public (int Section, int Count)? Retries { get; set; }
@@ -205,7 +217,7 @@ internal sealed class StreamRules : IDisposable
         Counters.CountBytes(fromClient, toClient, now);
         Counters.Release(now);
         RequestCounted = false;
-        ClientTimeout = null;
+        ClientTimeout = ConnectTimeout = QueueTimeout = TarpitTimeout = null;
         CacheRequest?.ReleaseAll();
         OfServer?.Clear();
         EndRules();
@@ -319,6 +331,7 @@ internal sealed class StreamRules : IDisposable
         Strict = NoReplay = IsConnected = StatsAdmin = false;
         (ServerError, ServerResetCode) = (null, null);
         PriorityClass = PriorityOffset = 0;
+        RequestBytesSaved = ResponseBytesSaved = 0;
         RequestCookie?.Clear();
         ResponseCookie?.Clear();
         HeldToTheEnd = false;

@@ -7,7 +7,7 @@ namespace Buoy.Balancer.Tests.RealProcess;
 /// <summary>
 /// The scripts of tests/scripts: what an operator types, with ours and with the original. Each prints what its lines
 /// that begin with <c>#></c> say. <c>#buoy></c> and <c>#haproxy></c> are lines of one program only, and
-/// scripts named <c>ours_*</c> run only with Buoy. By hand:
+/// scripts named <c>ours_*</c> run only with Buoy. Those in <c>3.4</c> have that HAProxy as their original. By hand:
 /// <c>HAPROXY=… tests/scripts/run.sh NAME</c>.
 /// </summary>
 public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
@@ -81,9 +81,12 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
         RequireTools();
         RequireCiphers(script);
         RequirePackages(script);
-        string haproxy = NewestOriginal.Require();
-        runs.Require(haproxy, Common, script, s => Difference(s, haproxy));
+        string haproxy = NeedsRelease34(script) ? NewestOriginal.RequireRelease34() : NewestOriginal.Require();
+        runs.Require(haproxy, Common.Where(s => NeedsRelease34(s) == NeedsRelease34(script)), script,
+            s => Difference(s, haproxy));
     }
+
+    private static bool NeedsRelease34(string script) => script.StartsWith("3.4/", StringComparison.Ordinal);
 
     private static void RequireTools()
     {
@@ -142,7 +145,7 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
         var errors = p.StandardError.ReadToEndAsync();
         string said = p.StandardOutput.ReadToEnd();
         p.WaitForExit();
-        string own = Path.GetFileName(haproxy) == "newest.sh" ? "#haproxy>" : "#buoy>";
+        string own = Path.GetExtension(haproxy) == ".sh" ? "#haproxy>" : "#buoy>";
         string expected = string.Concat(File.ReadLines(Files[script]).Select(static l => l.Split(' ', 2))
             .Where(l => l.Length == 2 && (l[0] == "#>" || l[0] == own)).Select(static l => l[1] + "\n"));
         return said == expected ? "" : $"expected:\n{expected}\nsaid:\n{said}\n{errors.Result}";

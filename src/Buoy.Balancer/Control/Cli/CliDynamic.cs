@@ -119,7 +119,7 @@ internal static class CliDynamic
         var proxy = new ProxyBuilder(backend.Name, backend.Kind, backend.Place, backend.Index, settings);
         proxy.Servers.AddRange(backend.Servers);
         proxy.Udp = backend.Udp;
-        var server = ServerParser.Dynamic(context, proxy);
+        var server = HealthCheckParser.WithSection(ServerParser.Dynamic(context, proxy), config.HealthChecks);
         if (server.Protocol == "h2" && backend.Mode != ProxyMode.Http)
         {
             throw new ConfigurationException("MUX protocol is not usable for server.");
@@ -135,9 +135,7 @@ internal static class CliDynamic
         context.Diagnostics.ForEach(d => state.Console?.Invoke(d.Severity, d.Text));
         return server with
         {
-            Tls = new CheckTlsFinisher(context, global).Finish(
-                server, backend.Name, backend.Mode,
-                CheckTlsFinisher.IsRuled(backend.Check, backend.TcpCheckOption, backend.CheckRules)),
+            Tls = new CheckTlsFinisher(context, global).Finish(server, backend.Name, backend.Mode, backend),
         };
     }
 

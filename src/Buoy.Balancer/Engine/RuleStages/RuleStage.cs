@@ -240,7 +240,7 @@ internal sealed unsafe class RuleStage
                     if (hasOwnRules)
                     {
                         // What a listen section has set was for its own servers.
-                        st.ServerTimeout = st.TunnelTimeout = null;
+                        st.ServerTimeout = st.TunnelTimeout = st.ConnectTimeout = st.QueueTimeout = null;
                     }
 
                     st.Phase = hasOwnRules ? RulePhase.FrontendRedirect : RulePhase.BackendRedirect;

@@ -239,11 +239,11 @@ internal sealed unsafe class Deadlines
             case StreamState.Carrier:
                 return OfCarrier(c, client);
             case StreamState.Queued:
-                return After(c->StateSince, backend.Queue ?? backend.Connect);
+                return After(c->StateSince, _streams.Of(c)?.QueueTimeout ?? backend.Queue ?? backend.Connect);
             case StreamState.Connecting:
-                return After(c->StateSince, backend.Connect);
+                return After(c->StateSince, _streams.Of(c)?.ConnectTimeout ?? backend.Connect);
             case StreamState.RetryWait:
-                return c->StateSince + RetryPause(backend.Connect);
+                return c->StateSince + RetryPause(_streams.Of(c)?.ConnectTimeout ?? backend.Connect);
             case StreamState.SourceWait:
                 return c->StateSince + 1;
             case StreamState.Held:

@@ -374,6 +374,16 @@ internal sealed unsafe class Relay<TPoller>(
         lines.Fields(new FieldReader(trailers, packed: true));
         var (filters, body) = (FiltersOf(c, src), c->BodyOf(src));
         var output = filters.Take(bytes, body.Done, body.Kind == BodyKind.Chunked, new(_headOut, lines.Length));
+        if (src == &c->Client)
+        {
+            _streams.Of(c)!.RequestBytesSaved += bytes.Length - output.Length;
+        }
+        else if (filters.Encoder is { } compressor)
+        {
+            // The count of a response's bytes leaves the framing of its chunks out.
+            _streams.Of(c)!.ResponseBytesSaved = compressor.Taken - compressor.Given;
+        }
+
         if (body.Done && filters.DropsTrailers && src->Has(LinkFlags.Stream))
         {
             _channels.StreamOf(src).DropTrailers();

@@ -14,14 +14,14 @@ internal static partial class UnsupportedSamples
         Converters().IsMatch(name) ? $"converter '{name}' is not supported yet" : $"unknown converter '{name}'";
 
     [GeneratedRegex(@"^(internal\.htx(_blk)?\.\w+"
-        + @"|(be|cur)_(connect|queue|tarpit)_timeout|fe_tarpit_timeout|cpu_usage_(grp|proc|thr)|dump_all_vars"
-        + @"|fc_saved_syn|re[qs]\.bytes_(in|out)|ssl_fc_crtname|tgroup"
+        + @"|cpu_usage_(grp|proc|thr)|dump_all_vars"
+        + @"|fc_saved_syn|ssl_fc_crtname|tgroup"
         + @"|term_events|(last|waiting)_entity|[bf]s\.debug_str|fcgi\.(index|docroot)|spoe\.engine[-_]id"
         + @"|51d\.all|wurfl-get(-all)?|da-csv-fetch)$")]
     private static partial Regex Fetches();
 
-    [GeneratedRegex(@"^(wt6|51d\.single|da-csv-conv|aes_cbc_(dec|enc)|fe_exists"
-        + @"|jwt_decrypt_(cert|jwk|secret)|jwt_verify_cert|reverse(_dom)?|eth\.(data|dst|hdr|proto|src|vlan)"
+    [GeneratedRegex(@"^(wt6|51d\.single|da-csv-conv|aes_cbc_(dec|enc)"
+        + @"|jwt_decrypt_(cert|jwk|secret)|jwt_verify_cert|eth\.(data|dst|hdr|proto|src|vlan)"
         + @"|ip\.(data|df|dst|fp|hdr|proto|src|tos|ttl|ver)"
         + @"|tcp\.(dst|flags|options\.(mss|sack|tsopt|tsval|wscale|wsopt)|options_list|seq|src|win))$")]
     private static partial Regex Converters();

@@ -36,7 +36,7 @@ internal static class CheckFinisher
             v => v is { Check: true, MapPort: true, CheckPort: null, CheckAddressPort: null }
                 && v.Host is not ("" or "*" or "0.0.0.0")))
         {
-            if (ConnectsElsewhere(s))
+            if (ConnectsElsewhere(server.HealthCheck ?? s))
             {
                 continue;
             }
@@ -68,12 +68,12 @@ internal static class CheckFinisher
     }
 
     /// <summary>The first step of the check's rules says to which port it connects.</summary>
-    private static bool ConnectsElsewhere(ProxySettings s)
-    {
-        var rules = s.Check == CheckKind.Http ? s.CheckRules.Http : s.TcpCheckOption ? s.CheckRules.Tcp : [];
-        return rules.FirstOrDefault(r => r is CheckConnect) is CheckConnect { Port: not null }
-            or CheckConnect { PortExpression: not null };
-    }
+    private static bool ConnectsElsewhere(ICheckedSection s) =>
+        RulesOf(s).OfType<CheckConnect>().FirstOrDefault() is { Port: not null } or { PortExpression: not null };
+
+    /// <summary>The rules that apply to the section's kind of check.</summary>
+    public static IReadOnlyList<CheckStep> RulesOf(ICheckedSection s) =>
+        s.Check == CheckKind.Http ? s.CheckRules.Http : s.TcpCheckOption ? s.CheckRules.Tcp : [];
 
     /// <summary>Does every <c>track</c> lead to a server that is checked?</summary>
     public static void Tracking(LoadingContext context, List<ProxyBuilder> proxies)

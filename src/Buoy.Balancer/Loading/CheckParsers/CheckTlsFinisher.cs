@@ -18,7 +18,6 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
     public void Finish(ProxyBuilder proxy)
     {
         var s = proxy.Settings;
-        bool ruled = IsRuled(s.Check, s.TcpCheckOption, s.CheckRules);
         for (int i = 0; i < proxy.Servers.Count; i++)
         {
             var server = proxy.Servers[i];
@@ -26,7 +25,7 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
             {
                 proxy.Servers[i] = server with
                 {
-                    Tls = Finish(server, proxy.Name, s.Mode, ruled),
+                    Tls = Finish(server, proxy.Name, s.Mode, s),
                 };
             }
             catch (ConfigurationException e)
@@ -43,14 +42,14 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
 
     /// <summary>The settings of one server, complete; throws <see cref="ConfigurationException"/>.</summary>
     /// <param name="mode">How its traffic is spoken.</param>
-    /// <param name="ruled">A rule of its check connects with TLS.</param>
-    public CheckTls Finish(ServerConfig server, string proxy, ProxyMode mode, bool ruled)
+    /// <param name="backend">Its check applies, unless the server names another one.</param>
+    public CheckTls Finish(ServerConfig server, string proxy, ProxyMode mode, ICheckedSection backend)
     {
         // Checks go the way of the traffic, unless they go elsewhere.
         bool apart = server is not { CheckPort: null, CheckAddress: null, CheckAddressPort: null }
             || server.Tls.HasPlainChecks;
         var tls = server.Tls with { Always = server.Tls.Always || (server.Tls.IsOn && !apart) };
-        bool needed = tls.Always || tls.IsOn || ruled;
+        bool needed = tls.Always || tls.IsOn || IsRuled(server.HealthCheck ?? backend);
         try
         {
             return needed || tls.IsOffered ? WithContext(tls, server, proxy, mode) : tls;
@@ -66,7 +65,7 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
     {
         var key = tls with { Always = true, ServerName = null, VerifyName = null, Protocols = null,
             TrafficProtocols = Array.Empty<string>(), IsOn = false, IsOffered = false, NoReuse = false,
-            TrafficName = null, TrafficWire = [] };
+            TrafficName = null, AutomaticName = null, ChecksAskForHost = false, TrafficWire = [] };
         if (!_made.TryGetValue(key, out var made))
         {
             _made.Add(key, made = Make(tls, server, proxy));
@@ -76,14 +75,15 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         return tls with
         {
             Exit = made,
+            TrafficName = tls.TrafficName ?? (mode == ProxyMode.Http && tls.IsOffered ? tls.AutomaticName : null),
             TrafficWire = CheckTls.Wire(
                 tls.TrafficProtocols.Where(p => mode == ProxyMode.Tcp || p != "h2" || server.Protocol != "h1")),
         };
     }
 
     /// <summary>Does a rule of a check connect with TLS?</summary>
-    public static bool IsRuled(CheckKind kind, bool tcpOption, CheckRulesConfig rules) =>
-        (kind == CheckKind.Http ? rules.Http : tcpOption ? rules.Tcp : []).Any(r => r is CheckConnect { Tls: true });
+    private static bool IsRuled(ICheckedSection section) =>
+        CheckFinisher.RulesOf(section).Any(static r => r is CheckConnect { Tls: true });
 
     private TlsExit Make(CheckTls tls, ServerConfig server, string proxy)
     {
@@ -116,6 +116,8 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
             CipherSuites = tls.CipherSuites ?? Setting("ssl-default-server-ciphersuites"),
             NoTickets = tls.NoTickets ?? Setting("ssl-default-server-options")?.Split(' ')
                 .LastOrDefault(static o => o is "no-tls-tickets" or "tls-tickets") == "no-tls-tickets",
+            Renegotiates = tls.Renegotiates ?? Setting("ssl-default-server-options")?.Split(' ')
+                .LastOrDefault(static o => o is "renegotiate" or "no-renegotiate") != "no-renegotiate",
             Curves = tls.Curves ?? Setting("ssl-default-server-curves"),
             Signatures = tls.Signatures ?? Setting("ssl-default-server-sigalgs"),
             ClientSignatures = tls.ClientSignatures ?? Setting("ssl-default-server-client-sigalgs"),
@@ -143,6 +145,11 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         if (tls.NoTickets == true)
         {
             made.RefuseTickets();
+        }
+
+        if (tls.Renegotiates == false)
+        {
+            made.RefuseRenegotiation();
         }
 
         made.SetVersions(versions.Lowest, versions.Highest);

@@ -71,6 +71,14 @@ internal static class CheckTlsParser
                 return tls with { NoTickets = o == "no-tls-tickets" };
             case "ssl-reuse" or "no-ssl-reuse":
                 return tls with { NoReuse = o == "no-ssl-reuse" };
+            case "renegotiate" or "no-renegotiate":
+                return tls with { Renegotiates = o == "renegotiate" };
+            case "check-sni-auto" or "no-check-sni-auto":
+                return tls with { ChecksAskForHost = o == "check-sni-auto" };
+            case "sni-auto":
+                return tls with { AutomaticName = ServerNameOfTraffic(context, "req.hdr(host),field(1,:)", proxy) };
+            case "no-sni-auto":
+                return tls with { AutomaticName = null };
             case "sni":
                 return tls with
                 {

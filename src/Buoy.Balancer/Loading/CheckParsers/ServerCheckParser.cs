@@ -20,6 +20,9 @@ internal static class ServerCheckParser
         {
             case "check-send-proxy" or "no-check-send-proxy":
                 return server with { CheckSendProxy = o == "check-send-proxy" };
+            case "healthcheck":
+                return context[++i].Length > 0 ? server with { HealthCheckName = context[i] }
+                    : throw new ConfigurationException("'healthcheck' expects the name of a healthcheck section.");
             case "check-via-socks4":
                 return server with { CheckViaSocks4 = true };
             case "check-proto":

@@ -469,25 +469,26 @@ internal static class ActionTable
             return NumberActionParser.ClientTimeout(r);
         }
 
-        if (!r.Section.HasBackend)
+        if (!r.Section.HasBackend && which != "tarpit")
         {
             return r.Fail($"proxy '{r.Section.Name}' has no backend capability");
         }
 
-        if (which is not ("server" or "tunnel"))
+        if (TimeoutAction.SetterOf(which) is not { } set)
         {
-            return r.Fail($"'set-timeout' rule supports 'server'/'tunnel' (got '{which}')");
+            return r.Fail(
+                $"'set-timeout' rule supports 'client'/'connect'/'queue'/'server'/'tarpit'/'tunnel' (got '{which}')");
         }
 
         r.At++;
         if (r.Section.Context.Duration(r[0], out _) is { } ms)
         {
             r.At++;
-            return ms > 0 ? new TimeoutAction(which == "tunnel", ms, null)
+            return ms > 0 ? new TimeoutAction(set, ms, null)
                 : r.Fail("null value is not valid for a 'set-timeout' rule");
         }
 
-        return r.PlacedExpression() is { } expression ? new TimeoutAction(which == "tunnel", null, expression) : null;
+        return r.PlacedExpression() is { } expression ? new TimeoutAction(set, null, expression) : null;
     }
 
     private static RuleAction? StrictMode(ActionReader r)

@@ -83,9 +83,20 @@ internal sealed class PacketAction(uint value, bool mark) : RuleAction
     }
 }
 
-/// <summary>set-timeout server and tunnel.</summary>
-internal sealed class TimeoutAction(bool tunnel, int? fixedTime, SampleExpression? expression) : RuleAction
+/// <summary>set-timeout, except for the client's.</summary>
+internal sealed class TimeoutAction(Action<StreamRules, int> set, int? fixedTime, SampleExpression? expression)
+    : RuleAction
 {
+    public static Action<StreamRules, int>? SetterOf(string name) => name switch
+    {
+        "connect" => static (stream, ms) => stream.ConnectTimeout = ms,
+        "queue" => static (stream, ms) => stream.QueueTimeout = ms,
+        "server" => static (stream, ms) => stream.ServerTimeout = ms,
+        "tarpit" => static (stream, ms) => stream.TarpitTimeout = ms,
+        "tunnel" => static (stream, ms) => stream.TunnelTimeout = ms,
+        _ => null,
+    };
+
     public override RuleResult Run(RuleRun run)
     {
         int? time = fixedTime;
@@ -95,13 +106,9 @@ internal sealed class TimeoutAction(bool tunnel, int? fixedTime, SampleExpressio
                 && sample.Integer is > 0 and <= int.MaxValue ? (int)sample.Integer : null;
         }
 
-        if (time is not null && tunnel)
+        if (time is { } ms)
         {
-            run.Stream.TunnelTimeout = time;
-        }
-        else if (time is not null)
-        {
-            run.Stream.ServerTimeout = time;
+            set(run.Stream, ms);
         }
 
         return RuleResult.Continue;

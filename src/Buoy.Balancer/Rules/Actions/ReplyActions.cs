@@ -25,7 +25,8 @@ internal sealed class ReplyAction(bool tarpit, int status, Reply? reply, char ca
 
         var timeouts = run.Scope.Config!.Proxies[run.Scope.Frontend].Timeouts;
         var own = run.Scope.Config!.Proxies[run.Scope.CurrentProxy].Timeouts;
-        return run.Wait(this, own.Tarpit ?? own.Connect ?? timeouts.Tarpit ?? timeouts.Connect ?? 0);
+        int configured = own.Tarpit ?? own.Connect ?? timeouts.Tarpit ?? timeouts.Connect ?? 0;
+        return run.Wait(this, run.Stream.TarpitTimeout ?? configured);
     }
 
     public RuleResult Resume(RuleRun run)

@@ -1,3 +1,4 @@
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;
@@ -23,6 +24,18 @@ internal static class ProgressFetches
         Timer("txn.timer.user", Request, LogVariable.UserTime),
         Number("bytes_in", Request, static c => Of(c)?.BytesFromClient),
         Number("bytes_out", Server, static c => Of(c)?.BytesToClient),
+        Number("req.bytes_in", Request, static c => Of(c)?.BytesFromClient),
+        Number("req.bytes_out", Request, static c =>
+            c.Stream is { IsConnected: true } stream ? Of(c)?.BytesFromClient - stream.RequestBytesSaved : 0),
+        Number("res.bytes_in", Server, static c => c.Stream is { IsConnected: true } ? Of(c)?.BytesToClient : 0),
+        Number("res.bytes_out", Server, static c => Of(c)?.BytesToClient - c.Stream?.ResponseBytesSaved),
+        Number("be_connect_timeout", Backend, static c => Timeouts(c)?.Connect ?? 0),
+        Number("be_queue_timeout", Backend, static c => QueueMs(Timeouts(c))),
+        Number("be_tarpit_timeout", Backend, static c => TarpitMs(Timeouts(c))),
+        Number("fe_tarpit_timeout", Frontend, static c => TarpitMs(Timeouts(c, c.Frontend))),
+        Number("cur_connect_timeout", Backend, static c => c.Stream?.ConnectTimeout ?? Timeouts(c)?.Connect ?? 0),
+        Number("cur_queue_timeout", Backend, static c => c.Stream?.QueueTimeout ?? QueueMs(Timeouts(c))),
+        Number("cur_tarpit_timeout", Frontend, static c => c.Stream?.TarpitTimeout ?? TarpitMs(Timeouts(c))),
         Number("bc_be_queue", ServerAddress, static c => Of(c)?.BackendQueue),
         Number("bc_srv_queue", ServerAddress, static c => Of(c)?.ServerQueue),
         Number("txn.conn_retries", ServerAddress, static c => Of(c)?.Retries),
@@ -62,6 +75,17 @@ internal static class ProgressFetches
 
     /// <summary>Null where there is no stream.</summary>
     public static SessionLog? Of(SampleScope scope) => (scope as StreamScope)?.Progress?.Invoke();
+
+    /// <summary>Those of the backend, or of the frontend while the stream has none.</summary>
+    private static TimeoutsConfig? Timeouts(SampleScope scope) =>
+        Timeouts(scope, scope.Backend >= 0 ? scope.Backend : scope.Frontend);
+
+    private static TimeoutsConfig? Timeouts(SampleScope scope, int proxy) =>
+        proxy < 0 ? null : scope.Config?.Proxies[proxy].Timeouts;
+
+    private static int QueueMs(TimeoutsConfig? timeouts) => timeouts?.Queue ?? timeouts?.Connect ?? 0;
+
+    private static int TarpitMs(TimeoutsConfig? timeouts) => timeouts?.Tarpit ?? timeouts?.Connect ?? 0;
 
     private static StreamPosition? Streams(SampleScope scope, bool server = false) =>
         (scope as StreamScope)?.Multiplexed?.Invoke(server);

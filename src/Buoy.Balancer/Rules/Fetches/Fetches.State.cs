@@ -42,6 +42,7 @@ internal static unsafe class StateFetches
     public static IEnumerable<ConverterEntry> Converters() =>
     [
         new("nbsrv", "", SampleType.Str, SampleType.Sint, UsableOfName),
+        new("fe_exists", "", SampleType.Str, SampleType.Bool, FrontendExists),
         new("srv_queue", "", SampleType.Str, SampleType.Sint, static (c, _, ref s) => OfName(c, ref s, up: false)),
         new("srv_is_up", "", SampleType.Str, SampleType.Bool, static (c, _, ref s) => OfName(c, ref s, up: true)),
     ];
@@ -268,6 +269,19 @@ internal static unsafe class StateFetches
         }
 
         sample.SetInteger(state.Counters.Sum(state.Counters.Bind(scope.Bind), Counter.SessionsCurrent));
+        return true;
+    }
+
+    private static bool FrontendExists(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        var proxies = scope.Config?.Proxies ?? [];
+        bool exists = false;
+        for (int i = 0; i < proxies.Count && !exists; i++)
+        {
+            exists = proxies[i].HasFrontend && Is(proxies[i].Name, sample.Bytes);
+        }
+
+        sample.SetBool(exists);
         return true;
     }
 

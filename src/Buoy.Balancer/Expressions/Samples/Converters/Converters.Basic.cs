@@ -7,6 +7,8 @@ internal static unsafe class BasicConverters
     [
         new("lower", "", SampleType.Str, SampleType.Str, Lower),
         new("upper", "", SampleType.Str, SampleType.Str, Upper),
+        new("reverse", "", SampleType.Str, SampleType.Str, Reverse),
+        new("reverse_dom", "", SampleType.Str, SampleType.Str, ReverseDomain),
         new("length", "", SampleType.Str, SampleType.Sint, Length),
         new("bool", "", SampleType.Sint, SampleType.Bool, Bool),
         new("not", "", SampleType.Sint, SampleType.Bool, Not),
@@ -36,6 +38,45 @@ internal static unsafe class BasicConverters
 
         sample.Data = p;
         return p != null;
+    }
+
+    private static bool Reverse(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        byte* p = scope.Temporary.Take(sample.Length);
+        for (int i = 0; p != null && i < sample.Length; i++)
+        {
+            p[i] = sample.Data[sample.Length - 1 - i];
+        }
+
+        sample.Data = p;
+        return p != null;
+    }
+
+    /// <summary>The labels of a name, from the last to the first. An empty label fails.</summary>
+    private static bool ReverseDomain(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        if (sample.Bytes.EndsWith((byte)'.'))
+        {
+            sample.Length--;
+        }
+
+        if (!Reverse(scope, arguments, ref sample))
+        {
+            return false;
+        }
+
+        foreach (var range in sample.Bytes.Split((byte)'.'))
+        {
+            var label = new Span<byte>(sample.Data, sample.Length)[range];
+            if (label.IsEmpty)
+            {
+                return false;
+            }
+
+            label.Reverse();
+        }
+
+        return true;
     }
 
     private static bool Length(SampleScope scope, SampleArguments arguments, ref Sample sample)
