@@ -44,7 +44,7 @@ public sealed class MetricText
         var text = Of(metric).Append(metric.Name);
         for (int i = 0; i < labels.Length; i++)
         {
-            Escape(text.Append(i == 0 ? '{' : ',').Append(metric.Labels[i]).Append("=\""), labels[i], quotes: true);
+            text.Append(i == 0 ? '{' : ',').Append(metric.Labels[i]).Append("=\"").Append(LabelValue(labels[i]));
             text.Append('"');
         }
 
@@ -68,10 +68,7 @@ public sealed class MetricText
     {
         if (!_byName.TryGetValue(metric.Name, out var text))
         {
-            text = new StringBuilder("# HELP ").Append(metric.Name).Append(' ');
-            Escape(text, metric.Help, quotes: false);
-            text.Append("\n# TYPE ").Append(metric.Name)
-                .Append(metric.Kind == MetricKind.Counter ? " counter\n" : " gauge\n");
+            text = new StringBuilder(Header(metric));
             _byName.Add(metric.Name, text);
             _inOrder.Add(text);
         }
@@ -79,24 +76,13 @@ public sealed class MetricText
         return text;
     }
 
-    /// <summary>Help escapes the backslash and the end of a line, a label's value its quotes as well.</summary>
-    private static void Escape(StringBuilder to, string text, bool quotes)
-    {
-        if (text.AsSpan().IndexOfAny('\\', '\n', '"') < 0)
-        {
-            to.Append(text);
-            return;
-        }
+    /// <summary>The lines HELP and TYPE, which stand before a metric's samples.</summary>
+    public static string Header(Metric metric) => $"# HELP {metric.Name} {Escape(metric.Help)}\n"
+        + $"# TYPE {metric.Name} {(metric.Kind == MetricKind.Counter ? "counter" : "gauge")}\n";
 
-        foreach (char c in text)
-        {
-            _ = c switch
-            {
-                '\\' => to.Append("\\\\"),
-                '\n' => to.Append("\\n"),
-                '"' when quotes => to.Append("\\\""),
-                _ => to.Append(c),
-            };
-        }
-    }
+    /// <summary>A label's value as it stands between its quotes.</summary>
+    public static string LabelValue(string text) => Escape(text).Replace("\"", "\\\"", StringComparison.Ordinal);
+
+    private static string Escape(string text) =>
+        text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
 }

@@ -12,7 +12,7 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Extensions;
 
-/// <summary>The Prometheus exporter in a server's place. The control thread writes its response.</summary>
+/// <summary>The Prometheus exporter in a server's place. The control thread reads its values.</summary>
 internal sealed class PrometheusService : ConfigurationExtension, IGateway
 {
     public override IExtension? FindService(string name, bool http) =>
@@ -23,6 +23,7 @@ internal sealed class PrometheusService : ConfigurationExtension, IGateway
     internal sealed unsafe class Channel(GatewayLink link, int proxy) : IGatewayChannel
     {
         private readonly ByteQueue _response = new();
+        private IEnumerator<ReadOnlyMemory<byte>>? _parts;
         private bool _isOld, _hasAsked, _isClosed;
 
         public TlsConnection? Tls => null;
@@ -39,9 +40,9 @@ internal sealed class PrometheusService : ConfigurationExtension, IGateway
                 var head = new StoredHead(new(data, (int)length));
                 var request = new LocalRequest(proxy, ByteText.Of(head.First), ByteText.Of(head.Second), [], [], null)
                 {
-                    Service = LocalServerAction.Prometheus, Old = _isOld,
+                    Old = _isOld,
                 };
-                link.Shard.Context.Plane.Local!.Answer(request, (bytes, _) => link.Shard.Post(() => Take(bytes)));
+                link.Shard.Context.Plane.Local!.Scrape(request, parts => link.Shard.Post(() => Take(parts)));
             }
 
             return length;
@@ -49,6 +50,12 @@ internal sealed class PrometheusService : ConfigurationExtension, IGateway
 
         public nint Receive(byte* into, nint length)
         {
+            // The engine takes a short read for the last one.
+            while (_response.Length < length && _parts?.MoveNext() == true)
+            {
+                _response.Append(_parts.Current.Span);
+            }
+
             int given = (int)Math.Min(length, _response.Length);
             _response.Bytes[..given].CopyTo(new(into, given));
             _response.Skip(given);
@@ -59,14 +66,14 @@ internal sealed class PrometheusService : ConfigurationExtension, IGateway
         {
         }
 
-        public void Close() => _isClosed = true;
+        public void Close() => (_isClosed, _parts) = (true, null);
 
         /// <summary>The response marks its own end, so the channel reports none.</summary>
-        public void Take(ReadOnlySpan<byte> response)
+        public void Take(IEnumerable<ReadOnlyMemory<byte>> response)
         {
             if (!_isClosed)
             {
-                _response.Append(response);
+                _parts = response.GetEnumerator();
                 link.Wake();
             }
         }

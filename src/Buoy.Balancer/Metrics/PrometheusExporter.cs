@@ -1,6 +1,7 @@
 using System.Globalization;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 using Buoy.Balancer.Stats;
 using Buoy.Balancer.StickTables;
@@ -90,62 +91,166 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         public bool Seconds { get; }
     }
 
-    /// <summary>The response's body; null: the query is wrong.</summary>
-    public string? Answer(string target)
+    /// <summary>The rows of one kind of object, as they become samples.</summary>
+    private sealed class Section
     {
-        int question = target.IndexOf('?');
-        if (!Query(question < 0 ? "" : target[(question + 1)..], out var scopes, out bool noMaintenance))
+        private static readonly int AgentStatus = StatFields.Position["agent_status"];
+        private readonly List<(Exported Metric, int Field, string[] States, SampleTable.Column Column)> _columns = [];
+
+        /// <param name="statuses">The states of its metric "status".</param>
+        public Section(Exported[] metrics, string[] statuses)
         {
-            return null;
+            foreach (var m in metrics)
+            {
+                if (m.Source == "code")
+                {
+                    Array.ForEach(Codes, code => AddColumn(m, "hrsp_" + code, [code]));
+                    continue;
+                }
+
+                AddColumn(m, m.Source, m.Sign != '!' ? []
+                    : m.Source switch { "status" => statuses, "agg_status" => ServerStates, _ => CheckStates });
+            }
+        }
+
+        public SampleTable Table { get; } = new();
+
+        /// <param name="servers">How many servers of the row's proxy have each state and each check status.</param>
+        public void Add(StatRow r, Dictionary<string, int> servers)
+        {
+            string proxy = MetricText.LabelValue(r.Proxy.Name), name = MetricText.LabelValue(r["svname"] ?? "");
+            Table.AddRow(r.Type switch
+            {
+                StatObject.Server => $"{{proxy=\"{proxy}\",server=\"{name}\"",
+                StatObject.Listener => $"{{proxy=\"{proxy}\",listener=\"{name}\"",
+                _ => $"{{proxy=\"{proxy}\"",
+            });
+            foreach (var (m, field, states, column) in _columns)
+            {
+                if (!Concerns(m, r))
+                {
+                    column.SkipRow();
+                }
+                else if (m.Source is "agg_status" or "agg_check")
+                {
+                    foreach (string state in states)
+                    {
+                        column.Add(servers.GetValueOrDefault(state).ToString(CultureInfo.InvariantCulture));
+                    }
+                }
+                else if (m.Source is "status" or "check_status" or "agent_status")
+                {
+                    string? present = m.Source == "status" ? StateOf(r) : LastResult(r[field]);
+                    foreach (string state in states)
+                    {
+                        column.Add(state == present ? "1" : "0");
+                    }
+                }
+                else
+                {
+                    column.Add(Value(m, r[field]));
+                }
+            }
+        }
+
+        private void AddColumn(Exported m, string field, string[] variants) => _columns.Add(
+            (m, StatFields.Position.GetValueOrDefault(field, -1), variants, Table.AddColumn(m.Metric, variants)));
+
+        /// <summary>Is there a line of the metric for this row?</summary>
+        private static bool Concerns(Exported m, StatRow r) => m switch
+        {
+            { Sign: '^' } or { Source: "code" } => r.Proxy.Mode == ProxyMode.Http,
+            _ when m.Source.StartsWith("agent_", StringComparison.Ordinal) => r[AgentStatus] is not null,
+            { Sign: '?' } or { Source: "check_status" } => r.Checked,
+            _ => true,
+        };
+
+        private static string Value(Exported m, string? text) => text switch
+        {
+            null => m.Sign == '?' ? "0" : "NaN",
+            _ when !m.Seconds => text,
+            "0" => "0.000000",
+            _ => (long.Parse(text, CultureInfo.InvariantCulture) / 1000m).ToString("F6", CultureInfo.InvariantCulture),
+        };
+    }
+
+    /// <summary>
+    /// The response, with the values of this moment. Any thread may read its parts, each of which is valid until the
+    /// next one is asked for.
+    /// </summary>
+    public IEnumerable<ReadOnlyMemory<byte>> Respond(LocalRequest request)
+    {
+        int question = request.Target.IndexOf('?');
+        if (!Query(question < 0 ? "" : request.Target[(question + 1)..], out var scopes, out bool noMaintenance))
+        {
+            return [PageReply.Error(request, "400 Bad request", "Your browser sent an invalid request.")];
         }
 
         long now = EventLoop.Now;
-        var to = new MetricText();
+        MetricText before = new(), after = new();
         if ((scopes & Scopes.Global) != 0)
         {
-            WriteProcess(to, plane.Info.Items(plane.Situation(), now));
+            WriteProcess(before, plane.Info.Items(plane.Situation(), now));
         }
 
-        var rows = plane.Statistics.Rows(now, details: true).ToList();
-        var servers = rows.Where(r => r.Type == StatObject.Server).ToLookup(r => r.Proxy.Index);
-        if ((scopes & Scopes.Frontend) != 0)
-        {
-            Write(to, Frontends, [.. rows.Where(r => r.Type == StatObject.Frontend)], servers);
-        }
-
-        if ((scopes & Scopes.Listener) != 0)
-        {
-            Write(to, Listeners, [.. rows.Where(r => r.Type == StatObject.Listener)], servers);
-        }
-
-        if ((scopes & Scopes.Backend) != 0)
-        {
-            Write(to, Backends, [.. rows.Where(r => r.Type == StatObject.Backend)], servers);
-        }
-
-        if ((scopes & Scopes.Server) != 0)
-        {
-            Write(to, Servers,
-                [.. rows.Where(r => r.Type == StatObject.Server && !(noMaintenance && StateOf(r) == "MAINT"))],
-                servers);
-        }
-
+        var tables = ReadProxies(scopes, noMaintenance, now);
         if ((scopes & Scopes.Resolver) != 0)
         {
-            WriteResolvers(to);
+            WriteResolvers(after);
         }
 
         if ((scopes & Scopes.StickTable) != 0)
         {
-            WriteTables(to, plane.State.Tables);
+            WriteTables(after, plane.State.Tables);
         }
 
         if ((scopes & Scopes.Own) != 0)
         {
-            new OwnMetrics(plane).Write(to);
+            new OwnMetrics(plane).Write(after);
         }
 
-        return to.ToString();
+        byte[] first = ByteText.Bytes(before.ToString()), last = ByteText.Bytes(after.ToString());
+        return PageReply.Page(
+            request, MetricText.MediaType, tables.SelectMany(static t => t.Parts()).Prepend(first).Append(last),
+            first.Length + tables.Sum(static t => t.Length) + last.Length);
+    }
+
+    private SampleTable[] ReadProxies(Scopes scopes, bool noMaintenance, long now)
+    {
+        Section frontends = new(Frontends, ProxyStates), listeners = new(Listeners, ListenerStates);
+        Section backends = new(Backends, ProxyStates), servers = new(Servers, ServerStates);
+        var counts = new Dictionary<string, int>();
+        foreach (var r in plane.Statistics.Rows(now, details: false, areKept: false))
+        {
+            var (section, scope) = r.Type switch
+            {
+                StatObject.Frontend => (frontends, Scopes.Frontend),
+                StatObject.Listener => (listeners, Scopes.Listener),
+                StatObject.Backend => (backends, Scopes.Backend),
+                _ => (servers, Scopes.Server),
+            };
+            string state = StateOf(r);
+            bool isLeftOut = (scopes & scope) == 0 || (noMaintenance && state == "MAINT");
+            if (!isLeftOut)
+            {
+                section.Add(r, counts);
+            }
+
+            // A backend's row comes right after those of its servers.
+            if (r.Type == StatObject.Server)
+            {
+                Count(state);
+                Count(LastResult(r["check_status"]) ?? "");
+            }
+            else
+            {
+                counts.Clear();
+            }
+        }
+
+        return [frontends.Table, listeners.Table, backends.Table, servers.Table];
+
+        void Count(string state) => counts[state] = counts.GetValueOrDefault(state) + 1;
     }
 
     private void WriteResolvers(MetricText to)
@@ -175,15 +280,6 @@ internal sealed class PrometheusExporter(ControlPlane plane)
                 to.Add(metric, value(table), table.Name, table.Config.Type.ToString().ToLowerInvariant());
             }
         }
-    }
-
-    /// <summary>The complete response and whether the connection ends with it.</summary>
-    public (byte[] Bytes, bool Close) Respond(LocalRequest request)
-    {
-        string? body = Answer(request.Target);
-        return body is null
-            ? (PageReply.Error(request, "400 Bad request", "Your browser sent an invalid request."), true)
-            : (PageReply.Page(request, MetricText.MediaType, body), PageReply.Closes(request));
     }
 
     private static bool Query(string query, out Scopes scopes, out bool noMaintenance)
@@ -254,87 +350,8 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         }
     }
 
-    private static void Write(MetricText to, Exported[] metrics, List<StatRow> rows, ILookup<int, StatRow> all)
-    {
-        foreach (var m in metrics)
-        {
-            var concerned = rows.Where(r => Concerns(m, r));
-            if (m.Source == "code")
-            {
-                foreach (string code in Codes)
-                {
-                    foreach (var r in concerned)
-                    {
-                        to.AddWritten(m.Metric, r["hrsp_" + code] ?? "0", [.. Labels(r), code]);
-                    }
-                }
-
-                continue;
-            }
-
-            foreach (var r in concerned)
-            {
-                if (m.Sign == '!')
-                {
-                    States(to, m, r, all);
-                }
-                else
-                {
-                    to.AddWritten(m.Metric, Value(m, r[m.Source]), Labels(r));
-                }
-            }
-        }
-    }
-
-    /// <summary>The values of the labels that every metric of the row has.</summary>
-    private static string[] Labels(StatRow r) =>
-        r.Type is StatObject.Server or StatObject.Listener ? [r.Proxy.Name, r["svname"] ?? ""] : [r.Proxy.Name];
-
-    /// <summary>Is there a line of the metric for this row?</summary>
-    private static bool Concerns(Exported m, StatRow r) =>
-        m.Sign == '^' || m.Source == "code" ? r.Proxy.Mode == ProxyMode.Http
-        : m.Source.StartsWith("agent_", StringComparison.Ordinal) ? r["agent_status"] is not null
-        : m.Sign == '?' || (m.Source == "check_status" && r.Type == StatObject.Server)
-            ? r.Checked : true;
-
-    private static string Value(Exported m, string? text) =>
-        text is null ? m.Sign == '?' ? "0" : "NaN"
-        : !m.Seconds ? text
-        : (long.Parse(text, CultureInfo.InvariantCulture) / 1000.0).ToString("F6", CultureInfo.InvariantCulture);
-
-    private static void States(MetricText to, Exported m, StatRow r, ILookup<int, StatRow> all)
-    {
-        switch (m.Source)
-        {
-            case "status":
-                Write(
-                    r.Type == StatObject.Server ? ServerStates
-                        : r.Type == StatObject.Listener ? ListenerStates : ProxyStates,
-                    state => StateOf(r) == state ? 1 : 0);
-                break;
-            case "check_status" or "agent_status":
-                Write(CheckStates, state => r[m.Source]?.TrimStart('*', ' ') == state ? 1 : 0);
-                break;
-            case "agg_status":
-                Write(ServerStates, state => all[r.Proxy.Index].Count(x => StateOf(x) == state));
-                break;
-            case "agg_check":
-                Write(CheckStates, state => all[r.Proxy.Index].Count(x => CheckOf(x) == state));
-                break;
-        }
-
-        void Write(string[] states, Func<string, int> value)
-        {
-            string[] labels = Labels(r);
-            foreach (string state in states)
-            {
-                to.Add(m.Metric, value(state), [.. labels, state]);
-            }
-        }
-    }
-
     /// <summary>The last check's status; a check under way shows the one before with "* " ahead.</summary>
-    private static string? CheckOf(StatRow r) => r["check_status"]?.TrimStart('*', ' ');
+    private static string? LastResult(string? status) => status?.TrimStart('*', ' ');
 
     private static string StateOf(StatRow r)
     {

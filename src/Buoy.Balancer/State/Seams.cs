@@ -201,9 +201,6 @@ public sealed record LocalRequest(
     int Proxy, string Method, string Target, IReadOnlyList<KeyValuePair<string, string>> Headers, byte[] Body,
     EndPoint? Client)
 {
-    /// <summary>The service that a rule names (<c>http-request use-service</c>); null = the statistics page.</summary>
-    public string? Service { get; init; }
-
     /// <summary>A rule lets this client act on servers (<c>stats admin</c>).</summary>
     public bool Admin { get; init; }
 
@@ -225,4 +222,8 @@ public interface ILocalService
     /// whether the connection is to be closed after it.
     /// </summary>
     void Answer(LocalRequest request, Action<byte[], bool> reply);
+
+    /// <summary>Likewise for the Prometheus exporter. A part of its response is valid until the next is read.</summary>
+    void Scrape(LocalRequest request, Action<IEnumerable<ReadOnlyMemory<byte>>> reply) =>
+        throw new NotSupportedException();
 }

@@ -1,4 +1,3 @@
-using System.Text;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 
@@ -19,15 +18,29 @@ internal static class PageReply
     public static byte[] Page(LocalRequest request, string type, string body, string more = "")
     {
         byte[] content = ByteText.Bytes(body);
-        bool head = request.Method == "HEAD";
-        string framing = head ? "" : request.Old
-            ? FormattableString.Invariant($"content-length: {content.Length}\r\n") : "transfer-encoding: chunked\r\n";
-        byte[] top = ByteText.Bytes(
-            $"HTTP/1.1 200 OK\r\ncache-control: no-cache\r\ncontent-type: {type}\r\n{more}{framing}"
-            + $"{(Closes(request) ? "connection: close\r\n" : "")}\r\n");
-        return head ? top : request.Old ? [.. top, .. content] : content.Length == 0 ? [.. top, .. "0\r\n\r\n"u8]
-            : [.. top, .. Encoding.ASCII.GetBytes(FormattableString.Invariant($"{content.Length:X}\r\n")), .. content,
-                .. "\r\n0\r\n\r\n"u8];
+        var (before, after) = Frame(request, type, content.Length, more);
+        return request.Method == "HEAD" ? before : [.. before, .. content, .. after];
+    }
+
+    /// <summary>Likewise for a body that comes in parts.</summary>
+    public static IEnumerable<ReadOnlyMemory<byte>> Page(
+        LocalRequest request, string type, IEnumerable<ReadOnlyMemory<byte>> body, long length)
+    {
+        var (before, after) = Frame(request, type, length, more: "");
+        return request.Method == "HEAD" ? [before] : body.Prepend(before).Append(after);
+    }
+
+    private static (byte[] Before, byte[] After) Frame(LocalRequest request, string type, long length, string more)
+    {
+        var (header, before, after) = request switch
+        {
+            { Method: "HEAD" } => ("", "", ""),
+            { Old: true } => ($"content-length: {length}\r\n", "", ""),
+            _ => ("transfer-encoding: chunked\r\n", $"{length:X}\r\n", length == 0 ? "\r\n" : "\r\n0\r\n\r\n"),
+        };
+        string headers = $"HTTP/1.1 200 OK\r\ncache-control: no-cache\r\ncontent-type: {type}\r\n{more}{header}"
+            + $"{(Closes(request) ? "connection: close\r\n" : "")}\r\n";
+        return (ByteText.Bytes(headers + before), ByteText.Bytes(after));
     }
 
     /// <summary>An error's page.</summary>

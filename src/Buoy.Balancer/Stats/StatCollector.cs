@@ -9,9 +9,9 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Stats;
 
 /// <summary>One row: the columns that hold for its object, null where a column does not.</summary>
-public sealed class StatRow(StatObject type, ProxyConfig proxy, int id)
+public sealed class StatRow(StatObject type, ProxyConfig proxy, int id, string?[]? cells = null)
 {
-    private readonly string?[] _values = new string?[StatFields.All.Count];
+    private readonly string?[] _values = cells ?? new string?[StatFields.All.Count];
 
     /// <summary>What it is about.</summary>
     public StatObject Type => type;
@@ -52,8 +52,10 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
     /// <param name="now">ms.</param>
     /// <param name="details">Addresses, cookies and algorithms too: for operators and <c>show-legends</c>.</param>
     /// <param name="only">Null: all proxies.</param>
-    public IEnumerable<StatRow> Rows(long now, bool details, ProxyRuntime? only = null)
+    /// <param name="areKept">False: a row is valid only until the next one, which saves its memory.</param>
+    public IEnumerable<StatRow> Rows(long now, bool details, ProxyRuntime? only = null, bool areKept = true)
     {
+        string?[]? cells = areKept ? null : new string?[StatFields.All.Count];
         foreach (var p in (only is null ? proxies : [only]).Where(p => !p.Config.Disabled))
         {
             if (p.Config.HasFrontend)
@@ -68,12 +70,12 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
 
             foreach (var s in p.Servers)
             {
-                yield return Server(s, now, details);
+                yield return Server(s, now, details, cells);
             }
 
             if (p.Config.HasBackend)
             {
-                yield return Backend(p, now, details);
+                yield return Backend(p, now, details, cells);
             }
         }
     }
@@ -262,12 +264,12 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("comp_rsp", state.Counters.Sum(entity, Counter.CompressedResponses));
     }
 
-    private StatRow Server(ServerRuntime s, long now, bool details)
+    private StatRow Server(ServerRuntime s, long now, bool details, string?[]? cells = null)
     {
         var c = state.Counters;
         int e = c.Server(s.Config.Index);
         var h = s.Health;
-        var r = Begin(StatObject.Server, s.Backend.Config, s.Config.Name, s.Config.Id, s.Config.Check);
+        var r = Begin(StatObject.Server, s.Backend.Config, s.Config.Name, s.Config.Id, s.Config.Check, cells);
         s.SessionsMax = Largest(s.SessionsMax, e);
         Queues(r, e);
         r.Set("scur", c.Sum(e, Counter.SessionsCurrent));
@@ -406,11 +408,11 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("agent_health", s.Health.AgentHealth);
     }
 
-    private StatRow Backend(ProxyRuntime p, long now, bool details)
+    private StatRow Backend(ProxyRuntime p, long now, bool details, string?[]? cells = null)
     {
         var c = state.Counters;
         int e = c.Backend(p.Config.Index);
-        var r = Begin(StatObject.Backend, p.Config, "BACKEND", 0);
+        var r = Begin(StatObject.Backend, p.Config, "BACKEND", 0, cells: cells);
         p.BackendSessionsMax = Largest(p.BackendSessionsMax, e);
         Queues(r, e);
         r.Set("scur", c.Sum(e, Counter.SessionsCurrent));
@@ -525,9 +527,11 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         IPAddress a => FormattableString.Invariant($"{a}:{s.Port}"),
     };
 
-    private static StatRow Begin(StatObject type, ProxyConfig p, string name, int sid, bool check = false)
+    private static StatRow Begin(
+        StatObject type, ProxyConfig p, string name, int sid, bool check = false, string?[]? cells = null)
     {
-        var r = new StatRow(type, p, sid) { Checked = check };
+        cells.AsSpan().Clear();
+        var r = new StatRow(type, p, sid, cells) { Checked = check };
         r["pxname"] = p.Name;
         r["svname"] = name;
         r.Set("pid", 1);

@@ -43,17 +43,21 @@ public sealed class StatsService : ILocalService
     /// <inheritdoc/>
     public void Answer(LocalRequest request, Action<byte[], bool> reply) => _plane.Post(() => _plane.AfterTurn(() =>
     {
-        if (request.Service is null && AnswerWithPanel(request, reply))
+        if (AnswerWithPanel(request, reply))
         {
             return;
         }
 
-        var (bytes, close) = request.Service is null ? Response(request) : _metrics.Respond(request);
+        var (bytes, close) = Response(request);
         if (request.Method != "POST" || _plane.Cli.Replica?.Confirm(() => reply(bytes, close)) != true)
         {
             reply(bytes, close);
         }
     }));
+
+    /// <inheritdoc/>
+    public void Scrape(LocalRequest request, Action<IEnumerable<ReadOnlyMemory<byte>>> reply) =>
+        _plane.Post(() => _plane.AfterTurn(() => reply(_metrics.Respond(request))));
 
     /// <summary>A page that <c>stats scope</c> limits to some proxies does not show the cluster either.</summary>
     internal static ClusterPanel? PanelOf(ControlPlane plane, StatsConfig stats) =>

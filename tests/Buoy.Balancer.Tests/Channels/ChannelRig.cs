@@ -169,7 +169,13 @@ internal sealed unsafe class ChannelRig : IDisposable
     private IGatewayChannel Prometheus()
     {
         var channel = Open(new PrometheusService());
-        Arrive = ((PrometheusService.Channel)channel).Take;
+        var parts = new Queue<byte[]>();
+        Arrive = bytes =>
+        {
+            parts.Enqueue(bytes.ToArray());
+            ((PrometheusService.Channel)channel).Take(
+                Enumerable.Range(0, parts.Count).Select(_ => new ReadOnlyMemory<byte>(parts.Dequeue())));
+        };
         return channel;
     }
 

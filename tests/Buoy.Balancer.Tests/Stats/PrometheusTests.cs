@@ -85,15 +85,39 @@ public sealed partial class PrometheusTests
         Assert.Equal(MetricReader.Read(Body(Ask(ours, "/metrics"))).Keys.Concat(own.Keys), all.Keys);
     }
 
+    [Fact]
+    public async Task Scrape_OfManyServers_AllocatesAFractionOfItsText()
+    {
+        using var scratch = new Scratch();
+        File.WriteAllText(scratch["cfg"], "backend b\n mode http\n server-template s 2000 127.0.0.1:1\n"
+            + "backend c\n server up 127.0.0.1:1\n server off 127.0.0.1:1 disabled\n");
+        using var ours = new ControlRig(ConfigurationLoader.Load([scratch["cfg"]]).Config!, maxConn: 100).Start();
+        string text = Body(Ask(ours, "/metrics"));
+        Assert.Contains("\nhaproxy_backend_agg_server_status{proxy=\"b\",state=\"UP\"} 2000\n", text);
+        Assert.Contains("\nhaproxy_backend_agg_server_status{proxy=\"c\",state=\"UP\"} 1\n", text);
+        Assert.Contains("\nhaproxy_server_status{proxy=\"c\",server=\"off\",state=\"MAINT\"} 1\n", text);
+        Assert.DoesNotContain("haproxy_server_http_responses_total{proxy=\"c\"", text);
+
+        var result = new TaskCompletionSource<double>(TaskCreationOptions.RunContinuationsAsynchronously);
+        ours.Plane.Post(() =>
+        {
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            double length = new Balancer.Metrics.PrometheusExporter(ours.Plane)
+                .Respond(new LocalRequest(0, "GET", "/metrics", [], [], null)).Sum(static part => part.Length);
+            result.SetResult((GC.GetAllocatedBytesForCurrentThread() - before) / length);
+        });
+        Assert.InRange(await result.Task, 0, 0.5);
+    }
+
     private static string Ask(ControlRig ours, string target)
     {
         using var answered = new ManualResetEventSlim();
         string said = "";
-        ours.Plane.Local.Answer(
-            new LocalRequest(0, "GET", target, [], [], null) { Service = "prometheus-exporter" },
-            (bytes, _) =>
+        ours.Plane.Local.Scrape(
+            new LocalRequest(0, "GET", target, [], [], null),
+            parts =>
             {
-                said = Plain(Encoding.UTF8.GetString(bytes));
+                said = Plain(Encoding.UTF8.GetString([.. parts.SelectMany(static part => part.ToArray())]));
                 answered.Set();
             });
         Assert.True(answered.Wait(TimeSpan.FromSeconds(30)));
