@@ -197,6 +197,20 @@ public sealed class PatternIndexTests
     }
 
     [Fact]
+    public void Set_OfAValueThatLinesShare_ChangesOneLineInEverySet()
+    {
+        var map = new PatternReference("map", default) { HasValues = true };
+        map.Load("a 1\n# comment\nB 1\r\n\nc 1"u8);
+        var texts = map.AddSet(MatchMethod.Str, ignoreCase: true, MapOutput.Text, resolve: false, out _)!.Index;
+        var numbers = map.AddSet(MatchMethod.Str, ignoreCase: false, MapOutput.Integer, resolve: false, out _)!.Index;
+        Assert.True(map.Set("a", "2", out _) && map.Set("B", "3", out _));
+        byte[][] keys = [[(byte)'a'], [(byte)'B'], [(byte)'c']];
+        Assert.Equal("231"u8.ToArray(), keys.SelectMany(key => texts.Find(key)!.Value!.Text));
+        Assert.Equal([2, 3, 1], keys.Select(key => numbers.Find(key)!.Value!.Integer));
+        Assert.Equal([1, 3, 5], map.Elements().Select(static e => e.Line));
+    }
+
+    [Fact]
     public void IsMatch_OfAPatternThatExplodes_EndsAndDoesNotMatch()
     {
         var regex = ByteRegex.Create("^(a+)+$", ignoreCase: false, capture: true, out string error);

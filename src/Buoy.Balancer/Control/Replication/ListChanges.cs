@@ -87,7 +87,7 @@ internal sealed class ListChanges(PatternStore store)
             _ = list.Add(words[i], list.HasValues ? words[i + 1] : null, version);
         }
 
-        ofRules.ForEach(e => list.Add(e.Key, e.Value, version, line: e.Line));
+        ofRules.ForEach(e => list.Add(e.Key, e.WrittenValue, version, line: e.Line));
         return CliReply.Done;
     }
 

@@ -175,7 +175,7 @@ internal sealed class RuntimeDigests
         long digest = 1;
         foreach (var e in list.Elements())
         {
-            digest = (long)XxHash3.HashToUInt64(e.Value, (long)XxHash3.HashToUInt64(e.Key, digest));
+            digest = (long)XxHash3.HashToUInt64(e.WrittenValue, (long)XxHash3.HashToUInt64(e.Key, digest));
         }
 
         return digest;

@@ -4,15 +4,21 @@ namespace Buoy.Balancer.Expressions.Patterns;
 
 /// <summary>
 /// One line of a map or list as the runtime API shows it; shared by all sets that use its reference. There may be
-/// millions: text is kept once, as bytes.
+/// millions: text is kept once, as bytes, and it is its own entry in a first set that compares the text as it is.
 /// </summary>
 internal sealed class PatternElement(long order, uint generation, byte[] key, byte[]? value, int line = 0)
+    : PatternEntry(key)
 {
     /// <summary>The <see cref="Line"/> of one that a rule has added.</summary>
     public const int OfRule = -2;
 
     private const int Gone = -1;
-    private PatternEntry? _first;
+    private bool _isOwnEntry;
+
+    public override PatternElement Element => this;
+
+    /// <summary>A set has an entry for it.</summary>
+    public bool HasEntry => _isOwnEntry || OfNextSet is not null;
 
     /// <summary>Rises with each element of the process: where several match, the lowest comes first.</summary>
     public long Order { get; } = order;
@@ -24,16 +30,16 @@ internal sealed class PatternElement(long order, uint generation, byte[] key, by
     public int Line { get; private set; } = line;
 
     /// <summary>The pattern as written.</summary>
-    public byte[] Key { get; } = key;
+    public byte[] Key => Text;
 
     /// <summary>The value as written; null in a list without values.</summary>
-    public byte[]? Value { get; set; } = value;
+    public byte[]? WrittenValue { get; set; } = value;
 
     /// <summary><see cref="Key"/> as text, a character for each byte.</summary>
     public string Pattern => ByteText.Of(Key);
 
-    /// <summary><see cref="Value"/> as text.</summary>
-    public string? Sample => Value is null ? null : ByteText.Of(Value);
+    /// <summary><see cref="WrittenValue"/> as text.</summary>
+    public string? Sample => WrittenValue is null ? null : ByteText.Of(WrittenValue);
 
     /// <summary>It was deleted, and its reference has yet to drop it.</summary>
     public bool Deleted => Line == Gone;
@@ -45,7 +51,7 @@ internal sealed class PatternElement(long order, uint generation, byte[] key, by
     {
         get
         {
-            var entry = _first!;
+            var entry = _isOwnEntry ? this : OfNextSet!;
             for (; set > 0; set--)
             {
                 entry = entry.OfNextSet!;
@@ -58,13 +64,13 @@ internal sealed class PatternElement(long order, uint generation, byte[] key, by
     /// <summary>Adds the entry of the next set.</summary>
     public void Add(PatternEntry entry)
     {
-        if (_first is null)
+        if (entry == this)
         {
-            _first = entry;
+            _isOwnEntry = true;
             return;
         }
 
-        var last = _first;
+        PatternEntry last = this;
         while (last.OfNextSet is { } next)
         {
             last = next;
@@ -120,17 +126,17 @@ internal sealed class MapValue(byte[] bytes, long integer)
 }
 
 /// <summary>A pattern made ready for one matching method.</summary>
-internal class PatternEntry
+internal abstract class PatternEntry(byte[] text)
 {
     private MapValue? _value;
 
-    public required PatternElement Element { get; init; }
+    public abstract PatternElement Element { get; }
 
     /// <summary>
     /// Text methods: what to look for (folded to lower case where case is ignored). Bin: the bytes. Ip: 4 or 16 bytes.
     /// A single number: its bytes.
     /// </summary>
-    public byte[] Text { get; init; } = [];
+    public byte[] Text { get; init; } = text;
 
     /// <summary>The same element's entry in the next set of the reference.</summary>
     public PatternEntry? OfNextSet { get; set; }
@@ -148,8 +154,14 @@ internal class PatternEntry
     }
 }
 
+/// <summary>An entry that is not the element itself.</summary>
+internal class DerivedEntry(PatternElement element) : PatternEntry([])
+{
+    public override PatternElement Element => element;
+}
+
 /// <summary>Int, Len, Version: both ends of the range belong to it.</summary>
-internal sealed class RangeEntry(long low, long high) : PatternEntry
+internal sealed class RangeEntry(PatternElement element, long low, long high) : DerivedEntry(element)
 {
     public long Low => low;
 
@@ -159,7 +171,7 @@ internal sealed class RangeEntry(long low, long high) : PatternEntry
 /// <summary>Ip.</summary>
 /// <param name="bits">See <see cref="PatternEntry.Bits"/>.</param>
 /// <param name="mask">Of IPv4.</param>
-internal sealed class NetworkEntry(int bits, uint mask) : PatternEntry
+internal sealed class NetworkEntry(PatternElement element, int bits, uint mask) : DerivedEntry(element)
 {
     public override int Bits => bits;
 
@@ -167,7 +179,7 @@ internal sealed class NetworkEntry(int bits, uint mask) : PatternEntry
 }
 
 /// <summary>Reg, Regm.</summary>
-internal sealed class RegexEntry(ByteRegex regex) : PatternEntry
+internal sealed class RegexEntry(PatternElement element, ByteRegex regex) : DerivedEntry(element)
 {
     public override ByteRegex Regex => regex;
 }

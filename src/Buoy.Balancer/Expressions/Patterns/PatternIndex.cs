@@ -33,6 +33,11 @@ internal abstract class PatternIndex
 
     public abstract void Remove(PatternEntry entry);
 
+    /// <summary>So many entries are about to be added.</summary>
+    public virtual void Reserve(int count)
+    {
+    }
+
     /// <summary>Many changes are complete: the time for what would cost too much after each.</summary>
     public virtual void Optimize()
     {
@@ -58,6 +63,8 @@ internal abstract class PatternIndex
         public override bool IsTree => tree && !ignoreCase;
 
         public override PatternEntry? Find(ReadOnlySpan<byte> text) => _table.Find(text);
+
+        public override void Reserve(int count) => _table.Reserve(count);
 
         public override void Add(PatternEntry entry) => _table.Add(entry);
 

@@ -28,7 +28,7 @@ internal static class PatternReader
         switch (method)
         {
             case MatchMethod.Found or MatchMethod.Bool:
-                return new PatternEntry { Element = element };
+                return new DerivedEntry(element);
             case MatchMethod.Int or MatchMethod.Len:
                 return Range(element, out error);
             case MatchMethod.Version:
@@ -39,7 +39,7 @@ internal static class PatternReader
                 return Binary(element, out error);
             case MatchMethod.Reg or MatchMethod.Regm:
                 return ByteRegex.Create(element.Pattern, ignoreCase, method == MatchMethod.Regm, out error) is { } regex
-                    ? new RegexEntry(regex) { Element = element } : null;
+                    ? new RegexEntry(element, regex) : null;
             default:
                 byte[] bytes = element.Key;
                 if (method is MatchMethod.Dir or MatchMethod.Dom)
@@ -47,7 +47,12 @@ internal static class PatternReader
                     bytes = WordMatch.Strip(bytes, method);
                 }
 
-                return new PatternEntry { Element = element, Text = ignoreCase ? TextFold.Lower(bytes) : bytes };
+                if (ignoreCase && bytes.AsSpan().ContainsAnyInRange((byte)'A', (byte)'Z'))
+                {
+                    bytes = TextFold.Lower(bytes);
+                }
+
+                return bytes == element.Key && !element.HasEntry ? element : new DerivedEntry(element) { Text = bytes };
         }
     }
 
@@ -84,7 +89,7 @@ internal static class PatternReader
             BinaryPrimitives.WriteInt64LittleEndian(key, low);
         }
 
-        return new RangeEntry(low, high) { Element = element, Text = key };
+        return new RangeEntry(element, low, high) { Text = key };
     }
 
     /// <summary><c>3</c>, <c>3.1</c>, <c>3:3.1</c>, <c>3.1-3.4</c>: major and minor in 16 bits each.</summary>
@@ -140,7 +145,7 @@ internal static class PatternReader
             }
         }
 
-        return new PatternEntry { Element = element, Text = Convert.FromHexString(text) };
+        return new DerivedEntry(element) { Text = Convert.FromHexString(text) };
     }
 
     private static PatternEntry? Network(PatternElement element, bool resolve, out string error)
@@ -168,7 +173,7 @@ internal static class PatternReader
             && (mask is null || int.TryParse(mask, NumberStyles.None, CultureInfo.InvariantCulture, out bits))
                 && bits <= BitsV6)
         {
-            return new NetworkEntry(bits, 0) { Element = element, Text = six.GetAddressBytes() };
+            return new NetworkEntry(element, bits, 0) { Text = six.GetAddressBytes() };
         }
 
         error = $"'{text}' is not a valid IPv4 or IPv6 address";
@@ -181,7 +186,7 @@ internal static class PatternReader
         BinaryPrimitives.WriteUInt32BigEndian(bytes, address);
         bool holes = (~mask & (~mask + 1)) != 0;
         int bits = holes ? -1 : System.Numerics.BitOperations.PopCount(mask);
-        return new NetworkEntry(bits, mask) { Element = element, Text = bytes };
+        return new NetworkEntry(element, bits, mask) { Text = bytes };
     }
 
     /// <summary>

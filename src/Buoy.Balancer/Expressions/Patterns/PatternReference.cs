@@ -91,6 +91,30 @@ internal sealed class PatternReference(string file, SourcePlace place)
         Description = $"pattern loaded from file '{File}' used {string.Join(", ", _users)}";
     }
 
+    /// <summary>Takes the lines of its file, before it has a set. Empty lines and comments do not count.</summary>
+    public void Load(ReadOnlySpan<byte> content)
+    {
+        int lines = content.Count((byte)'\n') + 1, number = 0;
+        long order = Interlocked.Add(ref _order, lines) - lines;
+        var values = new RecentValues(lines);
+        _elements.Capacity = lines;
+        foreach (var range in content.Split((byte)'\n'))
+        {
+            // A comment has its sharp in the first column; a pattern that begins with one has a blank before it.
+            var line = content[range].TrimEnd((byte)'\r');
+            var text = line.TrimStart(" \t"u8);
+            number++;
+            if (text.Length == 0 || line[0] == '#')
+            {
+                continue;
+            }
+
+            int end = HasValues && text.IndexOfAny((byte)' ', (byte)'\t') is >= 0 and var blank ? blank : text.Length;
+            byte[]? value = HasValues ? values.Copy(text[end..].Trim(" \t"u8)) : null;
+            _elements.Add(new PatternElement(++order, _current.Number, text[..end].ToArray(), value, number));
+        }
+    }
+
     /// <summary>Another way to look into it; null and an error where an element does not suit it.</summary>
     public PatternSet? AddSet(MatchMethod method, bool ignoreCase, MapOutput output, bool resolve, out string error)
     {
@@ -98,7 +122,7 @@ internal sealed class PatternReference(string file, SourcePlace place)
         {
             var set = new PatternSet(this, _sets.Count, method, ignoreCase, output, resolve);
             var entries = new List<PatternEntry>(_elements.Count);
-            var values = new MapValue?[SharedValues];
+            var values = new RecentValues(_elements.Count);
             error = "";
             foreach (var element in _elements.Where(e => !e.Deleted))
             {
@@ -112,6 +136,7 @@ internal sealed class PatternReference(string file, SourcePlace place)
             }
 
             var index = PatternIndex.Create(method, ignoreCase);
+            index.Reserve(entries.Count);
             foreach (var entry in entries)
             {
                 entry.Element.Add(entry);
@@ -325,16 +350,17 @@ internal sealed class PatternReference(string file, SourcePlace place)
         }
     }
 
-    /// <summary>Values that were read last and may be shared with elements of the same value.</summary>
-    private const int SharedValues = 1024;
-
     /// <summary>Makes an element ready for a set, with its value.</summary>
     private static PatternEntry? Read(
-        PatternElement element, PatternSet set, bool resolve, MapValue?[]? values, out string error)
+        PatternElement element, PatternSet set, bool resolve, RecentValues? values, out string error)
     {
-        var value = element.Value is null ? null : values is null ? MapValue.Read(element.Value, set.Output)
-            : Shared(element, set.Output, values);
-        if (value is null && element.Value is not null)
+        var value = element.WrittenValue switch
+        {
+            null => null,
+            var text when values is not null && set.Output == MapOutput.Text => values.Share(text),
+            var text => MapValue.Read(text, set.Output),
+        };
+        if (value is null && element.WrittenValue is not null)
         {
             error = $"unable to parse '{element.Sample}'";
             return null;
@@ -347,30 +373,6 @@ internal sealed class PatternReference(string file, SourcePlace place)
         }
 
         return entry;
-    }
-
-    private static MapValue? Shared(PatternElement element, MapOutput output, MapValue?[] values)
-    {
-        if (output != MapOutput.Text)
-        {
-            return MapValue.Read(element.Value!, output);
-        }
-
-        ref var known = ref values[(uint)Hash(element.Value) % SharedValues];
-        if (known is null || !known.Text.AsSpan().SequenceEqual(element.Value))
-        {
-            known = MapValue.Read(element.Value!, output);
-        }
-
-        element.Value = known!.Text;
-        return known;
-    }
-
-    private static int Hash(ReadOnlySpan<byte> text)
-    {
-        var hash = default(HashCode);
-        hash.AddBytes(text);
-        return hash.ToHashCode();
     }
 
     private bool Set(IReadOnlyList<PatternElement> elements, string value, out string? error)
@@ -391,7 +393,7 @@ internal sealed class PatternReference(string file, SourcePlace place)
 
         foreach (var element in elements)
         {
-            element.Value = text;
+            element.WrittenValue = text;
             for (int i = 0; i < values.Length; i++)
             {
                 element[i].Value = values[i];

@@ -47,14 +47,7 @@ internal sealed class PatternStore
         }
 
         var reference = new PatternReference(file, place) { HasValues = values };
-        ReadOnlySpan<byte> rest = content;
-        for (int number = 1; rest.Length > 0; number++)
-        {
-            int end = rest.IndexOf((byte)'\n');
-            Load(reference, end < 0 ? rest : rest[..end], number, values);
-            rest = end < 0 ? default : rest[(end + 1)..];
-        }
-
+        reference.Load(content);
         _all.Add(reference);
         _files.Add(file, reference);
         return reference;
@@ -89,23 +82,6 @@ internal sealed class PatternStore
 
     /// <summary>The list of a file that something has opened; null = none.</summary>
     public PatternReference? FindFile(string file) => _files.GetValueOrDefault(file);
-
-    /// <summary>Adds a line of a file: blanks in front do not count, nor do empty lines and comments.</summary>
-    private static void Load(PatternReference reference, ReadOnlySpan<byte> line, int number, bool values)
-    {
-        // A comment has its sharp in the first column; a pattern that begins with one has a blank before it.
-        line = line.TrimEnd((byte)'\r');
-        var text = line.TrimStart(" \t"u8);
-        if (text.Length == 0 || line[0] == '#')
-        {
-            return;
-        }
-
-        int end = values ? text.IndexOfAny((byte)' ', (byte)'\t') : -1;
-        _ = reference.Add(
-            (end < 0 ? text : text[..end]).ToArray(),
-            !values ? null : end < 0 ? [] : text[end..].Trim(" \t"u8).ToArray(), line: number);
-    }
 
     private byte[]? Read(string file, out string error)
     {

@@ -2,34 +2,43 @@ namespace Buoy.Balancer.Expressions.Patterns;
 
 /// <summary>
 /// Entries by their exact <see cref="PatternEntry.Text"/>. One writer at a time; readers take no lock: a place is
-/// written once with an entry and, when that is taken out, with <see cref="Gone"/>, and a larger table is published as
-/// a whole. Entries of the same key lie in the order of their adding along the places from the key's hash on.
+/// written once, an entry that is taken out leaves its place written, and a larger table is published as a whole.
+/// Entries of the same key lie in the order of their adding along the places from the key's hash on.
 /// </summary>
 internal sealed class TextTable(bool fold)
 {
     private const int Least = 8;
-    private static readonly PatternEntry Gone = new() { Element = new PatternElement(0, 0, [], null) };
     private Table _table = new(Least);
+    private int _count;
 
-    /// <summary>Places that are written, and those of them that hold an entry.</summary>
-    private int _written, _count;
+    private struct Place
+    {
+        public uint Hash;
+
+        /// <summary>Of its entry, from 1; 0 = the place is empty.</summary>
+        public int Number;
+    }
 
     /// <summary>At least a quarter of the places is empty; their number is a power of two.</summary>
     private sealed class Table(int size)
     {
-        public readonly uint[] Hashes = new uint[size];
-        public readonly PatternEntry?[] Entries = new PatternEntry?[size];
+        public readonly Place[] Places = new Place[size];
+
+        /// <summary>In the order of their adding, so that the garbage collector reads memory in sequence.</summary>
+        public readonly PatternEntry?[] Entries = new PatternEntry?[size / 4 * 3];
         public readonly uint Mask = (uint)size - 1;
+        public int Written;
     }
 
     /// <summary>The first entry of that key, null = none. Allocates nothing.</summary>
     public PatternEntry? Find(ReadOnlySpan<byte> key)
     {
         var table = Volatile.Read(ref _table);
+        var places = table.Places;
         uint hash = Hash(key);
-        for (uint i = hash & table.Mask; Volatile.Read(ref table.Entries[i]) is { } entry; i = (i + 1) & table.Mask)
+        for (uint i = hash & table.Mask; Volatile.Read(ref places[i].Number) is > 0 and var n; i = (i + 1) & table.Mask)
         {
-            if (table.Hashes[i] == hash && !ReferenceEquals(entry, Gone) && TextFold.Equals(key, entry.Text, fold))
+            if (places[i].Hash == hash && table.Entries[n - 1] is { } entry && TextFold.Equals(key, entry.Text, fold))
             {
                 return entry;
             }
@@ -41,66 +50,61 @@ internal sealed class TextTable(bool fold)
     /// <summary>Adds an entry behind those of the same key. Its text is in lower case where case is ignored.</summary>
     public void Add(PatternEntry entry)
     {
-        if ((_written + 1) * 4L > _table.Entries.Length * 3L)
+        if (_table.Written == _table.Entries.Length)
         {
-            Renew();
+            Reserve((_count / 2) + 1);
         }
 
-        Put(_table, Hash(entry.Text), entry);
-        _written++;
+        Put(_table, entry);
         _count++;
     }
 
     public void Remove(PatternEntry entry)
     {
-        for (uint i = Hash(entry.Text) & _table.Mask; _table.Entries[i] is { } other; i = (i + 1) & _table.Mask)
+        var table = _table;
+        for (uint i = Hash(entry.Text) & table.Mask; table.Places[i].Number is > 0 and var n; i = (i + 1) & table.Mask)
         {
-            if (ReferenceEquals(other, entry))
+            if (ReferenceEquals(table.Entries[n - 1], entry))
             {
-                Volatile.Write(ref _table.Entries[i], Gone);
+                Volatile.Write(ref table.Entries[n - 1], null);
                 _count--;
                 return;
             }
         }
     }
 
-    private static void Put(Table table, uint hash, PatternEntry entry)
-    {
-        uint i = hash & table.Mask;
-        while (table.Entries[i] is not null)
-        {
-            i = (i + 1) & table.Mask;
-        }
-
-        table.Hashes[i] = hash;
-        Volatile.Write(ref table.Entries[i], entry);
-    }
-
-    /// <summary>A table that is at most half full, without the places of entries that are gone.</summary>
-    private void Renew()
+    /// <summary>Makes a table with room for so many more, without the places of entries that are gone.</summary>
+    public void Reserve(int more)
     {
         int size = Least;
-        while (size < (_count + 1) * 2L)
+        while (size / 4 * 3 < _count + more)
         {
             size *= 2;
         }
 
-        var old = _table;
         var table = new Table(size);
-
-        // From an empty place on, no run of places is cut in two: the order of equal keys stays.
-        int start = Array.IndexOf(old.Entries, null);
-        for (uint n = 0; n < (uint)old.Entries.Length; n++)
+        foreach (var entry in _table.Entries)
         {
-            uint i = ((uint)start + n) & old.Mask;
-            if (old.Entries[i] is { } entry && !ReferenceEquals(entry, Gone))
+            if (entry is not null)
             {
-                Put(table, old.Hashes[i], entry);
+                Put(table, entry);
             }
         }
 
-        _written = _count;
         Volatile.Write(ref _table, table);
+    }
+
+    private void Put(Table table, PatternEntry entry)
+    {
+        uint hash = Hash(entry.Text), i = hash & table.Mask;
+        while (table.Places[i].Number > 0)
+        {
+            i = (i + 1) & table.Mask;
+        }
+
+        table.Entries[table.Written++] = entry;
+        table.Places[i].Hash = hash;
+        Volatile.Write(ref table.Places[i].Number, table.Written);
     }
 
     private uint Hash(ReadOnlySpan<byte> key)
