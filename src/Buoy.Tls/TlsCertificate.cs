@@ -123,16 +123,16 @@ public sealed unsafe class TlsCertificate : SafeHandle
         byte none = 0;
         fixed (byte* pem = Texts.Pem, key = Texts.Key, issuer = Texts.Issuer)
         {
-            nint bio = OpenSsl.BIO_new_mem_buf(pem, Texts.Pem.Length);
-            SetHandle(OpenSsl.PEM_read_bio_X509_AUX(bio, 0, 0, 0));
+            var reader = new ChainReader(Texts.Pem);
+            SetHandle(reader.Next());
             OpenSsl.ERR_clear_error();
-            for (nint next; handle != 0 && (next = OpenSsl.PEM_read_bio_X509_AUX(bio, 0, 0, 0)) != 0;)
+            while (handle != 0 && reader.NextIssuer() is { Certificate: not 0 } next)
             {
-                _chain.Add(next);
+                _chain.Add(next.Certificate);
+                Chain = next.Facts is null ? Chain : [.. Chain, next.Facts];
             }
 
             IsChainCut = (OpenSslRecords.ERR_peek_error() & ReasonBits) is not (0 or NoMore);
-            _ = OpenSsl.BIO_free(bio);
             if (handle == 0 || FactsOf(handle) is not { } facts)
             {
                 return CertificateResult.NotACertificate;
@@ -140,7 +140,8 @@ public sealed unsafe class TlsCertificate : SafeHandle
 
             // With a password given, even an empty one, OpenSSL does not ask for it at the terminal.
             Facts = facts;
-            bio = OpenSsl.BIO_new_mem_buf(pem, Texts.Pem.Length);
+            int keyAt = IsChainCut ? 0 : KeyOffset(Texts.Pem);
+            nint bio = OpenSsl.BIO_new_mem_buf(pem + keyAt, Texts.Pem.Length - keyAt);
             _key = Texts.IsKeyNamed ? 0 : PEM_read_bio_PrivateKey(bio, 0, 0, &none);
             _ = OpenSsl.BIO_free(bio);
             _parameters = DhParameters.Read(Texts.Pem);
@@ -184,8 +185,14 @@ public sealed unsafe class TlsCertificate : SafeHandle
 
         KeyKind = KindOf(_key);
         KeyName = KeyNameOf(_key);
-        Chain = [.. _chain.Select(FactsOf).OfType<CertificateFacts>()];
         return CertificateResult.Loaded;
+    }
+
+    /// <summary>Where to look for the key: OpenSSL would try all its decoders on each certificate before it.</summary>
+    private static int KeyOffset(ReadOnlySpan<byte> pem)
+    {
+        int label = pem.IndexOf("PRIVATE KEY-----"u8);
+        return label < 0 ? pem.Length : pem[..label].LastIndexOf((byte)'\n') + 1;
     }
 
     /// <summary>Its issuer says something newer.</summary>
