@@ -249,8 +249,17 @@ internal static class AddressParser
             ?? throw new ConfigurationException($"invalid address: '{host}' in '{text}'");
     }
 
-    private static bool IsV4(string text) =>
-        text.Split('.') is { Length: 4 } parts
-        && parts.All(p => p.Length is > 0 and <= 3 && p.All(char.IsAsciiDigit) && int.Parse(p) < 256
-            && (p.Length == 1 || p[0] != '0'));
+    private static bool IsV4(ReadOnlySpan<char> text)
+    {
+        foreach (var range in text.Split('.'))
+        {
+            var part = text[range];
+            if (part is ['0', _, ..] || part.ContainsAnyExceptInRange('0', '9') || !byte.TryParse(part, out _))
+            {
+                return false;
+            }
+        }
+
+        return text.Count('.') == 3;
+    }
 }

@@ -15,6 +15,12 @@ internal static class LineReader
     /// <param name="variable">Value of an environment variable, null = not set.</param>
     public static (List<string> Words, string? Error, int Position) Split(string line, Func<string, string?> variable)
     {
+        if (!line.AsSpan().ContainsAny("\"'\\#"))
+        {
+            // Most lines of a large file are plain words.
+            return ([.. line.Split([' ', '\t', '\r'], StringSplitOptions.RemoveEmptyEntries)], null, 0);
+        }
+
         var words = new List<string>();
         var word = new StringBuilder();
         bool inWord = false;

@@ -23,10 +23,8 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
             var server = proxy.Servers[i];
             try
             {
-                proxy.Servers[i] = server with
-                {
-                    Tls = Finish(server, proxy.Name, s.Mode, s),
-                };
+                var tls = Finish(server, proxy.Name, s.Mode, s);
+                proxy.Servers[i] = ReferenceEquals(tls, server.Tls) ? server : server with { Tls = tls };
             }
             catch (ConfigurationException e)
             {
@@ -48,7 +46,7 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         // Checks go the way of the traffic, unless they go elsewhere.
         bool apart = server is not { CheckPort: null, CheckAddress: null, CheckAddressPort: null }
             || server.Tls.HasPlainChecks;
-        var tls = server.Tls with { Always = server.Tls.Always || (server.Tls.IsOn && !apart) };
+        var tls = server.Tls.IsOn && !apart ? server.Tls with { Always = true } : server.Tls;
         bool needed = tls.Always || tls.IsOn || IsRuled(server.HealthCheck ?? backend);
         try
         {

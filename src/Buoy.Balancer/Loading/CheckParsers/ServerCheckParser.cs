@@ -76,6 +76,11 @@ internal static class ServerCheckParser
     /// </summary>
     public static ServerConfig Complete(ServerConfig server)
     {
+        if (server is { CheckPort: null, CheckAddress: null })
+        {
+            return server;
+        }
+
         var agent = server.AgentSettings;
         return With(server, agent with
         {
