@@ -110,6 +110,8 @@ public sealed class AdmissionTests
         using var counters = new Counters(1, 2, 0, 2);
         using var servers = new ServerTable(0);
         using var plane = new Plane(new BalancerState(config, counters, servers, 1), h.Logs, null);
+        using var mailbox = new Mailbox();
+        plane.Mailboxes = [mailbox];
         Backlog busy = new(shard: 0, bind: 0), quiet = new(shard: 0, bind: 1);
         plane.Admissions.Wait(busy, length: 100, most: 0, now: 0, out _);
         plane.Admissions.Wait(quiet, length: 2, most: 0, now: 0, out _);

@@ -14,7 +14,7 @@ X
 info() { api show info | sed -n "s/^$1: //p"; }
 column() { api show stat | grep "^w,$1," | cut -d, -f"$2"; }
 state() { api show servers state w | tail -1 | cut -d' ' -f"$1"; }
-entry() { api show table w | grep -o 'gpc0=.*'; }
+entry() { api show table w | grep -o 'gpc0=[0-9]*'; }
 both() { # both COMMAND READER…
   echo "$1:$(for n in 7 0; do api "$1 $n" >/dev/null; printf ' [%s]' "$("${@:2}")"; done)"
 }

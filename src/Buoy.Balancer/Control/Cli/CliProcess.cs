@@ -101,7 +101,7 @@ internal static class CliProcess
         return CliReply.Done;
     }
 
-    /// <summary>set rate-limit KIND global N. Connections and sessions are counted when a connection is accepted.</summary>
+    /// <summary>set rate-limit KIND global N. A session counts when it is accepted.</summary>
     public static CliReply RateLimit(CliContext c, string[] words)
     {
         if (words.Length < 4 || words[3] != "global"
