@@ -26,7 +26,8 @@ public static class AddressSensitivity
         }
 
         int[] ports = [.. Ports(config, proxy)];
-        return s_protocols.Where(p => p.Check == proxy.Check).Select(static p => $"its checks speak {p.Name}")
+        var checks = proxy.Servers.Select(static s => s.HealthCheck?.Check).Append(proxy.Check);
+        return s_protocols.Where(p => checks.Contains(p.Check)).Select(static p => $"its checks speak {p.Name}")
             .Concat(s_protocols.SelectMany(p => ports.Intersect(p.Ports).Select(n => $"it uses {p.Name}'s port {n}")))
             .FirstOrDefault();
     }

@@ -82,7 +82,8 @@ internal static class AcceptedSettings
         }
         else if (In(Choices, k) || k == "profiling.tasks")
         {
-            bool known = a is "on" or "off" || (k, a) is ("profiling.tasks", "auto") or ("tune.idle-pool.shared", "full");
+            bool known = a is "on" or "off"
+                || (k, a) is ("profiling.tasks", "auto") or ("tune.idle-pool.shared", "full");
             wrong = known ? null
                 : $"'{k}' expects either 'on'{(k == "profiling.tasks" ? ", 'auto'," : "")} or 'off' but got '{a}'.";
         }

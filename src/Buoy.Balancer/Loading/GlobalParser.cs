@@ -174,6 +174,9 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             case "default-path":
                 context.DefaultPath();
                 break;
+            case "chroot" when a == "auto" && !Directory.Exists(a):
+                context.NotSupported("chroot auto");
+                break;
             case "chroot" when context.AtMost(1):
                 Once(_global.Chroot, "expects a directory as an argument.",
                     () => _global with { Chroot = ByteText.ToSystem(a) });

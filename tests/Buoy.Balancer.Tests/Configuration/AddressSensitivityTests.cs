@@ -15,6 +15,7 @@ public sealed class AddressSensitivityTests
     [InlineData("option mysql-check\nserver s 192.0.2.1:80", "its checks speak MySQL")]
     [InlineData("option smtpchk\nserver s 192.0.2.1:80", "its checks speak SMTP")]
     [InlineData("option ldap-check\nserver s 192.0.2.1:80", "its checks speak LDAP")]
+    [InlineData("server s 192.0.2.1:80 healthcheck h\nhealthcheck h\ntype smtpchk", "its checks speak SMTP")]
     [InlineData("option httpchk\nserver s 192.0.2.1:5432 check port 8008", "it uses PostgreSQL's port 5432")]
     [InlineData("server s 192.0.2.1:3306", "it uses MySQL's port 3306")]
     [InlineData("server s 192.0.2.1:587", "it uses SMTP's port 587")]

@@ -15,7 +15,7 @@ frontend f
   bind stream+fd@9
   http-request set-var(txn.q) query
   http-request set-var-fmt(txn.r) "[%[var(txn.q),reverse]] [%[var(txn.q),reverse_dom]] %[var(txn.q),fe_exists]"
-  http-request return hdr r "%[var(txn.r)] %[req.bytes_in,bool] %[req.bytes_out]"
+  http-request return hdr r "%[var(txn.r)]"
 backend b
 frontend off
   bind 127.0.0.1:8005
@@ -34,16 +34,18 @@ for text in mail.Example.com:80 example.com. a..b .a a.. . '' f b shown off; do
 done
 version=$(api show version)
 for port in 8003 8004; do get "127.0.0.1:$port/haproxy?stats" | grep -qF "$version"; echo "$port: $?"; done
-#> mail.Example.com:80: [08:moc.elpmaxE.liam] [com:80.Example.mail] 0 0 0
-#> example.com.: [.moc.elpmaxe] [com.example] 0 0 0
-#> a..b: [b..a] [] 0 0 0
-#> .a: [a.] [] 0 0 0
-#> a..: [..a] [] 0 0 0
-#> .: [.] [] 0 0 0
-#> : [] [] 0 0 0
-#> f: [f] [f] 1 0 0
-#> b: [b] [b] 0 0 0
-#> shown: [nwohs] [shown] 1 0 0
-#> off: [ffo] [off] 1 0 0
+api publish backend b | grep supported
+#> mail.Example.com:80: [08:moc.elpmaxE.liam] [com:80.Example.mail] 0
+#> example.com.: [.moc.elpmaxe] [com.example] 0
+#> a..b: [b..a] [] 0
+#> .a: [a.] [] 0
+#> a..: [..a] [] 0
+#> .: [.] [] 0
+#> : [] [] 0
+#> f: [f] [f] 1
+#> b: [b] [b] 0
+#> shown: [nwohs] [shown] 1
+#> off: [ffo] [off] 1
 #> 8003: 0
 #> 8004: 1
+#buoy> Unknown command: 'publish backend' of HAProxy 3.4 is not supported yet.

@@ -382,6 +382,17 @@ public static class CliCommands
 
     private static string Unknown(string[] words)
     {
+        int lengthIn34 = words switch
+        {
+            ["add" or "del" or "publish" or "unpublish", "backend", ..] => 2,
+            ["add" or "del" or "show", "ssl", "jwt", ..] => 3,
+            _ => 0,
+        };
+        if (lengthIn34 > 0)
+        {
+            return $"Unknown command: '{string.Join(' ', words[..lengthIn34])}' of HAProxy 3.4 is not supported yet.";
+        }
+
         // What shares no letter with any command is near to none.
         string text = string.Concat(words);
         var near = All.Any(c => c.Words.AsSpan().IndexOfAny(text) >= 0) ? Matching(words) : [];
