@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """./buoy bench extensions [--rounds N] [--requests N]: CPU time per request with Lua, SPOE and FastCGI.
 
-Buoy and HAProxy 3.2 take turns, each with one thread. Needs root, h2load, php-fpm and tests/originals.sh."""
+Buoy and HAProxy 3.4 take turns, each with one thread. Needs root, h2load, php-fpm and tests/originals.sh."""
 import argparse
 import glob
 import os
@@ -71,7 +71,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--requests", type=int, default=20000)
     options = parser.parse_args()
-    programs = [os.path.abspath(os.environ["BUOY_PROGRAM"]), "balancer"], [f"{ROOT}/tests/newest.sh"]
+    programs = [os.path.abspath(os.environ["BUOY_PROGRAM"]), "balancer"], [f"{ROOT}/tests/haproxy-3.4.sh"]
     subprocess.check_call(["ip", "link", "set", "lo", "up"])
     with tempfile.TemporaryDirectory() as directory:
         os.chdir(directory)

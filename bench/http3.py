@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""./buoy bench http3 [--rounds N] [--same-libraries]: CPU time with HTTP/3, beside HAProxy 3.2.
+"""./buoy bench http3 [--rounds N] [--same-libraries]: CPU time with HTTP/3, beside HAProxy 3.4.
 
 They take turns, each with one thread. Needs root, tests/http3/packages.sh and tests/originals.sh."""
 import argparse
@@ -52,7 +52,9 @@ def measure(program: list[str], path: str, connections: int, requests: int) -> f
     used, responses, sent = (b - a for a, b in zip(before, load(balancer.pid, path, connections, requests)))
     balancer.kill()
     balancer.wait()
-    if responses != connections * requests or sent < responses * (BULK if path == "/bulk" else SMALL):
+    # HAProxy 3.4 counts only the bytes that come from a server.
+    least = {"/own": 0, "/small": SMALL, "/bulk": BULK}[path]
+    if responses != connections * requests or sent < responses * least:
         raise SystemExit(f"buoy bench: {program} gave {responses} of {connections * requests} responses, {sent} bytes")
     return used / responses
 
@@ -62,7 +64,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--same-libraries", action="store_true", help="run Buoy on HAProxy's OpenSSL and C library")
     options = parser.parse_args()
-    haproxy, buoy = [f"{REPOSITORY}/tests/newest.sh"], [str(PROGRAM), "balancer"]
+    haproxy, buoy = [f"{REPOSITORY}/tests/haproxy-3.4.sh"], [str(PROGRAM), "balancer"]
     programs = ["env", f"NEWEST_PROGRAM={PROGRAM}", *haproxy, "balancer"] if options.same_libraries else buoy, haproxy
     subprocess.check_call(["ip", "link", "set", "lo", "up"])
     with tempfile.TemporaryDirectory() as directory:

@@ -5,9 +5,10 @@
 #   run.sh outages | chart                                                    outages of booted pairs; beside the rivals
 #   run.sh site [--workloads NAME,…] [--rate N] …                             the same with logs, rules, TLS and gzip
 #   run.sh pair [--rounds N] [--only TEXT] …                                  a whole pair, and HAProxy with keepalived
+#   run.sh large [--before PROGRAM] [--only TEXT] …                           large maps, many certificates and servers
 #   run.sh active                                                             a request's cost with 1 to 8 active nodes
-#   run.sh extensions [--rounds N] [--requests N]                             Lua, SPOE and FastCGI beside HAProxy 3.2
-#   run.sh http3 [--rounds N] [--same-libraries]                              HTTP/3 beside HAProxy 3.2
+#   run.sh extensions [--rounds N] [--requests N]                             Lua, SPOE and FastCGI beside HAProxy 3.4
+#   run.sh http3 [--rounds N] [--same-libraries]                              HTTP/3 beside HAProxy 3.4
 #   run.sh udp [--rounds N] [--requests N]                                    udp-lb beside nginx's stream module
 #   run.sh table                                                              the same for the table in docs/dev/figures.md
 #   run.sh ring [--nodes 2,3,5] [--sizes 100,1000,8000,64000] [--seconds 3] [--rounds 3]   process groups and Corosync's
@@ -23,7 +24,7 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 export BUOY_PROGRAM="${BUOY_PROGRAM:-$root/out/buoy}" BUOY_LAB="${BUOY_LAB:-$root/out/lab/buoy-lab}"
 export PYTHONPATH="$root/tests"
 newest=()
-! "$root/tests/newest.sh" -v >/dev/null 2>&1 || newest=(--newest "$root/tests/newest.sh")
+! "$root/tests/haproxy-3.4.sh" -v >/dev/null 2>&1 || newest=(--newest "$root/tests/haproxy-3.4.sh")
 case "${1:-}" in
 figures) BUOY="$BUOY_PROGRAM" exec python3 -B -m lab.figures "${@:2}" ;;
 outages) BUOY="$BUOY_PROGRAM" exec /usr/bin/python3 -B -m lab times --filter median "${@:2}" ;;
@@ -36,6 +37,7 @@ splice-cost)
   exec "$BUOY_LAB" splicebench "${@:2}" ;;
 ring-crash|ring-loaded)
   BUOY="$BUOY_PROGRAM" exec python3 -B "$root/bench/${1/-/_}.py" "${@:2}" ;;
+large) BUOY="$BUOY_PROGRAM" exec python3 -B "$root/bench/large.py" "${@:2}" ;;
 pair) BUOY="$BUOY_PROGRAM" exec python3 -B -m lab.scale.cost "${@:2}" ;;
 extensions|udp) exec unshare --net --pid --fork --kill-child --mount-proc python3 -B "$root/bench/$1.py" "${@:2}" ;;
 http3)
@@ -58,7 +60,7 @@ fi
 [ -r "$BUOY_BENCH" ] || { echo "buoy bench: cannot read $BUOY_BENCH" >&2; exit 1; }
 [ $# -gt 0 ] || set -- -w crr,echo,bulk -r 5 -s 2
 splice='option splice-request;option splice-response'
-peer="$root/tests/newest.sh -db -f {cfg}"
+peer="$root/tests/haproxy-3.4.sh -db -f {cfg}"
 echo "== noise: haproxy against itself"
 bash "$BUOY_BENCH" "$@" --defaults "$splice" "$peer" "$peer"
 echo "== haproxy (A) against buoy (B)"

@@ -39,6 +39,7 @@ BENCHMARKS = {
     "site-uring": Benchmark("site --table site-uring -w empty,site -r 5", "io_uring"),
     "site-threads": Benchmark("site --table site-threads -w empty,site -r 5 -t 16", threads="16 threads"),
     "table": Benchmark("table", threads="1 and 2 threads"),
+    "large": Benchmark("large", BY_KERNEL, "2 threads"),
     "splice-cost": Benchmark("splice-cost --seconds 1"),
     "extensions": Benchmark("extensions"),
     "http3": Benchmark("http3"),
@@ -107,8 +108,8 @@ def main() -> int:
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"only these of: {', '.join(BENCHMARKS)}")
     if unknown := set(names := parser.parse_args().names) - set(BENCHMARKS):
         parser.error(f"found '{min(unknown)}', expected one of: {', '.join(BENCHMARKS)}")
-    if subprocess.run([REPOSITORY / "tests/newest.sh", "-v"], capture_output=True).returncode:
-        parser.error("the tables compare with HAProxy 3.2, which tests/originals.sh installs")
+    if subprocess.run([REPOSITORY / "tests/haproxy-3.4.sh", "-v"], capture_output=True).returncode:
+        parser.error("the tables compare with HAProxy 3.2 and 3.4, which tests/originals.sh installs")
     version = re.findall(r"\d+\.\d+\.\d+", subprocess.check_output([PROGRAM, "--version"], text=True))[0]
     failures = []
     for name in names or BENCHMARKS:

@@ -49,7 +49,7 @@ internal static class SiteBench
             if (p.GetValue(before) is { } earlier)
             {
                 commands = loader is not null ? [.. commands, CommandOf(Path.GetFullPath(earlier))]
-                    : throw new LabException("--before needs HAProxy 3.2, which tests/originals.sh installs");
+                    : throw new LabException("--before needs HAProxy, which tests/originals.sh installs");
             }
 
             int cpus = Environment.ProcessorCount, n = p.GetValue(threads);
