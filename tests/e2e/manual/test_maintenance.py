@@ -110,7 +110,7 @@ def test_add_and_remove(site):
     fails_over(site)
 
 
-@pytest.mark.parametrize("revision", from_each(["33c0b20d", "f1068cb9"]))
+@pytest.mark.parametrize("revision", from_each(["33c0b20d", "f1068cb9", "fd56a343"]))
 def test_go_back(site, revision):
     def check(version):
         for node in site.nodes:
@@ -120,7 +120,7 @@ def test_go_back(site, revision):
         site.settle()
 
     protect, leave, (drain,), install = blocks("Go back")
-    earlier = {"33c0b20d": "0.4.0", "f1068cb9": "0.5.0"}[revision]
+    earlier = {"33c0b20d": "0.4.0", "f1068cb9": "0.5.0", "fd56a343": "0.6.0"}[revision]
     upgrade, = blocks("Upgrade without downtime")
     first, second = open_shop(site)
     current = on(first, *protect, "buoy --version")
