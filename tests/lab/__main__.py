@@ -12,7 +12,7 @@ from .system import REPOSITORY
 
 SCENARIOS = REPOSITORY / "tests/e2e"
 # Scenarios side by side, where they bear it.
-JOBS = {"serving": 6, "known": 6, "network": 4, "switch": 4, "promise": 6, "manual": 2, "year": 3}
+JOBS = {"serving": 6, "known": 6, "network": 4, "switch": 4, "promise": 6, "manual": 2, "year": 3, "slips": 12}
 
 
 def main(tier: str, *words: str) -> int:
@@ -26,6 +26,8 @@ def main(tier: str, *words: str) -> int:
         # "loadgroup" deals the scenarios out one by one, so the long ones at the top run side by side.
         part, words = gate.load()[words[0]], ("-rfEs", "--dist=loadgroup", f"--gate={words[0]}", *words[1:])
         jobs, tiers = part.jobs, sorted({SCENARIOS / name.partition("/")[0] for name in part.scenarios})
+    if tier == "slips":
+        words = ("--dist=loadgroup", *words)
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("--jobs", type=int, default=jobs)
     options, others = parser.parse_known_args(words)

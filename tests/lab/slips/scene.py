@@ -1,0 +1,132 @@
+"""The machines and clients of one situation, and what an operator does with them."""
+import threading
+from collections.abc import Callable
+
+from .. import traffic
+from ..booted.network import GATEWAY, Network
+from ..container import Container, with_package
+from ..machine import Machine
+from ..manual.site import SERVERS, boot
+from ..stack import HAPROXY_CFG, Stack
+from ..system import LOGS, Failure, each, now, require, until
+from .advice import Knowledge
+from .clients import Clients
+from .rules import Status
+
+NIC = "enp0s3.41"
+# buoy-metrics.service has no more rights than this.
+AS_READER = "setpriv --reuid=nobody --regid=nogroup --groups=buoy-read "
+
+
+class Scene(Network):
+    def __init__(self) -> None:
+        super().__init__()
+        self.node_prefix, self.nodes, self.bystanders = "lb", list[Machine](), list[Machine]()
+        self.clients, self.knowledge = Clients(self.client), Knowledge("lb1")
+        self.status_command = "buoy status"
+        # A change of these takes effect at the machine's next boot.
+        self.addresses: dict[Machine, str] = {}
+        self.interfaces: dict[Machine, str] = {}
+        # What a healthy cluster must bear while it is watched.
+        self.disturb: Callable[[], object] = lambda: None
+        # This runs before the promises are tried. An idle cluster needs clients for that.
+        self.after_verdict: Callable[[], object] = lambda: None
+        self._began, self._noting = now(), threading.Lock()
+        traffic.serve(self.servers, *SERVERS)
+
+    def note(self, text: str) -> None:
+        with self._noting, (LOGS / "judge.txt").open("a") as log:
+            print(f"[{now() - self._began:5.1f}] {text.rstrip()}", file=log)
+
+    def _plug(self, machine: Machine) -> None:
+        address = self.addresses.setdefault(machine, f"192.168.4.1{machine.number}")
+        self.switches[0].plug(machine, self.interfaces.get(machine, NIC), f"{address}/27",
+                              mac=f"02:00:00:00:00:0{machine.number}")
+        machine.ip(f"route add default via {GATEWAY}")
+
+    def _unbooted(self, name: str, number: int) -> Machine:
+        machine = Machine(name, number, self._plug, Stack().layers())
+        machine.power_on()
+        machine.shell("groupadd -rf buoy-read")
+        return machine
+
+    def add(self, count: int = 2) -> list[Machine]:
+        """Nodes that are only namespaces."""
+        self.nodes = [self._unbooted(f"lb{number}", number) for number in range(1, count + 1)]
+        return self.nodes
+
+    def add_booted(self) -> list[Machine]:
+        """Two nodes with systemd and the package."""
+        # ifdown would delete an interface that has the name of a VLAN.
+        self.segments = [("eth0", prefix) for _, prefix in self.segments]
+        self.nodes = [self.machine(number, [with_package()]) for number in (1, 2)]
+        self.power_on(*self.nodes)
+        return self.nodes
+
+    def add_bystander(self, name: str) -> Machine:
+        """A machine with Buoy whose status is not judged."""
+        self.bystanders.append(self._unbooted(name, 7 + len(self.bystanders)))
+        return self.bystanders[-1]
+
+    def node(self, name: str) -> Machine:
+        return next(node for node in self.nodes if node.name == name)
+
+    def running(self) -> list[Machine]:
+        return [node for node in self.nodes if node.is_on()]
+
+    def power_on(self, *nodes: Machine) -> None:
+        for node in nodes:
+            node.power_on()
+        boot(*(node for node in nodes if isinstance(node, Container)))
+
+    def reboot(self, *nodes: Machine) -> None:
+        self.note(f"reboot of {', '.join(node.name for node in nodes)}")
+        each(lambda node: node.shut_down(), [node for node in nodes if node.is_on()])
+        self.power_on(*nodes)
+
+    def close(self) -> None:
+        self.clients.end()
+        for machine in *self.nodes, *self.bystanders:
+            machine.cut_power()
+
+    def attempt(self, node: Machine, command: str, seconds: float = 90) -> bool:
+        """For the slip itself, which Buoy is free to refuse."""
+        code, output = node.attempt(command, seconds)
+        self.note(f"{node.name}# {command}\n{output}exit code {code}")
+        return not code
+
+    def write(self, path: str, text: str, mode: int = 0o644) -> None:
+        for node in self.nodes:
+            node.write(path, text, mode)
+
+    @staticmethod
+    def edit(node: Machine, old: str, new: str, path: str = HAPROXY_CFG) -> None:
+        if old not in (text := node.file(path).read_text()):
+            raise Failure(f"{path} on {node.name} has no '{old}'")
+        node.write(path, text.replace(old, new))
+
+    def statuses(self) -> list[Status]:
+        return each(lambda node: Status(node.name, *node.attempt(self.status_command, 20),
+                                        node.attempt(f"{self.status_command} --json", 20)[1]), self.running())
+
+    def scrapes(self) -> dict[str, str]:
+        return {node.name: node.attempt(f"{AS_READER}buoy metrics", 20)[1] if node.is_on() else ""
+                for node in self.nodes}
+
+    def is_served_within(self, seconds: float) -> bool:
+        since = now()
+        return until(seconds, lambda: self.clients.are_served(since))
+
+    def await_service(self) -> list[Machine]:
+        """Returns the nodes, the active one first."""
+        if not self.is_served_within(60):
+            raise Failure(f"clients are not served before the slip:\n{self.statuses()[0].text}")
+        active = require(30, lambda: self.statuses()[0].active, "a node is active", 1)[0]
+        self.knowledge = Knowledge(active)
+        return sorted(self.nodes, key=lambda node: node.name != active)
+
+    def await_ok(self) -> list[Machine]:
+        """Likewise. A warning from before the slip would hide that the slip itself goes unnoticed."""
+        if not until(60, lambda: all(status.says_ok for status in self.statuses()), 1):
+            raise Failure("\n".join(["the status is not OK before the slip:", *(s.text for s in self.statuses())]))
+        return self.await_service()
