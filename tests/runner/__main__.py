@@ -37,6 +37,7 @@ The lab's areas take --list, --filter NAME and --jobs N (docs/dev/lab.md):
   failover  moves, crashes, drains and rolling upgrades under load, with figures
   manual    the manual's commands, packages and upgrades on booted machines
   year      each way into Buoy, and an ordinary year after it
+  slips     an operator's slips: are the status, its advice and the alerts true?
   http3     curl, ngtcp2's client and Chromium over QUIC; reloads under load
   pair      runtime state and files follow the floating IP
   scale     hundreds of floating IPs, 16 nodes, 200,000 connections

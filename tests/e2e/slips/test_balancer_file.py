@@ -1,0 +1,102 @@
+"""Slips with haproxy.cfg and its `bind` lines."""
+import time
+
+from lab.manual.site import FLOATING
+from lab.slips import setups
+from lab.slips.advice import Knowledge
+from lab.slips.judge import refusable, slip
+from lab.slips.setups import SECOND, WEB
+from lab.stack import HAPROXY_CFG, Stack
+
+
+def mistype_the_port(scene):
+    active, _ = setups.web(scene)
+    scene.edit(active, ":443", ":433")
+    scene.attempt(active, "buoy apply")
+
+
+def bind_a_node_address(scene):
+    active, passive = setups.web(scene)
+    active.write(HAPROXY_CFG, f"{WEB}listen statistics\n  bind {scene.addresses[active]}:9000\n  stats enable\n")
+    if not scene.attempt(active, "buoy apply"):
+        scene.knowledge = Knowledge(passive.name)
+    return passive
+
+
+def bind_the_second_address(scene, node):
+    node.write(HAPROXY_CFG, f"{WEB}  bind {SECOND}:81\n")
+    node.shell("buoy apply")
+    scene.await_ok()
+
+
+def delete_the_second_address(scene, node):
+    scene.attempt(node, "crm --wait resource stop address-2 && crm configure delete address-2")
+
+
+@slip
+def test_port_stays_mistyped(scene):
+    """The alarm must not wear off while clients keep failing."""
+    mistype_the_port(scene)
+    time.sleep(60)
+
+
+@slip
+def test_port_is_mistyped(scene):
+    mistype_the_port(scene)
+
+
+@slip
+def test_address_has_no_bind_line(scene):
+    active, _ = setups.web(scene, WEB.replace("bind :", f"bind {FLOATING}:"))
+    if scene.attempt(active, f"buoy scale out {SECOND}"):
+        scene.clients.visit(f"https://{SECOND}:443")
+
+
+@slip
+def test_standby_cannot_bind(scene):
+    bind_a_node_address(scene)
+
+
+@slip
+def test_rebooted_standby_cannot_bind(scene):
+    scene.reboot(bind_a_node_address(scene))
+    Stack().await_members(scene.nodes)
+
+
+@slip
+def test_deleted_address_stays_bound(scene):
+    active, _ = setups.web(scene)
+    setups.configure(active, f"primitive address-2 IPaddr2 params ip={SECOND} op monitor interval=20s",
+                     "colocation together inf: address-2 haproxy", "order first Optional: address-2 haproxy")
+    bind_the_second_address(scene, active)
+    delete_the_second_address(scene, active)
+
+
+@slip
+def test_address_stays_bound_after_scale_in(scene):
+    active, _ = setups.web(scene)
+    active.shell(f"buoy scale out {SECOND}")
+    bind_the_second_address(scene, active)
+    active.shell("buoy scale in")
+    delete_the_second_address(scene, active)
+
+
+@refusable
+def test_undo_after_a_refused_apply(scene):
+    setups.start_web(scene, WEB.replace(":443", ":8404"))
+    first = scene.nodes[0]
+    first.write(HAPROXY_CFG, WEB)
+    first.shell("buoy apply")
+    scene.clients.visit(setups.URL)
+    scene.await_ok()
+    scene.edit(first, "maxconn", "maxcon")
+    scene.attempt(first, "buoy apply")
+    scene.attempt(first, "buoy apply --undo")
+    scene.knowledge = Knowledge(scene.nodes[1].name)
+
+
+@slip
+def test_apply_on_the_unedited_node(scene):
+    active, passive = setups.web(scene)
+    scene.edit(active, "30s", "40s")
+    scene.attempt(passive, "buoy apply")

@@ -1,0 +1,101 @@
+"""Slips that need systemd or the package."""
+import re
+
+import pytest
+
+from lab.container import with_package
+from lab.manual.site import FLOATING, invite
+from lab.slips import setups
+from lab.slips.judge import looming, slip
+from lab.system import each, require, sh
+
+pytestmark = pytest.mark.prepare(call=with_package)
+INIT = f"{setups.INIT} --address {FLOATING}"
+
+
+def invitation(node):
+    """The command for the new node."""
+    node.write("/root/invitation", "")
+    node.shell("setsid -f buoy invite >invitation 2>&1")
+    return require(60, lambda: re.findall("(buoy join .*)\n", node.file("/root/invitation").read_text()), "a code")[0]
+
+
+@looming
+def test_unit_is_not_enabled(scene):
+    for node in setups.booted(scene):
+        node.shell("systemctl disable buoy")
+
+
+@slip
+def test_node_reboots_without_its_unit(scene):
+    _, passive = setups.booted(scene)
+    for node in scene.nodes:
+        node.shell("systemctl disable buoy")
+    scene.reboot(passive)
+
+
+@slip
+def test_init_runs_on_both_nodes(scene):
+    first, second = setups.booted_first(scene)
+    first.shell(INIT)
+    scene.attempt(second, INIT, 20)
+
+
+@slip
+def test_init_is_interrupted(scene):
+    first, second = setups.booted_first(scene)
+    for seconds in 0.2, 1:
+        scene.attempt(first, f"timeout -s INT {seconds} {INIT}")
+    invite(first, f"buoy init --address {FLOATING}", second)
+
+
+@slip
+def test_join_has_a_wrong_code_or_name(scene):
+    first, second = setups.booted_first(scene)
+    first.shell(INIT)
+    join = invitation(first)
+    scene.attempt(second, join[:-2] + ("33" if join.endswith("22") else "22"), 20)
+    scene.attempt(second, f"hostname {first.name}; {join}", 20)
+
+
+@slip
+def test_clone_joins(scene):
+    first, second = setups.booted_first(scene)
+    first.shell(INIT)
+    sh(f"tar -C {first.root} -c etc/corosync var/lib/buoy | tar -C {second.root} -x")
+    scene.reboot(second)
+    scene.attempt(second, invitation(first), 20)
+
+
+@slip
+def test_disk_returns_to_before_the_join(scene):
+    _, passive = setups.booted(scene)
+    passive.cut_power()
+    sh(f"cd {passive.root}; rm -r etc/corosync/* var/lib/buoy/*")
+    scene.power_on(passive)
+
+
+@slip
+def test_haproxy_is_installed(scene):
+    active, _ = setups.booted(scene)
+    active.shell("apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-confold haproxy", 180)
+    # That has removed Buoy, so the machine has no status any more.
+    scene.nodes.remove(active)
+    scene.bystanders.append(active)
+
+
+@slip
+def test_haproxy_unit_is_enabled(scene):
+    for node in setups.booted(scene):
+        scene.attempt(node, "systemctl enable --now haproxy")
+
+
+@slip
+def test_both_nodes_are_upgraded_at_once(scene):
+    each(lambda node: node.shell("dpkg -i buoy_*.deb && systemctl restart buoy", 180), setups.booted(scene))
+
+
+@slip
+def test_networking_is_restarted(scene):
+    for node in setups.booted(scene) * 3:
+        node.shell("systemctl restart networking")
