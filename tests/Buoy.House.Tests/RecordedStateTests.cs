@@ -26,7 +26,10 @@ public abstract class RecordedStateTests : IDisposable
     private readonly Recorded _recorded;
 
     /// <param name="Issued">When the ACME certificate was made, in seconds since 1970.</param>
-    private sealed record Recorded(string Release, string[] Resources, ulong Ring, string WitnessKey, long Issued);
+    private sealed record Recorded(string Release, string[] Resources, ulong Ring, string WitnessKey, long Issued)
+    {
+        public long AccountMade { get; init; } = Issued;
+    }
 
     private RecordedStateTests(Recorded recorded)
     {
@@ -86,7 +89,7 @@ public abstract class RecordedStateTests : IDisposable
         Assert.Null(secrets.Load(Copy("acme"), DateTimeOffset.FromUnixTimeSeconds(_recorded.Issued)));
         Assert.Equal(
             [
-                ("account:4f59950021df22867d2a6e27063d0a8a", _recorded.Issued, long.MaxValue),
+                ("account:4f59950021df22867d2a6e27063d0a8a", _recorded.AccountMade, long.MaxValue),
                 ("certificate:a74644315eeacb075c3734cb18eee496", _recorded.Issued, _recorded.Issued + 3_153_600_000),
             ],
             secrets.All.Where(static s => s.Name.Split(':')[0] is "account" or "certificate")
@@ -206,6 +209,21 @@ public abstract class RecordedStateTests : IDisposable
     /// <summary>Its journal, files and run directory are opened in the cluster's tests.</summary>
     public sealed class SixthRelease() : RecordedStateTests(
         new("f1068cb9", ["vip", "lb"], 69, "MpGed8rRiWUsjH4rJ7k/DXNcwwDPbX/rmEB8SBTLZsM=", 1_798_832_084))
+    {
+        [Fact]
+        public void Clients_OpenWhole() => AssertClientIsKnown();
+
+        [Fact]
+        public Task AcmeState_OfABalancerWithoutACluster_GivesItTheStoredCertificate() =>
+            AssertCertificateIsTaken("acme-alone.cfg", "account.key.state", null);
+    }
+
+    /// <summary>Its journal, files and run directory are opened in the cluster's tests.</summary>
+    public sealed class SeventhRelease() : RecordedStateTests(
+        new("fd56a343", ["vip", "lb"], 69, "QTynUMVC9/jJbfoU0NJ2o0a3uviurPBCcEIRyT4akJM=", 1_798_899_148)
+        {
+            AccountMade = 1_798_899_149,
+        })
     {
         [Fact]
         public void Clients_OpenWhole() => AssertClientIsKnown();
