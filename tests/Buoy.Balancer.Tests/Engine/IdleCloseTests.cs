@@ -14,6 +14,7 @@ public sealed class IdleCloseTests
     [InlineData("reads and closes", false, false)]
     [InlineData("closes without reading", false, true)]
     [InlineData("reads and closes before the rest", true, false)]
+    [InlineData("reads and closes before the rest", false, true)]
     public void Close_OfAServer_HasCrossedTheRequestOrNot(string act, bool hasStreams, bool expected)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -31,6 +32,13 @@ public sealed class IdleCloseTests
         server.Dispose();
         Assert.True(ours.Poll(30_000_000, SelectMode.SelectRead));
         sent += act.Contains("before") ? ours.Send("more"u8) : 0;
+        if (act == "reads and closes before the rest")
+        {
+            // The server's kernel responds to the rest with a reset.
+            Assert.True(SpinWait.SpinUntil(
+                () => TcpNumbers.Info((int)ours.Handle, out var tcp) && tcp.State == TcpInfo.Closed, 30_000));
+        }
+
         Assert.Equal(expected, IdleClose.HasCrossed((int)ours.Handle, sent, false, hasStreams));
     }
 
