@@ -72,6 +72,7 @@ nav:
       - docs/dev/design/formats.md
       - docs/dev/design/cluster.md
       - docs/dev/design/fitness.md
+      - docs/dev/design/verdict.md
       - docs/dev/design/fallbacks.md
       - docs/dev/design/pair.md
       - docs/dev/design/program.md

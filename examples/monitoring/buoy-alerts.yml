@@ -17,6 +17,41 @@ groups:
         annotations:
           summary: "No node of {{ $labels.job }} responds with a running cluster daemon"
           description: "The floating IPs may be down. Check the machines, then systemctl status buoy buoy-metrics."
+      - alert: BuoyStatusCritical
+        expr: max by (job) (buoy_status) == 2
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "buoy status is CRITICAL in {{ $labels.job }}"
+          description: "Clients may fail. buoy status names the cause, and what to do."
+      - alert: BuoyStatusWarning
+        expr: max by (job, reason) (buoy_problems) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "buoy status has not been OK for ten minutes: {{ $labels.reason }}"
+          description: "buoy status names the cause, and what to do."
+      - alert: BuoyWitnessLost
+        expr: min by (job, node) (buoy_witness_reachable) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} does not reach the witness"
+          description: "buoy status says what the loss of a node would mean now."
+      - alert: BuoyCertificateEnding
+        expr: max by (job, reason) (buoy_problems{reason=~"certificate_expiring|renewal_fails"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate is near its end, or its renewal fails"
+          description: "buoy status names the file."
+      - alert: BuoyCertificateInvalid
+        expr: max by (job) (buoy_problems{reason="certificate_invalid"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Clients get a certificate that is not valid"
+          description: "buoy status names the file."
       - alert: BuoySchedulerFails
         expr: max by (job) (buoy_scheduler_fails) == 1
         labels: {severity: critical}
@@ -82,7 +117,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} could not take over now"
-          description: "Losing the other node would stop the service. crm status names the reason."
+          description: "Losing the other node would stop the service. buoy status names the reason."
       - alert: BuoyNodeImpaired
         expr: max by (job, node, kind) (buoy_node_lacks{kind!="start"}) == 1
         for: 1m

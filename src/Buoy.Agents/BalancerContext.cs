@@ -35,6 +35,9 @@ public sealed class BalancerContext
     /// <summary>Whether a resource has a process on this node.</summary>
     public Func<string, BalancerRole> RoleOf { get; set; } = static _ => BalancerRole.None;
 
+    /// <summary>Whether a resource's process listens here, and why its last start as a standby has failed.</summary>
+    public Func<string, (bool Listens, string? StandbyError)> StateOf { get; set; } = static _ => default;
+
     /// <summary>The instances of a clone share one journal and one set of files.</summary>
     public static string NameOf(string resource) => resource.Split(':')[0];
 
@@ -75,7 +78,7 @@ public sealed record BalancerSetup(
 
     /// <summary>The arguments that a resource's conffile and extraconf stand for.</summary>
     public static string[] ArgumentsOf(string file, string? extra) =>
-        ["-f", file, .. HaproxyParameters.ReadExtra(extra)];
+        ["-f", file, .. Catalog.BalancerArguments.Extra(extra)];
 
     /// <summary>Why a check has failed, from what it wrote.</summary>
     public static string Reason(string output) => BalancerWords.Reason(output.Split('\n'));

@@ -233,6 +233,9 @@ internal sealed class BalancerLinks : IDisposable
                 Checks?.NoteFiles(_resource, link.Process.Digest);
                 Checks?.Note(_resource, frame, _leads);
                 break;
+            case FrameKind.Inventory:
+                link.Process.Inventory = Inventory.Read(frame.Body);
+                break;
             case FrameKind.Traffic:
                 link.Process.Note(TrafficFrame.Read(frame.Body));
                 break;

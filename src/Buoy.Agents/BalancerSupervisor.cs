@@ -81,6 +81,9 @@ internal sealed class BalancerSupervisor(
         ? _links?.IsCatchingUp == true ? $"its balancer {resource} is catching up with the runtime state" : null
         : _problem is null ? $"its balancer {resource} is not ready" : $"its balancer {resource} fails: {_problem}";
 
+    /// <summary>Why the last start of a waiting balancer has failed, while the floating IPs still want one.</summary>
+    public string? StandbyError => Started is null && Need.HasFlag(BalancerNeed.Standby) ? _problem : null;
+
     private BalancerNeed Need => options.Addresses is not { } node ? BalancerNeed.None
         : node.NeedOf(resource) | (IsOnTrial(node) ? BalancerNeed.Standby : BalancerNeed.None);
 

@@ -31,7 +31,7 @@ internal sealed record HaproxyParameters
         {
             BinPath = Absolute(r, "binpath"),
             ConfFile = Absolute(r, "conffile")!,
-            Extra = ReadExtra(r.Text("extraconf")),
+            Extra = BalancerArguments.Extra(r.Text("extraconf")),
             PidFile = r.Given("pidfile") is null ? own : Absolute(r, "pidfile")!,
             StatusUrl = ReadUrl(r),
             Unknown = [.. r.Unknown()],
@@ -53,13 +53,6 @@ internal sealed record HaproxyParameters
 
         return text;
     }
-
-    internal static string[] ReadExtra(string? text) => text switch
-    {
-        null => [],
-        _ when text[0] == '-' => text.Split(' ', StringSplitOptions.RemoveEmptyEntries),
-        _ => ["-f", text],
-    };
 
     private static Uri? ReadUrl(ParameterReader r)
     {

@@ -51,6 +51,9 @@ internal enum RingMessageKind : byte
     /// <summary>A part of a large message of the controller.</summary>
     Part = 31,
 
+    /// <summary>What a node sees of its balancers and of its next boot.</summary>
+    Evidence = 32,
+
     /// <summary>The controller's messages, which are JSON objects.</summary>
     Controller = (byte)'{',
 }

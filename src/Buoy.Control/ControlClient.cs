@@ -26,10 +26,11 @@ public sealed class ControlClient : IDisposable
             s.Connect(new UnixDomainSocketEndPoint(path ?? ControlPaths.Socket));
             return new ControlClient(s);
         }
-        catch (SocketException)
+        catch (SocketException e)
         {
             s.Dispose();
-            return null;
+            bool mayBeReader = path is null && e.SocketErrorCode == SocketError.AccessDenied;
+            return mayBeReader ? TryConnect(ControlPaths.ReadSocket, patience) : null;
         }
     }
 

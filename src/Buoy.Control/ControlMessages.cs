@@ -199,6 +199,9 @@ public sealed record MembershipReport
     /// <summary>Of all members. Null: the daemon is older.</summary>
     public IReadOnlyList<FaultReport>? Faults { get; init; }
 
+    /// <summary>Of all members but those with 0.6.0 or earlier.</summary>
+    public IReadOnlyList<NodeEvidence>? Evidence { get; init; }
+
     /// <summary>Of the last few seconds. Null: the daemon is older.</summary>
     public IReadOnlyList<RefusedSender>? Refused { get; init; }
 }
@@ -232,6 +235,11 @@ public sealed record TakeoverReport(string Resource, string Node, int Ms, string
 {
     /// <summary>Begins the obstacle of a node on which the cluster would not start the floating IP.</summary>
     public const string NoTarget = "it is not the failover target";
+
+    /// <summary>The node should have a waiting balancer, and has none that listens.</summary>
+    [JsonIgnore]
+    public bool LacksBalancer => !IsConfigured
+        && Obstacle?.Split(' ') is ["its", "balancer", _, "fails:", ..] or ["its", "balancer", _, "is", "not", "ready"];
 }
 
 /// <summary>Open connections of a floating address.</summary>
@@ -328,6 +336,7 @@ public sealed record FailoverStep(string What, double Milliseconds, long? Outage
 [JsonSerializable(typeof(List<DrainReport>))]
 [JsonSerializable(typeof(List<FaultReport>))]
 [JsonSerializable(typeof(List<TrafficReport>))]
+[JsonSerializable(typeof(NodeEvidence))]
 [JsonSerializable(typeof(List<MapEntry>))]
 [JsonSerializable(typeof(List<GroupEntry>))]
 public sealed partial class ControlJson : JsonSerializerContext;

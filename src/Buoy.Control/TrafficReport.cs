@@ -41,6 +41,22 @@ public readonly record struct ClientRates(int Seconds, float Answered, float Fai
 /// <summary>The percentage of clients that got a response in the last ten seconds, and before them.</summary>
 public sealed record ShareDrop(int Now, int Before);
 
+/// <summary>Why clients fail before the balancer can serve them.</summary>
+public enum RefusalKind
+{
+    /// <summary>The port has lost its listener, and its usual clients keep arriving.</summary>
+    Closed,
+
+    /// <summary>The floating IP has never had a client, and some keep arriving at a port without a listener.</summary>
+    NeverOpen,
+
+    /// <summary>The port's usual clients fail the TLS handshake, are not understood, or get no backend.</summary>
+    Rejected,
+}
+
+/// <summary>No <see cref="PortState"/> says this, because those can take a move back, and this must not.</summary>
+public sealed record PortRefusal(int Port, RefusalKind Kind);
+
 /// <summary>What the node that has a floating IP measures there.</summary>
 /// <param name="Ports">Those that have had clients. Null: no built-in balancer counts them.</param>
 /// <param name="Down">Backends without a server, and whether clients miss each.</param>
@@ -51,6 +67,9 @@ public sealed record TrafficReport(
 {
     /// <summary>New TCP clients a second, over the last minute. Null: not counted, as up to release 0.5.0.</summary>
     public double? ClientRate { get; init; }
+
+    /// <summary>Null: not looked for, as up to release 0.6.0.</summary>
+    public IReadOnlyList<PortRefusal>? Refusals { get; init; }
 
     [JsonIgnore]
     public bool IsServed => Ports?.Any(static p => p.State == PortState.Served) == true;

@@ -48,6 +48,9 @@ public enum FrameKind : byte
 
     /// <summary>From a balancer: a <see cref="TrafficFrame"/>.</summary>
     Traffic = 20,
+
+    /// <summary>From a balancer: its <see cref="Replication.Inventory"/>.</summary>
+    Inventory = 21,
 }
 
 /// <summary>The unit of replication, between a balancer and its daemon and between daemons.</summary>

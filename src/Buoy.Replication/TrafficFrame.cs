@@ -9,7 +9,16 @@ namespace Buoy.Replication;
 /// <param name="Silent">Clients that sent something, waited, and left without a byte.</param>
 /// <param name="LastClient">The last accepted client's address: the exclusive or of its big-endian words.</param>
 public readonly record struct ClientCounts(
-    IPEndPoint At, int Accepted, int Connected, int Answered, int Failed, int Silent, uint LastClient);
+    IPEndPoint At, int Accepted, int Connected, int Answered, int Failed, int Silent, uint LastClient)
+{
+    public RejectionCounts Rejections { get; init; }
+}
+
+/// <summary>
+/// Responses, and clients that failed in a way that scanners do too: in the TLS handshake, at the PROXY header, with an
+/// unreadable request, or for want of a backend. Each has its last client.
+/// </summary>
+public readonly record struct RejectionCounts(int Served, uint LastServed, int Failed, uint LastFailed);
 
 /// <summary>A backend without a server that is up.</summary>
 /// <param name="IsMissed">It had one, and clients keep asking for it.</param>
@@ -23,10 +32,17 @@ public sealed record TrafficFrame(
     public static TrafficFrame Read(ReadOnlyMemory<byte> body)
     {
         using var r = new BinaryReader(new MemoryStream(body.ToArray()));
-        return new(List(r.ReadInt32),
+        TrafficFrame frame = new(List(r.ReadInt32),
             List(() => new ClientCounts(IPEndPoint.Parse(r.ReadString()), r.ReadInt32(), r.ReadInt32(), r.ReadInt32(),
                 r.ReadInt32(), r.ReadInt32(), r.ReadUInt32())),
             List(() => new DownBackend(r.ReadString(), r.ReadBoolean())));
+
+        // Balancers up to 0.6.0 end here, and daemons up to 0.6.0 read no further.
+        return r.BaseStream.Position == body.Length ? frame : frame with
+        {
+            Counts = [.. frame.Counts.Select(c =>
+                c with { Rejections = new(r.ReadInt32(), r.ReadUInt32(), r.ReadInt32(), r.ReadUInt32()) })],
+        };
 
         List<T> List<T>(Func<T> read) => [.. Enumerable.Range(0, r.ReadInt32()).Select(_ => read())];
     }
@@ -50,6 +66,14 @@ public sealed record TrafficFrame(
         {
             w.Write(backend.Name);
             w.Write(backend.IsMissed);
+        }
+
+        foreach (var rejections in Counts.Select(static c => c.Rejections))
+        {
+            w.Write(rejections.Served);
+            w.Write(rejections.LastServed);
+            w.Write(rejections.Failed);
+            w.Write(rejections.LastFailed);
         }
 
         return bytes.ToArray();

@@ -1,5 +1,6 @@
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Service;
 using Buoy.Shell.Agents;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;

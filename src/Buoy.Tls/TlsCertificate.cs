@@ -47,6 +47,12 @@ public sealed unsafe class TlsCertificate : SafeHandle
     /// <inheritdoc/>
     public override bool IsInvalid => handle == 0;
 
+    /// <summary>A client has asked for one of its names. Any thread sets it.</summary>
+    public bool WasRequested { get; internal set; }
+
+    /// <summary>A client that asked for no known name has got it. Any thread sets it.</summary>
+    public bool WasDefault { get; internal set; }
+
     /// <summary>What it was read from.</summary>
     public CertificateTexts Texts { get; }
 

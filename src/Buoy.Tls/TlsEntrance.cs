@@ -128,8 +128,10 @@ public sealed unsafe class TlsEntrance(
             return HelloEnds;
         }
 
+        bool isByName = found is not null;
         found = found is null ? names.Default
             : names.ForEcdsa(found) is { } preferred && OffersEcdsa(ssl) ? preferred : found;
+        found.NoteUse(isByName);
         if (found.Pointer != SSL_get_SSL_CTX(ssl))
         {
             found.TakeOver(ssl, names.First);

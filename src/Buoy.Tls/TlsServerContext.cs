@@ -102,6 +102,22 @@ public sealed unsafe class TlsServerContext : SafeHandle
         return made;
     }
 
+    /// <summary>A client gets this context. Each flag is written once, since all threads read its cache line.</summary>
+    internal void NoteUse(bool byName)
+    {
+        foreach (var certificate in Certificates)
+        {
+            if (byName && !certificate.WasRequested)
+            {
+                certificate.WasRequested = true;
+            }
+            else if (!byName && !certificate.WasDefault)
+            {
+                certificate.WasDefault = true;
+            }
+        }
+    }
+
     /// <summary>A connection that began with another context goes on with this one.</summary>
     internal void TakeOver(nint ssl, TlsServerContext before)
     {

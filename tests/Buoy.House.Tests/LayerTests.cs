@@ -9,7 +9,7 @@ namespace Buoy.House.Tests;
 public sealed class LayerTests
 {
     /// <summary>The length of <c>upward.txt</c>. It is never raised.</summary>
-    private const int MostUpward = 23;
+    private const int MostUpward = 19;
 
     /// <summary>From the lowest layer up.</summary>
     private static readonly Dictionary<string, string[][]> Layers = new()
@@ -32,7 +32,7 @@ public sealed class LayerTests
             ["Cluster", "Agents"],
             ["Status", "ShellServices.cs"],
             ["Configure", "Help"],
-            ["Metrics", "Overview"],
+            ["Metrics"],
             ["Top", "Tools", "Recipes"],
             ["Levels", "Crm.cs"],
         ],

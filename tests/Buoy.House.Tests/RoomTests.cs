@@ -21,10 +21,13 @@ public sealed class RoomTests
         ["Buoy.Scheduler"] = ["Buoy.Cib"],
         ["Buoy.Agents"] = ["Buoy.Catalog", "Buoy.Network", "Buoy.Replication", "Buoy.Linux"],
         ["Buoy.Balancer"] = ["Buoy.Http", "Buoy.Linux", "Buoy.Metrics", "Buoy.Replication", "Buoy.Splice", "Buoy.Tls"],
-        ["Buoy.Shell"] = ["Buoy.Catalog", "Buoy.Cib", "Buoy.Control", "Buoy.Linux", "Buoy.Metrics", "Buoy.Scheduler"],
+        ["Buoy.Service"] = ["Buoy.Catalog", "Buoy.Cib", "Buoy.Control", "Buoy.Scheduler"],
+        ["Buoy.Shell"] =
+            ["Buoy.Catalog", "Buoy.Cib", "Buoy.Control", "Buoy.Linux", "Buoy.Metrics", "Buoy.Scheduler",
+             "Buoy.Service"],
         ["Buoy.Cluster"] =
             ["Buoy.Membership", "Buoy.Cib", "Buoy.Control", "Buoy.Scheduler", "Buoy.Agents", "Buoy.Network",
-             "Buoy.Tls", "Buoy.Splice", "Buoy.Replication", "Buoy.Linux"],
+             "Buoy.Tls", "Buoy.Splice", "Buoy.Replication", "Buoy.Linux", "Buoy.Service"],
         ["Buoy"] =
             ["Buoy.Shell", "Buoy.Cluster", "Buoy.Balancer", "Buoy.Membership", "Buoy.Cib", "Buoy.Control",
                 "Buoy.Scheduler",

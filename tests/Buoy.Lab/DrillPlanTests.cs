@@ -1,6 +1,7 @@
 using Buoy.Cib;
 using Buoy.Drill;
-using Buoy.Shell.Metrics;
+using Buoy.Service.Verdicts;
+using Buoy.Shell.Cluster;
 using static Buoy.Tests.Memberships;
 
 namespace Buoy.LabTests;
@@ -29,7 +30,7 @@ public sealed class DrillPlanTests
             </constraints></configuration><status>
             {Node(1, "a", Done("ip", "heartbeat", "IPaddr2", "start") + Done("hook", "buoy", "Notify", "promote"))}
             {Node(2, "b", Done("hook", "buoy", "Notify", "start"))}</status></cib>
-            """), [], [], []), null);
+            """), [], [], [], LocalFacts.Readers), null);
         Assert.Equal(["ip"], plan.Stopped);
         Assert.Equal(["hook"], plan.Promoted);
     }

@@ -1,6 +1,8 @@
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Metrics;
+using Buoy.Service.Verdicts;
+using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
 
 namespace Buoy.Shell.Tests;
@@ -58,7 +60,8 @@ public sealed class ClusterMetricsTests
         }
 
         var text = new MetricText();
-        new ClusterMetrics(new ClusterFacts(Ring, cib, [], [], []), DateTimeOffset.UnixEpoch).Write(text);
+        new ClusterMetrics(new ClusterFacts(Ring, cib, [], [], [], LocalFacts.Readers), DateTimeOffset.UnixEpoch)
+            .Write(text);
         Assert.Equal(isCloned, text.ToString().Split('\n').Contains("""buoy_address_cloned{resource="vip"} 1"""));
     }
 
@@ -69,7 +72,7 @@ public sealed class ClusterMetricsTests
             [new FailoverRecord { At = DateTimeOffset.UnixEpoch.AddSeconds(100), Cause = "lb3 was lost",
                 Steps = [new("idle", 640)] }],
             [new DrainReport("vip", "lb2", 12, 1000, false)],
-            [new FencingReport("1", "lb3", "reboot", "lb1", "crmd", "lb1", "success", 90)]);
+            [new FencingReport("1", "lb3", "reboot", "lb1", "crmd", "lb1", "success", 90)], LocalFacts.Readers);
         var text = new MetricText();
         new ClusterMetrics(facts, DateTimeOffset.UnixEpoch).Write(text);
         string[] lines = text.ToString().Split('\n');

@@ -1,7 +1,8 @@
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Service.Verdicts;
+using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
-using Buoy.Shell.Overview;
 using static Buoy.Tests.Memberships;
 
 namespace Buoy.Shell.Tests;
@@ -17,7 +18,7 @@ public sealed class OverviewTests
     {
         var overview = Of(Cluster());
         Assert.Equal([new(Health.Good, "a", "holds 192.0.2.9")], overview.Addresses);
-        Assert.Empty(overview.Problems);
+        Assert.Empty(new Verdict(overview, []).Problems);
         Says(overview, "b is ready", "if a fails");
     }
 
@@ -31,7 +32,7 @@ public sealed class OverviewTests
     public void Fault_OfAnotherNode_ShowsInStatusAndMetrics(string part, bool isOff, int age, ServiceState state)
     {
         var ring = Pair with { Faults = [new("b", part, 7, 0, "why") { IsOff = isOff }] };
-        var (facts, now) = (new ClusterFacts(ring, Cluster(), [], [], []), DateTimeOffset.FromUnixTimeSeconds(age));
+        var (facts, now) = (Of(Cluster(), ring).Facts, DateTimeOffset.FromUnixTimeSeconds(age));
         var (summary, text) = (FaultFindings.Summarize(facts, now, []), new Buoy.Metrics.MetricText());
         new ClusterMetrics(facts, now).Write(text);
         Assert.Equal(state, summary.State);
@@ -147,7 +148,8 @@ public sealed class OverviewTests
         var cib = WithOwnService("ip");
         cib.Root.Descendants("clone").Single().Element("meta_attributes")!.Add(System.Xml.Linq.XElement.Parse(
             $"""<nvpair id="t" name="target-role" value="{role}"/>"""));
-        Assert.Equal(isUnwatched, ServiceSummary.Of(Of(cib), []).Summary.Contains("no check watches the service"));
+        Assert.Equal(isUnwatched ? [Reason.CheckMissing] : [], Judge(cib).Problems.Select(static p => p.Reason));
+        Assert.Equal(isUnwatched ? null : true, Judge(cib).Served);
     }
 
     [Fact]
@@ -157,7 +159,7 @@ public sealed class OverviewTests
         cib.Root.Descendants("resources").Single().Add(System.Xml.Linq.XElement.Parse(
             """<primitive id="ip2" class="ocf" provider="heartbeat" type="IPaddr2"/>"""));
         cib.Root.Descendants("lrm_resources").Single().Add(System.Xml.Linq.XElement.Parse(Started("ip2", "IPaddr2")));
-        Assert.EndsWith("colocation ip2-with-ip inf: ip2 ip", Assert.Single(Of(cib).Problems).Advice);
+        Assert.EndsWith("colocation ip2-with-ip inf: ip2 ip", Assert.Single(Judge(cib).Problems).Advice);
     }
 
     [Fact]
@@ -187,7 +189,7 @@ public sealed class OverviewTests
         var cib = Cluster();
         cib.SetTransientAttribute("2", "b", attribute, "on");
         var ring = Pair with { Takeovers = [new("ip", "b", 3000, TakeoverReport.NoTarget, false)] };
-        Assert.Equal(isSlow, Of(cib, ring).Problems.Any(static p => p.Title.EndsWith("would be slow")));
+        Assert.Equal(isSlow, Judge(cib, ring).Problems.Any(static p => p.Title.EndsWith("would be slow")));
     }
 
     [Theory]
@@ -240,11 +242,12 @@ public sealed class OverviewTests
     public void FloatingIp_ApartFromTheBalancer_IsAWarningUnlessConstrained(string constraints, bool warns)
     {
         var cib = Cluster(constraints);
-        Assert.Empty(Of(cib).Problems);
+        Assert.Empty(Judge(cib).Problems);
         cib.Root.Descendants("lrm_resource").Last().Remove();
         cib.Root.Descendants("node_state").Last().Add(System.Xml.Linq.XElement.Parse(
             $"""<lrm id="2"><lrm_resources>{Started("lb", "haproxy")}</lrm_resources></lrm>"""));
-        Assert.Equal(warns ? ["192.0.2.9 is on a, where no balancer runs"] : [], Of(cib).Problems.Select(p => p.Title));
+        Assert.Equal(warns ? ["192.0.2.9 is on a, where no balancer runs"] : [],
+            Judge(cib).Problems.Select(p => p.Title));
     }
 
     [Fact]
@@ -288,7 +291,7 @@ public sealed class OverviewTests
             cib.Root.Descendants("node").Last().Remove();
         }
 
-        return new(ring, cib, [], [], []) { IsPod = false };
+        return new(ring, cib, [], [], [], LocalFacts.Readers) { IsPod = false };
     }
 
     [Theory]
@@ -302,7 +305,7 @@ public sealed class OverviewTests
             <nvpair id="p2" name="ip" value="192.0.2.10"/></instance_attributes></primitive>
             """));
         cib.Root.Descendants("lrm_resources").Single().Add(System.Xml.Linq.XElement.Parse(Started("ip2", "IPaddr2")));
-        Assert.Equal(warns, Of(cib).Problems.Any(static p => p.Title.StartsWith("No check watches")));
+        Assert.Equal(warns, Judge(cib).Problems.Any(static p => p.Title.StartsWith("No check watches")));
     }
 
     private static CibDocument WithFailedCheck(CibDocument cib, params string[] nodes)
@@ -313,12 +316,17 @@ public sealed class OverviewTests
         return cib;
     }
 
-    private static CibDocument WithOwnService(string mark, params string[] dead)
+    internal static CibDocument WithOwnService(string mark, params string[] dead)
     {
         var cib = WithFailedCheck(Cluster("""
             <rsc_location id="w" rsc="ip"><rule id="r" score="200">
             <expression id="e" attribute="well" operation="eq" value="1"/></rule></rsc_location>
             """), dead);
+        if (!dead.Contains("a"))
+        {
+            cib.SetTransientAttribute("1", "a", "well", "1");
+        }
+
         cib.Root.Descendants().Where(static e => (string?)e.Attribute("id") == "lb").ToList()
             .ForEach(static e => e.Remove());
         cib.Root.Descendants("clone").Single().Add(System.Xml.Linq.XElement.Parse(
@@ -332,10 +340,12 @@ public sealed class OverviewTests
         Assert.True(finding.Title == title && finding.Text.Contains(why, StringComparison.Ordinal), $"{finding}");
     }
 
-    private static ClusterOverview Of(CibDocument cib, MembershipReport? ring = null) =>
-        new(new ClusterFacts(ring ?? Pair, cib, [], [], []), DateTimeOffset.UnixEpoch);
+    internal static Verdict Judge(CibDocument cib, MembershipReport? ring = null) => new(Of(cib, ring), []);
 
-    private static CibDocument Cluster(
+    internal static ClusterOverview Of(CibDocument cib, MembershipReport? ring = null) =>
+        new(new ClusterFacts(ring ?? Pair, cib, [], [], [], LocalFacts.Readers), DateTimeOffset.UnixEpoch);
+
+    internal static CibDocument Cluster(
         string constraints = Together, string option = "cluster-name", string value = "c", bool fencing = false) =>
         CibDocument.Parse($"""
             <cib have-quorum="1" dc-uuid="1" validate-with="pacemaker-3.9"><configuration>

@@ -2,6 +2,8 @@ using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Metrics;
+using Buoy.Service.Verdicts;
+using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
 
 namespace Buoy.Shell.Tests;
@@ -66,7 +68,7 @@ public sealed class ProtectionSectionTests
     public void Metrics_HaveTheReasonsAndTheLack()
     {
         var text = new MetricText();
-        new ClusterMetrics(new ClusterFacts(s_ring, CibDocument.Empty(), [], [], []), DateTimeOffset.UnixEpoch)
+        new ClusterMetrics(new(s_ring, CibDocument.Empty(), [], [], [], LocalFacts.Readers), DateTimeOffset.UnixEpoch)
             .Write(text);
         string[] lines = text.ToString().Split('\n');
         Assert.Contains("""buoy_unprotected_connections{address="192.0.2.9",reason="young"} 3""", lines);

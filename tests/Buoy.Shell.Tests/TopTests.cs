@@ -1,5 +1,5 @@
 using Buoy.Cib;
-using Buoy.Shell.Overview;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Top;
 using Buoy.Tests;
 

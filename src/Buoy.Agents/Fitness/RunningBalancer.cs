@@ -11,6 +11,9 @@ public sealed class RunningBalancer
     /// <summary>The ports of its binds. Null: it does not count its clients.</summary>
     public IReadOnlySet<int>? Ports { get; set; }
 
+    /// <summary>Null: it has not reported one, as no balancer up to 0.6.0 does.</summary>
+    public Inventory? Inventory { get; set; }
+
     /// <summary>Its backends without a server.</summary>
     public IReadOnlyList<DownBackend> Down { get; private set; } = [];
 

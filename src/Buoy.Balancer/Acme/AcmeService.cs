@@ -91,6 +91,13 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         Present.Select(static c =>
             (c.Line, c.State, c.Served!.Facts.NotAfter, c.PausedUntil > c.DueAt ? c.PausedUntil : c.DueAt));
 
+    /// <summary>By certificate, why its renewal fails.</summary>
+    public Dictionary<string, string> RenewalErrors() => (
+        from certificate in Present
+        let why = certificate.RenewalError(Now)
+        where why is not null
+        select (certificate.Line.Name, Printable(why))).ToDictionary();
+
     private void Look()
     {
         if (_busy || _store is null || _stop.IsCancellationRequested)

@@ -17,6 +17,7 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
     private (CertificateFacts? Of, string? Id) _id;
     private DateTimeOffset _pausedUntil;
     private int _failures;
+    private (CertificateFacts? Of, AcmeException? Why) _failure;
 
     public AcmeCertificate Line => line;
 
@@ -60,6 +61,10 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
     public bool IsDue(DateTimeOffset now) =>
         (DueAt <= now || !AcmeStore.Covers(Facts, line) || Order is not null) && PausedUntil <= now;
 
+    /// <summary>Why the last order has failed. Null: it has not, or the certificate needs no successor.</summary>
+    public AcmeException? RenewalError(DateTimeOffset now) =>
+        _failure.Of == Facts && (DueAt <= now || !AcmeStore.IsIssued(Facts, line)) ? _failure.Why : null;
+
     /// <summary>An expired certificate is not asked about (RFC 9773, 4.3).</summary>
     public bool NeedsRenewalInfo(DateTimeOffset now) =>
         Id is not null && Facts.NotAfter > now && !(Renewal?.NextPoll > now) && PausedUntil <= now;
@@ -98,7 +103,7 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
             store.SetNote("order", line, Week + Week);
         }
 
-        (State, _pausedUntil) = ("Failed", now + pause);
+        (State, _pausedUntil, _failure) = ("Failed", now + pause, (Served?.Facts, why));
         return pause;
     }
 

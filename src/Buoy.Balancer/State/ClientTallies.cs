@@ -10,8 +10,8 @@ namespace Buoy.Balancer.State;
 [StructLayout(LayoutKind.Sequential, Size = 128)]
 internal record struct ClientTally
 {
-    public int Accepted, Connected, Answered, Failed, Silent;
-    public uint LastClient;
+    public int Accepted, Connected, Answered, Failed, Silent, Served, Rejected;
+    public uint LastClient, LastServed, LastRejected;
 }
 
 /// <summary>The tallies of all shards. Each is written by its shard, and read by the control thread.</summary>

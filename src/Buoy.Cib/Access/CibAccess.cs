@@ -21,6 +21,8 @@ public sealed class CibAccess
         Write,
     }
 
+    public bool HasRole { get; private init; }
+
     /// <summary>The rules that hold for a user; null where he may do everything.</summary>
     /// <param name="groups">Groups of the system that he is in.</param>
     public static CibAccess? Of(XElement cib, string user, IReadOnlyCollection<string>? groups = null)
@@ -38,7 +40,7 @@ public sealed class CibAccess
             .Elements("role").Select(r => (string?)r.Attribute("id") ?? "")];
         return new CibAccess([.. acls.Where(a => a.Name == "acl_role"
             && roles.Contains((string?)a.Attribute("id") ?? ""))
-            .Elements("acl_permission")]);
+            .Elements("acl_permission")]) { HasRole = roles.Count > 0 };
 
         static string Named(XElement a) => (string?)a.Attribute("name") ?? (string?)a.Attribute("id") ?? "";
     }

@@ -162,9 +162,16 @@ internal sealed class ControlRequests(
     }
 
     /// <summary>The access rules that hold for the one who asks; null where he may do everything.</summary>
-    private CibAccess? Access(ControlRequest r) => CibAccess.Of(
-        desk.Cib.Root, r.Arguments.GetValueOrDefault("user", "root"),
+    private CibAccess? Access(ControlRequest r)
+    {
+        var access = CibAccess.Of(desk.Cib.Root, r.Arguments.GetValueOrDefault("user", "root"),
             r.Arguments.GetValueOrDefault("groups", "").Split(','));
+
+        // The readers' group may read the CIB, unless a role says what this user may see.
+        bool isPlainReader = r.Command == ControlCommand.CibQuery && r.Arguments.ContainsKey(ControlPaths.ReaderGroup)
+            && access is { HasRole: false };
+        return isPlainReader ? null : access;
+    }
 
     /// <summary>Histories and transient attributes are the status section's.</summary>
     private bool MayChangeStatus(CibAccess access)

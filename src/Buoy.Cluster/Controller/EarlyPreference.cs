@@ -2,6 +2,7 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cluster.Controller.Fitness;
 using Buoy.Scheduler;
+using Buoy.Service;
 
 namespace Buoy.Cluster.Controller;
 

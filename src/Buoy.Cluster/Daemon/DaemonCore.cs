@@ -10,6 +10,7 @@ using Buoy.Membership;
 using Buoy.Network.Fitness;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
+using Buoy.Service;
 
 namespace Buoy.Cluster.Daemon;
 

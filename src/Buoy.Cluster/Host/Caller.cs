@@ -46,13 +46,21 @@ internal sealed record Caller(string User, string Groups)
     /// <summary>
     /// A request's arguments with the user that counts: nobody can name another but root and hacluster.
     /// </summary>
-    public IReadOnlyDictionary<string, string> Sign(IReadOnlyDictionary<string, string>? arguments)
+    /// <param name="isReader">It came through the read-only socket.</param>
+    public IReadOnlyDictionary<string, string> Sign(
+        IReadOnlyDictionary<string, string>? arguments, bool isReader = false)
     {
         var signed = new Dictionary<string, string>(arguments ?? new Dictionary<string, string>());
         if (!IsTrusted || !signed.ContainsKey("user"))
         {
             signed["user"] = User;
             signed["groups"] = Groups;
+        }
+
+        signed.Remove(ControlPaths.ReaderGroup);
+        if (isReader)
+        {
+            signed[ControlPaths.ReaderGroup] = "";
         }
 
         return signed;

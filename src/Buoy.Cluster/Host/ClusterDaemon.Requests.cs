@@ -138,6 +138,7 @@ public sealed partial class ClusterDaemon
                     floating.Plans.GetValueOrDefault(o.Resource).NoEarly is not null))],
             Traffic = _traffic?.Reports.ToList(),
             Sharing = Try(FaultReport.Files, () => _sharing?.Report()),
+            Evidence = [.. _evidence.Reports],
             Faults = [.. _faults.Reports],
             Refused = [.. s.Refused.Select(static r => new RefusedSender(r.Address, r.IsKey))],
             Serving = _options.Addresses?.Hosts.Select(h => (h.Resource, Node: _options.Addresses.ServerOf(h.Resource)))

@@ -8,6 +8,7 @@ using Buoy.Cib.Persistence;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Alerts;
 using Buoy.Cluster.Daemon;
+using Buoy.Cluster.Evidence;
 using Buoy.Cluster.Faults;
 using Buoy.Cluster.Quic;
 using Buoy.Cluster.Sharing;
@@ -56,6 +57,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     private readonly ReplicaHost? _replica;
     private readonly SharingHost? _sharing;
     private readonly TrafficHost? _traffic;
+    private readonly EvidenceHost _evidence;
     private readonly ProbeRelay _probes;
     private readonly CibWriter _writer;
     private readonly ParameterFiles _parameters;
@@ -142,6 +144,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
                 () => new SharingHost(loop, engine, executor, _controller, options, id => NameOf(id, null)));
         _traffic = options is not { Addresses: { } node, Balancers: { } balancers } ? null
             : new TrafficHost(loop, node, balancers, _controller, SendOptional, text => Log.Guard(_log, text));
+        _evidence = new EvidenceHost(loop, engine, _controller, options, SendOptional);
         _splice?.Disconnects.Requested += clients => _traffic?.OnDisconnected(clients);
         _probes = new ProbeRelay(loop, engine.LocalNodeId, options.Probe, SendOptional,
             (id, response) => _control.Answer(id, response));
@@ -269,7 +272,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             RingMessageKind.Acme => FaultReport.Acme,
             RingMessageKind.Quic => FaultReport.Quic,
             RingMessageKind.Services or RingMessageKind.Reload or RingMessageKind.Replica or RingMessageKind.Traffic
-                or RingMessageKind.Probe or RingMessageKind.Faults => "message",
+                or RingMessageKind.Probe or RingMessageKind.Faults or RingMessageKind.Evidence => "message",
             // With a half handled message of the controller or a floating IP, this node could become a second owner.
             _ => null,
         };
@@ -315,6 +318,10 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         {
             _traffic?.OnMessage(sender, payload);
         }
+        else if (EvidenceHost.Owns(payload))
+        {
+            _evidence.OnMessage(sender, payload);
+        }
         else if (ProbeRelay.Owns(payload))
         {
             _probes.OnMessage(sender, payload);
@@ -356,6 +363,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _quic?.Dispose();
         _sharing?.Dispose();
         _traffic?.Dispose();
+        _evidence.Dispose();
         _services.Dispose();
         _core.Dispose();
         _guard?.Dispose();
@@ -409,6 +417,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _replica?.OnView(view);
         _loop.Contain(FaultReport.Files, () => _sharing?.OnView(view));
         _traffic?.OnView(view.Left);
+        _evidence.OnView(view.Left);
         _splice?.OnView(view);
     }
 

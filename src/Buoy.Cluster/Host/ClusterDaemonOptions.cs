@@ -27,6 +27,9 @@ public sealed record ClusterDaemonOptions
     /// <summary>Sends the probes of another node's drill, and returns what has failed. Called on any thread.</summary>
     public Func<string, string> Probe { get; init; } = static _ => "this daemon sends no probes";
 
+    /// <summary>Finds what the next boot would meet. It is called on a thread that may wait for the disk.</summary>
+    public Func<MachineEvidence?> InspectMachine { get; init; } = static () => null;
+
     /// <summary>What dc-version says.</summary>
     public string DcVersion { get; init; } = $"{typeof(ClusterDaemon).Assembly.GetName().Version!.ToString(3)}-buoy";
 

@@ -297,7 +297,7 @@ public sealed class ControlServer : IDisposable
             return;
         }
 
-        _waiting.Enqueue((_lastRequest, request with { Arguments = c.Peer.Sign(request.Arguments) }));
+        _waiting.Enqueue((_lastRequest, request with { Arguments = c.Peer.Sign(request.Arguments, c.OnlyReads) }));
         Serve();
     }
 

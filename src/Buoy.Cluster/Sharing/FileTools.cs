@@ -6,7 +6,6 @@ namespace Buoy.Cluster.Sharing;
 /// <summary>Runs the balancer's check and diff(1), and waits for them. For <see cref="FileWorker"/>'s thread.</summary>
 internal sealed class FileTools(string runFolder)
 {
-    private const int LimitMs = 30_000, MaxOutput = 64 << 10;
     private const string DiffProgram = "/usr/bin/diff";
 
     /// <summary>The files that a configuration names, as far as it could be read, and what is wrong with it.</summary>
@@ -28,25 +27,6 @@ internal sealed class FileTools(string runFolder)
     public string? Diff(string file, string label, string other, string otherLabel) => !File.Exists(DiffProgram) ? null
         : Run(DiffProgram, ["-uN", "--label", label, "--label", otherLabel, "--", file, other], []).Output;
 
-    private (int Code, string Output) Run(string program, IReadOnlyList<string> arguments, string[] variables)
-    {
-        string path = Path.Combine(runFolder, "files.out");
-        using var output = new FileStream(path, new FileStreamOptions
-        {
-            Mode = FileMode.Create, Access = FileAccess.ReadWrite, Options = FileOptions.DeleteOnClose,
-            Share = FileShare.ReadWrite | FileShare.Delete, UnixCreateMode = AtomicFile.OwnerOnly,
-        });
-        int fd = output.SafeFileHandle.DangerousGetHandle().ToInt32();
-        using var process = SpawnedProcess.Start(
-            program, arguments, [.. variables, .. BalancerSetup.Variables], fd, fd);
-        bool ended = process.WaitForEnd(LimitMs);
-        _ = ended || (process.Signal(ProcessControl.SigKill) && process.WaitForEnd(LimitMs));
-        var end = process.TryReap();
-        byte[] text = new byte[MaxOutput];
-        int length = RandomAccess.Read(output.SafeFileHandle, text, 0);
-        return !ended ? throw new IOException($"{program} did not end within {LimitMs / 1000} s")
-            : (end is { Signalled: false, Code: var code } ? code : -1,
-                System.Text.Encoding.UTF8.GetString(text, 0, length)
-                + (length == MaxOutput ? $"\n(cut off after {MaxOutput >> 10} KiB)\n" : ""));
-    }
+    private (int Code, string Output) Run(string program, IReadOnlyList<string> arguments, string[] variables) =>
+        BlockingRun.Wait(Path.Combine(runFolder, "files.out"), program, arguments, variables);
 }

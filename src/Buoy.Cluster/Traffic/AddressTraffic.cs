@@ -22,6 +22,8 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
 
     public MoveTrial Trial { get; } = new();
 
+    public RefusalWatch Refusals { get; private set; } = new();
+
     /// <inheritdoc cref="TrafficReport.ClientRate"/>
     public double ClientRate => Math.Round(_accepted.DefaultIfEmpty().Average(), 3);
 
@@ -34,6 +36,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
     {
         SetAddress(report.Address);
         _previous = (node, report);
+        Refusals.Learn(report.Ports ?? [], now);
         foreach (var port in report.Ports ?? [])
         {
             _known[port.Port] = (port, port.State == PortState.Served ? now
@@ -48,6 +51,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
         {
             _ports.Clear();
             _known.Clear();
+            Refusals = new();
         }
 
         _address = address;
@@ -62,8 +66,9 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
     }
 
     /// <summary>Once a second while the address is here.</summary>
+    /// <param name="isReloaded">The last counts of a balancer are lost.</param>
     public List<PortReport> Look(Func<int, bool> listens, IEnumerable<(FlowKey Flow, bool IsReset)> syns,
-        IEnumerable<ClientCounts> counted, long now)
+        IEnumerable<ClientCounts> counted, long now, bool isReloaded = false)
     {
         if (!_isHere && _previous is var (from, last) && isImpaired(from))
         {
@@ -90,7 +95,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
 
         foreach (var (port, traffic) in _ports)
         {
-            traffic.Look(arrived[port], [.. counts[port]], now);
+            traffic.Look(arrived[port], [.. counts[port]], now, isReloaded);
         }
 
         return [.. _ports.Values.Where(static p => p.HasHadClients).Select(static p => p.Report)];

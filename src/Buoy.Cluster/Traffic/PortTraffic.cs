@@ -25,7 +25,7 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
     /// <summary>SYNs since the last accepted client, with the time of the look that found each.</summary>
     private readonly List<(FlowKey Flow, long At)> _waiting = [];
     private readonly List<long> _failures = [], _silences = [];
-    private long _lost, _accepted, _answered, _connected;
+    private long _lost, _accepted, _answered, _connected, _lookedAt;
     private long? _servedAt;
 
     public PortState State { get; private set; }
@@ -44,8 +44,18 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
     };
 
     /// <summary>Once a second.</summary>
-    public void Look(IEnumerable<(FlowKey Flow, bool IsReset)> arrived, IReadOnlyList<ClientCounts> counts, long now)
+    /// <param name="isReloaded">The last counts of a balancer are lost.</param>
+    public void Look(IEnumerable<(FlowKey Flow, bool IsReset)> arrived, IReadOnlyList<ClientCounts> counts, long now,
+        bool isReloaded = false)
     {
+        if (isReloaded)
+        {
+            // The previous process may have accepted these clients, and those of the last look.
+            arrived = [];
+            _waiting.RemoveAll(w => w.At == _lookedAt);
+        }
+
+        _lookedAt = now;
         LookAtArrivals(arrived, counts, now);
         int answered = counts.Sum(static c => c.Answered), connected = counts.Sum(static c => c.Connected);
         (_answered, _connected) = (_answered + answered, _connected + connected);

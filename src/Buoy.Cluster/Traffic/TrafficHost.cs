@@ -9,6 +9,7 @@ using Buoy.Linux;
 using Buoy.Network.Fitness;
 using Buoy.Network.Floating;
 using Buoy.Network.GuardHost;
+using Buoy.Service;
 
 namespace Buoy.Cluster.Traffic;
 
@@ -34,6 +35,7 @@ internal sealed class TrafficHost(
     private readonly List<SynSample> _samples = [];
     private readonly Queue<IPNetwork> _banned = [];
     private readonly List<(Need Need, string? Problem)> _verdicts = [];
+    private readonly BalancerChanges _changes = new();
     private HashSet<IPAddress> _sampled = [];
     private (string? States, long Numbers, long At) _sent = ("", 0, 0);
     private EventLoop.LoopTimer? _timer;
@@ -144,16 +146,22 @@ internal sealed class TrafficHost(
             .ToLookup(static s => s.To, static s => (s.Flow, s.IsReset));
         var (reports, evidence) = (new Dictionary<string, TrafficReport>(), node.Fitness.Clients);
         evidence.Clear();
+        _changes.Look(
+            counting.ConvertAll(static p => p.Value), DateTimeOffset.UtcNow.ToUnixTimeSeconds(), EventLoop.Now);
+        bool hasHadClients = _addresses.Values.Any(static a => a.Refusals.HasHadClients);
         foreach (var host in own)
         {
             var (address, traffic) = (host.Kernel!.Address, Of(host.Resource));
             traffic.SetAddress($"{address}");
             var behind = counting.FindAll(p => (node.BalancerOf(host.Resource) ?? p.Key) == p.Key);
-            bool Listens(int port) => behind.Exists(p => p.Value.Ports!.Contains(
-                (host.Kernel as LinuxAddressKernel)?.PortMaps.FirstOrDefault(m => m.Port == port)?.ListenerPort
-                    ?? port));
-            var report = reports[host.Resource] = new(host.Resource, $"{address}", controller.NodeName,
-                behind.Count == 0 ? null : traffic.Look(Listens, syns[address], counts[address], EventLoop.Now),
+            int Mapped(int port) =>
+                (host.Kernel as LinuxAddressKernel)?.PortMaps.FirstOrDefault(m => m.Port == port)?.ListenerPort ?? port;
+            bool Listens(int port) => behind.Exists(p => p.Value.Ports!.Contains(Mapped(port)));
+            IReadOnlyCollection<ushort>? open = null;
+            bool IsOpen(int port) => (open ??= OpenPorts(host)).Contains((ushort)Mapped(port));
+            var ports = behind.Count == 0 ? null
+                : traffic.Look(Listens, syns[address], counts[address], EventLoop.Now, _changes.IsReloaded);
+            var report = reports[host.Resource] = new(host.Resource, $"{address}", controller.NodeName, ports,
 
                 // The addresses of one balancer name its backends once.
                 behind.Where(p => !evidence.ContainsKey(p.Key)).SelectMany(static p => p.Value.Down)
@@ -161,6 +169,8 @@ internal sealed class TrafficHost(
                 host.Conflict.Stranger(EventLoop.Now)?.ToString())
             {
                 ClientRate = traffic.ClientRate,
+                Refusals = ports is null ? null : traffic.Refusals.Look(ports,
+                    new(Listens, IsOpen, hasHadClients, _changes.At), syns[address], counts[address], EventLoop.Now),
             };
             evidence[host.Resource] = new(report.IsServed, [.. traffic.Closed.Select(static port => $"{port}")]);
             foreach (var (name, process) in behind)
@@ -198,6 +208,19 @@ internal sealed class TrafficHost(
         }
     }
 
+    private IReadOnlyCollection<ushort> OpenPorts(AddressHost host)
+    {
+        try
+        {
+            return host.Kernel!.OpenPorts();
+        }
+        catch (LinuxException e)
+        {
+            problem($"cannot list the listening sockets: {e.Message}");
+            return [];
+        }
+    }
+
     private bool IsBanned(IPAddress client) => _banned.Any(network => network.Contains(client));
 
     private void Judge(string resource, MoveTrial trial, TrafficReport? here, List<NodeLack> lacks)
@@ -221,7 +244,7 @@ internal sealed class TrafficHost(
     private void Publish(List<TrafficReport> reports)
     {
         string states = string.Concat(reports.Select(static r =>
-            $"{r.Resource} {r.Address} {r.Stranger} {string.Concat(r.Down)} "
+            $"{r.Resource} {r.Address} {r.Stranger} {string.Concat(r.Down)} {string.Concat(r.Refusals ?? [])} "
             + string.Concat(r.Ports?.Select(static p => $"{p.Port} {p.State} {p.Accepted > 0} {p.Drop is null},")
                 ?? ["-"])));
         long numbers = reports.SelectMany(static r => r.Ports ?? []).Sum(static p => p.Arrived + p.Answered)

@@ -1,5 +1,4 @@
 using Buoy.Membership.Configuration;
-using Buoy.Membership.Transport;
 
 namespace Buoy.Membership.Host;
 
@@ -52,31 +51,7 @@ internal sealed class RingFiles(RingNode node)
     }
 
     /// <summary>The key a configuration asks for. Throws <see cref="IOException"/>.</summary>
-    public byte[] ReadKey(CorosyncConfig config)
-    {
-        if (!config.Crypto.Enabled)
-        {
-            return [];
-        }
-
-        string path = node.Options.AuthkeyPath ?? config.KeyFile ?? "/etc/corosync/authkey";
-        bool inline = node.Options.AuthkeyPath is null && config is { Key: not null, KeyFile: null };
-        byte[] key;
-        try
-        {
-            key = inline ? System.Text.Encoding.UTF8.GetBytes(config.Key!) : File.ReadAllBytes(path);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            string why = e is FileNotFoundException or DirectoryNotFoundException
-                ? "no such file. Copy it from another node; corosync-keygen makes the first one." : e.Message;
-            throw new IOException($"{path}: {why} The key is needed: {config.File} sets crypto_hash.", e);
-        }
-
-        return key.Length >= DatagramSeal.MinKeySize ? key : throw new IOException(
-            $"{(inline ? $"{config.File}: key" : path)}: the key has {key.Length} bytes; expected "
-            + $"{DatagramSeal.MinKeySize} or more, as corosync-keygen makes");
-    }
+    public byte[] ReadKey(CorosyncConfig config) => Authkey.Read(config, node.Options.AuthkeyPath);
 
     /// <summary>Warns of each setting that needs a restart, and keeps its value.</summary>
     public CorosyncConfig KeepWhatCannotChange(CorosyncConfig fresh)

@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Scheduler;
+using Buoy.Service;
 using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Cluster;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Service;
 using Buoy.Shell.Language;
 using Buoy.Shell.Status;
 

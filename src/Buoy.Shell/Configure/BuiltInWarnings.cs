@@ -1,5 +1,6 @@
 using Buoy.Catalog;
 using Buoy.Cib;
+using Buoy.Service;
 using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Configure;
@@ -56,6 +57,21 @@ public static class BuiltInWarnings
         {
             yield return $"{check.Id}: {ServiceChecks.Mark} has \"{id}\", expected a floating IP, a group with one, "
                 + $"or {ServiceChecks.None}";
+        }
+
+        if (check.Meta(CheckKinds.Attribute) is not { } text)
+        {
+            yield break;
+        }
+
+        if (CheckKinds.Parse(text) is not { } kind)
+        {
+            yield return $"{check.Id}: {CheckKinds.Attribute} is \"{text}\", expected {CheckKinds.Expected}";
+        }
+        else if (kind != CheckKinds.Declared(resources, check))
+        {
+            yield return $"{check.Id}: {CheckKinds.Attribute}={text} has no effect beside "
+                + $"{ServiceChecks.Mark}={check.Meta(ServiceChecks.Mark)}";
         }
     }
 

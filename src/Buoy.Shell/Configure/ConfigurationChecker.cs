@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Service;
 using Buoy.Shell.Agents;
 using Buoy.Shell.Language;
 using Buoy.Shell.Status;
@@ -18,7 +19,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
         "local-variables", "maintenance",
         "migration-threshold", "multiple-active", "priority", "requires", "resource-stickiness", "restart-type",
         "target-role", "remote-node", "remote-addr", "remote-port", "remote-connect-timeout", "remote-allow-migrate",
-        "description", "provides", ServiceChecks.Mark,
+        "description", "provides", ServiceChecks.Mark, CheckKinds.Attribute,
     ];
 
     private static readonly HashSet<string> CloneAttributes =

@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Service;
 using Buoy.Shell.Agents;
 using Buoy.Shell.Language;
 using Buoy.Shell.Status;

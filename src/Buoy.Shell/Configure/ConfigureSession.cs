@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cib.Schema;
+using Buoy.Service;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Language;
 using Buoy.Shell.Status;

@@ -1,4 +1,5 @@
 using Buoy.Control;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Levels;
@@ -13,7 +14,7 @@ internal static class ConflictsCommand
             case []:
                 var conflicts = crm.Connection.Membership().Conflicts ?? [];
                 crm.Output.Write(conflicts.Count == 0 ? "No conflicts\n"
-                    : string.Join('\n', conflicts.Select(c => $"{ConflictSection.Line(c)}\n{Losing(c.Id)}")));
+                    : string.Join('\n', conflicts.Select(c => $"{SharingFindings.Conflict(c)}\n{Losing(c.Id)}")));
                 return true;
             case ["show", var id]:
                 crm.Output.Write(Losing(id));

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Service;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
 using Buoy.Shell.Tools;

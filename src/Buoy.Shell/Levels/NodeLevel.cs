@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Linux;
+using Buoy.Service;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
 

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Agents;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Tools;
@@ -139,7 +140,7 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
             Crm.Output.Write($"failed: {Status.StatusPrinter.Failure(f)}\n");
         }
 
-        foreach (var lack in Status.ProtectionSection.Lacks(Status.ProtectionSection.Ask(Crm.Source, Crm.Connection)))
+        foreach (var lack in SharingFindings.ProtectionLacks(Status.ProtectionSection.Ask(Crm.Source, Crm.Connection)))
         {
             good = false;
             Crm.Output.Write($"{Status.ProtectionSection.Line(lack)}\n");

@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Service;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
 
@@ -407,7 +408,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
             warnings.AddRange(Configure.BuiltInWarnings.OfParameter(primitive, name));
         }
 
-        if (name is "script" or ServiceChecks.Mark)
+        if (name is "script" or ServiceChecks.Mark or CheckKinds.Attribute)
         {
             warnings.AddRange(resources.Primitives.Where(p => p.IsWithin(rsc))
                 .SelectMany(p => Configure.BuiltInWarnings.OfCheck(resources, p)));

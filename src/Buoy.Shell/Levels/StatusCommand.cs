@@ -1,6 +1,7 @@
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Shell.Overview;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Levels;

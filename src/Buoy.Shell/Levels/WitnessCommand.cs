@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
 
@@ -50,7 +51,7 @@ internal sealed class WitnessCommand(Crm crm)
         }
 
         var m = crm.Connection.Membership();
-        string state = m.Witness is { } w ? WitnessSection.Line(w, m) : "the daemon does not ask it yet";
+        string state = m.Witness is { } w ? WitnessText.Line(w, m) : "the daemon does not ask it yet";
         crm.Output.Write($"{host}: {state}\n");
         return true;
     }

@@ -1,47 +1,25 @@
 using System.Globalization;
-using System.Text.Json;
-using System.Xml.Linq;
-using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Metrics;
-using Buoy.Shell.Cluster;
-using Buoy.Shell.Status;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
 
 namespace Buoy.Shell.Metrics;
-
-/// <summary>What a daemon told when it was asked once.</summary>
-/// <param name="Failovers">Oldest first.</param>
-public sealed record ClusterFacts(
-    MembershipReport Membership, CibDocument Cib, IReadOnlyList<FailoverRecord> Failovers,
-        IReadOnlyList<DrainReport> Drains,
-    IReadOnlyList<FencingReport> Fencings)
-{
-    public bool IsPod { get; init; } = ControlPaths.IsPod;
-
-    /// <summary>Nodes of corosync.conf that were deleted from the CIB, or have never joined.</summary>
-    public IEnumerable<string> UnknownVoters => Membership.Members
-        .Where(m => m is { Present: false, Votes: > 0 } && Cib.Nodes().All(n => n.Id != $"{m.NodeId}"))
-        .Select(static m => m.NameOrAddress);
-
-    /// <summary>Asks the daemon of this node. Throws <see cref="CibException"/>.</summary>
-    public static ClusterFacts Ask(ControlConnection daemon) => new(
-        daemon.Membership(), CibDocument.Parse(daemon.Call(ControlCommand.CibQuery)),
-        JsonSerializer.Deserialize(daemon.Call(ControlCommand.History), ControlJson.Default.ListFailoverRecord) ?? [],
-        JsonSerializer.Deserialize(daemon.CallIfKnown(ControlCommand.Drain) ?? "[]",
-            ControlJson.Default.ListDrainReport) ?? [],
-        JsonSerializer.Deserialize(daemon.CallIfKnown(FencingCommand.History) ?? "[]",
-            FencingJson.Default.ListFencingReport) ?? []);
-}
 
 /// <summary>
 /// The cluster's metrics as one node sees them. Nodes that see the same tell the same, so any of them may be asked.
 /// </summary>
 public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMetricSource
 {
-    private const string FailCount = "fail-count-";
-
     private static readonly Metric
         Up = Gauge("buoy_up", "Whether the cluster daemon of this node answers."),
+        Status = Gauge("buoy_status", "The exit status of buoy status: 0 for OK, 1 for WARNING, 2 for CRITICAL."),
+        Served = Gauge("buoy_served", "Whether the status says that clients are served."),
+        FailoverReady = Gauge("buoy_failover_ready", "Whether the status says that another node could take over."),
+        Problems = Gauge("buoy_problems", "The problems that the status names, by reason.", "reason"),
+        Witness = Gauge("buoy_witness_reachable", "Whether a node reaches the witness.", "node"),
+        CertificateEnd = Gauge("buoy_certificate_expiry_timestamp_seconds",
+            "When a certificate of a balancer's listeners expires.", "resource", "node", "file"),
         Faults = new("buoy_faults_total", MetricKind.Counter,
             "Internal errors, unclean exits and damaged files that a node's daemon has seen.", "node", "part"),
         LastFault = Gauge("buoy_last_fault_timestamp_seconds", "When the last of them happened.", "node", "part"),
@@ -57,8 +35,8 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         NodeMaintenance = Gauge("buoy_node_maintenance", "Whether a node is in maintenance.", "node"),
         NodeIsDc = Gauge("buoy_node_is_dc", "Whether a node makes the cluster's decisions.", "node"),
         NodeReady = Gauge("buoy_node_can_take_over",
-            "Whether a node could run another's resources: online, neither in standby nor in maintenance, and without "
-                + "a resource that cannot start or serve there.",
+            "Whether a node could run another's resources: it is available and not impaired, and the status does not "
+                + "say that no node can take over.",
             "node"),
         NodeServes = Gauge("buoy_node_serves", "With all nodes active, whether a node gets new clients.", "node"),
         NodeShare = Gauge("buoy_node_client_ratio",
@@ -70,7 +48,8 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         PortServed = Gauge("buoy_clients_served",
             "Whether real clients were served at a port in the last ten seconds.", "address", "port", "node"),
         PortFailing = Gauge("buoy_clients_failing",
-            "1 while real clients of a port are not-accepted or not-answered.", "address", "port", "node", "step"),
+            "1 while real clients of a port are not-accepted, not-answered, refused or rejected.",
+            "address", "port", "node", "step"),
         PortClients = new("buoy_clients_total", MetricKind.Counter,
             "Connections that arrived and were accepted, and responses, since the floating IP came to the node.",
             "address", "port", "node", "step"),
@@ -132,6 +111,9 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             "node"),
         LinkLatency = Gauge("buoy_link_latency_seconds", "Average round trip on a link of the ring.", "link", "node");
 
+    /// <summary>The statistics of this node's balancer, as the status has them.</summary>
+    public IReadOnlyList<ServerRow> Rows { get; init; } = [];
+
     /// <summary>What is told where no daemon answers.</summary>
     public static string Down
     {
@@ -148,12 +130,15 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
     {
         to.Add(Up, 1);
         Ring(to);
-        to.Add(SchedulerFails, Number(Overview.FaultFindings.SchedulerFailure(facts.Membership, () =>
+        Verdict? verdict = null;
+        to.Add(SchedulerFails, Number(FaultFindings.SchedulerFailure(facts.Membership, () =>
         {
-            var view = new StatusView(facts.Cib, now);
-            Nodes(to, view);
-            Resources(to, view);
+            var overview = new ClusterOverview(facts, now);
+            verdict = new Verdict(overview, Rows);
+            Nodes(to, overview, verdict);
+            Resources(to, overview.View, overview.Model);
         }) is not null));
+        Claims(to, verdict);
         foreach (var f in facts.Membership.Faults ?? [])
         {
             to.Add(Faults, f.Count, f.Node, f.Part);
@@ -176,6 +161,12 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         {
             to.Add(AddressConflict, Number(at.Stranger is not null), at.Address, at.Node);
             at.Down.ToList().ForEach(d => to.Add(BackendDown, Number(d.Value), d.Key, at.Node));
+            foreach (var refusal in (at.Refusals ?? []).Where(static r => r.Kind != RefusalKind.NeverOpen))
+            {
+                string step = refusal.Kind == RefusalKind.Closed ? "refused" : "rejected";
+                to.Add(PortFailing, 1, at.Address, $"{refusal.Port}", at.Node, step);
+            }
+
             foreach (var p in at.Ports ?? [])
             {
                 string port = p.Port.ToString(CultureInfo.InvariantCulture);
@@ -185,7 +176,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
                 to.Add(PortClients, p.Answered, at.Address, port, at.Node, "answered");
                 if (p.IsFailing)
                 {
-                    to.Add(PortFailing, 1, at.Address, port, at.Node, Overview.ClientFindings.Name(p.State));
+                    to.Add(PortFailing, 1, at.Address, port, at.Node, ClientFindings.Name(p.State));
                 }
             }
         }
@@ -199,6 +190,11 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         to.Add(VotesExpected, m.ExpectedVotes);
         to.Add(VotesNeeded, m.Quorum);
         Add(to, Views, "cluster.views", 1);
+        foreach (var member in m.Witness is { State: not "unused" } witness ? witness.Members : [])
+        {
+            to.Add(Witness, Number(member.Reaches), member.Node);
+        }
+
         var names = m.Members.ToDictionary(static n => n.NodeId, static n => n.Name);
         foreach (var link in m.Links)
         {
@@ -217,9 +213,29 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         }
     }
 
-    private void Nodes(MetricText to, StatusView view)
+    private static void Claims(MetricText to, Verdict? verdict)
     {
-        foreach (var f in SharingSection.Files(facts.Membership, view))
+        to.Add(Status, (long)(verdict?.State ?? ServiceState.Critical));
+        to.Add(Served, Number(verdict?.Served == true));
+        to.Add(FailoverReady, Number(verdict?.FailoverReady == true));
+        foreach (var (reason, count) in (verdict?.Problems ?? []).CountBy(static p => p.Label))
+        {
+            to.Add(Problems, count, reason);
+        }
+    }
+
+    private void Nodes(MetricText to, ClusterOverview overview, Verdict verdict)
+    {
+        var (view, lacks) = (overview.View, overview.Model.Lacks);
+        foreach (var (node, balancer) in overview.Balancers)
+        {
+            foreach (var certificate in balancer.Certificates ?? [])
+            {
+                to.Add(CertificateEnd, certificate.NotAfter, balancer.Resource, node, certificate.File);
+            }
+        }
+
+        foreach (var f in SharingFindings.Files(facts.Membership, view))
         {
             to.Add(FileDiffers, 1, f.Resource, f.Node, f.File);
         }
@@ -229,7 +245,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             to.Add(Unreplicated, 1, p.Resource, p.Node, p.Kind);
         }
 
-        foreach (var node in Overview.ActiveNodes.Of(facts, view))
+        foreach (var node in overview.Active)
         {
             to.Add(NodeServes, Number(node.Serves), node.Name);
             if (node.Share is { } share)
@@ -239,36 +255,29 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         }
 
         to.Add(Conflicts, facts.Membership.Conflicts?.Count ?? 0);
-        var lacks = NodeLack.All(facts.Cib.Root).ToList();
         foreach (var (node, resource, kind) in lacks.Select(static l => (l.Node, l.Resource, l.Kind)).Distinct())
         {
             to.Add(NodeLacks, 1, node, resource, kind);
         }
 
-        ForeignListener.All(facts.Cib.Root).ToList().ForEach(l => to.Add(ForeignListeners, 1, l.Node, l.Resource));
-        var unready = lacks.Where(static l => l.PreventsTakeover).Select(static l => l.Node)
-            .Concat(Failures().Where(static f => double.IsPositiveInfinity(f.Count)).Select(static f => f.Node))
-            .ToHashSet();
+        overview.Model.ForeignListeners.ToList().ForEach(l => to.Add(ForeignListeners, 1, l.Node, l.Resource));
         foreach (var n in view.Nodes)
         {
             to.Add(NodeOnline, Number(n.Online), n.Name);
             to.Add(NodeStandby, Number(n.Standby), n.Name);
             to.Add(NodeMaintenance, Number(n.Maintenance), n.Name);
             to.Add(NodeIsDc, Number(n.IsDc), n.Name);
-            to.Add(NodeReady, Number(n is { Online: true, Standby: false, Maintenance: false, Pending: false }
-                && !view.Status.MaintenanceMode && !unready.Contains(n.Name)), n.Name);
+            to.Add(NodeReady, Number(verdict.CanTakeOver(n)), n.Name);
         }
     }
 
-    private void Resources(MetricText to, StatusView view)
+    private static void Resources(MetricText to, StatusView view, ServiceModel model)
     {
         foreach (var r in view.Resources.SelectMany(static r => r.Primitives()).GroupBy(static r => r.Id)
             .Select(static g => g.ToList()))
         {
             string id = r[0].Id, agent = r[0].Agent;
-            string? address = agent.EndsWith(":IPaddr2", StringComparison.Ordinal)
-                && CibEdits.Resource(facts.Cib, id) is { } e
-                ? ResourceQueries.Effective(facts.Cib, e, "param", "ip") : null;
+            string? address = model.FloatingIps.GetValueOrDefault(id)?.Address;
             foreach (var n in view.Nodes.Where(static n => n.Online))
             {
                 long here = Number(r.Exists(i => i.On.Any(o => o.Node.Name == n.Name)));
@@ -279,7 +288,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
                 }
             }
 
-            if (address is not null && CibEdits.Resource(facts.Cib, id)?.Ancestors("clone").Any() == true)
+            if (address is not null && model.FloatingIps[id].IsCloned)
             {
                 to.Add(AddressCloned, 1, id);
             }
@@ -288,23 +297,11 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
                 Number(r.Exists(static i => i.Failed) || view.Failures.Any(f => f.Resource.Split(':')[0] == id)), id);
         }
 
-        foreach (var (node, resource, count) in Failures())
+        foreach (var (node, resource, count) in model.FailCounts)
         {
             to.Add(ResourceFailures, count, resource, node);
         }
     }
-
-    private IEnumerable<(string Node, string Resource, double Count)> Failures() =>
-        (facts.Cib.Root.Element("status")?.Elements("node_state") ?? []).SelectMany(static node =>
-            node.Elements("transient_attributes").Descendants("nvpair")
-                .Select(static p =>
-                    (Name: (string?)p.Attribute("name") ?? "", Value: (string?)p.Attribute("value") ?? ""))
-                .Where(static p => p.Name.StartsWith(FailCount, StringComparison.Ordinal))
-                .GroupBy(static p => p.Name[FailCount.Length..].Split('#')[0], static p => Count(p.Value))
-                .Select(c => ((string?)node.Attribute("uname") ?? "", c.Key, c.Sum())));
-
-    private static double Count(string value) => value == "INFINITY" ? double.PositiveInfinity
-        : double.TryParse(value, CultureInfo.InvariantCulture, out double n) ? n : 0;
 
     private void Moves(MetricText to)
     {

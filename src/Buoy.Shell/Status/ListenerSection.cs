@@ -1,5 +1,6 @@
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Service;
 
 namespace Buoy.Shell.Status;
 

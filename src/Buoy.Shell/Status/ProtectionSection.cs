@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Buoy.Control;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
@@ -14,7 +15,7 @@ public static class ProtectionSection
     public static void Print(TextWriter o, ICibSource source, ControlConnection connection)
     {
         if (Ask(source, connection) is not { } ring
-            || (ring.Protection is not { Count: > 0 } && Lacks(ring).Count == 0))
+            || (ring.Protection is not { Count: > 0 } && SharingFindings.ProtectionLacks(ring).Count == 0))
         {
             return;
         }
@@ -29,7 +30,7 @@ public static class ProtectionSection
             }
         }
 
-        foreach (var lack in Lacks(ring))
+        foreach (var lack in SharingFindings.ProtectionLacks(ring))
         {
             o.Write($"  * {Line(lack)}\n");
         }
@@ -39,10 +40,6 @@ public static class ProtectionSection
     public static MembershipReport? Ask(ICibSource source, ControlConnection connection) =>
         source.IsLive && connection.CallIfKnown(ControlCommand.Membership) is { } json
             ? JsonSerializer.Deserialize(json, ControlJson.Default.MembershipReport) : null;
-
-    /// <summary>The nodes that keep the cluster from protecting connections, where that is a fault.</summary>
-    public static IReadOnlyList<ProtectionLackReport> Lacks(MembershipReport? ring) =>
-        ring?.ProtectionDetails is { IsQuiet: false } details ? details.Lacks : [];
 
     /// <summary>Why the rest of a floating IP's connections is not protected.</summary>
     public static IEnumerable<UnprotectedReport> Reasons(MembershipReport ring, ProtectionReport p) =>

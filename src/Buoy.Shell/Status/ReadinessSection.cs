@@ -1,5 +1,7 @@
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
@@ -22,7 +24,8 @@ public static class ReadinessSection
 
     /// <summary>NODE cannot run RESOURCE: the reason. Floating IPs that lack the same share a line.</summary>
     public static IEnumerable<string> Lines(CibDocument cib, IStatusView? view = null, string? node = null) =>
-        Grouped(cib).Where(g => node is null || g.First.Node == node).Select(g => $"{g.Title}: {g.First.Reason}"
+        LackText.Grouped(LocalFacts.ModelOf(cib)).Where(g => node is null || g.First.Node == node)
+            .Select(g => $"{g.Title}: {g.First.Reason}"
             + (view is not null && g.First is { Kind: NodeLack.Start } n
                 && ResourceQueries.NodesOf(view, n.Resource).Contains(n.Node)
                 && new CibResources(cib.Root).Find(n.Resource)?.IsFloatingIp != true
@@ -31,21 +34,4 @@ public static class ReadinessSection
     /// <summary>A move is not refused, though the floating IP stays off a node that serves nobody.</summary>
     public static void WarnOfMove(CibDocument cib, string node, Action<string> warn) =>
         Lines(cib, node: node).ToList().ForEach(line => warn($"WARNING: {line}"));
-
-    public static IEnumerable<(NodeLack First, string Title)> Grouped(CibDocument cib) => NodeLack.All(cib.Root)
-        .GroupBy(static l => (l.Node, l.Reason, l.Kind == NodeLack.Start ? l.Resource : ""))
-        .Select(static g => (g.First(), Title(g.First()) + (g.Count() > 1 ? $" and {g.Count() - 1} more" : "")));
-
-    public static string Advice(NodeLack lack) => lack switch
-    {
-        { Kind: NodeLack.Clients } => $"Check the firewall and the routes of {lack.Node}. This ends when it serves "
-            + "that port: buoy drill tries it.",
-        { Check: { } check } => $"Check the service on {lack.Node}; crm configure show {check} has the command."
-            + (lack.IsPresumed ? " If that is no check of the service: "
-                + $"crm resource meta {check} set {ServiceChecks.Mark} {ServiceChecks.None}" : ""),
-        _ => $"Correct that on {lack.Node}; it checks again by itself.",
-    };
-
-    public static string Title(NodeLack lack) => lack.Resource.Length == 0 ? $"{lack.Node} is impaired"
-        : $"{lack.Node} cannot {(lack.Kind == NodeLack.Start ? "run" : "serve")} {lack.Resource}";
 }

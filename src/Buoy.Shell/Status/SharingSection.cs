@@ -1,4 +1,6 @@
 using Buoy.Control;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
@@ -18,20 +20,7 @@ public static class SharingSection
 
     public static List<string> Lines(MembershipReport? ring, IStatusView view) =>
     [
-        .. Files(ring, view).Select(static f => $"{f.Resource}: {f.File} {f.Text}"),
+        .. SharingFindings.Files(ring, view).Select(static f => $"{f.Resource}: {f.File} {f.Text}"),
         .. (ring?.Sharing?.Problems ?? []).Select(static p => $"{p.Resource}: {p.Node} {p.Text}"),
     ];
-
-    /// <summary>Each node whose file is not that of the node where the resource runs, or else of the first.</summary>
-    public static IEnumerable<(string Resource, string File, string Node, string Text)> Files(
-        MembershipReport? ring, IStatusView view) =>
-        from file in ring?.Sharing?.Differences ?? []
-        let nodes = file.Digests.Keys.Order(StringComparer.Ordinal).ToList()
-        let reference = nodes.Find(ResourceQueries.NodesOf(view, file.Resource).Contains) ?? nodes[0]
-        from node in nodes
-        where file.Digests[node] != file.Digests[reference]
-        select (file.Resource, file.File, node,
-            file.Digests[node] == "" ? $"is on {reference}, and missing or unused on {node}"
-            : file.Digests[reference] == "" ? $"is on {node}, and missing or unused on {reference}"
-            : $"on {node} differs from {reference}'s");
 }

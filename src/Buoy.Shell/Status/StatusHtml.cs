@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Xml.Linq;
+using Buoy.Service;
 
 namespace Buoy.Shell.Status;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Buoy.Service;
 
 namespace Buoy.Shell.Status;
 

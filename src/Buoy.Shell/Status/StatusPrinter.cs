@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Scheduler;
+using Buoy.Service;
 
 namespace Buoy.Shell.Status;
 

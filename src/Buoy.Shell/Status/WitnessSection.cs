@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
@@ -17,39 +18,7 @@ public static class WitnessSection
             && connection.CallIfKnown(ControlCommand.Membership) is { } json
             && JsonSerializer.Deserialize(json, ControlJson.Default.MembershipReport) is { Witness: { } witness } m)
         {
-            o.Write($"\nQuorum Witness:\n  * {witness.Host}: {Line(witness, m)}\n");
+            o.Write($"\nQuorum Witness:\n  * {witness.Host}: {WitnessText.Line(witness, m)}\n");
         }
-    }
-
-    /// <summary>How it stands, for people.</summary>
-    public static string Line(WitnessReport w, MembershipReport m)
-    {
-        string other = m.Members.FirstOrDefault(static n => !n.Local)?.Name ?? "the other node";
-        return w.State switch
-        {
-            "unused" => "not asked: it decides between two nodes",
-            "absent" => "no node reaches it: the nodes go on as without it, and if they lose each other now, both may "
-                + "serve",
-            "granted" => $"{other} is away, and this node has the right to serve: if the witness fails now, service "
-                + "stops",
-            "long" => $"{other} is away, and this node has the right to serve until it is back",
-            "refused" => $"this node may not serve: {other} has the right, or had it last",
-            "unreached" => "this node does not reach it, and may not serve without the other node",
-            _ => Together(w, m),
-        };
-    }
-
-    private static string Together(WitnessReport w, MembershipReport m)
-    {
-        var missing = m.Members.Where(n => w.Members.Any(r => r.Node == n.Name && !r.Reaches)).ToList();
-        if (missing.Count == 0)
-        {
-            return w.Members.Count == m.Members.Count ? "both nodes reach it: either may fail"
-                : "the nodes are about to ask it";
-        }
-
-        return missing.Count > 1 ? "no node reaches it: if one fails now, service stops"
-            : $"{missing[0].Name} does not reach it: if {m.Members.First(n => n != missing[0]).Name} fails now, "
-                + "service stops";
     }
 }

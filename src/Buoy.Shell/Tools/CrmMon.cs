@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Language;
-using Buoy.Shell.Overview;
 using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Tools;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Buoy.Cib;
 using Buoy.Linux;
+using Buoy.Service;
 using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Tools;

@@ -2,8 +2,8 @@ using System.Net.Sockets;
 using System.Text;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Overview;
 
 namespace Buoy.Shell.Top;
 
@@ -20,6 +20,10 @@ public static class BalancerState
     public static IReadOnlyList<ServerRow> AskAll(CibDocument cib) =>
         Sockets(cib).Select(static s => Call(s, "show stat")).FirstOrDefault(static t => t is not null) is { } text
             ? AllRows(text) : [];
+
+    /// <summary>The verdict needs the statistics only of a balancer that does not count its clients.</summary>
+    public static IReadOnlyList<ServerRow> ForVerdict(ClusterFacts facts) =>
+        new ClientFindings(facts.Membership.Traffic ?? []).AreCounted ? [] : AskAll(facts.Cib);
 
     /// <summary>Sets a server's state: ready, drain or maint. Null: done; else why not.</summary>
     public static string? SetState(CibDocument cib, ServerRow server, string state)

@@ -2,6 +2,7 @@ using System.Text;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Service;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
 

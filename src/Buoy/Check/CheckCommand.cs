@@ -4,7 +4,10 @@ using Buoy.Balancer.Loading;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Membership.Configuration;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
 using Buoy.Shell;
+using Buoy.Shell.Cluster;
 
 namespace Buoy.Check;
 
@@ -44,23 +47,26 @@ internal static class CheckCommand
         var cib = folder is null ? LiveCib(error) : CibOf(Path.Combine(folder, "cluster.crm"), error);
 
         // A pair may only move an address for another service, as many that come from keepalived do.
-        string balancerFile = In("haproxy.cfg", Setup.NodeFiles.Balancer);
-        bool hasBalancer = File.Exists(balancerFile) || cib is null
-            || new CibResources(cib.Root).Primitives.Any(static p => p.Type == "haproxy");
-        var balancer = hasBalancer ? Balancer(balancerFile, error) : null;
+        var resources = cib is null ? null : new CibResources(cib.Root).Primitives;
+        var files = folder is null && resources?.FirstOrDefault(static p => p.IsBalancer) is { } configured
+            ? ServiceModel.FilesOf(configured) : [In("haproxy.cfg", Setup.NodeFiles.Balancer)];
+        bool hasBalancer = File.Exists(files[0]) || resources?.Any(static p => p.Type == "haproxy") != false;
+        var balancer = hasBalancer ? Balancer(files, error) : null;
         if (balancer is null && ring is null && cib is null)
         {
             return 1;
         }
 
         var daemon = folder is null ? SpliceTraps.AskDaemon() : null;
-        if (cib is not null && Shell.Overview.FaultFindings.SchedulerFailure(
+        if (cib is not null && FaultFindings.SchedulerFailure(
             daemon, () => Scheduler.Scheduler.Compute(cib.Root, DateTimeOffset.Now, Linux.PosixRegex.Match)) is { } why)
         {
             error.WriteLine($"buoy check: the scheduler fails on this configuration, so nothing fails over: {why}");
             return 1;
         }
 
+        var overview = daemon is null || cib is null ? null : new ClusterOverview(
+            new(daemon, cib, [], [], [], LocalFacts.Readers) { IsPod = ControlPaths.IsPod }, DateTimeOffset.Now);
         var facts = new CheckedFiles(balancer, ring, cib);
         if (folder is null)
         {
@@ -73,17 +79,17 @@ internal static class CheckCommand
             output.WriteLine($"  {what,-34} {text}");
         }
 
-        foreach (var takeover in Buoy.Shell.Status.TakeoverSection.Delayed(daemon))
+        foreach (var takeover in SlowTakeovers.Delayed(daemon))
         {
             output.WriteLine($"  {$"at present, {takeover.Resource}",-34} "
-                + $"{Buoy.Shell.Status.TakeoverSection.Wait(takeover)}: {takeover.Obstacle}");
+                + $"{SlowTakeovers.Wait(takeover)}: {takeover.Obstacle}");
         }
 
         List<Trap> traps = [.. Traps.Of(facts), .. ServiceTraps.Of(facts), .. SpliceTraps.Of(facts, daemon)];
         if (cib is not null && AllActive.Of(cib.Root) is { } layout)
         {
-            PrintActiveNodes(output, cib, daemon);
-            var limits = balancer is null ? null : NodeLimits.Load([balancerFile]);
+            PrintActiveNodes(output, overview?.Active ?? []);
+            var limits = balancer is null ? null : NodeLimits.Load(files);
             limits?.Print(output);
             traps.AddRange(limits?.Traps(layout) ?? []);
         }
@@ -105,7 +111,7 @@ internal static class CheckCommand
         }
 
         var differing = folder is null && cib is not null
-            ? Buoy.Shell.Status.SharingSection.Lines(daemon, new Buoy.Shell.Status.StatusView(cib, DateTimeOffset.Now))
+            ? Buoy.Shell.Status.SharingSection.Lines(daemon, new StatusView(cib, DateTimeOffset.Now))
             : [];
         if (differing.Count > 0)
         {
@@ -120,31 +126,39 @@ internal static class CheckCommand
         }
 
         Buoy.Shell.Status.ConflictSection.Print(output, folder is null ? daemon : null);
-        bool isUnready = unready.Count > 0 && NodeLack.All(cib!.Root).Any(static l => l.PreventsTakeover);
+        PrintVerdict(output, overview);
+        bool isUnready = unready.Count > 0 && LocalFacts.ModelOf(cib!).Lacks.Any(static l => l.PreventsTakeover);
         return isUnready || (hasBalancer && balancer is null) || ring is null || (folder is not null && cib is null)
             ? 1 : 0;
     }
 
-    private static void PrintActiveNodes(TextWriter output, CibDocument cib, MembershipReport? daemon)
+    private static void PrintVerdict(TextWriter output, ClusterOverview? overview)
+    {
+        if (overview is not null && new Verdict(overview, []) is { State: not ServiceState.Ok } verdict)
+        {
+            output.WriteLine($"\nAt present, {verdict.Headline} (buoy status says what to do)");
+            verdict.Problems.ToList().ForEach(p => output.WriteLine($"  {p.Sentence}"));
+        }
+    }
+
+    private static void PrintActiveNodes(TextWriter output, IReadOnlyList<ActiveNode> nodes)
     {
         output.WriteLine("\nAll nodes are active, so a node's failure costs those times only for its own clients");
-        var nodes = daemon is null ? [] : Shell.Overview.ActiveNodes.Of(
-            new(daemon, cib, [], [], []), new Shell.Status.StatusView(cib, DateTimeOffset.Now));
-        foreach (string line in Shell.Overview.ActiveNodes.Lines(nodes))
+        foreach (string line in ActiveNodes.Lines(nodes))
         {
             output.WriteLine($"  {line}");
         }
     }
 
-    private static BalancerConfig? Balancer(string path, TextWriter error)
+    private static BalancerConfig? Balancer(List<string> files, TextWriter error)
     {
-        if (!File.Exists(path))
+        if (files.Find(static f => !Path.Exists(f)) is { } path)
         {
             error.WriteLine($"buoy check: {path}: no such file");
             return null;
         }
 
-        var loaded = ConfigurationLoader.Load([path], LoadOptions.OfThisNode());
+        var loaded = ConfigurationLoader.Load(files, LoadOptions.OfThisNode());
         foreach (var d in loaded.Diagnostics.Where(d => d.Advisory || loaded.Config is null))
         {
             error.WriteLine(d.Format(Environment.ProcessId));

@@ -3,6 +3,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.StickTables;
 using Buoy.Cib;
+using Buoy.Service;
 
 namespace Buoy.Check;
 

@@ -2,6 +2,8 @@ using Buoy.Agents;
 using Buoy.Agents.OneBalancer;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
+using Buoy.Service;
+using Buoy.Service.Guessing;
 using static Buoy.Check.Budget;
 
 namespace Buoy.Check;
@@ -48,7 +50,7 @@ internal sealed class ServiceBudget(CheckedFiles f)
         }
 
         var plans = f.Cib is null ? [] : EarlyPolicy.Plans(f.Cib.Root, int.MaxValue, hasWitness: false);
-        var closing = Addresses.Where(ip => ip.Value("guard")?.ToLowerInvariant() is "false" or "no" or "off" or "0"
+        var closing = Addresses.Where(ip => Shell.Status.CrmBoolean.IsFalse(ip.Value("guard"))
             || (Ms(ip.Value("drain_limit")) is { } limit ? limit == 0 : !plans[ip.Id].Drains)).ToList();
         if (closing.Count > 0)
         {
@@ -82,7 +84,7 @@ internal sealed class ServiceBudget(CheckedFiles f)
         }
         else
         {
-            var checks = _all.Where(static p => p.IsCheck && !IsPreference(p)).ToList();
+            var checks = _all.Where(p => p.IsCheck && !IsPreference(p)).ToList();
             yield return ("the service dies", checks.Max(CheckMs) is { } ms
                 ? $"{Seconds(ms + MoveMs)}: the floating IP moves when {Names(checks)} has failed"
                 : Tied.Max(MonitorMs) is { } every ? $"{Seconds(every)} until its next monitor, and its restart"
@@ -90,8 +92,8 @@ internal sealed class ServiceBudget(CheckedFiles f)
         }
     }
 
-    private static bool IsPreference(CibPrimitive check) => check.Meta(ServiceChecks.Mark) is { } mark
-        ? mark == ServiceChecks.None : check.Value("script") is { } script && ScriptSigns.AsksNoService(script);
+    private bool IsPreference(CibPrimitive check) => CheckKinds.Declared(f.Resources!, check) is { } kind
+        ? kind == CheckKind.Preference : check.Value("script") is { } script && ScriptSigns.AsksNoService(script);
 
     private static bool IsCloned(CibPrimitive p) =>
         p.Element.Ancestors().Any(static a => a.Name.LocalName is "clone" or "master");

@@ -1,4 +1,6 @@
 using Buoy.Cib;
+using Buoy.Service;
+using Buoy.Service.Guessing;
 
 namespace Buoy.Check;
 
@@ -8,6 +10,7 @@ internal static class ServiceTraps
     public static IEnumerable<Trap> Of(CheckedFiles f) => f.Cib is null ? [] :
         from service in UnmarkedChecks.Undecided(f.Cib.Root, f.Resources!)
         where !UnmarkedChecks.MayHaveData(service.Address)
+            && CheckKinds.Declared(f.Resources!, service.Check) is null or CheckKind.Service
         group service.Address.Id by service.Check.Id into addresses
         let set = $"crm resource meta {addresses.Key} set {ServiceChecks.Mark}"
         select new Trap(addresses.Key,

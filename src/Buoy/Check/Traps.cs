@@ -1,6 +1,7 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Linux;
 using Buoy.Membership.Configuration;
+using Buoy.Service;
 
 namespace Buoy.Check;
 
@@ -196,10 +197,10 @@ internal static class Traps
             }
         }
 
-        if (f.Ring?.Nodes.Count > Cib.AllActive.MostSharingNodes
+        if (f.Ring?.Nodes.Count > AllActive.MostSharingNodes
             && floating.Find(static p => p.IsSharedFloatingIp && p.Meta("clone-max") is null) is { } crowded)
         {
-            yield return new Trap(crowded.Id, $"with more than {Cib.AllActive.MostSharingNodes} active nodes, "
+            yield return new Trap(crowded.Id, $"with more than {AllActive.MostSharingNodes} active nodes, "
                 + "connections end when the router's hash changes", "keep the further nodes in standby");
         }
 

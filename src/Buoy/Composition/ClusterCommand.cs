@@ -138,6 +138,8 @@ internal static class ClusterCommand
                         overview?.Open();
                     },
                     Probe = Drill.WireCheck.Serve,
+                    InspectMachine = ControlPaths.IsPod ? static () => null
+                        : new Status.MachineInspector(onCorosync ? null : Path.GetFullPath(path), authkey).Inspect,
                     Priority = config.Scheduling,
                     Watchdog = NamedWatchdog(),
                     Panic = static () => File.WriteAllText("/proc/sysrq-trigger", "b"),

@@ -3,6 +3,7 @@ using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using Buoy.Control;
 using Buoy.Install;
+using Buoy.Service.Verdicts;
 using Buoy.Setup;
 
 namespace Buoy.Composition;
@@ -22,7 +23,7 @@ internal static class CommandTree
     public static IReadOnlyList<CommandEntry> All { get; } =
     [
         new("status [--json]", "say whether clients are served, and whether a failover would work",
-            Status.StatusCommand.Create, (int)Shell.Overview.ServiceState.Unknown),
+            Status.StatusCommand.Create, (int)ServiceState.Unknown),
         new("top", "watch nodes, floating IPs, resources and servers", ViewCommands.Top),
         new("console", "serve the cluster's state as a web page", Web.ConsoleCommand.Create),
         new("history", "list failovers, step by step", ViewCommands.History),

@@ -6,6 +6,7 @@ using Buoy.Control;
 using Buoy.Metrics;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
+using Buoy.Shell.Top;
 using Buoy.Web;
 
 namespace Buoy.Composition;
@@ -81,7 +82,8 @@ internal static class MetricsCommand
         try
         {
             var text = new MetricText();
-            new ClusterMetrics(ClusterFacts.Ask(daemon), DateTimeOffset.Now).Write(text);
+            var facts = LocalFacts.Ask(daemon);
+            new ClusterMetrics(facts, DateTimeOffset.Now) { Rows = BalancerState.ForVerdict(facts) }.Write(text);
             return text.ToString();
         }
         catch (CibException e) when (e.Status == ControlStatus.NotConnected)

@@ -2,9 +2,8 @@ using System.CommandLine;
 using System.Net;
 using System.Runtime.InteropServices;
 using Buoy.Cib;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Metrics;
-using Buoy.Shell.Overview;
 
 namespace Buoy.Drill;
 
@@ -58,7 +57,7 @@ internal static class DrillCommand
         bool hasStarted = false;
         try
         {
-            var facts = seconds > 0 ? ClusterFacts.Ask(daemon)
+            var facts = seconds > 0 ? LocalFacts.Ask(daemon)
                 : throw DrillPlan.Refusal("--timeout is 0, expected at least 1");
             SayActiveNodes(facts);
             if (RouteDrill.Plan(facts, resource) is { } route)
@@ -66,7 +65,7 @@ internal static class DrillCommand
                 int away = givenStay ?? RouteDrill.StaySeconds;
                 Say($"The drill withdraws {route.Ip.Address} from {route.Node} for {away} s, and announces it again.");
                 Confirm(isConfirmed);
-                route = RouteDrill.Plan(ClusterFacts.Ask(daemon), route.Ip.Resource)
+                route = RouteDrill.Plan(LocalFacts.Ask(daemon), route.Ip.Resource)
                     ?? throw DrillPlan.Refusal("the cluster has changed meanwhile");
                 hasStarted = true;
                 string? fault = Perform([], interrupted =>
@@ -95,7 +94,7 @@ internal static class DrillCommand
             Confirm(isConfirmed);
 
             // The question may have been open for long.
-            var present = DrillPlan.Make(ClusterFacts.Ask(daemon), plan.Ip.Resource);
+            var present = DrillPlan.Make(LocalFacts.Ask(daemon), plan.Ip.Resource);
             if ((present.From, present.To) != (plan.From, plan.To) || !present.Stopped.SequenceEqual(plan.Stopped)
                 || !present.Promoted.SequenceEqual(plan.Promoted))
             {
@@ -143,7 +142,7 @@ internal static class DrillCommand
 
     private static void SayActiveNodes(ClusterFacts facts)
     {
-        var nodes = ActiveNodes.Of(facts, new Shell.Status.StatusView(facts.Cib, DateTimeOffset.Now));
+        var nodes = new ClusterOverview(facts, DateTimeOffset.Now).Active;
         foreach (string line in ActiveNodes.Lines(nodes))
         {
             Say(line);

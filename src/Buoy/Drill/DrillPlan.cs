@@ -1,6 +1,5 @@
 using System.Net;
 using System.Xml.Linq;
-using Buoy.Agents;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
@@ -8,8 +7,8 @@ using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Network.Local;
 using Buoy.Scheduler;
-using Buoy.Shell.Metrics;
-using Buoy.Shell.Overview;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
 
 namespace Buoy.Drill;
 
@@ -34,7 +33,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
         var chosen = movable.Find(ip => resource is null || resource == ip.Resource || resource == ip.Address)
             ?? throw Refusal($"found {resource ?? "none"}, expected a floating IP that runs on one node"
                 + string.Concat(movable.Select(static (ip, i) => $"{(i == 0 ? ':' : ',')} {ip.Resource}")));
-        var unfit = NodeLack.All(facts.Cib.Root).Where(static l => l.PreventsTakeover).Select(static l => l.Node);
+        var unfit = overview.Model.Lacks.Where(static l => l.PreventsTakeover).Select(static l => l.Node);
         foreach (string node in summary.Nodes.Keys.Except([.. chosen.Nodes, .. unfit])
             .OrderBy(n => n != facts.Membership.NodeName))
         {
@@ -62,8 +61,10 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
     {
         var facts = overview.Facts;
         var summary = ServiceSummary.Of(overview, []);
-        if (summary is not { Served: true, FailoverReady: true } || overview.Files?.Health == Health.Warning
-            || ForeignListener.All(facts.Cib.Root).Any())
+
+        // A drill is how to get the evidence for a failover, so only a denial keeps it from starting.
+        if (summary is not { Served: true, FailoverReady: not false } || overview.Files?.Health == Health.Warning
+            || overview.Model.ForeignListeners.Count > 0)
         {
             throw Refusal($"the cluster is not fit for it\n\n{string.Join('\n', Status.StatusCommand.Lines(summary))}");
         }
@@ -93,10 +94,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
             .SelectMany(static r => r.Addresses).Where(static a => IPAddress.IsValid(a)).Select(IPAddress.Parse)];
         var map = PortMap.Parse(resources.First(r => r.Id == Ip.Resource).Value(PortMap.Parameter))
             .ToDictionary(static m => (int)m.ListenerPort, static m => (int)m.Port);
-        var sets = resources.Where(static r => r.IsBalancer)
-            .Select(static r =>
-                BalancerSetup.ArgumentsOf(r.Value("conffile") ?? Setup.NodeFiles.Balancer, r.Value("extraconf")))
-            .Select(static words => words.Skip(1).Where((_, i) => words[i] == "-f").ToList())
+        var sets = resources.Where(static r => r.IsBalancer).Select(ServiceModel.FilesOf)
             .DefaultIfEmpty(Migrate.InstalledStack.BalancerFiles());
         if (!resources.Any(static r => r.IsBalancer || r.IsBalancerService))
         {

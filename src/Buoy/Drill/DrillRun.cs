@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Overview;
 using Buoy.Shell.Status;
 
 namespace Buoy.Drill;
@@ -116,7 +117,7 @@ internal sealed class DrillRun(
         from at in daemon.Membership().Traffic ?? []
         from port in at.Ports ?? []
         from frontend in probes.Where(static p => p.Before.Reach == Reach.Service).Select(static p => p.Frontend)
-        where at.Node == node && $"{frontend.At}" == ClientFindings.Name(at, port)
+        where at.Node == node && $"{frontend.At}" == ClientFindings.Name(at, port.Port)
             && (port.IsFailing || (isFinal && !frontend.MayRefuse
                 && port is { State: PortState.Idle, Accepted: > 0, Answered: 0 }))
         select $"{frontend.Name} fails on {node}: no connection got a response").FirstOrDefault();

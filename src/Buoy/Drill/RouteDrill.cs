@@ -1,8 +1,7 @@
 using System.Diagnostics;
 using Buoy.Control;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Metrics;
-using Buoy.Shell.Overview;
 
 namespace Buoy.Drill;
 
@@ -101,6 +100,6 @@ internal sealed class RouteDrill(ClusterFacts facts, FloatingIpSummary ip)
         return (from at in reports
                 from port in at.Ports ?? []
                 where port.IsFailing || port.Drop is not null
-                select $"clients of {ClientFindings.Name(at, port)} fail on {at.Node}").FirstOrDefault();
+                select $"clients of {ClientFindings.Name(at, port.Port)} fail on {at.Node}").FirstOrDefault();
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using Buoy.Cib;
 using Buoy.Network;
+using Buoy.Service.Guessing;
 using Buoy.Setup;
 
 namespace Buoy.Drill;

@@ -5,6 +5,7 @@ using Buoy.Cib;
 using Buoy.Composition;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Service;
 using Buoy.Setup;
 using Buoy.Shell;
 using Buoy.Shell.Cluster;

@@ -1,3 +1,5 @@
+using Buoy.Service;
+
 namespace Buoy.Migrate;
 
 /// <summary>How haproxy.service runs on this machine.</summary>
@@ -11,6 +13,9 @@ internal readonly record struct HaproxyService(bool HasListener, string? Config 
 
     /// <summary>The user says that no service behind the floating IPs has data.</summary>
     public bool IsStateless { get; init; }
+
+    /// <summary>The kinds that the user has given to checks.</summary>
+    public Dictionary<string, CheckKind>? Kinds { get; init; }
 
     /// <summary>What ocf:heartbeat:haproxy needs to run the same files. It has no master, so -S is left out.</summary>
     public string CrmParameters()

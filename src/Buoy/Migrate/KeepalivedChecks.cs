@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Buoy.Linux;
+using Buoy.Service;
 
 namespace Buoy.Migrate;
 
@@ -40,9 +41,12 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     /// <summary>The file names a check. The links that keepalived watches unasked do not count.</summary>
     public bool Any { get; private set; }
 
-    /// <summary>Says which floating IPs' service a check watches.</summary>
-    public void Mark(string check, string value) =>
-        crm.Extend(_clones[check], $" meta{CrmText.Pair(Cib.ServiceChecks.Mark, value)}");
+    /// <summary>The resource of each check.</summary>
+    public IEnumerable<string> Ids => _clones.Keys;
+
+    /// <summary>Says what a check's failure means, and which floating IPs' service it watches.</summary>
+    public void Mark(string check, string? watched, CheckKind kind) => crm.Extend(_clones[check],
+        $" meta{CrmText.Pair(ServiceChecks.Mark, watched)} {CheckKinds.Attribute}={CheckKinds.Name(kind)}");
 
     /// <summary>A fault while the interface has no carrier.</summary>
     public TrackedCheck Link(string nic) => new(Link(nic, ""), 0, false);

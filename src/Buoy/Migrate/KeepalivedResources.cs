@@ -1,5 +1,7 @@
 using System.Net.Sockets;
 using Buoy.Cib;
+using Buoy.Service.Guessing;
+using Buoy.Shell.Cluster;
 
 namespace Buoy.Migrate;
 
@@ -33,7 +35,7 @@ internal sealed class KeepalivedResources
     {
         (_file, _nodes, _checks) = (file, nodes, new KeepalivedChecks(file, _crm, haproxy.IsKept));
         (_haproxy, _balances, _directory) = (haproxy, balances, directory);
-        (Timers, Services) = (new(file), new(directory));
+        (Timers, Services) = (new(file), new(directory, haproxy.Kinds ?? []));
         string balancer = _crm.Id("haproxy");
 
         // keepalived needs no quorum either.
@@ -46,9 +48,10 @@ internal sealed class KeepalivedResources
                     .Select(static s => $"; {s.Place}: include: {s.Refusal}")));
         }
 
-        foreach (var (check, mark) in Services.Marks)
+        Services.RequireCorrectedChecks();
+        foreach (string check in _checks.Ids)
         {
-            _checks.Mark(check, mark);
+            _checks.Mark(check, Services.MarkOf(check), Services.KindOf(check));
         }
 
         // A script that we cannot read may ask systemd for HAProxy. Then HAProxy stays a service of each machine.

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Buoy.Cib;
+using Buoy.Shell.Cluster;
 
 namespace Buoy.Migrate;
 

@@ -1,26 +1,49 @@
 using System.Text.RegularExpressions;
 using Buoy.Cib;
+using Buoy.Service;
+using Buoy.Service.Guessing;
+using Buoy.Shell.Cluster;
 
 namespace Buoy.Migrate;
 
-/// <summary>Decides which tracked checks watch a service without data. The others stay preferences.</summary>
+/// <summary>Decides each tracked check's kind, and which of them watch a service without data.</summary>
 /// <param name="directory">Of keepalived.conf, where its scripts may lie too.</param>
-internal sealed partial class KeepalivedServiceChecks(string directory)
+/// <param name="corrections">The kinds that the user has given.</param>
+internal sealed partial class KeepalivedServiceChecks(string directory, Dictionary<string, CheckKind> corrections)
 {
     private readonly List<(string Check, string Unit)> _watched = [], _onlyOnActive = [];
     private readonly List<string> _preferences = [];
-
-    /// <summary>The value of <see cref="ServiceChecks.Mark"/> for each check that gets one.</summary>
-    public IEnumerable<(string Check, string Mark)> Marks => _watched.GroupBy(static w => w.Check, static w => w.Unit)
-        .Select(static units => (units.Key, string.Join(',', units)))
-        .Concat(_preferences.Except(_watched.Select(static w => w.Check))
-            .Select(static check => (check, ServiceChecks.None)));
+    private readonly Dictionary<string, CheckKind> _kinds = [];
 
     /// <summary>What was decided, in whole lines.</summary>
     public string Decisions => string.Concat(_watched.Select(static w =>
         $"{w.Unit}: {w.Check} is the check of its service. When it fails, the floating IP moves to a node where it "
         + "passes, whatever its weight.\n").Concat(_onlyOnActive.Select(static w =>
-        $"{w.Unit}: a notify script stops the service on the standby, so only the weight of {w.Check} counts.\n")));
+        $"{w.Unit}: a notify script stops the service on the standby, so only the weight of {w.Check} counts.\n"))
+        .Concat(_kinds.Keys.Select(Describe)));
+
+    /// <summary>The value of <see cref="ServiceChecks.Mark"/>; null: it gets none.</summary>
+    public string? MarkOf(string check)
+    {
+        string units = string.Join(',', _watched.Where(w => w.Check == check).Select(static w => w.Unit));
+        bool isNone = corrections.TryGetValue(check, out var given) && given != CheckKind.Role
+            ? given == CheckKind.Preference : _preferences.Contains(check);
+        return units != "" ? units : isNone ? ServiceChecks.None : null;
+    }
+
+    /// <summary>A link that keepalived watches unasked is a preference.</summary>
+    public CheckKind KindOf(string check) => _watched.Exists(w => w.Check == check) ? CheckKind.Service
+        : corrections.GetValueOrDefault(check, _kinds.GetValueOrDefault(check, CheckKind.Preference));
+
+    /// <exception cref="FormatException">The user has named a check that the file does not track.</exception>
+    public void RequireCorrectedChecks()
+    {
+        if (corrections.Keys.Except(_kinds.Keys).FirstOrDefault() is { } name)
+        {
+            throw new FormatException($"--check names '{name}', "
+                + (_kinds.Count == 0 ? "but no check is converted" : $"expected {string.Join(" or ", _kinds.Keys)}"));
+        }
+    }
 
     public bool Watches(string check, string unit) => _watched.Contains((check, unit));
 
@@ -31,7 +54,7 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
         string unit, List<TrackedCheck> tracked, bool hasNoData, bool hasBalancer, IEnumerable<string> onBackup)
     {
         var others = tracked.FindAll(c => c.Script is not null
-            && ScriptSigns.AsksNoService(ScriptFiles.Body(TextOf(c))));
+            && ScriptSigns.AsksNoService(ScriptSigns.Body(TextOf(c))));
         _preferences.AddRange(others.Where(static c => !ScriptSigns.AsksNoService(c.Script!))
             .Select(static c => c.Id));
 
@@ -44,6 +67,14 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
         // So does one for a database's primary, also beside a proxy.
         var ofPrimary = tracked.FindAll(c => c.Weight != 0 && ScriptSigns.AsksForPrimary(TextOf(c)));
         _preferences.AddRange(ofPrimary.Select(static c => c.Id));
+        foreach (var check in tracked)
+        {
+            bool isPreference = check.IsReversed || (check.Script ?? check.Process) is null || others.Contains(check);
+            bool isRole = onlyOnActive.Contains(check) || ofPrimary.Contains(check)
+                || UnmarkedChecks.IsForPrimary(check.Id, ScriptSigns.WithoutMessages(TextOf(check)), !hasNoData);
+            _kinds[check.Id] = isPreference ? CheckKind.Preference : isRole ? CheckKind.Role : CheckKind.Service;
+        }
+
         if (!hasNoData)
         {
             return;
@@ -53,8 +84,18 @@ internal sealed partial class KeepalivedServiceChecks(string directory)
             .Where(static c => !c.IsReversed && (c.Script ?? c.Process) is not null).ToList();
         var certain = candidates.FindAll(NamesService);
         var chosen = (certain.Count > 0 || hasBalancer ? certain : candidates).Except(onlyOnActive);
-        _watched.AddRange(chosen.Select(c => (c.Id, unit)).Distinct());
+        _watched.AddRange(tracked.Where(IsOfService).Select(c => (c.Id, unit)).Distinct());
+
+        bool IsOfService(TrackedCheck check) =>
+            corrections.TryGetValue(check.Id, out var given) ? given == CheckKind.Service : chosen.Contains(check);
     }
+
+    private string Describe(string check) => $"{check}: its kind is " + KindOf(check) switch
+    {
+        CheckKind.Service => "service, so a node on which it fails counts as unable to serve",
+        CheckKind.Role => "role, so it may fail on a standby, but not on the active node",
+        _ => "preference, so only its location rule counts",
+    } + $". To correct that: --check {check}=service|role|preference\n";
 
     /// <summary>A request to this node that names no server is taken for one to these.</summary>
     private bool WatchesOneOf(TrackedCheck check, List<string> servers)

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using Buoy.Cib;
+using Buoy.Service;
 
 namespace Buoy.Migrate;
 
@@ -41,20 +42,26 @@ internal static class MigrateCommand
         {
             Description = "with keepalived.conf: the service has no data, so it gets the early takeover and drains",
         };
+        var kinds = new Option<string[]>("--check")
+        {
+            Description = $"with keepalived.conf: a check's kind, which is {CheckKinds.Expected}; may be repeated",
+            HelpName = "NAME=KIND",
+        };
         var root = new Command("migrate",
             "Prints corosync.conf, haproxy.cfg and cluster.crm of a cluster that does what a keepalived.conf or "
                 + "kube-vip's manifest says, and names what is not in them. Without a file, it names what of this "
                 + "machine's HAProxy, Corosync and Pacemaker would not work.")
         {
-            files, into, nodes, keep, keepService, stateless,
+            files, into, nodes, keep, keepService, stateless, kinds,
         };
         root.SetAction(p => Migrate(p.GetValue(files) ?? [], p.GetValue(into), p.GetValue(nodes) ?? [],
-            p.GetValue(keep), p.GetValue(keepService), p.GetValue(stateless)));
+            p.GetValue(keep), p.GetValue(keepService), p.GetValue(stateless), p.GetValue(kinds) ?? []));
         return root;
     }
 
     private static int Migrate(
-        string[] files, string? into, string[] nodes, bool keepsHaproxy, bool keepsService, bool isStateless)
+        string[] files, string? into, string[] nodes, bool keepsHaproxy, bool keepsService, bool isStateless,
+        string[] kinds)
     {
         if (Read(files) is not { } texts)
         {
@@ -76,14 +83,15 @@ internal static class MigrateCommand
                 throw new FormatException("--into and --node need the file of keepalived or kube-vip");
             }
 
-            if ((keepsService || isStateless) && (!writes || KubeVipManifest.IsOne(texts[0].Text)))
+            if ((keepsService || isStateless || kinds.Length > 0) && (!writes || KubeVipManifest.IsOne(texts[0].Text)))
             {
-                throw new FormatException("--keep-service and --stateless need a keepalived.conf");
+                throw new FormatException("--check, --keep-service and --stateless need a keepalived.conf");
             }
 
             return writes ? Deliver(files[0], Plan(texts, nodes, InstalledStack.Haproxy() with
                 {
                     IsKept = keepsService || Install.MachineSetup.HasOnlyCluster, IsStateless = isStateless,
+                    Kinds = ParseKinds(kinds),
                 }), into)
                 : files.Length == 0 ? InstalledStack.Check(keepsHaproxy)
                 : texts.Max(static t => InstalledStack.Report(t.Name, InstalledStack.CibProblems(t.Text)));
@@ -93,6 +101,22 @@ internal static class MigrateCommand
             Console.Error.WriteLine($"buoy migrate: {(files.Length > 0 ? $"{files[0]}: " : "")}{e.Message}");
             return 1;
         }
+    }
+
+    private static Dictionary<string, CheckKind> ParseKinds(string[] options)
+    {
+        Dictionary<string, CheckKind> kinds = [];
+        foreach (string option in options)
+        {
+            if (option.Split('=') is not [var name, var text] || CheckKinds.Parse(text) is not { } kind)
+            {
+                throw new FormatException($"--check is '{option}', expected NAME=KIND with {CheckKinds.Expected}");
+            }
+
+            kinds[name] = kind;
+        }
+
+        return kinds;
     }
 
     /// <summary>Null: a file cannot be read, and a message has named it.</summary>

@@ -4,10 +4,10 @@ using Buoy.Check;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
 using Buoy.Setup;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Metrics;
-using Buoy.Shell.Overview;
 
 namespace Buoy.Scale;
 
@@ -91,7 +91,7 @@ internal static class ScaleCommand
             return "a pod's resources come from its manifest";
         }
 
-        if (new Shell.Status.StatusView(facts.Cib, DateTimeOffset.Now).Status.MaintenanceMode)
+        if (new StatusView(facts.Cib, DateTimeOffset.Now).Status.MaintenanceMode)
         {
             return "the cluster is in maintenance mode; end it first: crm configure property maintenance-mode=false";
         }
@@ -101,12 +101,7 @@ internal static class ScaleCommand
             ? $"{active.Node} {Older}" : null;
     }
 
-    private static NodeLimits? LimitsOf(CibPrimitive balancer)
-    {
-        var words = BalancerSetup.ArgumentsOf(
-            balancer.Value("conffile") ?? NodeFiles.Balancer, balancer.Value("extraconf"));
-        return NodeLimits.Load([.. words.Skip(1).Where((_, i) => words[i] == "-f")]);
-    }
+    private static NodeLimits? LimitsOf(CibPrimitive balancer) => NodeLimits.Load(ServiceModel.FilesOf(balancer));
 
     private static int Run(
         string word, Action<ScalePlan, ClusterFacts> change, Func<ControlConnection, ScalePlan, int> report)
@@ -116,7 +111,7 @@ internal static class ScaleCommand
         {
             try
             {
-                var facts = ClusterFacts.Ask(daemon);
+                var facts = LocalFacts.Ask(daemon);
                 var plan = Unfit(facts) is { } why ? throw ScalePlan.Refusal(why) : new ScalePlan(facts.Cib.Root);
                 change(plan, facts);
                 if (plan.Operations is [_, ..] operations)
@@ -142,8 +137,8 @@ internal static class ScaleCommand
     private static int Report(ControlConnection daemon, ScalePlan plan)
     {
         daemon.Call(ControlCommand.WaitIdle, null, ("timeout", "60"));
-        var facts = ClusterFacts.Ask(daemon);
-        var view = new Shell.Status.StatusView(facts.Cib, DateTimeOffset.Now);
+        var facts = LocalFacts.Ask(daemon);
+        var view = new StatusView(facts.Cib, DateTimeOffset.Now);
         var places = plan.Addresses.Where(static p => !p.IsDisabled)
             .Select(p => (Address: p, Nodes: string.Join(" and ", ResourceQueries.NodesOf(view, p.Id)))).ToList();
         foreach (var (address, nodes) in places)
@@ -153,7 +148,8 @@ internal static class ScaleCommand
                     : nodes));
         }
 
-        foreach (string line in ActiveNodes.Lines([.. ActiveNodes.Of(facts, view).Where(static n => !n.Serves)]))
+        var active = new ClusterOverview(facts, DateTimeOffset.Now).Active;
+        foreach (string line in ActiveNodes.Lines([.. active.Where(static n => !n.Serves)]))
         {
             Console.WriteLine(line);
         }

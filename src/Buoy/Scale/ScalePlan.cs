@@ -2,6 +2,7 @@ using System.Net;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Service;
 
 namespace Buoy.Scale;
 

@@ -3,8 +3,9 @@ using System.Net.Sockets;
 using Buoy.Cib;
 using Buoy.Linux;
 using Buoy.Membership.Configuration;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Metrics;
 using Buoy.Shell.Status;
 
 namespace Buoy.Setup;
@@ -118,7 +119,7 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
         using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(30));
         try
         {
-            return ClusterFacts.Ask(daemon);
+            return LocalFacts.Ask(daemon);
         }
         catch (CibException e) when (e.Status == Control.ControlStatus.NotConnected)
         {

@@ -192,6 +192,11 @@ internal static class InitCommand
                 + "crm resource param address set protection auto");
         }
 
+        if (services.Length > 0 && crm is null && lines is not null)
+        {
+            Console.WriteLine("The check alive is of the kind service: a node on which it fails cannot serve.");
+        }
+
         return Finish(wanted, isRouted, alone);
     }
 

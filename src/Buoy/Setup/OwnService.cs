@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Install;
 using Buoy.Lab;
+using Buoy.Service;
 
 namespace Buoy.Setup;
 
@@ -46,7 +47,7 @@ internal static partial class OwnService
     public static string Resources(IReadOnlyList<string> units) => $"""
         primitive alive ocf:buoy:Check op monitor interval=1s \
           params script="{string.Join(" && ", units.Select(static u => $"systemctl is-active --quiet {u}"))}"
-        clone alive-clone alive meta {Cib.ServiceChecks.Mark}=address
+        clone alive-clone alive meta {ServiceChecks.Mark}=address {CheckKinds.Attribute}=service
         location address-alive address rule -inf: not_defined alive or alive eq 0
 
         """;

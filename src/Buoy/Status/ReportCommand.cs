@@ -4,6 +4,7 @@ using Buoy.Cib;
 using Buoy.Composition;
 using Buoy.Lab;
 using Buoy.Linux;
+using Buoy.Service;
 using Buoy.Shell;
 using Buoy.Shell.Tools;
 
@@ -72,6 +73,9 @@ internal static class ReportCommand
         return result.Output + result.Errors;
     });
 
+    private static IEnumerable<string> FilesIn(string path) =>
+        Directory.Exists(path) ? Directory.GetFiles(path, "*.cfg").Order(StringComparer.Ordinal) : [path];
+
     /// <summary>The stored CIB, and the configuration of each balancer in it.</summary>
     private static List<(string, string)> Files()
     {
@@ -83,9 +87,13 @@ internal static class ReportCommand
             cib.Elements("status").Remove();
             files.AddRange(
                 from balancer in new CibResources(cib).Primitives
-                where balancer.IsBalancer && balancer.Value("conffile") is not null
-                select ($"haproxy-{balancer.Id}.cfg",
-                    CrmReport.OrReason(() => File.ReadAllText(balancer.Value("conffile")!))));
+                where balancer.IsBalancer
+                from file in ServiceModel.FilesOf(balancer).SelectMany(FilesIn).Index()
+
+                // crm_report has the default file already.
+                where file.Index > 0 || balancer.Value("conffile") is not null
+                select ($"haproxy-{balancer.Id}{(file.Index > 0 ? $"-{file.Index}" : "")}.cfg",
+                    CrmReport.OrReason(() => File.ReadAllText(file.Item))));
             return cib.ToString();
         });
         return [("stored-cib.xml", stored), .. files];

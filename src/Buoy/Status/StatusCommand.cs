@@ -3,9 +3,8 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Buoy.Cib;
 using Buoy.Membership.Configuration;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Metrics;
-using Buoy.Shell.Overview;
 using Buoy.Shell.Top;
 
 namespace Buoy.Status;
@@ -94,7 +93,7 @@ internal static class StatusCommand
         using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(5));
         try
         {
-            var facts = ClusterFacts.Ask(daemon);
+            var facts = LocalFacts.Ask(daemon);
             return FaultFindings.Summarize(facts, DateTimeOffset.Now, BalancerState.AskAll(facts.Cib));
         }
         catch (CibException e)
@@ -110,6 +109,7 @@ internal static class StatusCommand
     /// </summary>
     private static ServiceProblem? Obstacle()
     {
+        const string Label = "ring_configuration";
         try
         {
             _ = Control.ControlPaths.IsPod ? null : CorosyncConfig.Load(Setup.NodeFiles.Corosync);
@@ -118,11 +118,11 @@ internal static class StatusCommand
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
             return new(ServiceState.Unknown, $"This machine has no {Setup.NodeFiles.Corosync}.",
-                "To join a cluster, run buoy invite on one of its nodes. To create a new one: buoy init");
+                "To join a cluster, run buoy invite on one of its nodes. To create a new one: buoy init", Label);
         }
         catch (CorosyncConfigException e)
         {
-            return new(ServiceState.Unknown, e.Message, "Correct that file, and then: systemctl start buoy");
+            return new(ServiceState.Unknown, e.Message, "Correct that file, and then: systemctl start buoy", Label);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,6 +1,7 @@
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Shell.Overview;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Status;
 
 namespace Buoy.Web;
@@ -16,11 +17,14 @@ internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traff
     public Html Main()
     {
         var ring = overview.Facts.Membership;
-        List<Finding> problems = [.. overview.Problems.Concat(traffic.Problems).OrderByDescending(p => p.Health)];
-        var health = problems.Concat(overview.Addresses).Concat(overview.Takeover).Max(static f => f.Health);
-        string verdict = health switch
+        var judged = new Verdict(overview, Shell.Top.BalancerState.ForVerdict(overview.Facts));
+        List<Finding> problems = [.. judged.Problems, .. traffic.Problems];
+        var (health, verdict) = judged.State switch
         {
-            Health.Critical => "Critical", Health.Warning => "Degraded", Health.Good => "Healthy", _ => "No address",
+            _ when judged.Problems is [{ Reason: Reason.NoAddress }] => (Health.Neutral, "No address"),
+            ServiceState.Ok => (Health.Good, "Healthy"),
+            ServiceState.Warning => (Health.Warning, "Degraded"),
+            _ => (Health.Critical, "Critical"),
         };
         return Html.Of($"""
             {Header(ring.ClusterName is "" ? "Buoy" : ring.ClusterName, ring.NodeName, health, verdict)}
@@ -28,7 +32,7 @@ internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traff
             <div class="columns"><div>
             <section id="nodes"><h2>Nodes</h2><table>{overview.View.Nodes.Select(Node)}</table>
             <p class="note">Votes: {ring.TotalVotes} of {ring.ExpectedVotes}; quorum needs {ring.Quorum}.
-            {(ring.Witness is { } w ? $"Witness {w.Host}: {WitnessSection.Line(w, ring)}." : "")}</p></section>
+            {(ring.Witness is { } w ? $"Witness {w.Host}: {WitnessText.Line(w, ring)}." : "")}</p></section>
             <section id="resources"><h2>Resources</h2><table>{overview.Resources.Select(Resource)}</table>
             {Note(overview.Resources.Count == 0, "No resource is configured: crm configure adds them.")}</section>
             {traffic.Section(overview, actions)}

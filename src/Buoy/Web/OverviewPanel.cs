@@ -1,9 +1,8 @@
 using Buoy.Cib;
 using Buoy.Composition;
 using Buoy.Control;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Metrics;
-using Buoy.Shell.Overview;
 
 namespace Buoy.Web;
 
@@ -18,7 +17,7 @@ internal sealed class OverviewPanel(bool quotes)
     public static ClusterOverview Ask()
     {
         using var daemon = new ControlConnection(null, Patience);
-        var facts = ClusterFacts.Ask(daemon);
+        var facts = LocalFacts.Ask(daemon);
         facts = facts with { Drains = KeptDrains.AddTo(facts.Drains, facts.Membership.NodeName) };
         ClusterOverview? view = null;
         return FaultFindings.SchedulerFailure(facts.Membership, () => view = new(facts, DateTimeOffset.Now)) is null
@@ -38,8 +37,11 @@ internal sealed class OverviewPanel(bool quotes)
         {(o.Active.Count > 0 ? Card("active", "Active nodes", [.. o.Active.Select(Describe)]) : default)}
         {(o.Files is { } files ? Card("files", "Configuration", [files]) : default)}
         {Card("last", "Last event", [o.LastEvent])}{Card("draining", "Draining", [.. o.Drains])}
-        {problems.Select(Problem)}</div>
+        {problems.Except(o.Takeover).Where(static p => !IsOnAddressCard(p)).Select(Problem)}</div>
         """);
+
+    private static bool IsOnAddressCard(Finding f) =>
+        f.Reason is Reason.NoAddress or Reason.AddressDown or Reason.SplitBrain;
 
     private static Finding Describe(ActiveNode node) =>
         new(node.Serves ? Health.Good : Health.Neutral, node.Name, $"{node.Text}. {node.Advice}".TrimEnd());

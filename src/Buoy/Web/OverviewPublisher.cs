@@ -2,6 +2,7 @@ using Buoy.Balancer.Stats;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Service.Verdicts;
 
 namespace Buoy.Web;
 
@@ -26,7 +27,7 @@ internal sealed class OverviewPublisher(EventLoop loop, Action<string> warn)
         try
         {
             var overview = OverviewPanel.Ask();
-            cards = panel.Cards(overview, overview.Problems);
+            cards = panel.Cards(overview, new Verdict(overview, []).Problems);
         }
         catch (CibException e)
         {

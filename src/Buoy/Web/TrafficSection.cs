@@ -1,4 +1,4 @@
-using Buoy.Shell.Overview;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Top;
 
 namespace Buoy.Web;

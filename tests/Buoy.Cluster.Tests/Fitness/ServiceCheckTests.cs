@@ -2,6 +2,8 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Fitness;
+using Buoy.Service;
+using Buoy.Shell.Cluster;
 
 namespace Buoy.Cluster.Tests;
 
@@ -112,7 +114,7 @@ public sealed class ServiceCheckTests
     [InlineData(Minus, "grep -qx 1 /sys/class/net/eth1/carrier", false)]
     [InlineData(Minus, "ping -c 1 192.0.2.1 >/dev/null 2>&1", false)]
     public void UnmarkedCheck_IsPresumedToWatchTheService_IfItShowsThat(string rules, string script, bool isLack) =>
-        Assert.Equal(isLack ? [("b", "vip", true)] : [], NodeLack.All(Cib("", new Check("c", rules, "10", "", script)))
+        Assert.Equal(isLack ? [("b", "vip", true)] : [], LacksOf(Cib("", new Check("c", rules, "10", "", script)))
             .Select(static l => (l.Node, l.Resource, l.IsPresumed)));
 
     [Theory]
@@ -151,7 +153,7 @@ public sealed class ServiceCheckTests
             var cib = Cib("", new Check("c", Plus, "10", "", path));
             cib.Descendants("primitive").ElementAt(1).Add(Pair("instance_attributes", "on_passive", onPassive));
             cib.Descendants("primitive").First().Add(Pair("instance_attributes", "early_takeover", "false"));
-            Assert.Equal(isLack, NodeLack.All(cib).Any());
+            Assert.Equal(isLack, LacksOf(cib).Any());
             Assert.Empty(NodeLack.Certain(cib));
         }
         finally
@@ -165,7 +167,7 @@ public sealed class ServiceCheckTests
     {
         var cib = Cib("", new Check("c", Plus, "00", ""));
         cib.Descendants("primitive").ElementAt(1).Add(Pair("instance_attributes", "on_passive", "nginx -s stop"));
-        Assert.Equal(["a"], NodeLack.All(cib).Select(static l => l.Node));
+        Assert.Equal(["a"], LacksOf(cib).Select(static l => l.Node));
     }
 
     /// <summary>The directory of a bare "keepalived.conf" is empty. The status has none.</summary>
@@ -180,14 +182,14 @@ public sealed class ServiceCheckTests
 
     [Fact]
     public void UnmarkedCheck_BesideAMarkedOne_IsAPreference() =>
-        Assert.Empty(NodeLack.All(Cib("", new Check("alive", Plus, "11", "vip"), new Check("other", Plus, "00", ""))));
+        Assert.Empty(LacksOf(Cib("", new Check("alive", Plus, "11", "vip"), new Check("other", Plus, "00", ""))));
 
     [Fact]
     public void CheckForADatabasesPrimary_MayFailOnTheStandby()
     {
         var cib = Cib("", new Check("c", Plus, "10", "", "curl -f localhost:8008/primary"));
         cib.Descendants("primitive").First().Add(Pair("instance_attributes", "early_takeover", "false"));
-        Assert.Empty(NodeLack.All(cib));
+        Assert.Empty(LacksOf(cib));
     }
 
     [Theory]
@@ -202,6 +204,8 @@ public sealed class ServiceCheckTests
         cib.Descendants("primitive").First().Add(Pair("instance_attributes", "early_takeover", "false"));
         Assert.Equal(ends, FittestNode.LeavesSickService(cib, "vip", "a", "b"));
     }
+
+    private static IReadOnlyList<NodeLack> LacksOf(XElement cib) => new ServiceModel(cib, ScriptFiles.TryText).Lacks;
 
     /// <summary>The node of the floating IP after the transition; empty: none.</summary>
     private static string Place(XElement cib)

@@ -2,6 +2,7 @@ using Buoy.Check;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Migrate;
+using Buoy.Service;
 
 namespace Buoy.LabTests;
 
@@ -76,15 +77,34 @@ public sealed class OwnServiceTests
     }
 
     [Theory]
-    [InlineData("killall -0 nginx", false, " meta service-of=one")]
-    [InlineData("killall -0 named", false, " meta service-of=one")]
-    [InlineData("pgrep shop", true, " meta service-of=one")]
+    [InlineData("killall -0 nginx", false, " service-of=one")]
+    [InlineData("killall -0 named", false, " service-of=one")]
+    [InlineData("pgrep shop", true, " service-of=one")]
     [InlineData("pgrep mysqld", false, "")]
     [InlineData("test ! -e /etc/nginx/down", false, "")]
     [InlineData("test ! -e /run/down", true, "")]
     public void Conversion_MarksOnlyTheCheckOfAServiceWithoutData(string check, bool isStateless, string mark) =>
-        Assert.Contains($"clone check-clone check{mark}\n",
+        Assert.Contains($"clone check-clone check meta{mark} check-kind=",
             Plan($"{check}\"\nweight \"2", "1", new() { IsStateless = isStateless }).ClusterCrm);
+
+    [Theory]
+    [InlineData("/sbin/postfix status", null, "", "service")]
+    [InlineData("redis-cli info | grep role:master", null, " service-of=none", "role")]
+    [InlineData("test ! -e /run/down", null, "", "preference")]
+    [InlineData("killall -0 nginx", null, " service-of=one", "service")]
+    [InlineData("killall -0 nginx", CheckKind.Preference, " service-of=none", "preference")]
+    [InlineData("/sbin/postfix status", CheckKind.Role, "", "role")]
+    [InlineData("redis-cli info | grep role:master", CheckKind.Service, "", "service")]
+    public void Conversion_WritesAndPrintsEachKind(string check, CheckKind? given, string mark, string kind)
+    {
+        var plan = Plan($"{check}\"\nweight \"2", "1", new() { Kinds = given is { } k ? new() { ["check"] = k } : [] });
+        Assert.Contains($"clone check-clone check meta{mark} check-kind={kind}\n", plan.ClusterCrm);
+        Assert.Contains($"check: its kind is {kind},", plan.Advice);
+    }
+
+    [Fact]
+    public void Conversion_WithTheKindOfAnUnknownCheck_IsRefused() => Assert.Contains("'chk', expected check",
+        Assert.Throws<FormatException>(() => Plan("true", "1", new() { Kinds = new() { ["chk"] = default } })).Message);
 
     [Theory]
     [InlineData("if [ -f /etc/nginx/down ]; then\n  echo \"nginx rests\" >&2\n  exit 1\nfi\n", "none")]
@@ -97,7 +117,7 @@ public sealed class OwnServiceTests
         try
         {
             File.WriteAllText(path, $"#!/bin/sh\n{text}");
-            Assert.Contains($"clone check-clone check meta service-of={mark}\n",
+            Assert.Contains($"clone check-clone check meta service-of={mark} check-kind=",
                 Plan($"{path}\"\nweight \"2", "1", default).ClusterCrm);
         }
         finally
@@ -120,7 +140,7 @@ public sealed class OwnServiceTests
         {
             File.WriteAllText(path, $"#!/bin/sh\n{text}\n");
             var plan = Plan("killall -0 nginx\"\nweight \"2", "1", default, $"notify {path}");
-            Assert.Contains($"clone check-clone check meta service-of={mark}\n", plan.ClusterCrm);
+            Assert.Contains($"clone check-clone check meta service-of={mark} check-kind=", plan.ClusterCrm);
             Assert.Equal(mark == "none", plan.Advice.Contains("stops the service on the standby"));
         }
         finally
@@ -155,7 +175,7 @@ public sealed class OwnServiceTests
               virtual_ipaddress { 192.0.2.20/24 }
             }
             """)], ["lb1=192.0.2.11", "lb2=192.0.2.12"], default(HaproxyService) with { IsKept = true });
-        Assert.Contains($"clone check-clone check meta service-of={mark}\n", plan.ClusterCrm);
+        Assert.Contains($"clone check-clone check meta service-of={mark} check-kind=", plan.ClusterCrm);
     }
 
     [Theory]

@@ -3,10 +3,12 @@ using Buoy.Check;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Scale;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
 using Buoy.Setup;
 using Buoy.Shell;
+using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
-using Buoy.Shell.Overview;
 using static Buoy.Tests.Memberships;
 
 namespace Buoy.LabTests;
@@ -186,7 +188,7 @@ public sealed class ScaleTests : IDisposable
             <lrm id="{m.NodeId}"><lrm_resources>{Started("haproxy", "haproxy")}
             {(announcing.Contains(m.Name) ? Started("address", "IPaddr2") : "")}</lrm_resources></lrm></node_state>
             """)));
-        return new(ring, CibDocument.Parse($"{root}"), [], [], []);
+        return new(ring, CibDocument.Parse($"{root}"), [], [], [], LocalFacts.Readers);
     }
 
     private CibDocument Cib(string lines)

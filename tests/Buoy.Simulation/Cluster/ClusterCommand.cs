@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Buoy.Network.Announcing;
+using Buoy.Service;
 
 namespace Buoy.Simulation.Cluster;
 

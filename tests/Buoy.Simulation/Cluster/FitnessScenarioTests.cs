@@ -1,6 +1,7 @@
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Network.Fitness;
+using Buoy.Service;
 
 namespace Buoy.Simulation.Cluster;
 
@@ -76,7 +77,7 @@ public sealed class FitnessScenarioTests
         Assert.True(standby.Kernel.Speaks);
     });
 
-    private static IEnumerable<NodeLack> Lacks(Machine at) => NodeLack.All(at.Daemon!.Controller.Cib);
+    private static IEnumerable<NodeLack> Lacks(Machine at) => NodeLack.Certain(at.Daemon!.Controller.Cib);
 
     /// <summary>Each node checks a backend, at times of its own.</summary>
     private static void Check(ClusterWorld world, string backend, Func<Machine, bool> passes)

@@ -2,6 +2,7 @@ using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Control;
 using Buoy.Network.Announcing;
+using Buoy.Service;
 
 namespace Buoy.Simulation.Cluster;
 
@@ -91,7 +92,7 @@ internal sealed class ServiceWatch(ClusterWorld world, List<string> violations)
         var active = EarlyPolicy.HoldersOf(cib, ClusterSetup.Address1)
             .Intersect(EarlyPolicy.HoldersOf(cib, ClusterSetup.Balancer))
             .Select(static n => (string?)n.Attribute("uname")).ToList();
-        return active.Count > 0 && !NodeLack.All(cib).Any(l => l.Kind != NodeLack.Disk && active.Contains(l.Node));
+        return active.Count > 0 && !NodeLack.Certain(cib).Any(l => l.Kind != NodeLack.Disk && active.Contains(l.Node));
     }
 
     private long Lasted(Dictionary<Machine, long> since, Machine machine, bool holds)

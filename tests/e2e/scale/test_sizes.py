@@ -117,3 +117,16 @@ def test_protected_connections(count, note, pytestconfig):
     rest(cluster, note, pytestconfig.option.full)
     crash(cluster, note)
     assert load.count(clients, "served") == count
+
+
+def test_status_of_many_floating_ips(note):
+    cluster = Cluster(Site(), stack.Stack(), addresses=200)
+    require(60, lambda: cluster.active.shell("buoy status || true").startswith("OK"), "the status is OK", 1)
+    for change in ("true", f"crm node standby {cluster.passive[0].name}"):
+        cluster.active.shell(change)
+        for command in ("status", "metrics"):
+            began = now()
+            cluster.active.shell(f"buoy {command} || [ $? = 1 ]")
+            seconds = now() - began
+            note(f"buoy {command} takes {seconds:.2f} s")
+            assert seconds < 1

@@ -9,10 +9,14 @@ from lab.slips.setups import SECOND, WEB
 from lab.stack import HAPROXY_CFG, Stack
 
 
-def mistype_the_port(scene):
+def apply_edit(scene, old, new):
     active, _ = setups.web(scene)
-    scene.edit(active, ":443", ":433")
+    scene.edit(active, old, new)
     scene.attempt(active, "buoy apply")
+
+
+def mistype_the_port(scene):
+    apply_edit(scene, ":443", ":433")
 
 
 def bind_a_node_address(scene):
@@ -100,3 +104,18 @@ def test_apply_on_the_unedited_node(scene):
     active, passive = setups.web(scene)
     scene.edit(active, "30s", "40s")
     scene.attempt(passive, "buoy apply")
+
+
+@slip
+def test_default_backend_is_deleted(scene):
+    apply_edit(scene, "default_backend servers", "")
+
+
+@slip
+def test_bind_line_expects_a_proxy_header(scene):
+    apply_edit(scene, ":443", ":443 accept-proxy")
+
+
+@slip
+def test_bind_line_loses_its_tls(scene):
+    apply_edit(scene, f"ssl crt {setups.PEM}", "")

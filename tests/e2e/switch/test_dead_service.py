@@ -51,7 +51,8 @@ class Converted(Pair):
             serve(node)
             Stack().enable(node)
         require(90, lambda: "Online: [ n1 n2 ]" in self.tool("crm_mon", "-1", check=False), "both are online")
-        self.tool("crm", "--wait", "configure", text=crm if is_marked else crm.replace(" meta service-of=web", ""))
+        unmarked = crm.replace(" meta service-of=web check-kind=service", "")
+        self.tool("crm", "--wait", "configure", text=crm if is_marked else unmarked)
         self.await_server("n1")
 
     def connect(self):

@@ -38,6 +38,7 @@ internal sealed class RuntimeReplica : IDisposable
     private readonly Dictionary<long, Action> _syncs = [];
     private readonly CheckReporter _checks;
     private readonly TrafficReporter _traffic;
+    private readonly InventoryReporter _inventory;
     private readonly RuntimeDigests _digests;
     private readonly NewerFiles _files;
     private readonly long _startedAt = Journal.StampOf(DateTimeOffset.UtcNow);
@@ -63,6 +64,7 @@ internal sealed class RuntimeReplica : IDisposable
         _twins = new Twins(_journal, _lists);
         _checks = new CheckReporter(loop, plane, () => _leads, frame => _link?.Send(frame));
         _traffic = new TrafficReporter(plane);
+        _inventory = new InventoryReporter(plane);
         Totals = new SharedTotals(plane);
         Tables = new SharedTables(loop, plane.State.Tables, plane.Options.SumsCounters, SendEvent, Sync);
         _digests = new RuntimeDigests(plane, IsOwn);
@@ -101,6 +103,7 @@ internal sealed class RuntimeReplica : IDisposable
         EndSyncs();
         _hasReported = false;
         _traffic.Restart();
+        _inventory.Restart();
         _link = new FrameLink(_loop, fd, OnFrame) { Ended = EndSyncs };
         _link.Send(new Frame(FrameKind.Hello, string.Join(' ', _checks.Sources)));
         foreach (var entry in _journal.Entries)
@@ -554,6 +557,11 @@ internal sealed class RuntimeReplica : IDisposable
         if (IsHeard && _traffic.Report() is { } traffic)
         {
             _link?.Send(traffic);
+        }
+
+        if (IsHeard && _inventory.Report() is { } inventory)
+        {
+            _link?.Send(inventory);
         }
 
         if (IsHeard)

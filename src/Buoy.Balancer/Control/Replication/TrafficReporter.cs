@@ -53,7 +53,11 @@ internal sealed class TrafficReporter
             {
                 cells[1] = now;
                 yield return unchecked(new(at, now.Accepted - then.Accepted, now.Connected - then.Connected,
-                    now.Answered - then.Answered, now.Failed - then.Failed, now.Silent - then.Silent, now.LastClient));
+                    now.Answered - then.Answered, now.Failed - then.Failed, now.Silent - then.Silent, now.LastClient)
+                {
+                    Rejections =
+                        new(now.Served - then.Served, now.LastServed, now.Rejected - then.Rejected, now.LastRejected),
+                });
             }
         }
     }

@@ -41,6 +41,40 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
         }
     }
 
+    /// <summary>A connection fails before its first request. One that is only closed is a port check.</summary>
+    public static void Refuse(Stream* c, ConnectionError error)
+    {
+        if (error is >= ConnectionError.TlsAuthority or ConnectionError.ProxyNotHeader)
+        {
+            Reject(c);
+        }
+    }
+
+    /// <summary>The balancer itself responds to a request.</summary>
+    public static void RespondItself(Stream* c, int status)
+    {
+        bool hasNoBackend = status == 503 && c->EndCause == 'S' && c->Server < 0
+            && (c->Backend < 0 || c->Backend == c->Frontend);
+        if (hasNoBackend || (status == 400 && c->EndCause == 'P'))
+        {
+            Reject(c);
+        }
+        else if ((char)c->EndCause is '\0' or 'P' or 'L')
+        {
+            Serve(c);
+        }
+    }
+
+    /// <summary>A request gets its response, or a TCP stream its first byte.</summary>
+    public static void Serve(Stream* c)
+    {
+        c->Entrance->Tally->Served++;
+        if (!c->Has(StreamFlags.NotFirst))
+        {
+            c->Entrance->Tally->LastServed = ClientOf(c);
+        }
+    }
+
     /// <summary>Counts an accepted client, and gives it the entrance of its destination.</summary>
     public void Accept(Stream* c)
     {
@@ -66,10 +100,9 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
                 tallies.Add(at.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(at.Address.MapToIPv4(), at.Port) : at);
         }
 
-        var client = AddressOf(&c->Address) ?? 0;
         c->Entrance = (Entrance*)entrance;
         c->Entrance->Tally->Accepted++;
-        c->Entrance->Tally->LastClient = (uint)(client ^ (client >> 32) ^ (client >> 64) ^ (client >> 96));
+        c->Entrance->Tally->LastClient = ClientOf(c);
     }
 
     public void Dispose()
@@ -78,6 +111,18 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
         {
             NativeMemory.Free((void*)entrance);
         }
+    }
+
+    private static void Reject(Stream* c)
+    {
+        c->Entrance->Tally->Rejected++;
+        c->Entrance->Tally->LastRejected = ClientOf(c);
+    }
+
+    private static uint ClientOf(Stream* c)
+    {
+        var client = AddressOf(&c->Address) ?? 0;
+        return (uint)(client ^ (client >> 32) ^ (client >> 64) ^ (client >> 96));
     }
 
     /// <summary>An IPv4 address is the same number on a socket of either family.</summary>

@@ -156,6 +156,7 @@ internal static unsafe class StreamCounters
         if (c->BytesOut == 0 && bytes > 0 && !c->Has(StreamFlags.Http))
         {
             c->Entrance->Tally->Answered++;
+            ClientCensus.Serve(c);
         }
 
         c->BytesOut += bytes;
@@ -190,6 +191,15 @@ internal static unsafe class StreamCounters
     {
         var counter = CounterOf(status);
         c->Entrance->Tally->Answered += !isMonitor && (!own || (char)c->EndCause is '\0' or 'P' or 'L') ? 1 : 0;
+        if (!own)
+        {
+            ClientCensus.Serve(c);
+        }
+        else if (!isMonitor)
+        {
+            ClientCensus.RespondItself(c, status);
+        }
+
         c->FrontendCounters[(int)counter]++;
         if (c->Has(StreamFlags.InBackend))
         {

@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Service;
 
 namespace Buoy.Cluster.Controller.Fitness;
 

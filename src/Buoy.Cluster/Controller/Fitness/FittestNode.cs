@@ -1,6 +1,8 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Service;
+using Buoy.Service.Guessing;
 
 namespace Buoy.Cluster.Controller.Fitness;
 

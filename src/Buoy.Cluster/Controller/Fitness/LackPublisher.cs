@@ -2,6 +2,7 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Network.Fitness;
 using Buoy.Network.Floating;
+using Buoy.Service;
 
 namespace Buoy.Cluster.Controller.Fitness;
 

@@ -1,6 +1,7 @@
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Service;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
 

@@ -1,0 +1,82 @@
+using System.Net;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Links;
+using Buoy.Replication;
+
+namespace Buoy.Balancer.Control.Replication;
+
+/// <summary>Reports this balancer's <see cref="Inventory"/> to one daemon. Control thread only.</summary>
+internal sealed class InventoryReporter(ControlPlane plane)
+{
+    /// <summary>With more certificates than this, it looks less often.</summary>
+    private const int CertificatesPerSecond = 200;
+
+    private Inventory? _sent;
+    private int _seconds;
+
+    private BalancerConfig Config => plane.State.Config;
+
+    private IEnumerable<BindConfig> Binds => Config.Binds.Where(b => !Config.Proxies[b.Proxy].Disabled);
+
+    /// <summary>Another daemon listens, and knows nothing yet.</summary>
+    public void Restart() => _sent = null;
+
+    /// <summary>Once a second. Null: there is no news.</summary>
+    public Frame? Report()
+    {
+        if (++_seconds * CertificatesPerSecond < _sent?.Certificates.Count)
+        {
+            return null;
+        }
+
+        _seconds = 0;
+        var present = new Inventory(_sent?.Addresses ?? [.. Addresses()], Certificates(),
+            [.. plane.Proxies.Where(IsPaused).Select(static p => p.Config.Name)]);
+        bool isKnown = _sent is not null && _sent.Certificates.SequenceEqual(present.Certificates)
+            && _sent.Paused.SequenceEqual(present.Paused);
+        if (isKnown)
+        {
+            return null;
+        }
+
+        _sent = present;
+        return new(FrameKind.Inventory, Body: present.Write());
+    }
+
+    private static bool IsPaused(ProxyRuntime proxy) =>
+        !proxy.Stopped && proxy.Config.HasFrontend && (proxy.Paused || proxy.MaxConn == 0);
+
+    /// <summary>An inherited or transparent socket can get the clients of any address.</summary>
+    private IEnumerable<BoundAddress> Addresses() => (
+        from bind in Binds.Concat<ListenerConfig>(Config.UdpBinds)
+            .Concat(Config.LogForwards.SelectMany(static f => f.Datagrams.Concat(f.Streams)))
+        let at = bind.EndPoint ?? (bind as BindConfig)?.Quic?.EndPoint
+        let address = bind.Fd is not null || bind.Transparent ? IPAddress.IPv6Any : at?.Address
+        where address is not null
+        let isWildcard = address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)
+        let mustBeLocal = !isWildcard && bind is { Interface: null, Namespace: null, EndPoint: not null }
+        select new BoundAddress(address, $"{bind.Place}", mustBeLocal))
+        .DistinctBy(static b => (b.Address, b.MustBeLocal));
+
+    private List<LoadedCertificate> Certificates()
+    {
+        var (store, errors) = (Config.Certificates.Certificates, plane.Acme.RenewalErrors());
+        Dictionary<string, LoadedCertificate> found = [];
+        foreach (var listener in Binds.Select(static b => b.Tls?.Entrance).OfType<Tls.TlsEntrance>().Distinct())
+        {
+            var files = listener.Entries.SelectMany(static e => e.Paths).Where(store.ContainsKey).ToList();
+            foreach (string file in files)
+            {
+                var loaded = store[file];
+
+                // The default among several certificates is often one that only scanners get.
+                bool isUsed = loaded.WasRequested || (loaded.WasDefault && files.Count == 1);
+                found[file] = new(file, loaded.Facts.NotBefore.ToUnixTimeSeconds(),
+                    loaded.Facts.NotAfter.ToUnixTimeSeconds(), isUsed || found.GetValueOrDefault(file).IsUsed,
+                    errors.GetValueOrDefault(file, ""));
+            }
+        }
+
+        return [.. found.Values];
+    }
+}

@@ -1,0 +1,20 @@
+namespace Buoy.Catalog;
+
+/// <summary>What the parameters conffile and extraconf of the balancer's agent stand for.</summary>
+public static class BalancerArguments
+{
+    /// <summary>extraconf is a list of arguments, or else one more file.</summary>
+    public static string[] Extra(string? text) => text switch
+    {
+        null => [],
+        ['-', ..] => text.Split(' ', StringSplitOptions.RemoveEmptyEntries),
+        _ => ["-f", text],
+    };
+
+    /// <summary>The configuration's files and directories, in the order in which they are read.</summary>
+    public static List<string> Files(string? conffile, string? extraconf)
+    {
+        string[] words = Extra(extraconf);
+        return [conffile ?? BuiltInAgents.BalancerFile, .. words.Skip(1).Where((_, i) => words[i] == "-f")];
+    }
+}

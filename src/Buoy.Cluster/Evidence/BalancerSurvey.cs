@@ -1,0 +1,66 @@
+using System.Net;
+using Buoy.Control;
+using Buoy.Replication;
+
+namespace Buoy.Cluster.Evidence;
+
+/// <summary>Turns the inventories of one resource's successive processes into evidence. Pure.</summary>
+/// <param name="isMissing">Whether the kernel refuses to bind an address.</param>
+internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
+{
+    /// <summary>Of all balancers' certificates together. The ring takes a message of 1 MiB.</summary>
+    private const int MostBytes = 500_000, BytesPerEntry = 100, LongestError = 200;
+    private const int MostAddresses = 1000, AgainSeconds = 5;
+
+    /// <summary>The files that clients have got, also from the processes before a reload.</summary>
+    private readonly HashSet<string> _used = [];
+    private Inventory? _inventory;
+    private long _lookedAt;
+    private IReadOnlyList<BindEvidence> _binds = [];
+    private IReadOnlyList<CertificateEvidence> _certificates = [];
+    private IReadOnlyList<string> _paused = [];
+
+    /// <param name="now">Seconds since 1970.</param>
+    /// <param name="balancers">So many share one message.</param>
+    public BalancerEvidence Complete(BalancerEvidence state, Inventory? inventory, long now, int balancers)
+    {
+        if (inventory is null || !state.Listens)
+        {
+            return state;
+        }
+
+        if (!ReferenceEquals(inventory, _inventory) || Math.Abs(now - _lookedAt) >= AgainSeconds)
+        {
+            (_inventory, _lookedAt) = (inventory, now);
+            Update(ref _binds, [.. inventory.Addresses.Take(MostAddresses).Select(b =>
+                new BindEvidence($"{b.Address}", b.Place, b.MustBeLocal && isMissing(b.Address)))]);
+            Update(ref _certificates, Certificates(inventory, now, MostBytes / balancers));
+            Update(ref _paused, inventory.Paused);
+        }
+
+        return state with { Binds = _binds, Certificates = _certificates, Paused = _paused };
+    }
+
+    private static void Update<T>(ref IReadOnlyList<T> kept, IReadOnlyList<T> present)
+    {
+        if (!kept.SequenceEqual(present))
+        {
+            kept = present;
+        }
+    }
+
+    private List<CertificateEvidence> Certificates(Inventory inventory, long now, int room)
+    {
+        _used.IntersectWith(inventory.Certificates.Select(static c => c.File));
+        _used.UnionWith(inventory.Certificates.Where(static c => c.IsUsed).Select(static c => c.File));
+
+        // Otherwise the first client of each healthy certificate would cost a message with all of them.
+        var all = from c in inventory.Certificates
+                  let error = c.RenewalError == "" ? null : string.Concat(c.RenewalError.Take(LongestError))
+                  let found = new CertificateEvidence(c.File, c.NotBefore, c.NotAfter, false, error)
+                  select found with { IsUsed = _used.Contains(c.File) && found.NeedsAttention(now) };
+        return [.. all.OrderByDescending(static c => c.IsUsed || c.RenewalError is not null)
+            .ThenBy(static c => c.NotAfter)
+            .TakeWhile(c => (room -= BytesPerEntry + c.File.Length + (2 * c.RenewalError?.Length ?? 0)) > 0)];
+    }
+}

@@ -1,0 +1,116 @@
+using System.Text.Json;
+using Buoy.Cluster.Controller;
+using Buoy.Cluster.Host;
+using Buoy.Cluster.Sharing;
+using Buoy.Control;
+using Buoy.Linux;
+using Buoy.Membership;
+
+namespace Buoy.Cluster.Evidence;
+
+/// <summary>
+/// Collects this node's <see cref="NodeEvidence"/>, sends it when it changes, and keeps that of every member. So each
+/// node's status can name what is wrong on another.
+/// </summary>
+internal sealed class EvidenceHost : IDisposable
+{
+    private const byte Mark = (byte)RingMessageKind.Evidence;
+    private const int LookMs = 1000;
+    private const string Part = "evidence";
+
+    private readonly EventLoop _loop;
+    private readonly IClusterEngine _engine;
+    private readonly ClusterController _controller;
+    private readonly ClusterDaemonOptions _options;
+    private readonly Action<byte[]> _send;
+    private readonly FileWorker _worker;
+    private readonly SortedDictionary<uint, NodeEvidence> _others = [];
+
+    /// <summary>Only the worker uses it.</summary>
+    private readonly Dictionary<string, BalancerSurvey> _surveys = [];
+    private EventLoop.LoopTimer _timer;
+    private NodeEvidence? _own;
+    private bool _isSent, _isBusy;
+
+    public EvidenceHost(EventLoop loop, IClusterEngine engine, ClusterController controller,
+        ClusterDaemonOptions options, Action<byte[]> send)
+    {
+        (_loop, _engine, _controller, _options, _send) = (loop, engine, controller, options, send);
+        _worker = new FileWorker(loop);
+        _timer = loop.ScheduleAligned(LookMs, Tick);
+    }
+
+    /// <summary>This node's own does not come through the ring, because it may say why there is no ring.</summary>
+    public IEnumerable<NodeEvidence> Reports =>
+        _others.Values.Append(_own).OfType<NodeEvidence>().OrderBy(static e => e.Node, StringComparer.Ordinal);
+
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+
+    /// <param name="left">Also a node that is back already, with another daemon.</param>
+    public void OnView(IEnumerable<uint> left)
+    {
+        left.ToList().ForEach(id => _others.Remove(id));
+        _isSent = false;
+    }
+
+    public void OnMessage(uint sender, ReadOnlySpan<byte> message)
+    {
+        if (sender != _engine.LocalNodeId
+            && JsonSerializer.Deserialize(message[1..], ControlJson.Default.NodeEvidence) is { } evidence)
+        {
+            _others[sender] = evidence;
+        }
+    }
+
+    public void Dispose()
+    {
+        _timer.Cancel();
+        _worker.Dispose();
+    }
+
+    private void Tick()
+    {
+        _timer = _loop.ScheduleAligned(LookMs, Tick);
+        if (!_isBusy)
+        {
+            _loop.Contain(Part, Look);
+        }
+    }
+
+    private void Look()
+    {
+        var (shared, node) = (_options.Balancers, _engine.LocalNodeName);
+        var balancers = (
+            from setup in shared?.Setups ?? []
+            group shared!.StateOf(setup.Resource) by setup.Name into instances
+            let state = instances.MaxBy(static s => s.Listens)
+            select (State: new BalancerEvidence(instances.Key, state.Listens, state.StandbyError),
+                shared!.Processes.GetValueOrDefault(instances.Key)?.Inventory)).ToList();
+        _isBusy = true;
+        _worker.Run(Collect, evidence => _loop.Contain(Part, () => Publish(evidence)), why =>
+        {
+            _isBusy = false;
+            _loop.Faults?.Note(Part, why);
+        });
+
+        NodeEvidence Collect() => new(node, balancers.ConvertAll(b => SurveyOf(b.State.Resource)
+            .Complete(b.State, b.Inventory, DateTimeOffset.UtcNow.ToUnixTimeSeconds(), balancers.Count)),
+            _options.InspectMachine());
+    }
+
+    private BalancerSurvey SurveyOf(string resource) =>
+        _surveys.GetValueOrDefault(resource) ?? (_surveys[resource] = new(LocalAddress.IsMissing));
+
+    /// <summary>The surveys keep a list's object while its content stays, so records can be compared.</summary>
+    private void Publish(NodeEvidence evidence)
+    {
+        _isSent &= _own is not null && _own.Node == evidence.Node && _own.Machine == evidence.Machine
+            && _own.Balancers.SequenceEqual(evidence.Balancers);
+        (_own, _isBusy) = (evidence, false);
+        if (!_isSent && _controller.AllKnow)
+        {
+            _isSent = true;
+            _send([Mark, .. JsonSerializer.SerializeToUtf8Bytes(evidence, ControlJson.Default.NodeEvidence)]);
+        }
+    }
+}

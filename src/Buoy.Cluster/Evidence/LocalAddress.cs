@@ -1,0 +1,22 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Buoy.Cluster.Evidence;
+
+public static class LocalAddress
+{
+    /// <summary>The kernel refuses to bind it. Asking that way honours ip_nonlocal_bind and local routes.</summary>
+    public static bool IsMissing(IPAddress address)
+    {
+        try
+        {
+            using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            socket.Bind(new IPEndPoint(address, 0));
+            return false;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode == SocketError.AddressNotAvailable;
+        }
+    }
+}

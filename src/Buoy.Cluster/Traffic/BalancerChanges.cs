@@ -1,0 +1,34 @@
+using Buoy.Agents.Fitness;
+
+namespace Buoy.Cluster.Traffic;
+
+/// <summary>Notices what happens to this node's balancers between two counts of their clients. Pure.</summary>
+internal sealed class BalancerChanges
+{
+    private List<RunningBalancer> _processes = [];
+    private int _certificates;
+
+    /// <summary>A process has replaced another, whose last second of counts is lost.</summary>
+    public bool IsReloaded { get; private set; }
+
+    /// <summary>When a process or a certificate was last replaced, or a certificate expired.</summary>
+    public long At { get; private set; } = long.MinValue;
+
+    /// <summary>Once a second.</summary>
+    public void Look(List<RunningBalancer> processes, long unixSeconds, long now)
+    {
+        HashCode hash = default;
+        foreach (var c in processes.SelectMany(static p => p.Inventory?.Certificates ?? []))
+        {
+            hash.Add((c.NotBefore, c.NotAfter, c.NotAfter < unixSeconds));
+        }
+
+        IsReloaded = _processes.Except(processes).Any();
+        if (IsReloaded || (_processes.Count > 0 && hash.ToHashCode() != _certificates))
+        {
+            At = now;
+        }
+
+        (_processes, _certificates) = (processes, hash.ToHashCode());
+    }
+}

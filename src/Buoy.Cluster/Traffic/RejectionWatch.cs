@@ -1,0 +1,48 @@
+using Buoy.Replication;
+
+namespace Buoy.Cluster.Traffic;
+
+/// <summary>
+/// Notices that the clients whom a port used to serve are now all rejected there. Pure. verdict.md, "Clients that
+/// are refused", has the reasons.
+/// </summary>
+internal sealed class RejectionWatch
+{
+    private const int MostRegulars = 32, BadSeconds = 3, ForgetMs = 30_000, Crowd = 8;
+
+    /// <summary>A success may be reported so long after the change that it preceded.</summary>
+    private const int ReportMs = 3000;
+
+    private readonly Queue<uint> _regulars = [];
+    private readonly List<(uint Client, long At)> _failures = [];
+    private long _servedAt;
+
+    public bool IsFailing { get; private set; }
+
+    /// <summary>Once a second.</summary>
+    /// <param name="changedAt">When the balancer or one of its certificates was last replaced, or one expired.</param>
+    public void Look(IReadOnlyList<RejectionCounts> counts, long changedAt, long now)
+    {
+        if (counts.FirstOrDefault(static c => c.Served > 0) is { Served: > 0 } good)
+        {
+            (_servedAt, IsFailing) = (now, false);
+            _failures.Clear();
+            _regulars.Enqueue(good.LastServed);
+            if (_regulars.Count > MostRegulars)
+            {
+                _regulars.Dequeue();
+            }
+
+            return;
+        }
+
+        _failures.AddRange(counts.Where(static c => c.Failed > 0).Select(c => (c.LastFailed, now)));
+        _failures.RemoveAll(f => now - f.At > ForgetMs);
+        HashSet<uint> sources = [.. _failures.Select(static f => f.Client)];
+        bool areUsual = 2 * _regulars.Count(sources.Contains) >= _regulars.Count
+            && _failures.Where(f => _regulars.Contains(f.Client)).DistinctBy(static f => f.At).Count() >= BadSeconds;
+        bool areMany = sources.Count >= Crowd && (IsFailing || now - _servedAt < ForgetMs);
+        bool hasCause = changedAt >= _servedAt - ReportMs;
+        IsFailing = _regulars.Count > 0 && hasCause && (areUsual || areMany);
+    }
+}

@@ -1,0 +1,63 @@
+namespace Buoy.Control;
+
+/// <summary>What only a node itself can see. It is evidence for the status, and never moves a floating IP.</summary>
+/// <param name="Machine">Null: it was not inspected, as in a pod.</param>
+public sealed record NodeEvidence(string Node, IReadOnlyList<BalancerEvidence> Balancers, MachineEvidence? Machine);
+
+/// <summary>One resource of the built-in balancer on one node.</summary>
+/// <param name="Listens">It has a process, whether the resource is started there or not.</param>
+/// <param name="StandbyError">Why its last start as a waiting balancer has failed.</param>
+public sealed record BalancerEvidence(string Resource, bool Listens, string? StandbyError = null)
+{
+    /// <summary>Null, like the other lists: no process has reported them.</summary>
+    public IReadOnlyList<BindEvidence>? Binds { get; init; }
+
+    public IReadOnlyList<CertificateEvidence>? Certificates { get; init; }
+
+    /// <summary>The frontends that a runtime command keeps from accepting clients.</summary>
+    public IReadOnlyList<string>? Paused { get; init; }
+}
+
+/// <summary>An address that the balancer has bound.</summary>
+/// <param name="IsMissing">The kernel would refuse it now. That is normal for a floating IP on a passive node.</param>
+public sealed record BindEvidence(string Address, string Place, bool IsMissing);
+
+/// <summary>A certificate of the balancer's listeners. Its times are seconds since 1970.</summary>
+/// <param name="IsUsed">Clients have got it. That is only reported while it <see cref="NeedsAttention"/>.</param>
+public sealed record CertificateEvidence(
+    string File, long NotBefore, long NotAfter, bool IsUsed, string? RenewalError = null)
+{
+    private const long TwoWeeks = 14 * 86_400;
+
+    public bool IsValid(long now) => NotBefore <= now && now <= NotAfter;
+
+    /// <summary>ACME clients renew with a third of the lifetime left, so at a sixth a renewal is overdue.</summary>
+    public bool NeedsAttention(long now) =>
+        !IsValid(now) || NotAfter - now < Math.Min(TwoWeeks, (NotAfter - NotBefore) / 6);
+}
+
+/// <summary>What a node would find at its next boot.</summary>
+public sealed record MachineEvidence
+{
+    /// <summary>Why its daemon would not start, or could not reach the ring.</summary>
+    public string? RingError { get; init; }
+
+    /// <summary>A short digest of the key, cluster_name and crypto settings on its disk.</summary>
+    public string? RingDigest { get; init; }
+
+    /// <summary>That digest was another when its daemon started.</summary>
+    public bool HasRingChanged { get; init; }
+
+    /// <summary>systemd has started its daemon, but would not do so at a boot.</summary>
+    public bool IsUnitDisabled { get; init; }
+
+    /// <summary>The units of the user's own service that systemd would not start.</summary>
+    public IReadOnlyList<string>? DisabledServices { get; init; }
+
+    /// <summary>Null: keepalived neither runs nor is enabled.</summary>
+    public KeepalivedEvidence? Keepalived { get; init; }
+}
+
+/// <param name="Runs">False: it starts at the next boot.</param>
+/// <param name="Addresses">The virtual addresses of its file.</param>
+public sealed record KeepalivedEvidence(bool Runs, IReadOnlyList<string> Addresses);

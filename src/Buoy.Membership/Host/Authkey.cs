@@ -1,0 +1,35 @@
+using Buoy.Membership.Configuration;
+using Buoy.Membership.Transport;
+
+namespace Buoy.Membership.Host;
+
+public static class Authkey
+{
+    /// <summary>The key that a configuration asks for. Throws <see cref="IOException"/>.</summary>
+    /// <param name="given">The file that the command line names.</param>
+    public static byte[] Read(CorosyncConfig config, string? given)
+    {
+        if (!config.Crypto.Enabled)
+        {
+            return [];
+        }
+
+        string path = given ?? config.KeyFile ?? "/etc/corosync/authkey";
+        bool inline = given is null && config is { Key: not null, KeyFile: null };
+        byte[] key;
+        try
+        {
+            key = inline ? System.Text.Encoding.UTF8.GetBytes(config.Key!) : File.ReadAllBytes(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            string why = e is FileNotFoundException or DirectoryNotFoundException
+                ? "no such file. Copy it from another node; corosync-keygen makes the first one." : e.Message;
+            throw new IOException($"{path}: {why} The key is needed: {config.File} sets crypto_hash.", e);
+        }
+
+        return key.Length >= DatagramSeal.MinKeySize ? key : throw new IOException(
+            $"{(inline ? $"{config.File}: key" : path)}: the key has {key.Length} bytes; expected "
+            + $"{DatagramSeal.MinKeySize} or more, as corosync-keygen makes");
+    }
+}

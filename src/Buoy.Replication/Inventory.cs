@@ -1,0 +1,57 @@
+using System.Net;
+
+namespace Buoy.Replication;
+
+/// <summary>An IP address that a balancer has bound, with its first line.</summary>
+/// <param name="MustBeLocal">A start fails unless the node has this address, or it is a floating IP.</param>
+public readonly record struct BoundAddress(IPAddress Address, string Place, bool MustBeLocal);
+
+/// <summary>A certificate of a balancer's listeners. Its times are seconds since 1970.</summary>
+/// <param name="IsUsed">Clients have got it from this process.</param>
+/// <param name="RenewalError">Why ACME's last order has failed; empty: it has not.</param>
+public readonly record struct LoadedCertificate(
+    string File, long NotBefore, long NotAfter, bool IsUsed, string RenewalError);
+
+/// <summary>What a balancer offers to clients. It reports that at the start, and after a change.</summary>
+/// <param name="Paused">The frontends that a runtime command keeps from accepting clients.</param>
+public sealed record Inventory(
+    IReadOnlyList<BoundAddress> Addresses, IReadOnlyList<LoadedCertificate> Certificates, IReadOnlyList<string> Paused)
+{
+    public static Inventory Read(ReadOnlyMemory<byte> body)
+    {
+        using var r = new BinaryReader(new MemoryStream(body.ToArray()));
+        return new(List(() => new BoundAddress(IPAddress.Parse(r.ReadString()), r.ReadString(), r.ReadBoolean())),
+            List(() =>
+                new LoadedCertificate(r.ReadString(), r.ReadInt64(), r.ReadInt64(), r.ReadBoolean(), r.ReadString())),
+            List(r.ReadString));
+
+        List<T> List<T>(Func<T> read) => [.. Enumerable.Range(0, r.ReadInt32()).Select(_ => read())];
+    }
+
+    public byte[] Write()
+    {
+        using var bytes = new MemoryStream();
+        using var w = new BinaryWriter(bytes);
+        w.Write(Addresses.Count);
+        foreach (var bound in Addresses)
+        {
+            w.Write(bound.Address.ToString());
+            w.Write(bound.Place);
+            w.Write(bound.MustBeLocal);
+        }
+
+        w.Write(Certificates.Count);
+        foreach (var certificate in Certificates)
+        {
+            w.Write(certificate.File);
+            w.Write(certificate.NotBefore);
+            w.Write(certificate.NotAfter);
+            w.Write(certificate.IsUsed);
+            w.Write(certificate.RenewalError);
+        }
+
+        w.Write(Paused.Count);
+        Paused.ToList().ForEach(w.Write);
+        return bytes.ToArray();
+    }
+}

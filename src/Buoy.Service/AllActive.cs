@@ -1,0 +1,37 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+
+namespace Buoy.Service;
+
+/// <summary>
+/// A cluster whose nodes serve side by side. Either they share a routed floating IP, or the balancer is a clone and has
+/// floating IPs of one family that need not run on one node.
+/// </summary>
+/// <param name="Shared">The floating IPs that all nodes have.</param>
+/// <param name="Single">Those that one node has at a time. Beside a shared one they are return addresses.</param>
+public sealed record AllActive(IReadOnlyList<CibPrimitive> Shared, IReadOnlyList<CibPrimitive> Single)
+{
+    /// <summary>So many nodes can forward a shared address's packets to each other.</summary>
+    public const int MostSharingNodes = 8;
+
+    /// <summary>Null: one node serves, and the others stand by.</summary>
+    public static AllActive? Of(XElement cib)
+    {
+        var resources = new CibResources(cib).Primitives;
+        var addresses = resources.Where(static p => p.IsBuiltInFloatingIp).ToLookup(static p => p.IsSharedFloatingIp);
+        if (addresses[true].Any())
+        {
+            return new([.. addresses[true]], [.. addresses[false]]);
+        }
+
+        if (resources.FirstOrDefault(static p => p.IsBalancer && p.Element.Ancestors("clone").Any()) is not { } clone)
+        {
+            return null;
+        }
+
+        var (tied, colocations) = (new ResourceTies(cib).Of(clone.Id), new ResourceTies(cib, onOneNode: true));
+        List<CibPrimitive> served = [.. addresses[false].Where(p => tied.Contains(p.Id))];
+        var families = served.GroupBy(static p => p.Value("ip")?.Contains(':'));
+        return families.Any(same => same.DistinctBy(p => colocations.Of(p.Id)).Count() > 1) ? new([], served) : null;
+    }
+}

@@ -1,0 +1,32 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+
+namespace Buoy.Service;
+
+/// <summary>The only place outside the scheduler that reads a meaning into a check's location rule.</summary>
+internal static class CheckRules
+{
+    /// <summary>The floating IPs whose rules count the check's failure against a node.</summary>
+    public static IEnumerable<CibPrimitive> PenalisedBy(XElement cib, CibResources resources, CibPrimitive check) =>
+        from location in cib.Elements("configuration").Elements("constraints").Elements("rsc_location")
+        where location.Elements("rule").Any(rule => PenalisesFailure(rule, check.Id))
+        from address in ServiceChecks.AddressesIn(resources, (string?)location.Attribute("rsc"))
+        select address;
+
+    /// <summary>A rule that has other attributes too only corrects a sum of weights.</summary>
+    private static bool PenalisesFailure(XElement rule, string check)
+    {
+        var tests = rule.Elements("expression").ToList();
+        bool isNegative = ((string?)rule.Attribute("score"))?.StartsWith('-') == true;
+        return tests.TrueForAll(test => (string?)test.Attribute("attribute") == check)
+            && tests.Exists(test => HoldsForFailure(test) == isNegative);
+    }
+
+    private static bool? HoldsForFailure(XElement test) =>
+        ((string?)test.Attribute("operation"), (string?)test.Attribute("value")) switch
+        {
+            ("eq" or "lte", "0") or ("ne" or "lt", "1") => true,
+            ("eq" or "gte", "1") or ("ne" or "gt", "0") => false,
+            _ => null,
+        };
+}

@@ -1,0 +1,18 @@
+using System.Xml.Linq;
+
+namespace Buoy.Service;
+
+/// <summary>Another process listens on a balancer's ports. It is a node attribute, and moves nothing.</summary>
+public sealed record ForeignListener(string Node, string Resource, string Text)
+{
+    public const string Prefix = "#foreign-listener-";
+
+    public const string Advice = "It takes a share of the clients. Stop that process.";
+
+    public static IEnumerable<ForeignListener> All(XElement cib) =>
+        from state in cib.Elements("status").Elements("node_state")
+        from attribute in NodeLack.AttributesOf(state)
+        where attribute.Key.StartsWith(Prefix, StringComparison.Ordinal)
+        select new ForeignListener(
+            (string?)state.Attribute("uname") ?? "", attribute.Key[Prefix.Length..], attribute.Value);
+}

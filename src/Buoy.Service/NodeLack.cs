@@ -1,0 +1,96 @@
+using System.Xml.Linq;
+
+namespace Buoy.Service;
+
+/// <summary>
+/// Something that a node lacks for serving. Each is an attribute of that node, whose value is the reason, or a failed
+/// check of the service. The status, the metrics and the placement of floating IPs all read this one list.
+/// </summary>
+/// <param name="Resource">Empty: it concerns the whole node.</param>
+/// <param name="Fitter">Ids of the nodes that have proved to have something that this one lacks for the resource.
+/// </param>
+public sealed record NodeLack(string Node, string Resource, string Kind, string Reason, IReadOnlyList<string> Fitter)
+{
+    /// <summary>The kind of a balancer that would not start, or of a floating IP that cannot be announced.</summary>
+    public const string Start = "start";
+
+    /// <summary>The kinds with which a node still serves all clients.</summary>
+    public const string Disk = "disk", Quic = "quic";
+
+    /// <summary>The balancer fails again and again; a move to this node has ended the service.</summary>
+    public const string Restarts = "restarts", Clients = "clients";
+
+    /// <summary>Another node had to take over again and again, although this one lives.</summary>
+    public const string Stalls = "stalls";
+
+    /// <summary>A check of the service behind a floating IP has failed: <see cref="ServiceChecks"/>.</summary>
+    public const string Service = "service";
+
+    /// <summary>The value of <see cref="FitterName"/> on a node that has just recovered.</summary>
+    public const string Nobody = "none";
+
+    private const string StartPrefix = "cannot-run-", Prefix = "cannot-serve-", FitterPrefix = "#fitter-";
+    private const string PartialPrefix = "#partial-";
+
+    /// <summary>
+    /// The node still serves some clients, and these nodes (by id) are worth a move. Null: it serves nobody, or its
+    /// release does not tell.
+    /// </summary>
+    public IReadOnlyList<string>? Partial { get; init; }
+
+    /// <summary>The resource that has found a lack of the kind <see cref="Service"/>; null for other kinds.</summary>
+    public string? Check { get; init; }
+
+    /// <summary>That check has no mark. The lack is reported, but only the check's rule moves a floating IP.</summary>
+    public bool IsPresumed { get; init; }
+
+    public bool ServesNobody => Partial is null && !IsMinor;
+
+    /// <summary>A failover to this node would make things worse.</summary>
+    public bool PreventsTakeover => Kind is Clients or Service || (ServesNobody && (Kind == Start || Fitter.Count > 0));
+
+    public bool IsMinor => Kind is Disk or Quic;
+
+    public static string NameOf(string resource, string kind) =>
+        kind == Start ? StartPrefix + resource : Prefix + kind + (resource.Length > 0 ? "-" + resource : "");
+
+    public static string PartialName(string resource, string kind) => $"{PartialPrefix}{kind}-{resource.Split(':')[0]}";
+
+    public static string FitterName(string resource) => FitterPrefix + resource;
+
+    /// <summary>Whether an attribute holds the result of the checks that run all the time.</summary>
+    public static bool IsChecked(string name) =>
+        name.StartsWith(Prefix, StringComparison.Ordinal) || name.StartsWith(FitterPrefix, StringComparison.Ordinal)
+        || name.StartsWith(PartialPrefix, StringComparison.Ordinal);
+
+    /// <summary>What the nodes lack for the resources that are still configured. The daemon acts on these.</summary>
+    public static IEnumerable<NodeLack> Certain(XElement cib) => Published(cib).Concat(ServiceChecks.Lacks(cib));
+
+    private static IEnumerable<NodeLack> Published(XElement cib)
+    {
+        var resources = new Lazy<HashSet<string>>(() =>
+            ["", .. cib.Elements("configuration").Elements("resources").Descendants().Attributes("id")
+                .Select(static id => id.Value)]);
+        return from state in cib.Elements("status").Elements("node_state")
+               let attributes = AttributesOf(state)
+               from attribute in attributes
+               let parts = attribute.Key.StartsWith(StartPrefix, StringComparison.Ordinal)
+                   ? [Start, attribute.Key[StartPrefix.Length..]]
+                   : attribute.Key.StartsWith(Prefix, StringComparison.Ordinal)
+                       ? attribute.Key[Prefix.Length..].Split('-', 2) : []
+               let resource = parts.ElementAtOrDefault(1) ?? ""
+               where parts.Length > 0 && resources.Value.Contains(resource.Split(':')[0])
+               select new NodeLack((string?)state.Attribute("uname") ?? "", resource, parts[0], attribute.Value,
+                   [.. attributes.GetValueOrDefault(FitterName(resource), Nobody).Split(' ').Except([Nobody])])
+               {
+                   Partial = attributes.GetValueOrDefault(PartialName(resource, parts[0]))?.Split(' ').Except([Nobody])
+                       .ToList(),
+               };
+    }
+
+    /// <summary>The transient attributes in a node_state.</summary>
+    public static Dictionary<string, string> AttributesOf(XElement state) => state.Elements("transient_attributes")
+        .Descendants("nvpair").Select(static a => KeyValuePair.Create(
+            (string?)a.Attribute("name") ?? "", (string?)a.Attribute("value") ?? "")).DistinctBy(static a => a.Key)
+        .ToDictionary();
+}

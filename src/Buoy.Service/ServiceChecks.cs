@@ -1,0 +1,70 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+
+namespace Buoy.Service;
+
+/// <summary>A resource of ocf:buoy:Check whose failure means that a node serves no client of a floating IP.</summary>
+public sealed record ServiceCheck(CibPrimitive Check, CibPrimitive Address);
+
+/// <summary>
+/// Which checks watch the service behind a floating IP. Any other check is a preference, which only its location rule
+/// gives a meaning. fitness.md, "Your own service", has the reasons.
+/// </summary>
+public static class ServiceChecks
+{
+    /// <summary>The meta attribute of a check that names floating IPs or their groups, separated by commas.</summary>
+    public const string Mark = "service-of";
+
+    /// <summary>The value of <see cref="Mark"/> that makes a check a preference.</summary>
+    public const string None = "none";
+
+    public const string Passed = "1", Failed = "0";
+
+    public static List<ServiceCheck> Marked(CibResources resources) =>
+    [
+        .. from check in resources.Primitives
+           where check.IsCheck
+           from address in NamesIn(check.Meta(Mark)).SelectMany(id => AddressesIn(resources, id)).Distinct()
+           select new ServiceCheck(check, address),
+    ];
+
+    /// <summary>The ids in a check's mark.</summary>
+    public static IEnumerable<string> NamesIn(string? mark) =>
+        (mark ?? "").Split([' ', ','], StringSplitOptions.RemoveEmptyEntries).Except([None]);
+
+    /// <summary>The floating IP with this id, or those in the group or clone with it.</summary>
+    public static IEnumerable<CibPrimitive> AddressesIn(CibResources resources, string? id) =>
+        resources.Primitives.Where(p => p.IsFloatingIp && p.IsWithin(id));
+
+    /// <summary>Each check that has failed on a node, whatever it watches.</summary>
+    public static IEnumerable<(string Node, string Check)> Failures(XElement cib)
+    {
+        var resources = new Lazy<CibResources>(() => new CibResources(cib));
+        return from state in cib.Elements("status").Elements("node_state")
+               from attribute in NodeLack.AttributesOf(state)
+               where attribute.Value == Failed && resources.Value.Find(attribute.Key) is { IsCheck: true }
+               select ((string?)state.Attribute("uname") ?? "", attribute.Key);
+    }
+
+    /// <summary>A stopped check keeps its last result, which says nothing about the service any more.</summary>
+    internal static IEnumerable<NodeLack> Lacks(XElement cib)
+    {
+        var failures = Failures(cib).ToList();
+        if (failures.Count == 0)
+        {
+            return [];
+        }
+
+        return from service in Marked(new CibResources(cib))
+               where !service.Check.IsDisabled
+               join failure in failures on service.Check.Id equals failure.Check
+               select Lack(failure.Check, failure.Node, service.Address.Id, Passing(cib, failure.Check));
+    }
+
+    internal static NodeLack Lack(string check, string node, string address, IReadOnlyList<string> passing) =>
+        new(node, address, NodeLack.Service, $"the check {check} fails on {node}", passing) { Check = check };
+
+    internal static List<string> Passing(XElement cib, string check) => [.. cib.Elements("status")
+        .Elements("node_state").Where(state => NodeLack.AttributesOf(state).GetValueOrDefault(check) == Passed)
+        .Attributes("id").Select(static id => id.Value)];
+}

@@ -1,0 +1,157 @@
+using System.Globalization;
+using System.Xml.Linq;
+using Buoy.Catalog;
+using Buoy.Cib;
+using Buoy.Service.Guessing;
+
+namespace Buoy.Service;
+
+/// <summary>A command, followed by the lines of the scripts that it names. Null: those are unreadable.</summary>
+public delegate string? ScriptReader(string command);
+
+/// <summary>A resource of IPaddr2, with what serves its clients.</summary>
+/// <param name="Service">What is tied to it, without floating IPs, checks and notify scripts.</param>
+/// <param name="Together">The ids of all that must run on its node.</param>
+/// <param name="IsUnconstrained">No group or constraint says where it belongs.</param>
+public sealed record FloatingIp(
+    CibPrimitive Resource, IReadOnlyList<CibPrimitive> Service, IReadOnlySet<string> Together, bool IsUnconstrained)
+{
+    public string Id => Resource.Id;
+
+    public string? Address => Resource.Value("ip");
+
+    public bool IsCloned => Resource.Element.Ancestors("clone").Any();
+
+    public bool IsRouted => "route".Equals(Resource.Value("announce"), StringComparison.OrdinalIgnoreCase);
+}
+
+/// <summary>A resource of ocf:buoy:Check.</summary>
+/// <param name="Kind">Null: it has none, and its text shows none. Only a failing check's text is read.</param>
+/// <param name="Addresses">The floating IPs that it concerns.</param>
+/// <param name="Results">By node, whether it passes. A stopped check keeps its last results.</param>
+public sealed record HealthCheck(CibPrimitive Resource, CheckKind? Kind, IReadOnlyList<string> Addresses,
+    IReadOnlyDictionary<string, bool> Results)
+{
+    public string Id => Resource.Id;
+
+    /// <summary>The configuration gives its kind.</summary>
+    public bool IsDeclared { get; init; }
+
+    /// <summary>It has <see cref="ServiceChecks.Mark"/>, so the daemon acts on its failure.</summary>
+    public bool IsMarked { get; init; }
+
+    public IEnumerable<string> FailsOn => Results.Where(static r => !r.Value).Select(static r => r.Key);
+}
+
+public sealed record LocationConstraint(string Id, string? Resource, string? Node, string? Score);
+
+/// <summary>
+/// One reading of the CIB as floating IPs, their service, its files and its checks. It does not follow later changes.
+/// </summary>
+public sealed class ServiceModel
+{
+    private const string FailCount = "fail-count-";
+    private readonly XElement _cib;
+    private readonly ScriptReader _scripts;
+    private readonly List<(string Name, XElement State, Dictionary<string, string> Attributes)> _nodes;
+
+    public ServiceModel(XElement cib, ScriptReader scripts)
+    {
+        (_cib, _scripts, Resources) = (cib, scripts, new CibResources(cib));
+        _nodes = [.. cib.Elements("status").Elements("node_state")
+            .Select(static s => ((string?)s.Attribute("uname") ?? "", s, NodeLack.AttributesOf(s)))];
+        Layout = AllActive.Of(cib);
+    }
+
+    public CibResources Resources { get; }
+
+    /// <inheritdoc cref="AllActive.Of"/>
+    public AllActive? Layout { get; }
+
+    /// <summary>By id, in the order of the CIB.</summary>
+    public IReadOnlyDictionary<string, FloatingIp> FloatingIps => field ??= ReadFloatingIps();
+
+    public IReadOnlyList<HealthCheck> Checks =>
+        field ??= [.. Resources.Primitives.Where(static p => p.IsCheck).Select(ReadCheck)];
+
+    /// <summary>Each check that has failed on a node, whatever its kind.</summary>
+    public IReadOnlyList<(string Node, string Check)> FailedChecks => field ??= [.. ServiceChecks.Failures(_cib)];
+
+    /// <summary>Those on which the daemon acts, and the failed checks that are only reported.</summary>
+    public IReadOnlyList<NodeLack> Lacks => field ??= [.. NodeLack.Certain(_cib), .. ReportedLacks()];
+
+    public IReadOnlyList<ForeignListener> ForeignListeners => field ??= [.. ForeignListener.All(_cib)];
+
+    public IReadOnlyList<LocationConstraint> Locations => field ??=
+    [
+        .. from l in _cib.Elements("configuration").Elements("constraints").Elements("rsc_location")
+           select new LocationConstraint((string?)l.Attribute("id") ?? "", (string?)l.Attribute("rsc"),
+               (string?)l.Attribute("node"), (string?)l.Attribute("score")),
+    ];
+
+    public IEnumerable<(string Node, string Resource, double Count)> FailCounts =>
+        from node in _nodes
+        from counts in node.Attributes.Where(static a => a.Key.StartsWith(FailCount, StringComparison.Ordinal))
+            .GroupBy(static a => a.Key[FailCount.Length..].Split('#')[0], static a => Count(a.Value))
+        select (node.Name, counts.Key, counts.Sum());
+
+    /// <summary>The files and directories of a balancer's configuration.</summary>
+    public static List<string> FilesOf(CibPrimitive balancer) =>
+        BalancerArguments.Files(balancer.Value("conffile"), balancer.Value("extraconf"));
+
+    /// <summary>It lacks nothing any more, and must stay so for a while before it gets clients.</summary>
+    public bool IsRecovering(string node) => _nodes.Where(n => n.Name == node).SelectMany(static n => n.Attributes.Keys)
+        .Any(static name => name.StartsWith(NodeLack.FitterName(""), StringComparison.Ordinal));
+
+    /// <summary>Beside a floating IP that all nodes have, the others are only for the servers' responses.</summary>
+    public bool IsReturnAddress(FloatingIp ip) => Layout is { Shared.Count: > 0 } && !ip.Resource.IsSharedFloatingIp;
+
+    private static double Count(string value) => value == "INFINITY" ? double.PositiveInfinity
+        : double.TryParse(value, CultureInfo.InvariantCulture, out double n) ? n : 0;
+
+    private Dictionary<string, FloatingIp> ReadFloatingIps()
+    {
+        var (ties, colocations) = (new ResourceTies(_cib), new ResourceTies(_cib, onOneNode: true));
+        var placed = Locations.Select(static l => l.Resource).ToHashSet();
+        var services = Resources.Primitives
+            .Where(static p => !p.IsFloatingIp && p.Provider != "buoy" && p.Class != "stonith").ToList();
+        return (from ip in Resources.Primitives.DistinctBy(static p => p.Id)
+                where ip.Type == "IPaddr2"
+                let tied = ties.Of(ip.Id)
+                select new FloatingIp(ip, services.FindAll(s => tied.Contains(s.Id)), colocations.Of(ip.Id),
+                    tied.Count == 1 && !placed.Contains(ip.Id))).ToDictionary(static ip => ip.Id);
+    }
+
+    private HealthCheck ReadCheck(CibPrimitive check)
+    {
+        var results = (from node in _nodes
+                       let value = node.Attributes.GetValueOrDefault(check.Id)
+                       where value is ServiceChecks.Passed or ServiceChecks.Failed
+                       select (node.Name, value == ServiceChecks.Passed)).DistinctBy(static r => r.Name).ToDictionary();
+        var marked = ServiceChecks.NamesIn(check.Meta(ServiceChecks.Mark))
+            .SelectMany(id => ServiceChecks.AddressesIn(Resources, id)).ToList();
+        var addresses = marked.Count > 0 ? marked : CheckRules.PenalisedBy(_cib, Resources, check).ToList();
+        var declared = CheckKinds.Declared(Resources, check);
+        if (declared is not null && addresses.Count == 0)
+        {
+            addresses = [.. FloatingIps.Values.Select(static ip => ip.Resource)];
+        }
+
+        bool needsGuess = declared is null && results.ContainsValue(false);
+        return new(check, needsGuess ? UnmarkedChecks.Guess(_cib, Resources, check, _scripts) : declared,
+            [.. addresses.Select(static a => a.Id).Distinct()], results)
+        {
+            IsDeclared = declared is not null, IsMarked = marked.Count > 0,
+        };
+    }
+
+    private IEnumerable<NodeLack> ReportedLacks() =>
+        from check in Checks
+        where check is { IsMarked: false, Kind: CheckKind.Service or CheckKind.Role, Resource.IsDisabled: false }
+        let passing = ServiceChecks.Passing(_cib, check.Id)
+        from address in check.Addresses
+        from node in _nodes
+        where check.FailsOn.Contains(node.Name)
+        where check.Kind == CheckKind.Service || LrmHistory.RanLast(node.State, address)
+        select ServiceChecks.Lack(check.Id, node.Name, address, passing) with { IsPresumed = true };
+}

@@ -1,0 +1,120 @@
+using Buoy.Cib;
+
+namespace Buoy.Service.Verdicts;
+
+/// <summary>A node of a cluster in which all are active. The JSON of <c>buoy status</c> has these properties.</summary>
+/// <param name="Share">Its part of the last minute's new TCP clients, from 0 to 1. Null: unknown, or none came.</param>
+/// <param name="Open">Its open TCP connections. Null: they are not counted, because protection is off.</param>
+/// <param name="WouldEnd">Those of them that its crash would end.</param>
+public sealed record ActiveNode(string Name, bool Serves, double? Share, int? Open, int? WouldEnd)
+{
+    /// <summary>All of that in words, which follow the name.</summary>
+    public string Text { get; init; } = "";
+
+    /// <summary>What would make it serve, or protect its connections; null: nothing is missing.</summary>
+    public string? Advice { get; init; }
+}
+
+/// <summary>Which nodes serve, each one's share of the clients, and what its loss would cost.</summary>
+public sealed class ActiveNodes
+{
+    private const string Command = "buoy scale out IP";
+    private readonly ClusterFacts _facts;
+    private readonly AllActive _layout;
+    private readonly ILookup<string, string> _held;
+    private readonly ServiceModel _model;
+
+    private ActiveNodes(ClusterFacts facts, StatusView view, ServiceModel model)
+    {
+        (_facts, _layout, _model) = (facts, model.Layout!, model);
+        _held = (from r in view.Resources.SelectMany(static r => r.Primitives())
+                 from place in r.On
+                 where place.Node.Online
+                 select (place.Node.Name, Id: r.Id.Split(':')[0])).ToLookup(static p => p.Name, static p => p.Id);
+    }
+
+    /// <summary>The floating IPs that clients use.</summary>
+    private IEnumerable<string> Fronts =>
+        (_layout.Shared.Count > 0 ? _layout.Shared : _layout.Single).Select(static p => p.Id);
+
+    /// <summary>Every node, also one that does not serve now. Empty: the cluster has one active node.</summary>
+    internal static IReadOnlyList<ActiveNode> Of(ClusterFacts facts, StatusView view, ServiceModel model) =>
+        model.Layout is null ? []
+        : [.. view.Nodes.Where(static n => n.Kind == "cluster").Select(new ActiveNodes(facts, view, model).Describe)];
+
+    /// <summary>A sentence for each node, and then what to do.</summary>
+    public static IEnumerable<string> Lines(IReadOnlyList<ActiveNode> nodes) => nodes
+        .Select(static n => $"{n.Name} {n.Text}").Concat(nodes.Select(static n => n.Advice).OfType<string>());
+
+    private ActiveNode Describe(NodeView node)
+    {
+        var counted = _facts.Membership.Protection?.Where(p => p.Node == node.Name).ToList();
+        var (open, ending) = (counted?.Sum(static p => p.Open), counted?.Sum(static p => p.Open - p.Protected));
+        if (WhyIdle(node) is var (why, advice))
+        {
+            return new(node.Name, false, ShareOf(node.Name), open, ending) { Text = why, Advice = advice };
+        }
+
+        double? share = ShareOf(node.Name);
+        return new(node.Name, true, share, open, ending)
+        {
+            Text = (share is null ? "serves" : $"serves {100 * share:0} % of the new clients") + open switch
+            {
+                null => "; a crash would end its connections",
+                0 => "; it has no open connection",
+                _ => $"; a crash would end {ending} of its {open} connections",
+            },
+            Advice = LacksReturnAddress(node.Name)
+                ? $"{node.Name} protects no connection until it has a return address: {Command}" : null,
+        };
+    }
+
+    /// <summary>Null: it serves.</summary>
+    private (string Why, string? Advice)? WhyIdle(NodeView node)
+    {
+        var lacks = _model.Lacks.Where(l => l.Node == node.Name && !l.IsMinor).ToList();
+        if (_held[node.Name].Intersect(Fronts).Any())
+        {
+            bool isUnannounced = _held[node.Name].Intersect(Fronts)
+                .All(id => lacks.Exists(l => l.Kind == NodeLack.Start && l.Resource.Split(':')[0] == id));
+            return isUnannounced ? ("cannot announce its route", null) : null;
+        }
+
+        if (node is not { Online: true, Standby: false, Maintenance: false })
+        {
+            return (!node.Online ? "is offline" : node.Standby ? "is in standby" : "is in maintenance", null);
+        }
+
+        if (lacks.Count > 0)
+        {
+            return ("gets no new clients while it is impaired", null);
+        }
+
+        if (_model.IsRecovering(node.Name))
+        {
+            return ("has recovered, and gets clients again once it has stayed healthy", null);
+        }
+
+        bool lacksAddress = _layout.Shared.Count == 0 && _layout.Single.Count < _facts.Cib.Nodes().Count();
+        return ("has no floating IP", lacksAddress ? $"{node.Name} serves once it has one of its own: {Command}"
+            : $"For the reason: buoy explain {Fronts.Last()}");
+    }
+
+    private double? ShareOf(string node)
+    {
+        var reports = (_facts.Membership.Traffic ?? []).Where(r => Fronts.Contains(r.Resource)).ToList();
+        double all = reports.Sum(static r => r.ClientRate ?? 0);
+        bool isKnown = all > 0 && reports.TrueForAll(static r => r.ClientRate is not null);
+        return isKnown ? Math.Round(reports.Where(r => r.Node == node).Sum(static r => r.ClientRate ?? 0) / all, 3)
+            : null;
+    }
+
+    /// <summary>Its balancer has a backend that it would protect with one.</summary>
+    private bool LacksReturnAddress(string node)
+    {
+        var details = _facts.Membership.ProtectionDetails;
+        var found = (details?.Reasons ?? []).Select(static r => (r.Node, r.Reason))
+            .Concat((details?.Backends ?? []).Select(static b => (b.Node, b.Reason)));
+        return found.Contains((node, "no_return_address")) && !_layout.Single.Any(p => _held[node].Contains(p.Id));
+    }
+}

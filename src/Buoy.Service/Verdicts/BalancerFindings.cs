@@ -1,0 +1,92 @@
+using System.Net;
+using Buoy.Cib;
+using Buoy.Control;
+using static Buoy.Service.Verdicts.Finding;
+
+namespace Buoy.Service.Verdicts;
+
+/// <summary>What the nodes report of the built-in balancer's processes and listeners.</summary>
+internal sealed class BalancerFindings(ClusterOverview o)
+{
+    /// <summary>The addresses that some resource brings to a node, such as a floating IP or a cloud's agent.</summary>
+    private ILookup<IPAddress, CibPrimitive> Managed => field ??= (
+        from resource in o.Model.Resources.Primitives
+        from parameter in resource.Parameters.SelectMany(static values => values)
+        where IPAddress.IsValid(parameter.Value)
+        select (Address: IPAddress.Parse(parameter.Value), resource))
+        .ToLookup(static a => a.Address, static a => a.resource);
+
+    public IEnumerable<Finding> Problems() =>
+        [.. DeadProcesses(), .. MissingListeners(), .. MissingAddresses(), .. FailedStandbys(), .. Pauses()];
+
+    /// <summary>Why a balancer would not serve on a node that takes over. Null: nothing shows that.</summary>
+    public string? Obstacle(string node, string resource)
+    {
+        var all = o.Balancers.Where(b => b.Balancer.Resource == resource).ToList();
+        if (all.Find(b => b.Node == node).Balancer is not { Listens: false } there)
+        {
+            return null;
+        }
+
+        return StandbyError(there) ?? all.SelectMany(b => Missing(b.Balancer))
+            .Select(static b => $"{b.Place} binds {b.Address}, which is no floating IP").FirstOrDefault();
+    }
+
+    /// <summary>A waiting balancer cannot bind what another agent than ours brings only at the failover.</summary>
+    public bool IsExpected(string error) => Managed.Where(static a => !a.Any(static r => r.IsBuiltInFloatingIp))
+        .Any(a => error.Contains($"[{a.Key}:", StringComparison.Ordinal)
+            || error.Contains($"[{a.Key}]", StringComparison.Ordinal));
+
+    private static bool Covers(IPAddress bound, IPAddress address) => bound.Equals(address)
+        || bound.Equals(IPAddress.IPv6Any) || (bound.Equals(IPAddress.Any) && !$"{address}".Contains(':'));
+
+    private string? StandbyError(BalancerEvidence balancer) =>
+        balancer.StandbyError is { } error && !IsExpected(error) ? error : null;
+
+    private IEnumerable<BindEvidence> Missing(BalancerEvidence balancer) =>
+        (balancer.Binds ?? []).Where(b => b.IsMissing && !Managed.Contains(IPAddress.Parse(b.Address)));
+
+    /// <summary>In maintenance no monitor runs, so the CIB goes on calling a dead balancer started.</summary>
+    private IEnumerable<Finding> DeadProcesses() =>
+        from b in o.Balancers
+        where !b.Balancer.Listens && o.ActiveNames.Contains(b.Node) && !o.Clients.AreServed
+        where o.Instances[b.Balancer.Resource].Any(r => !r.Managed && r.On.Any(at => at.Node.Name == b.Node))
+        select Doubt(Reason.NoListener, $"{b.Balancer.Resource} has no process on {b.Node}",
+            "The cluster does not restart a resource that is unmanaged or in maintenance.");
+
+    /// <summary>One floating IP without a listener can be a gateway. If none has one, nobody can be served.</summary>
+    private IEnumerable<Finding> MissingListeners() =>
+        from b in o.Balancers
+        where b.Balancer.Binds is not null
+        let tied = o.Model.FloatingIps.Values.Where(ip => IPAddress.IsValid(ip.Address)
+            && ip.Service.Any(s => s.Id == b.Balancer.Resource)).ToList()
+        where tied.Exists(ip => o.Owners[ip.Id].Contains(b.Node))
+        let bound = b.Balancer.Binds!.Select(static bind => IPAddress.Parse(bind.Address)).ToList()
+        where !tied.Exists(ip => ip.Service.Count > 1 || bound.Exists(a => Covers(a, IPAddress.Parse(ip.Address!))))
+        let file = ServiceModel.FilesOf(o.Model.Resources.Find(b.Balancer.Resource)!)[0]
+        select Doubt(Reason.NoListener, $"{b.Balancer.Resource} has no bind line for {tied[0].Address}", "",
+            $"Add one to {file}, and apply it.") with { IsCause = true, DeniesFailover = true };
+
+    private IEnumerable<Finding> MissingAddresses() =>
+        from b in o.Balancers
+        from bind in Missing(b.Balancer)
+        group b.Node by (b.Balancer.Resource, bind.Place, bind.Address) into nodes
+        select Warning(Reason.BindFails, $"{nodes.Key.Resource} would not start again on {And(nodes)}",
+            $"{nodes.Key.Place} binds {nodes.Key.Address}, which is neither a floating IP nor an address there.",
+            "Correct or remove that bind line, and apply the file.");
+
+    private IEnumerable<Finding> FailedStandbys() =>
+        from b in o.Balancers
+        let error = StandbyError(b.Balancer)
+        where error is not null && o.Takeover.All(t => t.Quote != error)
+        where !o.Model.Lacks.Any(l => l.Node == b.Node && l.Kind == NodeLack.Start && l.Resource == b.Balancer.Resource)
+        select Warning(Reason.StandbyFails, $"{b.Balancer.Resource} does not start on {b.Node} with its files", "",
+            TakeoverForecast.CorrectFiles) with { Quote = error };
+
+    private IEnumerable<Finding> Pauses() =>
+        from frontend in o.Balancers.Where(b => o.ActiveNames.Contains(b.Node))
+            .SelectMany(static b => b.Balancer.Paused ?? []).Distinct()
+        select Doubt(Reason.FrontendPaused, $"Frontend {frontend} is paused", "It accepts no clients.",
+            "On the runtime API, enable it or raise its maxconn from 0. A reload also ends the pause.")
+            with { IsCause = true, Impact = o.Clients.AreServed ? Impact.None : Impact.Doubt };
+}

@@ -1,0 +1,50 @@
+using Buoy.Cib;
+using Buoy.Control;
+using static Buoy.Service.Verdicts.Finding;
+
+namespace Buoy.Service.Verdicts;
+
+/// <summary>Certificates that clients get, and that have expired, will soon, or are not renewed.</summary>
+internal static class CertificateFindings
+{
+    public static IEnumerable<Finding> Of(ClusterOverview o) => [.. Renewals(o), .. Expiries(o)];
+
+    private static IEnumerable<Finding> Renewals(ClusterOverview o) =>
+        from c in o.Balancers.SelectMany(static b => b.Balancer.Certificates ?? [])
+            .Where(static c => c.RenewalError is not null).DistinctBy(static c => c.File)
+        select Warning(Reason.RenewalFails, $"The renewal of {c.File} by ACME fails", "",
+            "Correct that. The order is repeated by itself, and at once after a reload.")
+            with { Quote = c.RenewalError, IsCause = !c.IsValid(o.Now.ToUnixTimeSeconds()) };
+
+    /// <summary>One that no client gets harms nobody. Before the first client, a balancer needs a good one.</summary>
+    private static IEnumerable<Finding> Expiries(ClusterOverview o)
+    {
+        long now = o.Now.ToUnixTimeSeconds();
+        var used = o.Balancers.SelectMany(static b => b.Balancer.Certificates ?? []).Where(static c => c.IsUsed)
+            .Select(static c => c.File).ToHashSet();
+        return from b in o.Balancers
+               where o.ActiveNames.Contains(b.Node)
+               let all = b.Balancer.Certificates ?? []
+               let canDoWithout = o.Clients.Ports.Any() || all.Any(c => !c.NeedsAttention(now))
+               from c in all
+               where c.NeedsAttention(now) && (used.Contains(c.File) || !canDoWithout)
+               select Describe(c, now);
+    }
+
+    private static Finding Describe(CertificateEvidence c, long now)
+    {
+        const string Renew = "Renew it, or remove it if no site needs it. Then apply the files.";
+        string title = $"The certificate {c.File}";
+        if (c.IsValid(now))
+        {
+            return Warning(Reason.CertificateExpiring, $"{title} expires at {Time(c.NotAfter)}", "", Renew);
+        }
+
+        var (state, advice) = now > c.NotAfter ? ($"expired at {Time(c.NotAfter)}", Renew)
+            : ($"is not valid before {Time(c.NotBefore)}", "Check this node's clock, or go back to the previous one.");
+        return Doubt(Reason.CertificateInvalid, $"{title} {state}", "Clients that verify it fail.", advice)
+            with { IsCause = true, DeniesFailover = true };
+    }
+
+    private static string Time(long seconds) => $"{CibTime.FromUnix(seconds):yyyy-MM-dd HH:mm} UTC";
+}

@@ -1,0 +1,87 @@
+using Buoy.Control;
+using static Buoy.Service.Verdicts.Finding;
+
+namespace Buoy.Service.Verdicts;
+
+/// <summary>What the counters of real clients say, in an operator's words.</summary>
+public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
+{
+    public const string CheckServers = "Check the servers and the way to them; buoy top has each check's result.";
+
+    public bool AreCounted => reports.Any(static r => r.Ports is not null);
+
+    public bool AreServed => reports.Any(static r => r.IsServed);
+
+    /// <summary>Why nothing is known of real clients; null: something is.</summary>
+    public string? Unmeasured => !AreCounted ? "no balancer counts its clients"
+        : Ports.All(static p => p.Counts.State == PortState.Idle) ? "no new TCP response in the last 10 s" : null;
+
+    /// <summary>The worst first.</summary>
+    public IEnumerable<(TrafficReport At, PortReport Counts)> Ports =>
+        from at in reports from port in at.Ports ?? [] orderby port.State descending select (at, port);
+
+    /// <summary>For the console.</summary>
+    public Finding Card => Problems.FirstOrDefault(static p => p.Health == Health.Critical) is { } failing
+        ? new(Health.Critical, "Failing", failing.Title + ".")
+        : Unmeasured is { } why ? new(Health.Neutral, "Not checked", $"{char.ToUpperInvariant(why[0])}{why[1..]}.")
+        : new(Health.Good, "Served", "on port " + string.Join(", ", Ports.Select(static p => p.Counts)
+            .Where(static p => p.State == PortState.Served).Select(static p => p.Port).Distinct()));
+
+    public IEnumerable<Finding> Problems =>
+    [
+        .. Ports.Where(static p => p.Counts.IsFailing).Select(static p => Failure(p.At, p.Counts)),
+        .. reports.SelectMany(static at => at.Refusals ?? [], Refusal),
+        .. Ports.Where(static p => p.Counts.Drop is not null).Select(static p => Warning(Reason.ClientsFail,
+            $"Many clients of {Name(p.At, p.Counts.Port)} get no response",
+            $"{p.Counts.Drop!.Now} % got one from {p.At.Node} in the last 10 s, and {p.Counts.Drop.Before} % before.",
+            $"Try each server from {p.At.Node}. One can pass its check and still fail clients.")),
+        .. from backend in reports.SelectMany(static r => r.Down).GroupBy(static d => d.Key, static d => d.Value)
+           let title = $"Backend {backend.Key} has no server up"
+           select backend.Contains(true)
+               ? Outage(Reason.BackendDown, title, "Clients ask for it.", CheckServers) with { IsCause = true }
+               : Warning(Reason.BackendDown, title, "", CheckServers),
+        .. reports.Where(static r => r.Stranger is not null).Select(static r => Warning(Reason.AddressConflict,
+            $"Another host uses {r.Address}", $"{r.Stranger} claimed it in the last five minutes.",
+            "Find that MAC address at the switch, and give its host another IP address.")),
+    ];
+
+    public bool AreServedAt(string resource) => reports.Any(r => r.Resource == resource && r.IsServed);
+
+    public static string Name(TrafficReport at, int port) =>
+        at.Address.Contains(':') ? $"[{at.Address}]:{port}" : $"{at.Address}:{port}";
+
+    /// <summary>As the JSON and the metrics have it.</summary>
+    public static string Name(PortState state) => state switch
+    {
+        PortState.Served => "served",
+        PortState.NotAccepted => "not-accepted",
+        PortState.NotAnswered => "not-answered",
+        _ => "idle",
+    };
+
+    private static Finding Failure(TrafficReport at, PortReport port) => port.State == PortState.NotAccepted
+        ? Outage(Reason.ClientsFail, $"Clients of {Name(at, port.Port)} are not accepted",
+            $"They arrive at {at.Node}, and the balancer gets none of them.",
+            $"On {at.Node}, check the firewall, the route to the clients, maxconn and the frontend. "
+                + $"If another node is ready, let it serve meanwhile: crm node standby {at.Node}")
+        : Outage(Reason.ClientsFail, $"Clients of {Name(at, port.Port)} get no response", $"{at.Node} accepts them.",
+            "Check the servers, their firewall, and the path's MTU.");
+
+    private static Finding Refusal(TrafficReport at, PortRefusal refusal)
+    {
+        const string Bind = "Check the address and the port of its bind line in haproxy.cfg.";
+        string clients = $"Clients of {Name(at, refusal.Port)}";
+        var finding = refusal.Kind switch
+        {
+            RefusalKind.Closed => Outage(Reason.NoListener, $"{clients} are refused",
+                $"They keep arriving at {at.Node}, and the port has no listener any more.",
+                $"{Bind} If it was closed on purpose, this ends when its clients stop, or after an hour."),
+            RefusalKind.Rejected => Outage(Reason.ClientsFail, $"{clients} are rejected",
+                $"Since a change on {at.Node} they fail the TLS handshake, are not understood, or get no backend.",
+                "Check the certificate and its chain, the options of the bind line, and the choice of the backend."),
+            _ => Doubt(Reason.NoListener, $"{clients} find no listener",
+                $"They keep arriving at {at.Node}, and this floating IP has not served anybody yet.", Bind),
+        };
+        return finding with { DeniesFailover = true };
+    }
+}

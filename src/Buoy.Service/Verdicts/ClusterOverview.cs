@@ -1,0 +1,145 @@
+using Buoy.Cib;
+using Buoy.Control;
+
+namespace Buoy.Service.Verdicts;
+
+/// <summary>
+/// What a pair's operator asks first: who holds the address, can another node take it, what happened last, and what is
+/// draining. It follows from the facts and the time alone.
+/// </summary>
+public sealed class ClusterOverview
+{
+    public ClusterOverview(ClusterFacts facts, DateTimeOffset now)
+    {
+        (Facts, Now, View) = (facts, now, new StatusView(facts.Cib, now));
+        Resources = [.. View.Resources.SelectMany(static r => r.Primitives())];
+        Model = new ServiceModel(facts.Cib.Root, facts.Readers.Scripts);
+        Shared = [.. Model.Layout?.Shared.Select(static p => p.Id) ?? []];
+        Clients = new(facts.Membership.Traffic ?? []);
+        Instances = Resources.ToLookup(static r => r.Name);
+        Owners = Resources.Where(IsAddress).SelectMany(OwnersOf, static (r, node) => (r.Name, node)).Distinct()
+            .ToLookup(static p => p.Name, static p => p.node);
+        ActiveNames = [.. Owners.SelectMany(static nodes => nodes).Distinct()];
+        Balancers = [.. from node in facts.Membership.Evidence ?? []
+                        from balancer in node.Balancers
+                        where Model.Resources.Find(balancer.Resource) is { IsBalancer: true }
+                        select (node.Node, balancer)];
+        Active = ActiveNodes.Of(facts, View, Model);
+        Addresses = [.. new AddressFindings(this).Owners()];
+
+        var addresses = Resources.Where(IsAddress).ToLookup(Unconfirmed);
+        Forecasts = addresses[null].SelectMany(OwnersOf).Distinct()
+            .ToDictionary(static node => node, new TakeoverForecast(this).Without);
+        Takeover = [.. Forecasts.Values.Concat(
+                from early in addresses
+                where early.Key is not null
+                select Finding.Warning(
+                    Reason.NoFailover, "Under way", $"{early.Key} serves; the cluster has yet to confirm it."))
+            .DefaultIfEmpty(new(Health.Neutral, "Nothing to take over", "No online node holds an address."))];
+    }
+
+    public ServiceModel Model { get; }
+
+    public ClusterFacts Facts { get; }
+
+    public DateTimeOffset Now { get; }
+
+    public StatusView View { get; }
+
+    /// <summary>The primitives, also those in groups and clones.</summary>
+    public IReadOnlyList<ResourceView> Resources { get; }
+
+    /// <summary>One finding for each floating address.</summary>
+    public IReadOnlyList<Finding> Addresses { get; }
+
+    /// <summary>One finding for each node that holds an address.</summary>
+    public IReadOnlyList<Finding> Takeover { get; }
+
+    /// <inheritdoc cref="ActiveNodes.Of"/>
+    public IReadOnlyList<ActiveNode> Active { get; }
+
+    /// <summary>The resources of the floating IPs that all nodes have.</summary>
+    public IReadOnlyList<string> Shared { get; }
+
+    public ClientFindings Clients { get; }
+
+    /// <summary>What each node reports of each built-in balancer that is configured.</summary>
+    public IReadOnlyList<(string Node, BalancerEvidence Balancer)> Balancers { get; }
+
+    /// <summary>The primitives by their id in the configuration.</summary>
+    internal ILookup<string, ResourceView> Instances { get; }
+
+    /// <summary>By floating IP's resource, the online nodes that have it.</summary>
+    internal ILookup<string, string> Owners { get; }
+
+    /// <summary>The nodes that have a floating IP.</summary>
+    internal IReadOnlyList<string> ActiveNames { get; }
+
+    /// <summary>By active node, what would happen if it failed.</summary>
+    internal IReadOnlyDictionary<string, Finding> Forecasts { get; }
+
+    /// <summary>The checks by which an active node serves nobody. It may be active for another service only.</summary>
+    internal IEnumerable<NodeLack> ActiveLacks => Model.Lacks.Where(l =>
+        (l.Check is null ? ActiveNames : Owners[l.Resource]).Contains(l.Node)
+        && l is { ServesNobody: true, Kind: not (NodeLack.Start or NodeLack.Restarts or NodeLack.Stalls) });
+
+    public Finding LastEvent => Facts.Failovers is [.., var last]
+        ? new(Health.Neutral, $"{Span(Now - last.At)} ago",
+            $"{last.At.ToLocalTime():HH:mm:ss}: {last.Cause}. {Outcome(last)}")
+        : new(Health.Neutral, "None", "Nothing has moved yet.");
+
+    public IEnumerable<Finding> Drains => Facts.Drains.Select(d => new Finding(
+        Health.Warning, $"{d.Connections} connection{(d.Connections == 1 ? "" : "s")}",
+        $"Keep {d.Node} running: it drains connections of {AddressOf(d.Resource)} for up to "
+            + $"{Span(TimeSpan.FromMilliseconds(d.LeftMs))}."))
+        .DefaultIfEmpty(new(Health.Neutral, "Nothing", "No node reports draining connections."));
+
+    /// <summary>Whether every online node would serve the same; null: no built-in balancer is configured.</summary>
+    public Finding? Files => Facts.Membership.Sharing switch
+    {
+        null => null,
+        { Differences: { Count: > 0 and var n } } => new(
+            Health.Warning, n == 1 ? "1 file differs" : $"{n} files differ", "A failover would change the service."),
+        { Problems.Count: > 0 } => new(Health.Warning, "Not in step", "A failover would change the service."),
+        { Nodes: { Count: > 1 } nodes, Files: var n } =>
+            new(Health.Good, "In step", $"{n} file{(n == 1 ? "" : "s")}, the same on {string.Join(" and ", nodes)}."),
+        _ => new(Health.Neutral, "Not compared", "No other node reports its files."),
+    };
+
+    /// <summary>From the first sign until the cluster was at rest, ms.</summary>
+    public static double Duration(FailoverRecord record) =>
+        record.Steps.LastOrDefault(static s => s.What == "idle")?.Milliseconds
+        ?? record.Steps.Select(static s => s.Milliseconds).DefaultIfEmpty().Max();
+
+    public static string Milliseconds(double ms) => ms < 1000 ? $"{ms:0}\u00a0ms" : $"{ms / 1000:0.00}\u00a0s";
+
+    /// <summary>Where an event left the addresses; its cause alone does not say that.</summary>
+    public string Outcome(FailoverRecord record) => string.Join(' ', record.Steps
+        .Select(static s => s.What.Split(" start done on "))
+        .Where(w => w.Length == 2 && Resources.Any(r => r.Id == w[0] && IsAddress(r)))
+        .GroupBy(static w => w[0]).Select(g => $"{AddressOf(g.Key)} went to {g.Last()[1]}.")
+        .Concat(record.OutageMs is { } outage ? [$"Clients were without service for {Milliseconds(outage)}."] : []));
+
+    internal static bool IsAddress(ResourceView r) => r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal);
+
+    internal static string Span(TimeSpan t) => t switch
+    {
+        { TotalDays: >= 2 } => $"{t.TotalDays:0}\u00a0days",
+        { TotalHours: >= 2 } => $"{t.TotalHours:0}\u00a0h",
+        { TotalMinutes: >= 2 } => $"{t.TotalMinutes:0}\u00a0min",
+        _ => $"{Math.Max(0, t.TotalSeconds):0}\u00a0s",
+    };
+
+    internal string AddressOf(string resource) => Model.Resources.Find(resource)?.Value("ip") ?? resource;
+
+    internal bool IsBalancer(string resource) =>
+        Model.Resources.Find(resource) is { IsBalancer: true } or { IsBalancerService: true };
+
+    /// <summary>The node that answers, while the CIB names another or none: that lasts until the token.</summary>
+    internal string? Unconfirmed(ResourceView r) => Facts.Membership.Serving?.GetValueOrDefault(r.Id) is { } serving
+        && r is { On.Count: < 2, Disabled: false } && r.On.All(o => o.Node.Name != serving)
+        && !Facts.Drains.Any(d => d.Resource == r.Id && d.Answers) ? serving : null;
+
+    private IEnumerable<string> OwnersOf(ResourceView address) => Unconfirmed(address) is { } early ? [early]
+        : address.On.Where(static at => at.Node.Online).Select(static at => at.Node.Name);
+}

@@ -1,0 +1,86 @@
+using System.Net;
+using System.Text.RegularExpressions;
+using Buoy.Control;
+
+namespace Buoy.Service.Verdicts;
+
+/// <summary>Advice that depends on where it is read. A pod has no systemd, and gets its files from outside.</summary>
+internal static partial class Remedies
+{
+    /// <summary>A pod has only the program buoy, which takes a tool's name as its first word.</summary>
+    public static string Spelled(this ClusterFacts facts, string advice) =>
+        facts.IsPod ? Tool().Replace(advice, "buoy $0") : advice;
+
+    public static string Restart(this ClusterFacts facts) =>
+        facts.IsPod ? "restart Buoy's container" : "systemctl restart buoy";
+
+    public static string Report(this ClusterFacts facts) =>
+        facts.IsPod ? "keep the pod's log for a bug report" : "buoy report";
+
+    public static string AddNode(this ClusterFacts facts) =>
+        facts.IsPod ? "Add one to the manifest on all nodes." : "Add one: buoy invite";
+
+    public static string BringBack(this ClusterFacts facts, NodeView node) =>
+        node.Online ? $"crm node {(node.Standby ? "online" : "ready")} {node.Name}" : facts.BringBack(node.Name);
+
+    /// <summary>For a node that is offline.</summary>
+    public static string BringBack(this ClusterFacts facts, string node) => facts.Mismatch(node)
+        ?? facts.OwnRingError()
+        ?? $"On {node}: {(facts.IsPod ? "see that Buoy's pod runs" : "systemctl start buoy")}. "
+            + "If it runs there, a firewall may block the cluster's UDP ports. If it is gone for good"
+            + (!facts.IsPod ? $": crm cluster remove -F {node}" : ", take it out of the manifest on all nodes"
+                + (facts.Cib.Nodes().Any(n => n.Uname == node) ? $", and then: crm node delete {node}" : "."));
+
+    public static string RegainQuorum(this ClusterFacts facts) => facts.Mismatch(null) ?? facts.OwnRingError()
+        ?? (facts.Membership.Witness is { State: not "unused" } witness
+            ? $"Start the other node, and check that both reach the witness {witness.Host}. "
+                + "If that node is gone for good: crm cluster witness remove"
+            : facts.Membership.TotalVotes == 0 ? "This node has no vote. Check its entry in corosync.conf."
+            : $"Start the missing nodes. If they are off: corosync-quorumtool -e {facts.Membership.TotalVotes}");
+
+    public static string AlignFiles(this ClusterFacts facts, IEnumerable<string> files) =>
+        facts.IsPod ? "Give all nodes the same manifest, image and mounted files."
+        : (facts.Membership.Sharing?.Differences ?? []).Where(static d => d.IsOutside).Select(static d => d.File)
+            .Intersect(files).ToList() is [_, ..] outside
+            ? $"Copy {string.Join(", ", outside)} yourself (outside BUOY_APPLY_DIRS). "
+                + "Then, on the node with the right files: buoy apply"
+        : "On the node with the right files: buoy apply";
+
+    /// <summary>Null: the problem's own text says what to do.</summary>
+    public static string? CatchUp(this ClusterFacts facts, SharingProblem problem) => problem.Kind switch
+    {
+        "unloaded" when (facts.Membership.Evidence ?? []).Any(e => e.Node == problem.Node
+            && e.Balancers.Any(static b => b.StandbyError is not null)) => TakeoverForecast.CorrectFiles,
+        "unloaded" => facts.IsPod ? $"On {problem.Node}: buoy reload" : "On the node with the right files: buoy apply",
+        "variables" => $"Set the same values on all nodes, then: crm resource reload {problem.Resource}. "
+            + $"If they differ on purpose: crm resource meta {problem.Resource} set local-variables NAME,NAME",
+        "runtime" => $"To drop all runtime changes: crm resource reload {problem.Resource}",
+        _ => null,
+    };
+
+    /// <summary>
+    /// A node whose datagrams arrive and are refused is not behind a firewall. Where corosync.conf does not give its IP
+    /// address, any sender that is no other member may be that node.
+    /// </summary>
+    private static string? Mismatch(this ClusterFacts facts, string? node)
+    {
+        var addresses = facts.Membership.Members.SelectMany(static m => m.Addresses, static (m, a) => (m, a))
+            .Where(static x => IPAddress.TryParse(x.a, out _))
+            .ToLookup(x => node is null ? !x.m.Present : x.m.NameOrAddress == node, static x => IPAddress.Parse(x.a));
+        var sender = facts.Membership.Refused?.FirstOrDefault(r => IPAddress.TryParse(r.Address, out var ip)
+            && (addresses[true].Any() ? addresses[true].Contains(ip) : r.IsKey && !addresses[false].Contains(ip)));
+        return sender is null ? null : $"{sender.Address} has another "
+            + (sender.IsKey ? "authkey" : "cluster_name or crypto setting") + " than this node. "
+            + (facts.IsPod ? "Give all nodes the same manifest and key file, and restart their pods one at a time."
+                : $"Copy the cluster's {(sender.IsKey ? "authkey" : "corosync.conf")} to the node that lacks it, "
+                    + $"and there: {facts.Restart()}");
+    }
+
+    /// <summary>The others may only look absent, because this node cannot reach the ring.</summary>
+    private static string? OwnRingError(this ClusterFacts facts) => (facts.Membership.Evidence ?? [])
+        .Any(e => e.Node == facts.Membership.NodeName && e.Machine?.RingError is not null)
+        ? "First correct this node's own files, since they may be the cause." : null;
+
+    [GeneratedRegex(@"(?<=^|[:;.] )(crm|corosync-\w+) ")]
+    private static partial Regex Tool();
+}

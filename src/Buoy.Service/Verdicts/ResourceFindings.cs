@@ -1,0 +1,93 @@
+using static Buoy.Service.Verdicts.Finding;
+
+namespace Buoy.Service.Verdicts;
+
+/// <summary>Resources that do not run or have failed, and what nodes lack for them.</summary>
+internal sealed class ResourceFindings(ClusterOverview o)
+{
+    /// <summary>Why a node that has the floating IP still does not serve.</summary>
+    /// <param name="rows">The statistics of a balancer that does not count its clients.</param>
+    public IEnumerable<Finding> Outages(IReadOnlyList<ServerRow> rows)
+    {
+        // Real clients outweigh a check, but for that of the servers: the balancer itself goes by it.
+        var lacks = o.ActiveLacks.Where(l => l.Kind == "servers" || !o.Clients.AreServed).ToList();
+        return
+        [
+            .. o.Instances.Where(r => IsDown(r.Key)).Select(StoppedService).OfType<Finding>(),
+            .. from lack in lacks
+               let advice = lack.Kind == "servers" ? ClientFindings.CheckServers
+                   : MoveAdvice(lack) + LackText.Advice(lack)
+               let passesNowhere = lack is { Check: not null, Fitter.Count: 0 }
+               select Outage(ReasonOf(lack), LackText.Title(lack), "", advice)
+                   with { Quote = lack.Reason, DeniesFailover = passesNowhere },
+            .. from row in lacks.Count == 0 ? rows : []
+               where row.Name == "BACKEND" && row.State.StartsWith("DOWN", StringComparison.Ordinal)
+               select Outage(
+                   Reason.BackendDown, $"Backend {row.Proxy} has no server up", "", ClientFindings.CheckServers),
+        ];
+    }
+
+    public IEnumerable<Finding> Problems() =>
+    [
+        .. from r in o.View.Resources.Where(static r => r.Kind is "primitive" or "group")
+               .SelectMany(static r => r.Primitives())
+           where r is { On.Count: 0, Disabled: false } && !ClusterOverview.IsAddress(r)
+           select Stopped(r.Id) with { Impact = Impact.None },
+        .. from f in o.View.Failures
+           select Warning(Reason.ResourceFailed, $"{f.Resource} failed on {f.Node}",
+               $"Its {f.Task} failed {ClusterOverview.Span(o.Now - f.LastChange)} ago.",
+               $"Once the cause is gone: crm resource cleanup {f.Resource}") with { Quote = f.ExitReason },
+        .. from l in o.Model.ForeignListeners
+           select Warning(Reason.ForeignListener, $"{l.Resource} shares its ports on {l.Node}", "",
+               ForeignListener.Advice) with { Quote = l.Text },
+        .. from same in LackText.Grouped(o.Model)
+           let lack = same.First
+           where o.Takeover.All(t => t.Quote != lack.Reason)
+           let isStart = lack.Kind == NodeLack.Start
+           select Warning(ReasonOf(lack), isStart ? $"{lack.Node} could not start {lack.Resource} now" : same.Title, "",
+               LackText.Advice(lack)) with { Quote = lack.Reason, IsCause = isStart && IsDown(lack.Resource) },
+    ];
+
+    private static Reason ReasonOf(NodeLack lack) => lack.Check is null ? Reason.NodeImpaired : Reason.CheckFails;
+
+    private static Finding Stopped(string id) =>
+        Outage(Reason.ResourceStopped, $"{id} is stopped", $"For the reason: buoy explain {id}");
+
+    private bool IsDown(string id) => o.Instances[id].All(static r => r.On.Count == 0 || r.Failed);
+
+    /// <summary>Null: no floating IP that runs is tied to it.</summary>
+    private Finding? StoppedService(IGrouping<string, ResourceView> instances)
+    {
+        var (id, isDisabled) = (instances.Key, instances.First().Disabled);
+        var outage = !isDisabled ? Stopped(id)
+            : Outage(Reason.ResourceStopped, $"{id} has target-role=Stopped", "", $"crm resource start {id}")
+                with { IsCause = true };
+        var tied = o.Model.FloatingIps.Values
+            .Where(ip => o.Owners.Contains(ip.Id) && ip.Service.Any(s => s.Id == id)).ToList();
+        var together = tied.FindAll(ip => ip.Together.Contains(id));
+        if (o.IsBalancer(id) || together.Exists(HasNoService))
+        {
+            return outage with { DeniesFailover = true };
+        }
+
+        // Beside others that run, it may be a minor member of the group. Only real clients can tell.
+        bool matters = together.Count > 0 || tied.Exists(ip => !isDisabled || HasNoService(ip));
+        bool isInDoubt = matters && !tied.TrueForAll(ip => o.Clients.AreServedAt(ip.Id));
+        return !matters ? null : outage with
+        {
+            Health = isDisabled ? Health.Warning : Health.Critical,
+            Impact = isInDoubt ? Impact.Doubt : Impact.None, DeniesFailover = isInDoubt,
+        };
+    }
+
+    private bool HasNoService(FloatingIp ip) => ip.Service.All(s => IsDown(s.Id))
+        && !o.Model.Checks.Any(c => c.Kind != CheckKind.Preference && c.Addresses.Contains(ip.Id));
+
+    /// <summary>Without a mark, no weight of a check outweighs a move by hand.</summary>
+    private string? MoveAdvice(NodeLack lack) => (
+        from move in o.Model.Locations
+        where lack.IsPresumed && move.Id == $"cli-prefer-{move.Resource}" && move.Node == lack.Node
+            && o.Model.Resources.Find(lack.Resource)?.IsWithin(move.Resource) == true
+        select $"A move by hand keeps the floating IP there; crm resource clear {move.Resource} ends that. ")
+        .FirstOrDefault();
+}

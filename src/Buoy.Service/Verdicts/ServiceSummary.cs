@@ -1,0 +1,102 @@
+namespace Buoy.Service.Verdicts;
+
+/// <param name="Nodes">The nodes that have it now.</param>
+public sealed record FloatingIpSummary(string Resource, string Address, IReadOnlyList<string> Nodes);
+
+/// <summary>The real clients of one port, since its floating IP came to the node.</summary>
+public sealed record ClientSummary(string At, string Node, string State, long Arrived, long Accepted, long Answered);
+
+/// <param name="Advice">What to do; null: the text says it.</param>
+/// <param name="Reason">See <see cref="Finding.Label"/>.</param>
+public sealed record ServiceProblem(ServiceState State, string Text, string? Advice, string Reason);
+
+/// <summary>What <c>buoy status</c> reports. Its JSON has these properties, so they are never renamed.</summary>
+public sealed record ServiceSummary(ServiceState State, string Summary)
+{
+    /// <inheritdoc cref="Verdict.Served"/>
+    public bool? Served { get; init; }
+
+    /// <summary>Each port that has had clients, the worst first.</summary>
+    public IReadOnlyList<ClientSummary> Clients { get; init; } = [];
+
+    /// <summary>What the answer does not rest on.</summary>
+    public IReadOnlyList<string> NotChecked { get; init; } = [];
+
+    /// <summary>Null: unknown.</summary>
+    public bool? FailoverReady { get; init; }
+
+    public IReadOnlyList<FloatingIpSummary> FloatingIps { get; init; } = [];
+
+    /// <summary>Each node of a cluster in which all are active. Otherwise it is empty.</summary>
+    public IReadOnlyList<ActiveNode> ActiveNodes { get; init; } = [];
+
+    public IReadOnlyList<string> Failover { get; init; } = [];
+
+    public IReadOnlyDictionary<string, string> Nodes { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>As this node's balancer sees them; null: it has none, or the caller may not ask it.</summary>
+    public int? ServersUp { get; init; }
+
+    public int? Servers { get; init; }
+
+    public int DrainingConnections { get; init; }
+
+    public string? LastEvent { get; init; }
+
+    /// <summary>What has failed in Buoy itself since each daemon started, the latest first.</summary>
+    public IReadOnlyList<string> Faults { get; init; } = [];
+
+    /// <inheritdoc cref="Verdict.Problems"/>
+    public IReadOnlyList<ServiceProblem> Problems { get; init; } = [];
+
+    /// <param name="rows">The statistics of this node's balancer.</param>
+    public static ServiceSummary Of(ClusterOverview o, IReadOnlyList<ServerRow> rows)
+    {
+        var verdict = new Verdict(o, rows);
+
+        // A server that several backends have counts once, and is up if it is up in any of them.
+        var servers = rows.Where(static r => r.IsServer)
+            .GroupBy(static r => r.Address.Contains(':') ? r.Address : $"{r.Proxy}/{r.Name}")
+            .Select(static same => same.Any(static s => s.State is ['U', 'P', ..] or "no check")).ToList();
+        return new ServiceSummary(verdict.State, verdict.Headline)
+        {
+            Served = verdict.Served, FailoverReady = verdict.FailoverReady, ActiveNodes = o.Active,
+            FloatingIps = [.. o.Resources.Where(ClusterOverview.IsAddress).Select(static r => r.Name).Distinct()
+                .Select(id => new FloatingIpSummary(id, o.AddressOf(id), [.. o.Owners[id]]))],
+            Clients = [.. o.Clients.Ports.Select(static p => new ClientSummary(ClientFindings.Name(p.At, p.Counts.Port),
+                p.At.Node, ClientFindings.Name(p.Counts.State),
+                p.Counts.Arrived, p.Counts.Accepted, p.Counts.Answered))],
+            NotChecked = [.. Unchecked(o, verdict)],
+            Failover = [.. o.Takeover.Select(static t => t.Health == Health.Good ? $"{t.Title} {t.Text}" : t.Title)],
+            Nodes = o.View.Nodes.DistinctBy(static n => n.Name).ToDictionary(static n => n.Name, static n =>
+                !n.Online ? "offline" : n.Standby ? "standby" : n.Maintenance ? "maintenance" : "online"),
+            Servers = servers.Count > 0 ? servers.Count : null,
+            ServersUp = servers.Count > 0 ? servers.Count(static isUp => isUp) : null,
+            DrainingConnections = o.Facts.Drains.Sum(static d => d.Connections),
+            LastEvent = o.Facts.Failovers is [.., var last]
+                ? Finding.Plain($"{o.LastEvent.Title}: {last.Cause}") : null,
+            Faults = [.. FaultFindings.Lines(o.Facts.Membership)],
+            Problems = [.. verdict.Problems.Select(p => new ServiceProblem(
+                p.Health == Health.Critical ? ServiceState.Critical : ServiceState.Warning, p.Sentence,
+                p.Advice is null ? null : o.Facts.Spelled(p.Advice), p.Label))],
+        };
+    }
+
+    private static IEnumerable<string> Unchecked(ClusterOverview o, Verdict verdict)
+    {
+        if (o.ActiveNames.Count > 0 && verdict.Unmeasured is { } why)
+        {
+            yield return $"real clients: {why}";
+        }
+
+        if (verdict.FailoverReady == true && o.Active.Count == 0)
+        {
+            yield return "real clients on the standby: buoy drill tries it";
+        }
+
+        if (o.Takeover.Any(static t => t.Title == TakeoverForecast.FollowsRole))
+        {
+            yield return "whether the service would promote another node";
+        }
+    }
+}

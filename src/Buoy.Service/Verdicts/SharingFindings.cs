@@ -1,0 +1,53 @@
+using System.Globalization;
+using Buoy.Cib;
+using Buoy.Control;
+using static Buoy.Service.Verdicts.Finding;
+
+namespace Buoy.Service.Verdicts;
+
+/// <summary>What the nodes should share and do not: configuration, connections, files and runtime state.</summary>
+public static class SharingFindings
+{
+    public const string ConflictAdvice =
+        "crm cluster conflicts shows them; crm cluster conflicts dismiss ID|all removes them";
+
+    public static string Conflict(ConflictReport c) => string.Create(CultureInfo.InvariantCulture,
+        $"{c.Id}: {c.Subject}: the {(c.IsDeletion ? "deletion" : "change")} by {c.User} on {c.Node} at "
+        + $"{CibTime.FromUnix(c.At).ToLocalTime():yyyy-MM-dd HH:mm:ss} is not in effect");
+
+    /// <summary>The nodes that keep the cluster from protecting connections, where that is a fault.</summary>
+    public static IReadOnlyList<ProtectionLackReport> ProtectionLacks(MembershipReport? ring) =>
+        ring?.ProtectionDetails is { IsQuiet: false } details ? details.Lacks : [];
+
+    /// <summary>Each node whose file is not that of the node where the resource runs, or else of the first.</summary>
+    public static IEnumerable<(string Resource, string File, string Node, string Text)> Files(
+        MembershipReport? ring, IStatusView view) =>
+        from file in ring?.Sharing?.Differences ?? []
+        let nodes = file.Digests.Keys.Order(StringComparer.Ordinal).ToList()
+        let running = view.Resources.SelectMany(static r => r.Primitives()).Where(r => r.Id == file.Resource)
+            .SelectMany(static r => r.On, static (_, place) => place.Node.Name)
+        let reference = nodes.Find(running.Contains) ?? nodes[0]
+        from node in nodes
+        where file.Digests[node] != file.Digests[reference]
+        select (file.Resource, file.File, node,
+            file.Digests[node] == "" ? $"is on {reference}, and missing or unused on {node}"
+            : file.Digests[reference] == "" ? $"is on {node}, and missing or unused on {reference}"
+            : $"on {node} differs from {reference}'s");
+
+    internal static IEnumerable<Finding> Of(ClusterFacts facts, IStatusView view) =>
+    [
+        .. from conflict in facts.Membership.Conflicts ?? []
+           select Warning(Reason.ConfigurationConflict, "A configuration change lost in a conflict",
+               facts.Spelled(ConflictAdvice)) with { Quote = Conflict(conflict) },
+        .. from lack in ProtectionLacks(facts.Membership)
+           select Warning(Reason.NoProtection, $"{lack.Node} cannot continue connections",
+               "New connections are not protected.") with { Quote = lack.Lack },
+        .. from file in Files(facts.Membership, view)
+           group file.File by file.Node into files
+           select Warning(Reason.FilesDiffer, $"Files differ on {files.Key}", "buoy diff shows how.",
+               facts.AlignFiles(files)) with { Quote = string.Join(", ", files) },
+        .. from problem in facts.Membership.Sharing?.Problems ?? []
+           select Warning(Reason.NotReplicated, $"{problem.Resource} is not in step", "", facts.CatchUp(problem))
+               with { Quote = $"{problem.Node} {problem.Text}" },
+    ];
+}

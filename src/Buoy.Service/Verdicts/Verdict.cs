@@ -1,0 +1,181 @@
+using Buoy.Cib;
+
+namespace Buoy.Service.Verdicts;
+
+/// <summary>The exit codes of a Nagios plugin.</summary>
+public enum ServiceState
+{
+    Ok,
+    Warning,
+    Critical,
+    Unknown,
+}
+
+/// <summary>
+/// The one answer to whether clients are served and whether a failover would work. Status, metrics, console, drill and
+/// check only print it. verdict.md, "Claims", says what evidence each claim needs.
+/// </summary>
+public sealed class Verdict
+{
+    private readonly ClusterOverview _o;
+
+    /// <param name="rows">The statistics of this node's balancer, in case it does not count its clients.</param>
+    public Verdict(ClusterOverview overview, IReadOnlyList<ServerRow> rows)
+    {
+        _o = overview;
+        bool needsRows = !_o.Clients.AreCounted && _o.ActiveNames.Contains(_o.Facts.Membership.NodeName);
+        var found = Collect(needsRows ? rows : []);
+        Served = _o.ActiveNames.Count == 0 ? false : found.Select(static f => f.Impact).DefaultIfEmpty().Max() switch
+        {
+            Impact.Outage => false,
+            Impact.Doubt => null,
+            _ => true,
+        };
+        FailoverReady = Readiness(found);
+        bool isCritical = (HasAddresses && Served == false) || found.Exists(static f => f.Health == Health.Critical);
+        State = isCritical ? ServiceState.Critical : found.Count > 0 ? ServiceState.Warning : ServiceState.Ok;
+        bool isShaken = Served != true || _o.View.Nodes.Any(static n => !n.Online);
+        Problems = [.. found.OrderByDescending(f => f.IsCause && isShaken).ThenByDescending(f => f.Health)];
+    }
+
+    public ServiceState State { get; }
+
+    /// <summary>Null: evidence is missing, and no failure was seen.</summary>
+    public bool? Served { get; }
+
+    /// <inheritdoc cref="Served"/>
+    public bool? FailoverReady { get; }
+
+    /// <summary>The causes of an outage or of a missing node first, and then the worst.</summary>
+    public IReadOnlyList<Finding> Problems { get; }
+
+    /// <summary>Why nothing is known of real clients; null: something is.</summary>
+    public string? Unmeasured => _o.Clients.Unmeasured is { } why && _o.Model.Resources.Primitives.All(WatchesNothing)
+        ? $"{why}, and no check watches the service, so Buoy cannot know whether it responds" : _o.Clients.Unmeasured;
+
+    /// <summary>The first line of the status, after its first word.</summary>
+    public string Headline
+    {
+        get
+        {
+            // A node that is cut off cannot tell that from the death of the others, so it still raises the alarm.
+            string absent = Finding.And(_o.View.Nodes.Where(static n => !n.Online).Select(static n => n.Name));
+            bool hasClients = _o.ActiveNames.Count > 0 && _o.Clients.AreServed && !_o.ActiveLacks.Any();
+            bool mayBeCutOff = absent != "" && !hasClients && (Served == false || !_o.Facts.Membership.Quorate);
+            return !HasAddresses ? "no floating IP is configured" : ServiceClaim(mayBeCutOff)
+                + CheckFindings.Undeclared(_o) + (mayBeCutOff ? $"; unknown here: whether they reach {absent}" : "");
+        }
+    }
+
+    private bool HasAddresses => _o.Resources.Any(ClusterOverview.IsAddress);
+
+    /// <summary>A node that is banned on purpose still counts as able, as long as another one takes over.</summary>
+    public bool CanTakeOver(NodeView node)
+    {
+        bool isAvailable = node is { Online: true, Standby: false, Maintenance: false, Pending: false }
+            && !_o.View.Status.MaintenanceMode;
+        bool isImpaired = _o.Model.Lacks.Any(l => l.Node == node.Name && l.PreventsTakeover)
+            || _o.Model.FailCounts.Any(f => f.Node == node.Name && double.IsPositiveInfinity(f.Count));
+        bool leavesNodeAlone =
+            _o.Forecasts.Any(f => f.Key != node.Name && f.Value.Title == TakeoverForecast.Impossible);
+        return isAvailable && !isImpaired && !leavesNodeAlone;
+    }
+
+    /// <summary>A stopped check keeps its last result, whatever the service does.</summary>
+    private static bool WatchesNothing(CibPrimitive p) =>
+        p.IsFloatingIp || p.Type == "Notify" || p is { IsCheck: true, IsDisabled: true };
+
+    private List<Finding> Collect(IReadOnlyList<ServerRow> rows)
+    {
+        var resources = new ResourceFindings(_o);
+        List<Finding> main =
+        [
+            .. _o.Addresses.Where(static a => a.Health > Health.Good).Select(static a =>
+                a with { Title = "", Text = char.IsLower(a.Text[0]) ? $"{a.Title} {a.Text}" : a.Text }),
+            .. _o.Clients.Problems.Where(static p => p.Impact == Impact.Outage),
+            .. resources.Outages(rows),
+            .. _o.Takeover.Where(static t => t.Health > Health.Good),
+        ];
+        List<Finding> further =
+        [
+            .. MachineFindings.Of(_o),
+            .. RingFindings.Of(_o.Facts, _o.View),
+            .. resources.Problems(),
+            .. new BalancerFindings(_o).Problems(),
+            .. SharingFindings.Of(_o.Facts, _o.View),
+            .. SlowTakeovers.Of(_o),
+            .. _o.Clients.Problems,
+            .. FaultFindings.Problems(_o.Facts, _o.Now),
+            .. new AddressFindings(_o).Problems(),
+            .. CheckFindings.Of(_o),
+            .. CertificateFindings.Of(_o),
+        ];
+        if (!HasAddresses)
+        {
+            further.Add(Finding.Warning(Reason.NoAddress, "The cluster has no IPaddr2 resource", "",
+                "crm configure primitive address IPaddr2 params ip=ADDRESS"));
+        }
+
+        string said = string.Join('\n', main.Select(static f => f.Sentence));
+        return [.. main.Union(further.Where(f => !said.Contains(f.Sentence, StringComparison.Ordinal)))];
+    }
+
+    private bool? Readiness(List<Finding> found)
+    {
+        if (_o.ActiveNames.Count == 0 || found.Exists(static f => f.Reason == Reason.NoFailover))
+        {
+            return false;
+        }
+
+        if (found.Exists(static f => f is { DeniesFailover: true, Impact: Impact.Outage }))
+        {
+            return false;
+        }
+
+        bool lacksEvidence = found.Exists(static f => f.DeniesFailover) || StandbysLack()
+            || _o.Takeover.Any(static t => t.Title is TakeoverForecast.Unproved or TakeoverForecast.FollowsRole);
+        return lacksEvidence ? null : true;
+    }
+
+    private string ServiceClaim(bool mayBeCutOff)
+    {
+        if (_o.ActiveNames.Count == 0)
+        {
+            return "clients are not served";
+        }
+
+        if (Served == false)
+        {
+            return $"some or all clients are not served; active: {Finding.And(_o.ActiveNames)}";
+        }
+
+        if (Served is null || _o.ActiveLacks.Any() || (mayBeCutOff && _o.Clients.Problems.Any()))
+        {
+            return $"some clients may not be served; active: {Finding.And(_o.ActiveNames)}";
+        }
+
+        // Beside a shared address, a node can have only a return address, or no BGP session.
+        var serving = _o.ActiveNames.Where(name => _o.Shared.Count == 0
+            || _o.Active.Any(n => n.Name == name && n.Serves)).ToList();
+        return $"clients are served by {Finding.And(serving.Count > 0 ? serving : _o.ActiveNames)}, {FailoverClaim()}"
+            + (Unmeasured is { } why ? $" (not checked: {why})" : "");
+    }
+
+    private string FailoverClaim() => FailoverReady switch
+    {
+        false => "but a failover would not work now",
+        _ when _o.Files?.Health == Health.Warning || StandbysLack() => "but a failover would change the service",
+        null when _o.Takeover.All(static t => t.Health <= Health.Good) => "and the floating IP follows the primary",
+        null => "but a failover is in doubt",
+        _ => "and a failover would work",
+    };
+
+    /// <summary>Each standby lacks something that another node has.</summary>
+    private bool StandbysLack()
+    {
+        var standbys = _o.View.Nodes.Where(n => n.Online && !_o.ActiveNames.Contains(n.Name)).ToList();
+        bool backEachOther = _o.Active.Count(static n => n.Serves) > 1;
+        return !backEachOther && standbys.Count > 0
+            && standbys.TrueForAll(n => _o.Model.Lacks.Any(l => l.Node == n.Name && !l.IsMinor && l.Fitter.Count > 0));
+    }
+}

@@ -1,0 +1,28 @@
+using System.Text.Json;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Linux;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
+
+namespace Buoy.Shell.Cluster;
+
+/// <summary>Collects on this node what the verdict is made from.</summary>
+public static class LocalFacts
+{
+    public static NodeReaders Readers { get; } = new(PosixRegex.Match, ScriptFiles.TryText);
+
+    public static ServiceModel ModelOf(CibDocument cib) => new(cib.Root, Readers.Scripts);
+
+    /// <summary>Asks the daemon of this node. Throws <see cref="CibException"/>.</summary>
+    public static ClusterFacts Ask(ControlConnection daemon) => new(
+        daemon.Membership(), CibDocument.Parse(daemon.Call(ControlCommand.CibQuery)),
+        JsonSerializer.Deserialize(daemon.Call(ControlCommand.History), ControlJson.Default.ListFailoverRecord) ?? [],
+        JsonSerializer.Deserialize(daemon.CallIfKnown(ControlCommand.Drain) ?? "[]",
+            ControlJson.Default.ListDrainReport) ?? [],
+        JsonSerializer.Deserialize(daemon.CallIfKnown(FencingCommand.History) ?? "[]",
+            FencingJson.Default.ListFencingReport) ?? [], Readers)
+    {
+        IsPod = ControlPaths.IsPod,
+    };
+}

@@ -1,0 +1,40 @@
+using Buoy.Cluster.Sharing;
+using Buoy.Control;
+using Buoy.Install;
+using Buoy.Linux;
+
+namespace Buoy.Status;
+
+/// <summary>Whether systemd starts a unit at a boot. It is asked only where the links suggest a problem.</summary>
+internal static class BootUnits
+{
+    public const string Daemon = "buoy.service";
+    private const string Links = "/etc/systemd/system", OwnGroups = "/proc/self/cgroup";
+
+    /// <summary>systemd has started this process as <see cref="Daemon"/>.</summary>
+    public static bool RunsAsDaemon =>
+        File.Exists(OwnGroups) && File.ReadLines(OwnGroups).Any(static line => line.Split('/').Contains(Daemon));
+
+    public static bool HasLink(string unit) => Directory.Exists(Links)
+        && Directory.EnumerateDirectories(Links).Any(wanter => File.Exists(Path.Combine(wanter, unit)));
+
+    /// <summary>A socket or another unit may start one that is not enabled itself.</summary>
+    public static bool IsDisabled(string unit) => !HasLink(unit)
+        && Show(unit, "UnitFileState,WantedBy,RequiredBy,TriggeredBy") is "disabled" or "masked";
+
+    public static bool IsEnabled(string unit) => HasLink(unit) && Show(unit, "UnitFileState") == "enabled";
+
+    /// <summary>Empty: systemd does not run, or does not respond.</summary>
+    private static string Show(string unit, string properties)
+    {
+        try
+        {
+            return !MachineSetup.HasSystemd ? "" : BlockingRun.Wait(Path.Combine(ControlPaths.RunFolder, "units.out"),
+                "/bin/systemctl", ["show", "--value", "-p", properties, unit], []).Output.Trim();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
+        {
+            return "";
+        }
+    }
+}

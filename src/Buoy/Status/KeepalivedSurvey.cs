@@ -1,0 +1,77 @@
+using System.Net;
+using Buoy.Control;
+using Buoy.Migrate;
+
+namespace Buoy.Status;
+
+/// <summary>Finds the addresses of a keepalived on this node. Old automation starts it again after a switch.</summary>
+internal static class KeepalivedSurvey
+{
+    private const string DefaultFile = "/etc/keepalived/keepalived.conf";
+
+    public static KeepalivedEvidence? Find()
+    {
+        var files = Directory.EnumerateDirectories("/proc").Select(FileOf).OfType<string>().ToList();
+        if (files.Count > 0)
+        {
+            return new(Runs: true, [.. files.SelectMany(AddressesIn).Distinct()]);
+        }
+
+        return AddressesIn(DefaultFile) is [_, ..] addresses && BootUnits.IsEnabled("keepalived.service")
+            ? new(Runs: false, addresses) : null;
+    }
+
+    /// <summary>The file of a keepalived with these arguments. Null: it runs no VRRP.</summary>
+    private static string? FileIn(string[] arguments)
+    {
+        if (arguments is [] || arguments.Intersect(["-C", "--check", "-t", "--config-test"]).Any())
+        {
+            return null;
+        }
+
+        string[] words = [.. arguments.SelectMany(static a => a.Split('=', 2))];
+        return words.SkipWhile(static w => w is not ("--use-file" or ['-', 'f'] or ['-', not '-', .., 'f']))
+            .Skip(1).FirstOrDefault(DefaultFile);
+    }
+
+    /// <summary>Null: the process is no keepalived of this network namespace.</summary>
+    private static string? FileOf(string process)
+    {
+        try
+        {
+            bool isOurs = int.TryParse(Path.GetFileName(process), out int pid)
+                && File.ReadAllText($"{process}/comm") == "keepalived\n"
+                && new FileInfo($"{process}/ns/net").LinkTarget == new FileInfo("/proc/self/ns/net").LinkTarget;
+
+            // Any user can name a process so, and must not choose which file the daemon reads.
+            isOurs = isOurs && File.ReadLines($"{process}/status").Contains("Uid:\t0\t0\t0\t0");
+            return isOurs && FileIn(Linux.ProcessArguments.Of(pid)) is { } file
+                ? Path.Join(process, Path.IsPathRooted(file) ? "root" : "cwd", file) : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    private static List<string> AddressesIn(string path)
+    {
+        try
+        {
+            if (!File.Exists(path))
+            {
+                return [];
+            }
+
+            var file = KeepalivedFile.Parse(File.ReadAllText(path));
+            KeepalivedIncludes.Expand(file, path, path);
+            return [.. file.All().Where(static s => s.Name is "virtual_ipaddress" or "virtual_ipaddress_excluded")
+                .SelectMany(static s => s.Inner).Select(static a => a.Name.Split('/')[0])
+                .Where(static a => IPAddress.IsValid(a))];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
+        {
+            return [];
+        }
+    }
+}

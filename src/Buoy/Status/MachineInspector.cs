@@ -1,0 +1,82 @@
+using System.Net;
+using System.Security.Cryptography;
+using System.Text;
+using Buoy.Cluster.Evidence;
+using Buoy.Control;
+using Buoy.Membership.Configuration;
+using Buoy.Membership.Host;
+using Buoy.Setup;
+
+namespace Buoy.Status;
+
+/// <summary>Looks at what this node would find at its next boot, with the readers that a start uses.</summary>
+/// <param name="path">Of corosync.conf. Null: it is a running Corosync's, which may accept more than Buoy.</param>
+internal sealed class MachineInspector(string? path, string? authkey)
+{
+    /// <summary>Listing the processes and asking systemd cost far more than two files' times.</summary>
+    private const int NeighboursMs = 10_000;
+
+    private MachineEvidence _last = new();
+    private string? _firstDigest;
+    private long _neighboursAt;
+    private (DateTime, DateTime) _writeTimes;
+
+    /// <summary>Once a second. A list stays the same object while its content is the same.</summary>
+    public MachineEvidence Inspect()
+    {
+        bool isDue = Environment.TickCount64 >= _neighboursAt;
+        if (path is not null && (isDue || _last.RingError is not null || WriteTimes(path) != _writeTimes))
+        {
+            _writeTimes = WriteTimes(path);
+            var (digest, error) = ReadRing(path);
+            _firstDigest ??= digest;
+            _last = _last with { RingError = error, RingDigest = digest, HasRingChanged = digest != _firstDigest };
+        }
+
+        if (isDue)
+        {
+            _neighboursAt = Environment.TickCount64 + NeighboursMs;
+            InspectNeighbours();
+        }
+
+        // The operator looks at the status right after the repair.
+        _last = _last with { IsUnitDisabled = _last.IsUnitDisabled && !BootUnits.HasLink(BootUnits.Daemon) };
+        return _last;
+    }
+
+    private (DateTime, DateTime) WriteTimes(string file) =>
+        (File.GetLastWriteTimeUtc(file), File.GetLastWriteTimeUtc(authkey ?? NodeFiles.Key));
+
+    private void InspectNeighbours()
+    {
+        List<string> disabled = [.. OwnService.Units.Where(BootUnits.IsDisabled)];
+        var (keepalived, known) = (KeepalivedSurvey.Find(), _last.Keepalived);
+        bool isKnown = keepalived?.Runs == known?.Runs
+            && keepalived?.Addresses.SequenceEqual(known!.Addresses) != false;
+        _last = _last with
+        {
+            IsUnitDisabled = BootUnits.RunsAsDaemon && BootUnits.IsDisabled(BootUnits.Daemon),
+            DisabledServices = disabled.SequenceEqual(_last.DisabledServices ?? []) ? _last.DisabledServices : disabled,
+            Keepalived = isKnown ? known : keepalived,
+        };
+    }
+
+    private (string? Digest, string? Error) ReadRing(string file)
+    {
+        try
+        {
+            var config = CorosyncConfig.Load(file);
+            var (bits, hash, gcm) = config.Crypto;
+            byte[] settings = Encoding.UTF8.GetBytes($"buoy status {config.ClusterName} {bits} {hash} {gcm}");
+            var listed = config.Nodes.SelectMany(static n => n.Addresses).Where(static a => a != "").ToList();
+            bool lacksAddress = listed.Count > 0
+                && listed.TrueForAll(static a => IPAddress.TryParse(a, out var ip) && LocalAddress.IsMissing(ip));
+            return (Convert.ToHexString(HMACSHA256.HashData(Authkey.Read(config, authkey), settings), 0, 4),
+                lacksAddress ? $"no interface has an address from the node list of {file}" : null);
+        }
+        catch (Exception e) when (e is CorosyncConfigException or IOException or UnauthorizedAccessException)
+        {
+            return (null, e.Message);
+        }
+    }
+}

@@ -1,0 +1,143 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Service.Verdicts;
+using Buoy.Shell.Metrics;
+using static Buoy.Shell.Tests.OverviewTests;
+using static Buoy.Tests.Memberships;
+
+namespace Buoy.Shell.Tests;
+
+/// <summary>Each claim needs its evidence. Node a is active, and the time is 0.</summary>
+public sealed class VerdictTests
+{
+    private const int Day = 86_400;
+    private static readonly BalancerEvidence Healthy = new("lb", true) { Binds = [new("0.0.0.0", "f:1", false)] };
+
+    [Theory]
+    [InlineData(90, 15, true, null)]
+    [InlineData(90, 13, true, Reason.CertificateExpiring)]
+    [InlineData(6, 2, true, null)]
+    [InlineData(6, 0.9, true, Reason.CertificateExpiring)]
+    [InlineData(90, -1, true, Reason.CertificateInvalid)]
+    [InlineData(90, 91, true, Reason.CertificateInvalid)]
+    [InlineData(90, -1, false, null)]
+    public void Certificate_CountsByItsLifetimeAndUse(int days, double left, bool isUsed, Reason? reason)
+    {
+        long end = (long)(left * Day);
+        var ring = With(Healthy with
+        {
+            Certificates = [new("/a.pem", end - (days * Day), end, isUsed), new("/b.pem", 0, 90 * Day, false)],
+        });
+        var verdict = Judge(Plain(), ring);
+        Assert.Equal(reason, verdict.Problems.SingleOrDefault()?.Reason);
+        Assert.Equal(reason == Reason.CertificateInvalid ? null : true, verdict.Served);
+        Assert.Contains($"node=\"a\",file=\"/a.pem\"}} {end}\n", MetricsOf(Plain(), ring));
+    }
+
+    [Theory]
+    [InlineData("192.0.2.9", true, new Reason[0])]
+    [InlineData("::", false, new Reason[0])]
+    [InlineData("127.0.0.1", false, new[] { Reason.NoListener })]
+    [InlineData("192.0.2.25", true, new[] { Reason.NoListener, Reason.BindFails })]
+    public void OnlyBind_MustCoverTheFloatingIp(string address, bool isMissing, Reason[] reasons) => Assert.Equal(
+        reasons, Judge(Plain(), With(Healthy with { Binds = [new(address, "f:1", isMissing)] })).Problems
+            .Select(static p => p.Reason));
+
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 0)]
+    public void Standby_WhoseStartFails_IsReadyOnlyWithItsPreviousProcess(bool listens, int isReady)
+    {
+        string metrics = MetricsOf(Plain(), With(Healthy, new("lb", listens, "cannot bind")));
+        Assert.Contains("\nbuoy_status 1\n", metrics);
+        Assert.Contains($"\nbuoy_failover_ready {isReady}\n", metrics);
+        Assert.Contains($"buoy_node_can_take_over{{node=\"b\"}} {isReady}\n", metrics);
+        Assert.Contains("buoy_node_can_take_over{node=\"a\"} 1\n", metrics);
+    }
+
+    [Theory]
+    [InlineData("service", "b", ServiceState.Warning, true, false)]
+    [InlineData("service", "a", ServiceState.Critical, false, false)]
+    [InlineData("role", "b", ServiceState.Ok, true, true)]
+    [InlineData("role", "a", ServiceState.Critical, false, false)]
+    [InlineData("preference", "b", ServiceState.Ok, true, true)]
+    [InlineData("preference", "a", ServiceState.Warning, true, true)]
+    [InlineData("", "b", ServiceState.Warning, true, null)]
+    [InlineData("", "a", ServiceState.Warning, null, true)]
+    public void FailedCheck_GoesByItsKind(string kind, string node, ServiceState state, bool? served, bool? ready)
+    {
+        var verdict = Judge(WithCheck(kind, node));
+        Assert.Equal((state, served, ready), (verdict.State, verdict.Served, verdict.FailoverReady));
+        Assert.Equal(kind == "", verdict.Headline.EndsWith($"; the check well fails on {node}"));
+    }
+
+    [Fact]
+    public void Replica_ThatItsRoleKeepsOut_IsNeitherAlarmNorPromise()
+    {
+        var cib = WithCheck("role", "b");
+        cib.Root.Descendants("rule").Single().SetAttributeValue("score", "-INFINITY");
+        cib.Root.Descendants("expression").Single().SetAttributeValue("value", "0");
+        var verdict = Judge(cib, Pair with { Takeovers = [new("ip", "b", 3000, TakeoverReport.NoTarget, false)] });
+        Assert.Equal((ServiceState.Ok, null), (verdict.State, verdict.FailoverReady));
+        Assert.StartsWith("clients are served by a, and the floating IP follows the primary", Judge(cib).Headline);
+    }
+
+    [Fact]
+    public void Script_ThatTheCallerMayNotRead_RaisesNoAlarmOnAStandby()
+    {
+        var facts = Of(WithCheck("", "b")).Facts;
+        facts = facts with { Readers = facts.Readers with { Scripts = static _ => null } };
+        Assert.Equal(ServiceState.Ok, FaultFindings.Summarize(facts, DateTimeOffset.UnixEpoch, []).State);
+    }
+
+    [Fact]
+    public void LostQuorum_ComesBeforeItsConsequences()
+    {
+        var cib = Plain();
+        cib.Root.Descendants("lrm").Single().Remove();
+        Assert.Equal([Reason.NoQuorum, Reason.AddressDown, Reason.ResourceStopped],
+            Judge(cib, Pair with { Quorate = false }).Problems.Select(static p => p.Reason));
+    }
+
+    [Fact]
+    public void OnlyCertificate_ThatTheClientsDoNotGet_MayExpire()
+    {
+        var ring = With(Healthy with { Certificates = [new("/stats.pem", -9, -1, false)] });
+        TrafficReport http = new("ip", "", "a", [new(80, PortState.Idle, 1, 1, 1)], new Dictionary<string, bool>());
+        Assert.Equal(ServiceState.Warning, Judge(Plain(), ring).State);
+        Assert.Equal(ServiceState.Ok, Judge(Plain(), ring with { Traffic = [http] }).State);
+    }
+
+    [Fact]
+    public void PausedFrontend_IsNamed() => Assert.Equal("Frontend web is paused",
+        Assert.Single(Judge(Plain(), With(Healthy with { Paused = ["web"] })).Problems).Title);
+
+    [Theory]
+    [InlineData("192.0.2.9", ServiceState.Warning)]
+    [InlineData("192.0.2.77", ServiceState.Ok)]
+    public void Keepalived_MattersOnlyForTheSameAddress(string address, ServiceState state) => Assert.Equal(state,
+        Judge(Plain(), Pair with { Evidence = [new("b", [], new() { Keepalived = new(true, [address]) })] }).State);
+
+    private static CibDocument Plain() => OverviewTests.Cluster();
+
+    private static CibDocument WithCheck(string kind, string failsOn)
+    {
+        var cib = WithOwnService("", failsOn);
+        cib.Root.Descendants("primitive").Last().Add(XElement.Parse(
+            """<instance_attributes id="x"><nvpair id="y" name="script" value="mta well"/></instance_attributes>"""));
+        cib.Root.Descendants("meta_attributes").Single()
+            .Add(XElement.Parse($"""<nvpair id="k" name="check-kind" value="{kind}"/>"""));
+        return cib;
+    }
+
+    private static MembershipReport With(BalancerEvidence active, BalancerEvidence? standby = null) =>
+        Pair with { Evidence = [new("a", [active], null), new("b", [standby ?? Healthy], null)] };
+
+    private static string MetricsOf(CibDocument cib, MembershipReport ring)
+    {
+        var text = new Buoy.Metrics.MetricText();
+        new ClusterMetrics(Of(cib, ring).Facts, DateTimeOffset.UnixEpoch).Write(text);
+        return $"{text}";
+    }
+}
