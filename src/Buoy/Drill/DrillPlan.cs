@@ -62,8 +62,9 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
         var facts = overview.Facts;
         var summary = ServiceSummary.Of(overview, []);
 
-        // A drill is how to get the evidence for a failover, so only a denial keeps it from starting.
-        if (summary is not { Served: true, FailoverReady: not false } || overview.Files?.Health == Health.Warning
+        // A drill is how to get the evidence for a failover, but it must not lead clients to a failing check.
+        bool mayMove = summary.FailoverReady != false && overview.Takeover.All(static t => t.Health <= Health.Good);
+        if (summary.Served != true || !mayMove || overview.Files?.Health == Health.Warning
             || overview.Model.ForeignListeners.Count > 0)
         {
             throw Refusal($"the cluster is not fit for it\n\n{string.Join('\n', Status.StatusCommand.Lines(summary))}");

@@ -1,12 +1,15 @@
 """Slips with haproxy.cfg and its `bind` lines."""
+import contextlib
 import time
 
 from lab.manual.site import FLOATING
 from lab.slips import setups
 from lab.slips.advice import Knowledge
 from lab.slips.judge import refusable, slip
+from lab.slips.scene import Scene
 from lab.slips.setups import SECOND, WEB
 from lab.stack import HAPROXY_CFG, Stack
+from lab.system import require
 
 
 def apply_edit(scene, old, new):
@@ -119,3 +122,19 @@ def test_bind_line_expects_a_proxy_header(scene):
 @slip
 def test_bind_line_loses_its_tls(scene):
     apply_edit(scene, f"ssl crt {setups.PEM}", "")
+
+
+def test_http2_clients_that_lose_their_backend_are_noticed():
+    """The judge's own clients speak HTTP/1.1."""
+    with contextlib.closing(Scene()) as scene:
+        setups.start_web(scene)
+        active, passive = scene.await_ok()
+
+        def status_after_request():
+            assert passive.shell(f"curl -sk --http2 -o /dev/null -w '%{{http_version}}' {setups.URL}").strip() == "2"
+            return active.attempt("buoy status")[1]
+
+        require(30, lambda: ":443 served" in status_after_request(), "the client is counted", 0.3)
+        scene.edit(active, "default_backend servers", "")
+        active.shell("buoy apply")
+        require(30, lambda: status_after_request().startswith("CRITICAL"), "the status is CRITICAL", 0.3)

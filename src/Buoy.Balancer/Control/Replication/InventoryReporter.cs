@@ -64,13 +64,14 @@ internal sealed class InventoryReporter(ControlPlane plane)
         Dictionary<string, LoadedCertificate> found = [];
         foreach (var listener in Binds.Select(static b => b.Tls?.Entrance).OfType<Tls.TlsEntrance>().Distinct())
         {
-            var files = listener.Entries.SelectMany(static e => e.Paths).Where(store.ContainsKey).ToList();
+            var files = listener.Entries.SelectMany(static e => e.Paths).Where(store.ContainsKey).Distinct().ToList();
+            bool hasAnother = files.Count > 1 && files.Exists(f => store[f].Facts.NotAfter > DateTimeOffset.UtcNow);
             foreach (string file in files)
             {
                 var loaded = store[file];
 
                 // The default among several certificates is often one that only scanners get.
-                bool isUsed = loaded.WasRequested || (loaded.WasDefault && files.Count == 1);
+                bool isUsed = loaded.WasRequested || (loaded.WasDefault && !hasAnother);
                 found[file] = new(file, loaded.Facts.NotBefore.ToUnixTimeSeconds(),
                     loaded.Facts.NotAfter.ToUnixTimeSeconds(), isUsed || found.GetValueOrDefault(file).IsUsed,
                     errors.GetValueOrDefault(file, ""));

@@ -69,10 +69,7 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
     public static void Serve(Stream* c)
     {
         c->Entrance->Tally->Served++;
-        if (!c->Has(StreamFlags.NotFirst))
-        {
-            c->Entrance->Tally->LastServed = ClientOf(c);
-        }
+        c->Entrance->Tally->LastServed = ClientOf(c);
     }
 
     /// <summary>Counts an accepted client, and gives it the entrance of its destination.</summary>
