@@ -21,7 +21,11 @@ public static class BlockingRun
         using var process = SpawnedProcess.Start(
             program, arguments, [.. variables, .. BalancerSetup.Variables], fd, fd);
         bool ended = process.WaitForEnd(LimitMs);
-        _ = ended || (process.Signal(ProcessControl.SigKill) && process.WaitForEnd(LimitMs));
+        if (!ended && process.Signal(ProcessControl.SigKill))
+        {
+            process.WaitForEnd(LimitMs);
+        }
+
         var end = process.TryReap();
         byte[] text = new byte[MaxOutput];
         int length = RandomAccess.Read(output.SafeFileHandle, text, 0);

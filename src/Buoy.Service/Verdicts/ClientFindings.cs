@@ -75,7 +75,8 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
         {
             RefusalKind.Closed => Outage(Reason.NoListener, $"{clients} are refused",
                 $"They keep arriving at {at.Node}, and the port has no listener any more.",
-                $"{Bind} If it was closed on purpose, this ends when its clients stop, or after an hour."),
+                $"{Bind} If it was closed on purpose, this ends when its clients stop, or after an hour if "
+                    + "another port is served."),
             RefusalKind.Rejected => Outage(Reason.ClientsFail, $"{clients} are rejected",
                 $"Since a change on {at.Node} they fail the TLS handshake, are not understood, or get no backend.",
                 "Check the certificate and its chain, the options of the bind line, and the choice of the backend."),
