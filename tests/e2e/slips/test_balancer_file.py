@@ -128,7 +128,9 @@ def test_http2_clients_that_lose_their_backend_are_noticed():
     """The judge's own clients speak HTTP/1.1."""
     with contextlib.closing(Scene()) as scene:
         setups.start_web(scene)
-        active, passive = scene.await_ok()
+        require(60, lambda: all(status.says_ok for status in scene.statuses()), "the status is OK", 1)
+        active = scene.node(scene.statuses()[0].active[0])
+        passive, = (node for node in scene.nodes if node is not active)
 
         def status_after_request():
             assert passive.shell(f"curl -sk --http2 -o /dev/null -w '%{{http_version}}' {setups.URL}").strip() == "2"
