@@ -2,7 +2,15 @@ namespace Buoy.Control;
 
 /// <summary>What only a node itself can see. It is evidence for the status, and never moves a floating IP.</summary>
 /// <param name="Machine">Null: it was not inspected, as in a pod.</param>
-public sealed record NodeEvidence(string Node, IReadOnlyList<BalancerEvidence> Balancers, MachineEvidence? Machine);
+public sealed record NodeEvidence(string Node, IReadOnlyList<BalancerEvidence> Balancers, MachineEvidence? Machine)
+{
+    /// <summary>The daemon reads the scripts as root, so every user gets the same verdict.</summary>
+    public IReadOnlyList<GuessedCheck>? Guesses { get; init; }
+}
+
+/// <summary>A failing check without a declared kind.</summary>
+/// <param name="Kind">Null: its script shows none.</param>
+public sealed record GuessedCheck(string Id, string? Kind);
 
 /// <summary>One resource of the built-in balancer on one node.</summary>
 /// <param name="Listens">It has a process, whether the resource is started there or not.</param>

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Catalog;
 using Buoy.Cib;
+using Buoy.Control;
 using Buoy.Service.Guessing;
 
 namespace Buoy.Service;
@@ -64,6 +65,9 @@ public sealed class ServiceModel
     }
 
     public CibResources Resources { get; }
+
+    /// <inheritdoc cref="NodeEvidence.Guesses"/>
+    public IReadOnlyList<GuessedCheck> Guesses { get; init; } = [];
 
     /// <inheritdoc cref="AllActive.Of"/>
     public AllActive? Layout { get; }
@@ -138,12 +142,15 @@ public sealed class ServiceModel
         }
 
         bool needsGuess = declared is null && results.ContainsValue(false);
-        return new(check, needsGuess ? UnmarkedChecks.Guess(_cib, Resources, check, _scripts) : declared,
+        return new(check, needsGuess ? Guess(check) : declared,
             [.. addresses.Select(static a => a.Id).Distinct()], results)
         {
             IsDeclared = declared is not null, IsMarked = marked.Count > 0,
         };
     }
+
+    private CheckKind? Guess(CibPrimitive check) => Guesses.FirstOrDefault(g => g.Id == check.Id) is { } known
+        ? CheckKinds.Parse(known.Kind) : UnmarkedChecks.Guess(_cib, Resources, check, _scripts);
 
     private IEnumerable<NodeLack> ReportedLacks() =>
         from check in Checks

@@ -24,6 +24,7 @@ internal sealed class EvidenceHost : IDisposable
     private readonly ClusterDaemonOptions _options;
     private readonly Action<byte[]> _send;
     private readonly FileWorker _worker;
+    private readonly CheckSurvey _checks;
     private readonly SortedDictionary<uint, NodeEvidence> _others = [];
 
     /// <summary>Only the worker uses it.</summary>
@@ -37,6 +38,7 @@ internal sealed class EvidenceHost : IDisposable
     {
         (_loop, _engine, _controller, _options, _send) = (loop, engine, controller, options, send);
         _worker = new FileWorker(loop);
+        _checks = new CheckSurvey(options.ReadScript);
         _timer = loop.ScheduleAligned(LookMs, Tick);
     }
 
@@ -86,6 +88,7 @@ internal sealed class EvidenceHost : IDisposable
             let state = instances.MaxBy(static s => s.Listens)
             select (State: new BalancerEvidence(instances.Key, state.Listens, state.StandbyError),
                 shared!.Processes.GetValueOrDefault(instances.Key)?.Inventory)).ToList();
+        var guess = _checks.Prepare(_controller.Cib, EventLoop.Now);
         _isBusy = true;
         _worker.Run(Collect, evidence => _loop.Contain(Part, () => Publish(evidence)), why =>
         {
@@ -95,7 +98,7 @@ internal sealed class EvidenceHost : IDisposable
 
         NodeEvidence Collect() => new(node, balancers.ConvertAll(b => SurveyOf(b.State.Resource)
             .Complete(b.State, b.Inventory, DateTimeOffset.UtcNow.ToUnixTimeSeconds(), balancers.Count)),
-            _options.InspectMachine());
+            _options.InspectMachine()) { Guesses = guess() };
     }
 
     private BalancerSurvey SurveyOf(string resource) =>

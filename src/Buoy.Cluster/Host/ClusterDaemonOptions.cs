@@ -30,6 +30,8 @@ public sealed record ClusterDaemonOptions
     /// <summary>Finds what the next boot would meet. It is called on a thread that may wait for the disk.</summary>
     public Func<MachineEvidence?> InspectMachine { get; init; } = static () => null;
 
+    public Service.ScriptReader ReadScript { get; init; } = static _ => null;
+
     /// <summary>What dc-version says.</summary>
     public string DcVersion { get; init; } = $"{typeof(ClusterDaemon).Assembly.GetName().Version!.ToString(3)}-buoy";
 

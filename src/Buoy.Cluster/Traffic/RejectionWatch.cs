@@ -13,6 +13,9 @@ internal sealed class RejectionWatch
     /// <summary>A success may be reported so long after the change that it preceded.</summary>
     private const int ReportMs = 3000;
 
+    /// <summary>A single host that begins to fail later than this after a change has a problem of its own.</summary>
+    private const int EffectMs = 60_000;
+
     private readonly Queue<uint> _regulars = [];
     private readonly List<(uint Client, long At)> _failures = [];
     private long _servedAt;
@@ -42,7 +45,8 @@ internal sealed class RejectionWatch
         bool areUsual = 2 * _regulars.Count(sources.Contains) >= _regulars.Count
             && _failures.Where(f => _regulars.Contains(f.Client)).DistinctBy(static f => f.At).Count() >= BadSeconds;
         bool areMany = sources.Count >= Crowd && (IsFailing || now - _servedAt < ForgetMs);
-        bool hasCause = changedAt >= _servedAt - ReportMs;
+        bool areSeveral = areMany || sources.Count(_regulars.Contains) > 1;
+        bool hasCause = changedAt >= _servedAt - ReportMs && (IsFailing || areSeveral || changedAt > now - EffectMs);
         IsFailing = _regulars.Count > 0 && hasCause && (areUsual || areMany);
     }
 }

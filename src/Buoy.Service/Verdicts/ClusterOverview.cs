@@ -13,7 +13,11 @@ public sealed class ClusterOverview
     {
         (Facts, Now, View) = (facts, now, new StatusView(facts.Cib, now));
         Resources = [.. View.Resources.SelectMany(static r => r.Primitives())];
-        Model = new ServiceModel(facts.Cib.Root, facts.Readers.Scripts);
+        Model = new ServiceModel(facts.Cib.Root, facts.Readers.Scripts)
+        {
+            Guesses = facts.Membership.Evidence?.FirstOrDefault(e => e.Node == facts.Membership.NodeName)?.Guesses
+                ?? [],
+        };
         Shared = [.. Model.Layout?.Shared.Select(static p => p.Id) ?? []];
         Clients = new(facts.Membership.Traffic ?? []);
         Instances = Resources.ToLookup(static r => r.Name);

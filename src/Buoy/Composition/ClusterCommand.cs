@@ -138,6 +138,7 @@ internal static class ClusterCommand
                         overview?.Open();
                     },
                     Probe = Drill.WireCheck.Serve,
+                    ReadScript = Shell.Cluster.ScriptFiles.TryText,
                     InspectMachine = ControlPaths.IsPod ? static () => null
                         : new Status.MachineInspector(onCorosync ? null : Path.GetFullPath(path), authkey).Inspect,
                     Priority = config.Scheduling,

@@ -49,6 +49,22 @@ public sealed class RefusalTests
     }
 
     [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void Rejections_LongAfterAChange_NeedSeveralUsualClients(uint clients, bool isFailing)
+    {
+        var watch = new RejectionWatch();
+        watch.Look([new(1, 1, 0, 0)], -60_000, 0);
+        watch.Look([new(1, clients, 0, 0)], -60_000, 1000);
+        for (uint second = 600; second < 604; second++)
+        {
+            watch.Look([new(0, 1, 1, 1 + (second % clients))], 2000, second * 1000);
+        }
+
+        Assert.Equal(isFailing, watch.IsFailing);
+    }
+
+    [Theory]
     [InlineData(false, PortState.NotAccepted)]
     [InlineData(true, PortState.Idle)]
     public void CountsThatAReloadLoses_AreNoFailure(bool isReloaded, PortState state)

@@ -162,6 +162,17 @@ public sealed class ServiceCheckTests
         }
     }
 
+    [Theory]
+    [InlineData("redis-cli role | grep -q master", CheckKind.Role)]
+    [InlineData("pidof nginx", CheckKind.Service)]
+    public void UserWhoCannotReadAScript_GetsTheDaemonsGuess(string script, CheckKind kind)
+    {
+        var cib = Cib("", new Check("c", Plus, "10", "", "/root/c.sh"));
+        cib.SetAttributeValue("epoch", 1);
+        var guesses = new Evidence.CheckSurvey(_ => script).Prepare(cib, 0)();
+        Assert.Equal(kind, new ServiceModel(cib, static _ => null) { Guesses = guesses }.Checks[0].Kind);
+    }
+
     [Fact]
     public void Service_ThatIsStoppedOnTheStandby_IsStillNeededOnTheActiveNode()
     {
