@@ -86,12 +86,12 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
         {
             Execute(request with { Task = "reload", IntervalMs = 0, TimeoutMs = TimeoutMs }, r =>
             {
-                var result = new ReloadResult(request.ResourceId, r.Rc, r.ExitReason);
+                var result = new ReloadResult(request.ResourceId, r.Rc, r.ExitReason, r.Output);
                 _options.Log(
                     new AgentLogLine(request.ResourceId, "reload", r.Rc is not (Ocf.Ok or Ocf.NotRunning), r.Rc switch
                 {
                     Ocf.Ok => "the balancer reloaded its configuration",
-                    Ocf.NotRunning => "does not run here; its configuration is good",
+                    Ocf.NotRunning when r.ExitReason == "" => "does not run here; its configuration is good",
                     _ => $"the previous configuration stays in effect: {r.ExitReason}",
                 }));
                 results.Add(result);

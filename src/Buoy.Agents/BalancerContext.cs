@@ -44,6 +44,15 @@ public sealed class BalancerContext
     /// <param name="name">See <see cref="NameOf"/>.</param>
     public Roster RosterOf(string name) => _rosters.GetValueOrDefault(name) ?? (_rosters[name] = new Roster(Hub, name));
 
+    /// <summary>What a reload would cost the clients of a resource's balancer.</summary>
+    /// <param name="output">The lines of the check of the next files.</param>
+    public List<string> ReloadLosses(string resource, IEnumerable<string> output) =>
+        RoleOf(resource) != BalancerRole.Started ? [] :
+        [
+            .. OneBalancer.ReloadWarnings.OfPorts(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output),
+            .. OneBalancer.ReloadWarnings.OfState(Hub[NameOf(resource)]),
+        ];
+
     internal void Know(string resource, BalancerSetup? setup)
     {
         _setups.Remove(resource);

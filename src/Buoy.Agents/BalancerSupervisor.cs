@@ -236,8 +236,22 @@ internal sealed class BalancerSupervisor(
         Follow();
     }
 
-    /// <summary>A reload where the resource is not started.</summary>
-    public void ReloadStandby()
+    /// <summary>A reload where the resource is not started. It ends when a waiting balancer has tried the files.
+    /// </summary>
+    /// <param name="end">Its reason is why that balancer has failed.</param>
+    public IRunningOperation ReloadStandby(Action<Outcome> end)
+    {
+        var step = new OperationStep();
+        AfterLaunch(step, end, () =>
+        {
+            ReloadStandby();
+            bool isTried = _launching is not null;
+            AfterLaunch(step, end, () => end(new Outcome(Ocf.NotRunning, isTried ? _problem ?? "" : "")));
+        });
+        return step;
+    }
+
+    private void ReloadStandby()
     {
         Processes.ToList().ForEach(static o => o.Supersede());
         Renew();

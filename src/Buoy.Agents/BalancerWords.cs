@@ -25,7 +25,7 @@ internal static class BalancerWords
         string.Join("; ", lines.Where(static l => l.Length > 0 && l[0] != '['));
 
     /// <summary><c>[ALERT]    (123) : text</c>: the text.</summary>
-    private static string Plain(string alert)
+    public static string Plain(string alert)
     {
         const string Separator = ") : ";
         int at = alert.IndexOf(Separator, StringComparison.Ordinal);

@@ -191,7 +191,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
 
         // A real HAProxy checks its file first: its own message is the exit reason.
         return p.BinPath is null ? supervisor.Start(request, p, anew: false, end)
-            : Checked(request, p, quiet: false, end, () => supervisor.Start(request, p, anew: false, end));
+            : Checked(request, p, quiet: false, end, _ => supervisor.Start(request, p, anew: false, end));
     }
 
     /// <summary>
@@ -200,36 +200,38 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
     /// </summary>
     private OperationStep Reload(
         BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end) =>
-        Checked(request, p, quiet: true, end, () =>
+        Checked(request, p, quiet: true, end, output =>
         {
+            string[] lines = output.Split('\n');
+            string warnings = string.Join('\n', ReloadWarnings.OfCheck(lines)
+                .Concat(_options.Balancers?.ReloadLosses(request.ResourceId, lines) ?? []));
+            void End(Outcome outcome) => end(outcome with { Output = warnings });
             if (supervisor.Started is not { } former)
             {
-                supervisor.ReloadStandby();
-                end(new Outcome(Ocf.NotRunning));
-            }
-            else if (p is { BinPath: not null } && p.Extra.Any(static a => a is "-W" or "-Ws"))
-            {
-                former.Signal(ProcessControl.SigUsr2);
-                end(new Outcome(Ocf.Ok));
-            }
-            else
-            {
-                return supervisor.Start(request, p, anew: true, end);
+                return supervisor.ReloadStandby(End);
             }
 
-            return null;
+            if (p is { BinPath: not null } && p.Extra.Any(static a => a is "-W" or "-Ws"))
+            {
+                former.Signal(ProcessControl.SigUsr2);
+                End(new Outcome(Ocf.Ok));
+                return null;
+            }
+
+            return supervisor.Start(request, p, anew: true, End);
         });
 
     /// <summary>Checks the files, and goes on with <paramref name="next"/> if they are good.</summary>
-    private OperationStep Checked(
-        AgentRequest request, HaproxyParameters p, bool quiet, Action<Outcome> end, Func<IRunningOperation?> next)
+    /// <param name="next">Gets what the check has written.</param>
+    private OperationStep Checked(AgentRequest request, HaproxyParameters p, bool quiet, Action<Outcome> end,
+        Func<string, IRunningOperation?> next)
     {
         IRunningOperation? running = null;
         running = Check(request, p, outcome =>
         {
             if (outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done })
             {
-                running = next();
+                running = next(outcome.Output);
             }
             else
             {
@@ -268,7 +270,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         var environment = AgentEnvironment.ForBalancer();
         environment["BUOY_CHECK_START"] = "1";
         static Outcome Judge(ProcessResult r) => r is { End: { Code: 0, Signalled: false }, TimedOut: false }
-            ? new Outcome(Ocf.Ok)
+            ? new Outcome(Ocf.Ok, Output: string.Join('\n', r.Errors.Append(r.Output)))
             : new Outcome(Ocf.NotInstalled, r.TimedOut ? "the check of its configuration does not end"
                 : BalancerWords.Reason(r.Errors));
         if (!quiet)

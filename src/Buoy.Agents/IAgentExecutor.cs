@@ -43,7 +43,7 @@ public enum OperationStatus
 /// <param name="Started">Wall clock at the start.</param>
 /// <param name="ExecMs">Run time.</param>
 /// <param name="QueueMs">Time it waited for its turn.</param>
-/// <param name="Output">Standard output (meta-data), else empty.</param>
+/// <param name="Output">Of meta-data and of a reload, else empty.</param>
 public sealed record AgentResult(
     int Rc, OperationStatus Status, string ExitReason, DateTimeOffset Started, long ExecMs, long QueueMs,
         string Output = "")
@@ -57,7 +57,9 @@ public sealed record AgentResult(
 
 /// <summary>What became of a reload on this node.</summary>
 /// <param name="Rc">As an OCF agent's.</param>
-public sealed record ReloadResult(string Resource, int Rc, string Reason);
+/// <param name="Reason">Where the resource does not run: why the waiting balancer cannot load the files.</param>
+/// <param name="Warnings">Lines. Null from a node with 0.6.0 or earlier.</param>
+public sealed record ReloadResult(string Resource, int Rc, string Reason, string? Warnings = "");
 
 /// <summary>
 /// Runs operations of resource agents on this node. Operations of one resource run one at a time, in order; different

@@ -16,7 +16,12 @@ public sealed record ControlRequest(string Command, IReadOnlyDictionary<string, 
 /// <param name="Status">0, or an exit status of Pacemaker's tools (<see cref="ControlStatus"/>).</param>
 /// <param name="Output">What was asked for: XML, JSON or text, by the command.</param>
 /// <param name="Error">For a person, in one or several lines. With status 0 it is a warning.</param>
-public sealed record ControlResponse(int Status, string Output = "", string? Error = null);
+public sealed record ControlResponse(int Status, string Output = "", string? Error = null)
+{
+    /// <summary>The tool prints the first one's label.</summary>
+    public ControlResponse WithWarnings(IReadOnlyList<string> more) => more.Count == 0 ? this
+        : this with { Error = string.Join("\nWARNING: ", more.Prepend(Error).OfType<string>().Distinct()) };
+}
 
 /// <summary>Names of the daemon's commands. Each says its arguments, its body and its output.</summary>
 public static class ControlCommand

@@ -25,6 +25,9 @@ public static class FileCommand
 
     /// <summary>Each node installs the version, and loads nothing.</summary>
     public const string Copy = "files-copy";
+
+    /// <summary>Begins the error of a node on which the resource has not been probed yet.</summary>
+    public const string NoBalancer = "it has no built-in balancer";
 }
 
 /// <param name="Resource">A balancer resource; null: the only one, or none for a single file.</param>
@@ -34,7 +37,7 @@ public sealed record FileRequest(string? Resource = null, string? Version = null
     /// <summary>The one file that is to be packed.</summary>
     public string? File { get; init; }
 
-    /// <summary>The version that an undo returns to.</summary>
+    /// <summary>The version that an undo returns to. Empty: none. Null: that of the last apply.</summary>
     public string? Previous { get; init; }
 
     /// <summary>Null: all.</summary>
@@ -45,7 +48,20 @@ public sealed record FileRequest(string? Resource = null, string? Version = null
 
     /// <summary>Null: the version may replace newer files, as an undo does.</summary>
     public FileTimes? Times { get; init; }
+
+    /// <summary>The addresses that a bind line may have although a node lacks them. Null: all.</summary>
+    public IReadOnlyList<string>? ExpectedAddresses { get; init; }
+
+    /// <summary>No commit follows, so a stage touches no directory of the balancer.</summary>
+    public bool IsDryRun { get; init; }
 }
+
+/// <summary>Whether the files on a node's disk have served clients.</summary>
+/// <param name="Disk">A digest of those files, which is the same on any node.</param>
+/// <param name="Serving">Likewise of what its balancer serves. Null: the resource is not started there.</param>
+/// <param name="Served">Of what it has served lately, since its daemon started.</param>
+/// <param name="Edited">A file that the version would replace, and that has changed since the last apply.</param>
+public sealed record FileUse(string Disk, string? Serving, IReadOnlyList<string> Served, string? Edited);
 
 /// <summary>How old the files of a version are. Times are nanoseconds since 1970.</summary>
 /// <param name="Node">Where it was packed.</param>
@@ -74,6 +90,21 @@ public sealed record FileResponse(string Node, string? Error = null)
 
     /// <summary>A commit would neither write nor load anything on the node. Release 0.2.0 never says so.</summary>
     public bool IsCurrent { get; init; }
+
+    /// <summary>After a stage. Null from a node with 0.6.0 or earlier.</summary>
+    public FileUse? Use { get; init; }
+
+    /// <summary>After a stage: the node's clock.</summary>
+    public DateTimeOffset? Time { get; init; }
+
+    /// <summary>Beside the previous version: that of the last apply, if no reload has replaced it.</summary>
+    public string? InEffect { get; init; }
+
+    /// <summary>Why the waiting balancer does not start: after a stage with its own files, or with the committed.
+    /// </summary>
+    public string? StandbyError { get; init; }
+
+    public IReadOnlyList<string>? Warnings { get; init; }
 }
 
 /// <summary>Whether the nodes would serve the same.</summary>

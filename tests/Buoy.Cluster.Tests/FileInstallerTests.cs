@@ -98,8 +98,21 @@ public sealed class FileInstallerTests : IDisposable
     [Fact]
     public void Install_NeedsAReload_OnlyForNewContent()
     {
-        Assert.True(FileRollout.InstallUnlessOutdated(Installer(Item("etc/a", "x")), 0, null));
-        Assert.False(FileRollout.InstallUnlessOutdated(Installer(Item("etc/a", "x")), 0, "n1"));
+        Assert.True(FileRollout.InstallUnlessOutdated(Installer(Item("etc/a", "x")), 0, null).NeedsReload);
+        Assert.False(FileRollout.InstallUnlessOutdated(Installer(Item("etc/a", "x")), 0, "n1").NeedsReload);
+    }
+
+    [Fact]
+    public void Install_KeepsACopy_OfWhatNoUndoBringsBack()
+    {
+        Array.ForEach(["served", "edited"], name => File.WriteAllText(In($"etc/{name}"), name));
+        string previous = new FileStore(In("store"))
+            .Save(new FileSet([Item("etc/served", "served"), Item("etc/edited", "served")]).ToBytes());
+        var (_, kept) = FileRollout.InstallUnlessOutdated(
+            Installer(Item("etc/served", "x"), Item("etc/edited", "x")), long.MaxValue, null, previous);
+        string copy = Assert.Single(Directory.GetFiles(In("store/replaced"), "*", SearchOption.AllDirectories));
+        Assert.EndsWith(copy, kept);
+        Assert.Equal("edited", File.ReadAllText(copy));
     }
 
     [Theory]

@@ -88,7 +88,7 @@ public sealed class FileLayoutTests : IDisposable
         Lay(here);
         string before = Tree();
         Assert.NotEmpty(Installer(set).Difference("n2"));
-        Installer(set).Rehearse();
+        Installer(set).Rehearse(new());
         Assert.Equal(before, Tree());
         Installer(set).Install();
         Assert.Empty(Installer(set).Changes);

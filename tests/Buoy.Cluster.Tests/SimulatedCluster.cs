@@ -37,6 +37,7 @@ internal sealed class SimulatedCluster
     public Func<SimulatedNode, AgentRequest, bool> Hangs { get; set; } = static (_, _) => false;
     public Func<ISchedulerSeam> Scheduler { get; set; } = static () => new ScriptedScheduler();
     public CibEditor Editor { get; set; } = TinyEditor.Apply;
+    public Func<uint, string> NameOf { get; set; } = static id => $"node{id}";
     public bool StartsInStandby { get; set; }
     public int ExpectedVotes { get; set; } = 2;
 
@@ -303,7 +304,7 @@ internal sealed class SimulatedNode
         Controller = new ClusterController(new ControllerOptions
         {
             NodeId = id,
-            NodeName = $"node{id}",
+            NodeName = cluster.NameOf(id),
             ClusterName = "test",
             TransitionUuid = $"uuid-{id}-{cluster.Now}",
             Scheduler = cluster.Scheduler(),
@@ -319,7 +320,7 @@ internal sealed class SimulatedNode
     }
 
     public uint Id { get; }
-    public string Name => $"node{Id}";
+    public string Name => _cluster.NameOf(Id);
     public ClusterController Controller { get; }
     public int Component { get; set; }
     public uint[] Members { get; set; }

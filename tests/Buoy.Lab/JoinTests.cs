@@ -76,7 +76,7 @@ public sealed class JoinTests : IDisposable
     [Fact]
     public void Init_ForKubernetes_WritesTheFileThatTheUnitNames() => Sh(_c.First,
         $"echo CONFIG=/etc/haproxy/own.cfg >/etc/default/haproxy; {_c.Program} init --no-invite --address 192.0.2.20 "
-        + "--kubernetes 192.0.2.31; grep 192.0.2.31 /etc/haproxy/own.cfg").Require("grep");
+        + "--force --kubernetes 192.0.2.31; grep 192.0.2.31 /etc/haproxy/own.cfg").Require("grep");
 
     [Fact]
     public void Code_OfAJoinThatFailedHalfWay_IsUsedUp()

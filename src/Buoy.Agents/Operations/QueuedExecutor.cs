@@ -235,7 +235,10 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         var result = new AgentResult(
             outcome.Rc, outcome.Status, outcome.Reason, operation.Started, (now - operation.StartedAt) / 1000,
             operation.QueueMs,
-            operation.Request.Task == "meta-data" ? outcome.Output : "") { LeftNothing = outcome.LeftNothing };
+            operation.Request.Task is "meta-data" or "reload" ? outcome.Output : "")
+        {
+            LeftNothing = outcome.LeftNothing,
+        };
         if (operation.Request is { Agent.Class: "ocf", Task: not "meta-data" })
         {
             Define(operation.Request.Agent, d =>

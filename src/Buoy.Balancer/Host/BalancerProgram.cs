@@ -207,6 +207,11 @@ public static class BalancerProgram
 
         if (line.Check)
         {
+            if (StartCheck.Wanted)
+            {
+                output.WriteLine(Control.Replication.InventoryReporter.PortsOf(config));
+            }
+
             if (!line.Quiet)
             {
                 output.Write(messages.HasWarnings ? "Warnings were found.\n" : "");

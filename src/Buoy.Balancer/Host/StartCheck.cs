@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Links;
 
 namespace Buoy.Balancer.Host;
 
@@ -32,8 +33,8 @@ internal static class StartCheck
         {
             string? problem = bind.UnixPath is { } path && path.StartsWith('/') && Lacks(Path.GetDirectoryName(path))
                 ? $"cannot bind UNIX socket (No such file or directory) [{path}]"
-                : bind.EndPoint is not null && IsTaken(bind)
-                    ? $"cannot bind socket (Address already in use) for [{bind.EndPoint}]" : null;
+                : bind.EndPoint is not null && BindError(bind) is { } error
+                    ? $"cannot bind socket ({error}) for [{bind.EndPoint}]" : null;
             if (problem is not null)
             {
                 yield return $"Binding [{bind.Place}] for frontend {config.Proxies[bind.Proxy].Name}: {problem}";
@@ -50,14 +51,14 @@ internal static class StartCheck
         folder is not null && !Directory.Exists(folder) && !RuntimeFolders.Covers(folder + "/");
 
     /// <summary>
-    /// Another program has the port. A balancer of the same user shares it, so the one that runs here is no obstacle;
-    /// an address that this machine does not have comes with the failover.
+    /// A balancer of the same user shares its ports, so the one that runs here is no obstacle. A missing address counts
+    /// only if the caller has said which ones a failover brings.
     /// </summary>
-    private static bool IsTaken(BindConfig bind)
+    private static string? BindError(BindConfig bind)
     {
         if (bind.Interface is not null || bind.Namespace is not null)
         {
-            return false;
+            return null;
         }
 
         try
@@ -66,15 +67,22 @@ internal static class StartCheck
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
             if (bind.EndPoint.AddressFamily == AddressFamily.InterNetworkV6)
             {
-                socket.DualMode = bind.V6Only != true;
+                socket.DualMode = true;
             }
 
+            _ = ListenerSocket.PrepareAddress((int)socket.Handle, bind, bind.EndPoint);
             socket.Bind(bind.EndPoint);
-            return false;
+            return null;
         }
         catch (SocketException e)
         {
-            return e.SocketErrorCode == SocketError.AddressAlreadyInUse;
+            bool knowsFloatingIps = Environment.GetEnvironmentVariable(ListenerSocket.FloatingVariable) is not null;
+            return e.SocketErrorCode switch
+            {
+                SocketError.AddressAlreadyInUse => "Address already in use",
+                SocketError.AddressNotAvailable when knowsFloatingIps => "Cannot assign requested address",
+                _ => null,
+            };
         }
     }
 }

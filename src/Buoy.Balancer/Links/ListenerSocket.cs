@@ -9,6 +9,9 @@ namespace Buoy.Balancer.Links;
 /// <summary>Opens the socket of a <c>bind</c> line, in whatever section. Errors are in HAProxy's words.</summary>
 internal static unsafe class ListenerSocket
 {
+    /// <summary>Lists the addresses that may be bound before this node has them.</summary>
+    public const string FloatingVariable = "BUOY_FLOATING_IPS";
+
     /// <summary>
     /// A client that has sent nothing for so long is accepted all the same, seconds: it may wait for the server's first
     /// word.
@@ -89,7 +92,7 @@ internal static unsafe class ListenerSocket
     }
 
     /// <summary>Sets the options that decide what a socket may bind to. Gives what has failed, or null.</summary>
-    private static string? PrepareAddress(int fd, ListenerConfig bind, IPEndPoint end)
+    public static string? PrepareAddress(int fd, ListenerConfig bind, IPEndPoint end)
     {
         bool six = end.AddressFamily == AddressFamily.InterNetworkV6;
         if (six && bind.V6Only is { } only)
@@ -102,7 +105,7 @@ internal static unsafe class ListenerSocket
 
         // A standby listens before its node has the floating IP.
         if (lacksPrivilege
-            || Environment.GetEnvironmentVariable("BUOY_FLOATING_IPS")?.Split(',').Contains($"{end.Address}") == true)
+            || Environment.GetEnvironmentVariable(FloatingVariable)?.Split(',').Contains($"{end.Address}") == true)
         {
             Set(fd, IPPROTO_IP, FreeBind, 1);
         }

@@ -20,6 +20,11 @@ internal sealed class NodeStates(ControllerDesk desk, ShutdownLocks locks)
             changed |= StatusWriter.Attribute(node, StatusWriter.FeatureSetAttribute, s.FeatureSet);
         }
 
+        if (SameNames.AreHandledBy(states.Values))
+        {
+            changed |= SameNames.RemoveAbsent(status, desk.Names, inherits: false);
+        }
+
         foreach (var node in status.Elements("node_state").ToList())
         {
             if (!uint.TryParse((string?)node.Attribute("id"), out uint id) || !states.ContainsKey(id))

@@ -13,12 +13,13 @@ internal sealed class OwnConfiguration(ControllerDesk desk)
     private const string Bootstrap = "cib-bootstrap-options";
     private readonly SortedDictionary<uint, IReadOnlyList<string>> _formerNames = [];
     private StateMessage? _dc;
-    private bool _hasSentStandby;
+    private bool _hasSentStandby, _keepsOneOfAName;
 
     /// <summary>The members of a view have agreed. All use the DC's values, where their own could differ.</summary>
     public void OnView(IReadOnlyDictionary<uint, StateMessage> states, uint dc)
     {
         _dc = states[dc];
+        _keepsOneOfAName = SameNames.AreHandledBy(states.Values);
         foreach (var (id, state) in states)
         {
             _formerNames[id] = state.FormerNames ?? [];
@@ -45,6 +46,12 @@ internal sealed class OwnConfiguration(ControllerDesk desk)
                 node.SetAttributeValue("uname", name);
                 changed = true;
             }
+        }
+
+        if (_keepsOneOfAName && SameNames.RemoveAbsent(nodes, desk.Names, inherits: true))
+        {
+            desk.Log(LogTopic.Membership, "a member with a new id has replaced the absent node of its name");
+            changed = true;
         }
 
         foreach (var (id, name) in renames ? desk.Names : [])

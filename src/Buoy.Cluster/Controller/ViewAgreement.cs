@@ -149,7 +149,21 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
             return;
         }
 
-        TakeMembers(x.States, fenced);
+        var clones = SameNames.Clones(state.View!, x.States);
+        foreach (uint id in clones)
+        {
+            desk.Log(LogTopic.Problem, $"node {id} is called {x.States[id].Name}, like a member that was here first, "
+                + "so its daemon exits. Give that machine another host name, and start the daemon again");
+        }
+
+        if (clones.Contains(desk.NodeId))
+        {
+            EndExchange();
+            desk.Effects.Add(new LeaveAndExit(WatchdogRules.FencedStatus));
+            return;
+        }
+
+        TakeMembers(x.States, [.. fenced, .. clones]);
         bool wasEstablished = state.Established;
         if (EndsForWatchdog(wasEstablished))
         {

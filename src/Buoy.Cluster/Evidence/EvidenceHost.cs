@@ -46,6 +46,8 @@ internal sealed class EvidenceHost : IDisposable
     public IEnumerable<NodeEvidence> Reports =>
         _others.Values.Append(_own).OfType<NodeEvidence>().OrderBy(static e => e.Node, StringComparer.Ordinal);
 
+    public ChangeWarnings Changes => field ??= new(() => _controller.Cib, () => Reports);
+
     public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
 
     /// <param name="left">Also a node that is back already, with another daemon.</param>

@@ -57,6 +57,9 @@ public sealed partial class ClusterDaemon
                     ? _engine.SetExpectedVotes(votes)
                     : $"votes is '{r.Arguments.GetValueOrDefault("votes")}', expected a number above 0");
                 break;
+            case ControlCommand.CibApply:
+                _evidence.Changes.OnRequest(id);
+                goto default;
             default:
                 Feed(new ControlAsked(id, r));
                 break;

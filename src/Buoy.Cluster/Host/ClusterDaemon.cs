@@ -449,7 +449,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         switch (effect)
         {
             case AnswerControl a:
-                _control.Answer(a.RequestId, a.Response);
+                _control.Answer(a.RequestId,
+                    Try("request", () => _evidence.Changes.Complete(a.RequestId, a.Response)) ?? a.Response);
                 break;
             case PersistCib p:
                 _splice?.OnConfiguration();

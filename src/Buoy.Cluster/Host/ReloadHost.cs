@@ -124,13 +124,21 @@ internal sealed class ReloadHost(
         const int Ok = 0, NotRunning = 7;
         var good = new List<string>();
         var bad = new List<string>();
+        var warnings = new List<string>();
         foreach (var (node, results) in asked.Answers)
         {
             foreach (var r in results)
             {
+                warnings.AddRange(r.Warnings?.Split('\n', StringSplitOptions.RemoveEmptyEntries) ?? []);
+                if (r is { Rc: NotRunning, Reason.Length: > 0 })
+                {
+                    warnings.Add($"the waiting balancer on {node} cannot load the files: {r.Reason}");
+                }
+
                 (r.Rc is Ok or NotRunning ? good : bad).Add($"{node}: " + r.Rc switch
                 {
                     Ok => $"{r.Resource} has loaded its configuration; no connection was ended",
+                    NotRunning when r.Reason.Length > 0 => $"{r.Resource} does not run here",
                     NotRunning => $"{r.Resource} does not run here; its configuration is good",
                     _ => $"{r.Resource} keeps its previous configuration: {r.Reason}",
                 });
@@ -148,7 +156,7 @@ internal sealed class ReloadHost(
         }
 
         string done = string.Concat(good.Select(static l => l + "\n"));
-        return bad.Count == 0 ? new ControlResponse(ControlStatus.Ok, done)
+        return bad.Count == 0 ? new ControlResponse(ControlStatus.Ok, done).WithWarnings(warnings)
             : new ControlResponse(ControlStatus.Error, done, string.Join('\n', [.. good, .. bad]));
     }
 }

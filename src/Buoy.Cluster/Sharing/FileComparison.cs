@@ -11,6 +11,8 @@ internal sealed class FileComparison
     /// <summary>Of one resource. More would only lengthen each <c>crm status</c>.</summary>
     private const int MaxDifferences = 50;
 
+    private const int MostServed = 32;
+
     /// <summary>In the place of a node's id in a key of digests, so older releases skip the entry.</summary>
     private const string UnloadedKey = "unloaded", VariablesKey = "variables";
 
@@ -22,6 +24,7 @@ internal sealed class FileComparison
     private readonly Dictionary<string, FileSurvey> _surveys = [];
     private readonly Dictionary<string, LocalFiles> _local = [];
     private readonly HashSet<string> _looking = [];
+    private readonly List<string> _served = [];
     private string? _warned;
 
     public FileComparison(
@@ -40,6 +43,9 @@ internal sealed class FileComparison
 
     /// <summary>By resource, of the nodes that are online.</summary>
     public IReadOnlyDictionary<string, Compared> Results { get; private set; } = new Dictionary<string, Compared>();
+
+    /// <inheritdoc cref="FileUse.Served"/>
+    public IReadOnlyList<string> Served => [.. _served];
 
     /// <summary>Null: the node's balancer runs the files on the node's disk, or there is none.</summary>
     public string? UnloadedOn(string name, uint node) => Published(name, UnloadedKey, node);
@@ -79,6 +85,13 @@ internal sealed class FileComparison
             var seen = result.Seen;
             _looking.Remove(setup.Resource);
             process?.Digest = result.Loaded;
+            if (_context.RoleOf(setup.Resource) == BalancerRole.Started)
+            {
+                _served.Remove(result.Loaded);
+                _served.Add(result.Loaded);
+                _served.RemoveRange(0, Math.Max(0, _served.Count - MostServed));
+            }
+
             if (seen.Digests is { } digests)
             {
                 _journal.Put(digests, ClusterJournal.Digests, setup.Name, $"{_context.Hub.Self}");

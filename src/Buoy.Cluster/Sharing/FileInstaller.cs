@@ -1,5 +1,6 @@
 using System.Text;
 using Buoy.Agents;
+using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Replication;
 using static Buoy.Cluster.Sharing.FilePaths;
@@ -44,6 +45,9 @@ internal sealed class FileInstaller(
     public IReadOnlyList<string> Replaced => field ??=
         [.. Changes.Where(static c => !FilePlan.HasContent(c.Item.Path, c.Item)).Select(static c => c.Item.Path)];
 
+    /// <summary>Before the installation. A reload costs the runtime state, so none is made without a need.</summary>
+    public bool NeedsReload => Replaced.Count > 0 || Unloaded.Count > 0;
+
     /// <summary>The directory of each <c>-f</c>. In one that the whole machine shares, only the file.</summary>
     public static IEnumerable<string> DirectoriesOf(BalancerSetup setup) => setup.Arguments
         .Where((_, i) => i > 0 && setup.Arguments[i - 1] == "-f").Select(Path.GetFullPath)
@@ -83,18 +87,52 @@ internal sealed class FileInstaller(
     public IEnumerable<string> NewerThan(Func<string, long> time) => Replaced.Where(path =>
         ChangedAt(path) is var changed && changed > time(path) && changed <= Journal.StampOf(DateTimeOffset.UtcNow));
 
-    /// <summary>Throws unless the version could be installed and loaded here. Changes nothing.</summary>
-    public void Rehearse()
+    /// <summary>Throws unless the version could be installed and loaded here. Changes no file.</summary>
+    /// <returns>What the check has written.</returns>
+    public string[] Rehearse(FileRequest request)
     {
-        Check();
-        WriteBeside(static _ => { });
+        string[] output =
+            Check(request.ExpectedAddresses is { } all ? [$"BUOY_FLOATING_IPS=,{string.Join(',', all)}"] : []);
+        if (!request.IsDryRun)
+        {
+            WriteBeside(static _ => { });
+        }
+
+        return output;
+    }
+
+    /// <summary>Copies the files that will be replaced, unless an undo brings them back.</summary>
+    /// <param name="previous">The version that an undo returns to.</param>
+    /// <returns>For people; null: there are none.</returns>
+    public string? KeepEdits(string? previous)
+    {
+        var replaced = Replaced.Select(FileItem.Of).Where(static i => i.Kind == FileKind.File).ToList();
+        var safe = replaced.Count > 0 && previous is not null && store.Has(previous)
+            ? FileSet.Read(store.Load(previous)).Items : [];
+        List<string> edits = [.. replaced
+            .ExceptBy(safe.Select(static i => (i.Path, i.Digest)), static i => (i.Path, i.Digest))
+            .Select(static i => i.Path)];
+        if (edits.Count == 0)
+        {
+            return null;
+        }
+
+        string text = $"kept the replaced file as {store.KeepCopies(edits)}{edits[0]}"
+            + (edits.Count > 1 ? $", and {edits.Count - 1} more beside it" : "");
+        Log(text);
+        return text;
     }
 
     /// <summary>All files are on the disk before the first one takes its place.</summary>
     /// <returns>How many files have changed.</returns>
     public int Install()
     {
-        Check();
+        if (Changes.Count == 0)
+        {
+            return 0;
+        }
+
+        _ = Check([]);
         WriteBeside(written =>
         {
             var places = Changes.Where(static c => c.Place is not null)
@@ -157,7 +195,7 @@ internal sealed class FileInstaller(
         }
     }
 
-    private void Check()
+    private string[] Check(string[] variables)
     {
         foreach (var (item, _, _) in Changes)
         {
@@ -170,10 +208,7 @@ internal sealed class FileInstaller(
             _ = problem is null ? problem : throw new IOException($"{item.Path} differs, but {problem}");
         }
 
-        if (setup is not null && Staged(() => tools.Check(setup, store.Staging).Problem) is { } invalid)
-        {
-            throw new IOException(invalid);
-        }
+        return setup is null ? [] : Staged(() => tools.CheckStart(setup, store.Staging, variables));
     }
 
     private T Staged<T>(Func<T> look)

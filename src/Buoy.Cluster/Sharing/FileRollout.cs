@@ -34,6 +34,17 @@ internal sealed class FileRollout(
     public bool HasMissed(string name, uint node) =>
         Applied(name)?.Nodes.Contains(node) == true && ResultOf(name, node)?.IsInstalled != true;
 
+    /// <summary>A balancer could not load the last apply, so no undo may lead there.</summary>
+    public bool HasFailed(string name) =>
+        Applied(name)?.Nodes.Any(node => ResultOf(name, node) is { IsInstalled: true, Error: not null }) == true;
+
+    /// <summary>The version of the last apply, unless it has failed or a balancer has been reloaded since.</summary>
+    public string? InEffect(string name)
+    {
+        long? ended = Applied(name)?.Nodes.Max(node => journal.Find(ClusterJournal.Result, name, $"{node}")?.Stamp);
+        return HasFailed(name) || hub[name][""]?.Stamp > ended ? null : Applied(name)?.Version;
+    }
+
     /// <summary>Why a node does not run what was applied last; null: it does, or has been put right by hand.</summary>
     public string? ProblemOf(string name, uint node, bool filesDiffer) => Applied(name)?.Nodes.Contains(node) != true
         ? null : ResultOf(name, node) switch
@@ -86,32 +97,36 @@ internal sealed class FileRollout(
             var installer = open(applied.Version, setup);
             long since = Math.Max(applied.Packed ?? stamp, LastInstalledAt(name));
             string? movedOn = others.Find(static r => r.Difference.Length > 0)?.Node;
-            worker.Run(() => InstallUnlessOutdated(installer(), since, movedOn), Load, error => End(false, error));
+            worker.Run(() => InstallUnlessOutdated(installer(), since, movedOn, applied.Previous), Load,
+                error => End(new(stamp, false, error)));
         }
 
-        void Load(bool isNeeded)
+        void Load((bool NeedsReload, string? Kept) installed)
         {
-            if (isNeeded)
+            var result = new InstallResult(stamp, true, null, Kept: installed.Kept);
+            if (installed.NeedsReload)
             {
-                executor.Reload(setup.Resource, results =>
-                    End(true, results.FirstOrDefault(static r => r.Rc is not (Ok or NotRunning))?.Reason));
+                executor.Reload(setup.Resource, all => End(result with
+                {
+                    Error = all.FirstOrDefault(static r => r.Rc is not (Ok or NotRunning))?.Reason,
+                    StandbyError = all.FirstOrDefault(static r => r is { Rc: NotRunning, Reason.Length: > 0 })?.Reason,
+                }));
             }
             else
             {
-                End(true, null);
+                End(result);
             }
         }
 
-        void End(bool isInstalled, string? error)
+        void End(InstallResult result)
         {
-            if (!isInstalled)
+            if (!result.IsInstalled)
             {
-                warn($"could not install the applied files of {name}: {error}");
+                warn($"could not install the applied files of {name}: {result.Error}");
             }
 
             _waits.Remove(name);
-            journal.Put(JsonSerializer.SerializeToUtf8Bytes(
-                new InstallResult(stamp, isInstalled, error), SharingJson.Default.InstallResult),
+            journal.Put(JsonSerializer.SerializeToUtf8Bytes(result, SharingJson.Default.InstallResult),
                 ClusterJournal.Result, name, $"{hub.Self}");
 
             // An undo must work when the node that had those files is gone.
@@ -125,8 +140,9 @@ internal sealed class FileRollout(
     /// <summary>The worker's. Throws <see cref="IOException"/>.</summary>
     /// <param name="since">A file that has changed after this stamp is newer than the version.</param>
     /// <param name="movedOn">A node that installed the version, and has other files now.</param>
-    /// <returns>Whether the balancer must reload, which costs its runtime state.</returns>
-    internal static bool InstallUnlessOutdated(FileInstaller installer, long since, string? movedOn)
+    /// <param name="previous">The version that an undo returns to.</param>
+    internal static (bool NeedsReload, string? Kept) InstallUnlessOutdated(
+        FileInstaller installer, long since, string? movedOn, string? previous = null)
     {
         string? news = installer.NewerThan(_ => since).FirstOrDefault() is { } file ? $"{file} has changed"
             : movedOn is not null && installer.Changes.Count > 0 ? $"the files on {movedOn} have changed" : null;
@@ -135,9 +151,9 @@ internal sealed class FileRollout(
             throw new IOException($"{news} since that apply; run buoy apply on the node with the right files");
         }
 
-        bool reloads = installer.Replaced.Count > 0 || installer.Unloaded.Count > 0;
+        var result = (installer.NeedsReload, installer.KeepEdits(previous));
         installer.Install();
-        return reloads;
+        return result;
     }
 
     /// <summary>Asks the nodes that were here first how their files differ from the version by now.</summary>
@@ -155,7 +171,7 @@ internal sealed class FileRollout(
     }
 
     /// <summary>What an earlier apply has written here is not newer than this one, however late that was.</summary>
-    private long LastInstalledAt(string name) => LastResultOf(name, hub.Self)?.IsInstalled == true
+    public long LastInstalledAt(string name) => LastResultOf(name, hub.Self)?.IsInstalled == true
         ? journal.Find(ClusterJournal.Result, name, $"{hub.Self}")!.Stamp : 0;
 
     private InstallResult? LastResultOf(string name, uint node) =>

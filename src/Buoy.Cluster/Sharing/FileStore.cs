@@ -9,6 +9,8 @@ internal sealed class FileStore(string folder)
     /// <summary>A version that nothing names stays so long: an apply may be under way.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromMinutes(5);
 
+    private const int MostCopies = 20;
+
     /// <summary>Where a version is laid out for a check.</summary>
     public string Staging => Path.Combine(folder, "staging");
 
@@ -49,6 +51,28 @@ internal sealed class FileStore(string folder)
         }
 
         return bytes;
+    }
+
+    /// <summary>Copies files for the operator, and removes the oldest such copies.</summary>
+    /// <returns>The directory below which they have their full paths.</returns>
+    public string KeepCopies(IEnumerable<string> files)
+    {
+        Directory.CreateDirectory(folder, FilePermissions.UserBits);
+        var all = Directory.CreateDirectory(Path.Combine(folder, "replaced"), FilePermissions.UserBits);
+        foreach (var old in all.GetDirectories().OrderByDescending(static d => d.LastWriteTimeUtc).Skip(MostCopies - 1))
+        {
+            old.Delete(recursive: true);
+        }
+
+        string root = Path.Combine(all.FullName, $"{DateTime.Now:yyyyMMdd-HHmmss.fff}");
+        foreach (string file in files)
+        {
+            Directory.CreateDirectory(FilePaths.Parent(root + file));
+            using var source = File.OpenRead(file);
+            AtomicFile.Write(root + file, source.CopyTo, AtomicFile.OwnerOnly, flush: true);
+        }
+
+        return root;
     }
 
     /// <returns>How many were removed.</returns>

@@ -8,24 +8,50 @@ internal sealed class FileTools(string runFolder)
 {
     private const string DiffProgram = "/usr/bin/diff";
 
-    /// <summary>The files that a configuration names, as far as it could be read, and what is wrong with it.</summary>
-    /// <param name="staging">Files that stand in for the real ones. Then ports and directories are checked too.</param>
-    public (FileList Files, string? Problem) Check(BalancerSetup setup, string? staging = null)
+    private (string Terms, FileList Files)? _lastValid;
+
+    private string ListPath => Path.Combine(runFolder, "files.list");
+
+    /// <summary>
+    /// The files that a configuration names, as far as it could be read, and what is wrong with it. An apply asks four
+    /// times, and large files take seconds, so a good result is kept until one of them changes.
+    /// </summary>
+    public (FileList Files, string? Problem) Check(BalancerSetup setup)
     {
-        string list = Path.Combine(runFolder, "files.list");
-        File.Delete(list);
-        var (code, output) = Run(setup.Command[0], [.. setup.Command.Skip(1), "-c", .. setup.Arguments],
-        [
-            $"{NamedFiles.ListVariable}={list}",
-            .. staging is null ? [] : (string[])[$"{NamedFiles.StagingVariable}={staging}", "BUOY_CHECK_START=1"],
-        ]);
+        string terms = string.Join('\0', setup.Arguments.Concat(BalancerSetup.Variables));
+        if (_lastValid is { } last && last.Terms == terms && last.Files.IsCurrent)
+        {
+            return (last.Files, null);
+        }
+
+        var (code, output) = RunCheck(setup, []);
         string? problem = code == 0 ? null : BalancerSetup.Reason(output);
-        return (FileList.Read(list) ?? throw new IOException(problem ?? $"{list} was not written"), problem);
+        var files = FileList.Read(ListPath) ?? throw new IOException(problem ?? $"{ListPath} was not written");
+        _lastValid = problem is null ? (terms, files) : null;
+        return (files, problem);
+    }
+
+    /// <summary>Also checks ports and directories. Throws <see cref="IOException"/>, or returns the check's lines.
+    /// </summary>
+    /// <param name="staging">Files that stand in for the real ones.</param>
+    /// <param name="variables">Further ones for the check, as NAME=VALUE.</param>
+    public string[] CheckStart(BalancerSetup setup, string staging, IEnumerable<string> variables)
+    {
+        var (code, output) =
+            RunCheck(setup, [$"{NamedFiles.StagingVariable}={staging}", "BUOY_CHECK_START=1", .. variables]);
+        return code == 0 ? output.Split('\n') : throw new IOException(BalancerSetup.Reason(output));
     }
 
     /// <summary>A unified diff; null: this machine has no diff(1).</summary>
     public string? Diff(string file, string label, string other, string otherLabel) => !File.Exists(DiffProgram) ? null
         : Run(DiffProgram, ["-uN", "--label", label, "--label", otherLabel, "--", file, other], []).Output;
+
+    private (int Code, string Output) RunCheck(BalancerSetup setup, string[] variables)
+    {
+        File.Delete(ListPath);
+        return Run(setup.Command[0], [.. setup.Command.Skip(1), "-c", .. setup.Arguments],
+            [$"{NamedFiles.ListVariable}={ListPath}", .. variables]);
+    }
 
     private (int Code, string Output) Run(string program, IReadOnlyList<string> arguments, string[] variables) =>
         BlockingRun.Wait(Path.Combine(runFolder, "files.out"), program, arguments, variables);

@@ -34,6 +34,7 @@ internal sealed class SharingHost : IDisposable
     private readonly FileComparison _comparison;
     private readonly FileRollout _rollout;
     private IReadOnlyList<ViewMember> _members = [];
+    private HashSet<string?> _named = [];
 
     public SharingHost(
         EventLoop loop, IClusterEngine engine, IAgentExecutor executor, ClusterController controller,
@@ -190,6 +191,7 @@ internal sealed class SharingHost : IDisposable
                     packed => done([packed]), error => done([own with { Error = error }]));
                 break;
             case FileCommand.Previous:
+                own = own with { InEffect = setup is null ? null : _rollout.InEffect(setup.Name) };
                 done([setup is not null && _rollout.Applied(setup.Name)?.Previous is { } previous
                     ? own with { Version = previous } : own with { Error = "no earlier version is known" }]);
                 break;
@@ -230,8 +232,9 @@ internal sealed class SharingHost : IDisposable
     private void Commit(string name, FileRequest request, Action<List<FileResponse>> done)
     {
         var before = _rollout.Applied(name);
-        var applied = new AppliedFiles(request.Version ?? "",
-            request.Previous ?? (before?.Version == request.Version ? before?.Previous : before?.Version),
+        bool skipsLast = before?.Version == request.Version || _rollout.HasFailed(name);
+        string? previous = request.Previous ?? (skipsLast ? before?.Previous : before?.Version);
+        var applied = new AppliedFiles(request.Version ?? "", previous == "" ? null : previous,
             [.. _engine.ConfiguredNodes.Select(static n => n.NodeId).Union(Nodes)], request.Times?.Packed);
         long stamp = _journal.Put(JsonSerializer.SerializeToUtf8Bytes(applied, SharingJson.Default.AppliedFiles),
             ClusterJournal.Applied, name);
@@ -247,29 +250,32 @@ internal sealed class SharingHost : IDisposable
                 return;
             }
 
-            done(isReplaced ? [] : [.. Nodes.Select(n => new FileResponse(
-                _nameOf(n), _rollout.ResultOf(name, n) is { } result ? result.Error : "it does not respond"))]);
+            done(isReplaced ? [] : [.. Nodes.Select(n => Describe(_nameOf(n), _rollout.ResultOf(name, n)))]);
         }
+
+        static FileResponse Describe(string node, InstallResult? result) => result is null
+            ? new(node, "it does not respond")
+            : new(node, result.Error)
+            {
+                StandbyError = result.StandbyError, Warnings = result.Kept is null ? null : [$"{node} {result.Kept}"],
+            };
     }
 
     private void Serve(string command, FileRequest request, Action<FileResponse> respond)
     {
         var setup = Setups.Find(s => s.Name == request.Resource);
         var response = new FileResponse(Self);
-        bool withKeys = _engine.IsEncrypted;
         if (request.Resource is not null && setup is null)
         {
-            respond(response with { Error = $"it has no built-in balancer '{request.Resource}'" });
+            respond(response with { Error = $"{FileCommand.NoBalancer} '{request.Resource}'" });
             return;
         }
 
         _exchange.Need(request.Version ?? "", lack =>
         {
-            var (open, local) = (Open(request.Version ?? "", setup), LocalFilesOf(setup));
+            var open = Open(request.Version ?? "", setup);
             var role = setup is null ? BalancerRole.None : _context.RoleOf(setup.Resource);
-            bool isSettled = setup is null || _rollout.ProblemOf(setup.Name, _hub.Self, filesDiffer: true) is null;
-            bool isAhead = setup is not null && request.Times is { Node: var source }
-                && _rollout.HasMissed(setup.Name, source) && !_rollout.HasMissed(setup.Name, _hub.Self);
+            var stage = command == FileCommand.Stage && setup is not null ? Stage(request, setup) : null;
             _worker.Run(() =>
             {
                 var installer = lack is null ? open() : throw new IOException(lack);
@@ -278,44 +284,31 @@ internal sealed class SharingHost : IDisposable
                     Difference = installer.Difference(response.Node),
                     Unloaded = role == BalancerRole.None ? null : FileSurvey.Describe(installer.Unloaded),
                 };
-                if (command == FileCommand.Stage)
+                if (command == FileCommand.Copy)
                 {
-                    installer.Rehearse();
-                    RefuseOlderFiles(installer, request.Times, role, isAhead);
-                    return response with
-                    {
-                        IsCurrent = isSettled && installer.Changes.Count == 0 && response.Unloaded is null,
-                        Version = installer.Changes.Count == 0 ? null
-                            : _store.Save(local.PackShared(installer.Present.Paths, withKeys).ToBytes()),
-                    };
+                    installer.Install();
                 }
 
-                _ = command == FileCommand.Copy ? installer.Install() : 0;
-                return response;
-            }, respond, error => respond(response with { Error = error }));
+                return stage?.Run(installer, response) ?? response;
+            }, done => respond(stage?.CheckBeforeReload is not { } output ? done : done with
+            {
+                Warnings = [.. done.Warnings!, .. _context.ReloadLosses(setup!.Resource, output)],
+                StandbyError = _context.StateOf(setup.Resource).StandbyError,
+            }), error => respond(response with { Error = error }));
         });
     }
 
-    /// <summary>
-    /// The worker's. A newer file that only lies on this node's disk is replaced: that is how an apply repairs a node.
-    /// </summary>
-    /// <param name="isAhead">This node has installed an apply that the version's node has missed.</param>
-    private static void RefuseOlderFiles(FileInstaller installer, FileTimes? times, BalancerRole role, bool isAhead)
-    {
-        if (times is null)
+    private FileStage Stage(FileRequest request, BalancerSetup setup) =>
+        new(request, setup, LocalFilesOf(setup), _store)
         {
-            return;
-        }
-
-        // A file that the version lacks was removed, if at all, with the last change of its directory.
-        var newer = installer.NewerThan(path => times.Changed.GetValueOrDefault(
-            path, times.Changed.GetValueOrDefault(FilePaths.Parent(path), times.Packed)));
-        var kept = isAhead ? newer : role == BalancerRole.Started ? newer.Except(installer.Unloaded) : [];
-        if (kept.Concat(installer.NewerThan(_ => times.Packed)).FirstOrDefault() is { } file)
-        {
-            throw new IOException($"{file} is newer on this node; run buoy apply there, or replace it with --force");
-        }
-    }
+            IsStarted = _context.RoleOf(setup.Resource) == BalancerRole.Started,
+            IsSettled = _rollout.ProblemOf(setup.Name, _hub.Self, filesDiffer: true) is null,
+            IsAhead = request.Times is { Node: var source }
+                && _rollout.HasMissed(setup.Name, source) && !_rollout.HasMissed(setup.Name, _hub.Self),
+            LastInstalledAt = _rollout.LastInstalledAt(setup.Name),
+            Served = _comparison.Served,
+            WithKeys = _engine.IsEncrypted,
+        };
 
     private List<string> Writable(List<BalancerSetup> setups) =>
         [.. setups.SelectMany(FileInstaller.DirectoriesOf).Union(_options.Writable)];
@@ -360,9 +353,13 @@ internal sealed class SharingHost : IDisposable
     private void Prune()
     {
         _loop.ScheduleAligned(PruneMs, () => _worker.Contain(Prune));
-        var kept = _journal.All(ClusterJournal.Applied)
+        var named = _journal.All(ClusterJournal.Applied)
             .Select(static e => SharingJson.Read(e, SharingJson.Default.AppliedFiles))
             .SelectMany(static a => (string?[])[a?.Version, a?.Previous]).ToHashSet();
+
+        // An apply that fails names the versions from before it again.
+        HashSet<string?> kept = [.. named, .. _named];
+        _named = named;
         _worker.Run(() => _store.Prune(kept), static _ => { }, error => Log.Sharing(_options.Logger, error));
     }
 }

@@ -14,7 +14,9 @@ internal sealed record AppliedFiles(string Version, string? Previous, IReadOnlyL
 /// <summary>What a node has made of <see cref="AppliedFiles"/>.</summary>
 /// <param name="Applied">The stamp of that entry.</param>
 /// <param name="IsInstalled">The files are in place, also if they could not be loaded.</param>
-internal sealed record InstallResult(long Applied, bool IsInstalled, string? Error);
+/// <param name="Kept">For people: where the copies of replaced edits are.</param>
+internal sealed record InstallResult(
+    long Applied, bool IsInstalled, string? Error, string? StandbyError = null, string? Kept = null);
 
 /// <summary>JSON of the entries in the cluster's journal, and of a version's layout.</summary>
 [JsonSerializable(typeof(AppliedFiles))]

@@ -5,7 +5,7 @@ using Buoy.Control;
 namespace Buoy.Shell.Cluster;
 
 /// <summary>
-/// The tools' side of <see cref="FileCommand"/>: <c>buoy diff</c>, <c>buoy apply</c>, <c>crm cluster diff</c> and
+/// The tools' side of <see cref="FileCommand"/>: <c>buoy diff</c>, <c>crm cluster diff</c> and
 /// <c>copy</c>. The daemons read and write the files. Throws <see cref="CibException"/>.
 /// </summary>
 public sealed class SharedFiles(ControlConnection daemon, TextWriter output)
@@ -33,64 +33,58 @@ public sealed class SharedFiles(ControlConnection daemon, TextWriter output)
             [.. responses, .. Offline(what, responses).Select(static n => new FileResponse(n, "it is offline"))]);
     }
 
-    /// <summary>Makes this node's files the cluster's, or those before the last apply.</summary>
-    /// <param name="force">Also over newer files.</param>
-    public void Apply(string? resource, bool undo, bool force)
+    /// <summary>Changes corosync.conf here, and on the other nodes if they had the same file. Then all load it.
+    /// </summary>
+    /// <param name="leaving">The id of a node that the change removes.</param>
+    /// <returns>False: the operator must copy and load it.</returns>
+    public bool ChangeRingFile(string path, Action write, string? leaving = null)
     {
-        var (request, packed) = Pack(undo ? FileCommand.Previous : FileCommand.Pack, new(resource) { WithKeys = true });
-        request = request with { Times = force ? null : packed.Times };
-        var staged = Call(FileCommand.Stage, request);
-        staged.ForEach(r => output.Write(r.Difference));
-        _ = Require(staged, "nothing was changed\n");
-        output.Write($"The configuration is valid on {Names(staged)}.\n");
+        var what = new FileRequest { File = path };
 
-        // What the cluster ran is on the nodes that differ: here the files have been edited already.
-        string? previous = staged.Find(static r => r.Version is not null)?.Version
-            ?? (packed.IsApplied ? Call(FileCommand.Previous, request)[0].Version : null);
-
-        // Files that all nodes run already are still recorded once, for a later undo and for offline nodes.
-        bool isIdle = staged.TrueForAll(static r => r.IsCurrent);
-        var loaded = isIdle && packed.IsApplied && Offline(request, staged) is [] ? staged
-            : Commit(request with { Previous = previous });
-        if (loaded.Exists(static r => r.Error is not null))
+        // With a node missing, the new number of votes could cost the others their quorum.
+        bool isShared = Try(() => daemon.Membership().Members.All(m => m.Present || $"{m.NodeId}" == leaving)
+            && new SharedFiles(daemon, TextWriter.Null).Diff(what));
+        write();
+        return isShared && Try(() =>
         {
-            _ = Require(loaded, Revert(request));
-        }
+            _ = Require(Call(FileCommand.Copy, Pack(FileCommand.Pack, what).Request));
+            daemon.Call(ControlCommand.Reload);
+            return true;
+        });
 
-        output.Write(isIdle ? "Nothing differs, so nothing was written or reloaded.\n" : "");
-        output.Write($"{request.Resource} has the files on {Names(loaded)}; no connection was ended.\n");
-        Offline(request, loaded).ForEach(node => output.Write($"{node} is offline and gets them when it returns.\n"));
+        bool Try(Func<bool> step)
+        {
+            try
+            {
+                return daemon.IsUp && step();
+            }
+            catch (CibException e)
+            {
+                output.Write($"{path} is not in effect on all nodes: {e.Message}\n");
+                return false;
+            }
+        }
     }
 
-    /// <summary>A node could not load what it had found valid. What became of the cluster, for people.</summary>
-    private string Revert(FileRequest failed) =>
-        Call(FileCommand.Previous, failed) is [{ Version: { } previous }]
-        && Commit(failed with { Version = previous, Previous = failed.Version }).TrueForAll(static r => r.Error is null)
-            ? "all nodes are back on the previous files; buoy apply --undo tries the new ones again\n"
-            : "the nodes run different files; crm status has the details\n";
-
-    private List<FileResponse> Commit(FileRequest request) => Call(FileCommand.Commit, request) is [_, ..] responses
-        ? responses : throw new CibException(ControlStatus.Error, "another apply has replaced this one");
-
-    private (FileRequest Request, FileResponse Packed) Pack(string command, FileRequest what)
+    public (FileRequest Request, FileResponse Packed) Pack(string command, FileRequest what)
     {
         var packed = Require(Call(command, what))[0];
         return (what with { Resource = packed.Resource, Version = packed.Version }, packed);
     }
 
-    private List<string> Offline(FileRequest what, List<FileResponse> responses) => what.Nodes is not null ? []
+    internal List<string> Offline(FileRequest what, List<FileResponse> responses) => what.Nodes is not null ? []
         : [.. daemon.Membership().Members.Select(static m => m.Name).Except(responses.Select(static r => r.Node))];
 
-    private List<FileResponse> Call(string command, FileRequest request) => JsonSerializer.Deserialize(
+    internal List<FileResponse> Call(string command, FileRequest request) => JsonSerializer.Deserialize(
         daemon.Call(command, JsonSerializer.Serialize(request, FileJson.Default.FileRequest)),
         FileJson.Default.ListFileResponse) ?? [];
 
-    private static List<FileResponse> Require(List<FileResponse> responses, string outcome = "") =>
+    internal static List<FileResponse> Require(List<FileResponse> responses, string outcome = "") =>
         responses.FindAll(static r => r.Error is not null) is [_, ..] failed
             ? throw new CibException(ControlStatus.Error,
                 (string.Concat(failed.Select(static r => $"{r.Node}: {r.Error}\n")) + outcome).TrimEnd())
             : responses;
 
-    private static string Names(List<FileResponse> responses) =>
+    internal static string Names(List<FileResponse> responses) =>
         string.Join(" and ", responses.Select(static r => r.Node));
 }

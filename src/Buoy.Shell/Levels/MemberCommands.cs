@@ -166,6 +166,7 @@ internal sealed class MemberCommands(Crm crm)
 
     private void Unlist(CorosyncFile file, CorosyncText text, CorosyncText.Section node)
     {
+        string? id = node["nodeid"];
         text.Remove(node);
         foreach (CorosyncText.Section quorum in text.Sections("quorum"))
         {
@@ -178,12 +179,12 @@ internal sealed class MemberCommands(Crm crm)
             }
         }
 
-        file.Write(text);
         if (text.Nodes.Count == 1)
         {
+            file.Write(text);
             crm.Connection.Call(ControlCommand.Reload);
         }
-        else
+        else if (!new SharedFiles(crm.Connection, crm.Output).ChangeRingFile(file.Path, () => file.Write(text), id))
         {
             crm.Messages.Info(file.HowToSpread);
         }

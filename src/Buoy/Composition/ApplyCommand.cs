@@ -15,16 +15,23 @@ internal static class ApplyCommand
     {
         var resource = Resource();
         var undo = new Option<bool>("--undo") { Description = "return to the files before the last apply" };
-        var force = new Option<bool>("--force") { Description = "also replace newer files that another node serves" };
+        var force = new Option<bool>("--force")
+        {
+            Description = "also replace newer files and edits, and accept files that only the active node can load",
+        };
+        var dryRun = new Option<bool>("--dry-run") { Description = "show and validate, but change nothing" };
         var root = new Command("apply", "Makes this node's haproxy.cfg, and the files that it names, those of all "
             + "nodes. It shows the difference, validates on every node, and loads everywhere or nowhere. No "
             + "request fails.")
         {
-            resource, undo, force,
+            resource, undo, force, dryRun,
         };
-        root.SetAction(p => Run("apply", ControlStatus.Error, files =>
+        root.SetAction(p => Run("apply", ControlStatus.Error, daemon =>
         {
-            files.Apply(p.GetValue(resource), p.GetValue(undo), p.GetValue(force));
+            new FileApply(daemon, Console.Out, Console.Error)
+            {
+                IsUndo = p.GetValue(undo), IsForced = p.GetValue(force), IsDryRun = p.GetValue(dryRun),
+            }.Run(p.GetValue(resource));
             return true;
         }));
         return root;
@@ -38,7 +45,8 @@ internal static class ApplyCommand
         {
             resource,
         };
-        root.SetAction(p => Run("diff", DiffFailed, files => files.Diff(new FileRequest(p.GetValue(resource)))));
+        root.SetAction(p => Run("diff", DiffFailed,
+            daemon => new SharedFiles(daemon, Console.Out).Diff(new FileRequest(p.GetValue(resource)))));
         return root;
     }
 
@@ -47,12 +55,12 @@ internal static class ApplyCommand
         Description = "haproxy resource (default: the only one)", DefaultValueFactory = static _ => null,
     };
 
-    private static int Run(string word, int failed, Func<SharedFiles, bool> work)
+    private static int Run(string word, int failed, Func<ControlConnection, bool> work)
     {
         using var connection = new ControlConnection(null);
         try
         {
-            return work(new SharedFiles(connection, Console.Out)) ? 0 : 1;
+            return work(connection) ? 0 : 1;
         }
         catch (CibException e)
         {

@@ -41,6 +41,17 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
         }
     }
 
+    /// <summary>Gives another floating IP to the section that <see cref="Add"/> has written.</summary>
+    public static void Rebind(string former, string address)
+    {
+        static string Bind(string ip) => ip.Contains(':') ? $"\n  bind [{ip}]:" : $"\n  bind {ip}:";
+        string[] parts = File.Exists(Target) ? File.ReadAllText(Target).Split($"listen {ApiListener.Name}", 2) : [];
+        if (parts is [var head, var section] && section.Contains(Bind(former)))
+        {
+            File.WriteAllText(Target, $"{head}listen {ApiListener.Name}{section.Replace(Bind(former), Bind(address))}");
+        }
+    }
+
     /// <summary>False: the cluster has refused the file.</summary>
     public bool Add()
     {

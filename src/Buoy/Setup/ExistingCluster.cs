@@ -31,6 +31,16 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
 
     public bool IsScaledOut => facts is not null && Scale.ScalePlan.HasHomes(facts.Cib.Root);
 
+    /// <summary>It has no node of which this one knows nothing at present.</summary>
+    public bool IsComplete => facts?.Membership is { } known ? known.TotalVotes >= known.ExpectedVotes
+        : ring is null or { Nodes.Count: 1 };
+
+    public IEnumerable<IPAddress> NodeAddresses => (ring?.Nodes ?? []).SelectMany(static n => n.Addresses)
+        .Union((facts?.Membership.Members ?? []).SelectMany(static m => m.Addresses)).SelectMany(Resolve);
+
+    /// <summary>Its daemon runs, and reaches no other node.</summary>
+    public bool IsAlone => facts is not null && OtherMembers.Count == 0;
+
     public static ExistingCluster Find() => new(ReadRing(), AskDaemon());
 
     /// <summary>How the given options contradict corosync.conf; null: they do not.</summary>
@@ -65,11 +75,18 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
     /// <summary>Whether a floating IP is configured already, and without a parameter.</summary>
     public bool Lacks(string floating, string parameter) => ResourceOf(floating) is { } r && r.Value(parameter) is null;
 
+    public bool HasAddress(string floating) => ResourceOf(floating) is not null;
+
+    /// <summary>The floating IP runs, and has had clients or a second node.</summary>
+    public bool IsInUse(string floating) => OwnersOf(floating).Count > 0 && (facts!.Cib.Nodes().Skip(1).Any()
+        || facts.Membership.Traffic?.Any(static t => t.Ports is [_, ..]) == true);
+
+    public List<string> OwnersOf(string floating) => facts is null || ResourceOf(floating) is not { } resource ? []
+        : [.. ResourceQueries.NodesOf(new StatusView(facts.Cib, DateTimeOffset.Now), resource.Id)];
+
     public string WhoServes(string floating)
     {
-        string address = floating.Split('/')[0];
-        List<string> nodes = facts is null || ResourceOf(floating) is not { } resource ? []
-            : [.. ResourceQueries.NodesOf(new StatusView(facts.Cib, DateTimeOffset.Now), resource.Id)];
+        var (address, nodes) = (floating.Split('/')[0], OwnersOf(floating));
         return nodes.Count == 0 ? $"{address} is configured, but no node serves it yet; buoy status says why"
             : $"{address} is served by {(nodes.Contains(facts!.Membership.NodeName) ? "this node" : nodes[0])}";
     }

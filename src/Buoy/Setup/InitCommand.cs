@@ -60,24 +60,25 @@ internal static class InitCommand
             Description = $"all nodes serve. It takes, {Scale.ScaleCommand.Further}", HelpName = "IP...",
             Arity = ArgumentArity.ZeroOrMore, AllowMultipleArgumentsPerToken = true,
         };
+        var force = new Option<bool>("--force") { Description = "take the floating IP without trying it first" };
         var root = new Command("init",
             "Makes this machine the first node of a cluster: writes the files that are missing, starts the service, "
                 + "and prints the command with which the next node joins. Files that exist are left as they are. "
                 + "It can be repeated, and fails if its options contradict the existing cluster.")
         {
-            address, service, kubernetes, gateway, crm, cluster, node, alone, bgp, ownAs, peerAs, allActive,
+            address, service, kubernetes, gateway, crm, cluster, node, alone, bgp, ownAs, peerAs, allActive, force,
         };
         root.SetAction(p => Init(p.GetValue(address), p.GetValue(crm), p.GetValue(cluster), p.GetValue(node),
             p.GetValue(alone), new Bgp(p.GetValue(bgp) ?? [], p.GetValue(ownAs), p.GetValue(peerAs)),
             p.GetValue(gateway), p.GetValue(kubernetes) ?? [], p.GetValue(service) ?? [],
-            p.GetResult(allActive) is null ? null : p.GetValue(allActive) ?? []));
+            p.GetResult(allActive) is null ? null : p.GetValue(allActive) ?? [], p.GetValue(force)));
         return root;
     }
 
     /// <param name="further">The addresses of --all-active; null: one node is active.</param>
     private static int Init(
         string? floating, string? crm, string? cluster, string? node, bool alone, Bgp bgp, string? gateway,
-        string[] kubernetes, string[] services, string[]? further)
+        string[] kubernetes, string[] services, string[]? further, bool force)
     {
         if (ProcessControl.EffectiveUser != 0)
         {
@@ -126,10 +127,21 @@ internal static class InitCommand
         }
 
         var existing = ExistingCluster.Find();
-        if ((existing.RingConflict(cluster, node) ?? existing.AddressConflict(wanted, isRouted)
+        string? former = floating is null || existing.HasAddress(floating) ? null : UnfinishedInit.Address(existing);
+        if ((existing.RingConflict(cluster, node)
+            ?? existing.AddressConflict(former is null ? wanted : [former, .. wanted[1..]], isRouted)
             ?? existing.ServiceConflict(services)) is { } conflict)
         {
             return Fail($"{conflict}. Nothing was changed");
+        }
+
+        var mistakes = from a in wanted.Concat(further ?? [])
+                       where !force && !existing.HasAddress(a)
+                       select AddressOf(a) == UdpAddress.Parse(own) ? $"{own} is this node's own address"
+                           : AddressTrial.Problem(a, isRouted && a != gateway, existing);
+        if (mistakes.OfType<string>().FirstOrDefault() is { } mistake)
+        {
+            return Fail($"{mistake}. Nothing was changed. Choose a free address, or take this one with --force");
         }
 
         var fronts = (isRouted ? [] : further ?? []).Select(static a => IPAddress.Parse($"{AddressOf(a)}"));
@@ -147,6 +159,16 @@ internal static class InitCommand
             [.. bgp.Routers.Select(r => BgpNeighbour.Parse(r, bgp.PeerAs))], [IPAddress.Parse(own)])))
         {
             return 1;
+        }
+
+        if (former is not null && UnfinishedInit.Replace(former, floating!, existing) is { } failure)
+        {
+            return Fail(failure);
+        }
+
+        if (floating is not null && !existing.HasAddress(floating))
+        {
+            UnfinishedInit.Begin(floating);
         }
 
         if (existing.IsDebianPlaceholder)
@@ -197,7 +219,13 @@ internal static class InitCommand
             Console.WriteLine("The check alive is of the kind service: a node on which it fails cannot serve.");
         }
 
-        return Finish(wanted, isRouted, alone);
+        int status = Finish(wanted, isRouted, alone);
+        if (status == 0 && floating is not null && ExistingCluster.Find().OwnersOf(floating).Count > 0)
+        {
+            UnfinishedInit.End();
+        }
+
+        return status;
     }
 
     /// <param name="first">Null: the other options allow no further floating IP.</param>

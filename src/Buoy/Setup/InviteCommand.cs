@@ -4,9 +4,13 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Buoy.Cib;
+using Buoy.Cluster.Sharing;
 using Buoy.Composition;
+using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership.Configuration;
+using Buoy.Shell.Cluster;
 
 namespace Buoy.Setup;
 
@@ -25,8 +29,8 @@ internal static class InviteCommand
             Description = "for how long the code is good", DefaultValueFactory = static _ => 600, HelpName = "SECONDS",
         };
         var root = new Command("invite",
-            "Prints the command with which one more node joins, and waits for it. The node gets corosync.conf, authkey "
-                + "and haproxy.cfg, encrypted with the code.") { wait };
+            "Prints the command with which a node joins, and waits for it. The node gets corosync.conf, the key, "
+                + "haproxy.cfg and the files that it names, encrypted with the code.") { wait };
         root.SetAction(p => Invite(TimeSpan.FromSeconds(p.GetValue(wait))));
         return root;
     }
@@ -64,7 +68,6 @@ internal static class InviteCommand
                 if (Serve(client, code, end.Token, out bool isSpent) is { } joined)
                 {
                     Scale.ScaleCommand.Welcome(joined);
-                    Console.WriteLine("if haproxy.cfg names certificates or maps, send them from here: buoy apply");
                     Console.WriteLine($"{joined} joined");
                     return 0;
                 }
@@ -126,6 +129,7 @@ internal static class InviteCommand
             {
                 Environment = File.Exists(NodeFiles.Environment) ? File.ReadAllBytes(NodeFiles.Environment) : null,
                 Services = services,
+                Versions = problem is null ? PackBalancerFiles(request) : null,
                 BalancerVariables = services is [] && UnitVariables.Read([NodeFiles.BalancerVariables]).Count > 0
                     ? File.ReadAllBytes(NodeFiles.BalancerVariables) : null,
                 BirdConf = BirdFile.For(IPAddress.Parse(address)),
@@ -212,18 +216,49 @@ internal static class InviteCommand
             return;
         }
 
-        NodeFiles.Write(NodeFiles.Corosync, Encoding.UTF8.GetBytes(after), NodeFiles.ModeOf(NodeFiles.Corosync));
-        int others = CorosyncConfig.Parse(after, NodeFiles.Corosync).Nodes.Count - 2;
-        if (others > 0)
+        void Write() =>
+            NodeFiles.Write(NodeFiles.Corosync, Encoding.UTF8.GetBytes(after), NodeFiles.ModeOf(NodeFiles.Corosync));
+        int nodes = CorosyncConfig.Parse(after, NodeFiles.Corosync).Nodes.Count;
+        using var daemon = new ControlConnection(null, TimeSpan.FromMilliseconds(TalkMs));
+        if (nodes <= 2)
         {
-            Console.WriteLine(
-                $"copy {NodeFiles.Corosync} to the other nodes as well, then run: buoy corosync-cfgtool -R");
-            Console.WriteLine($"{others + 2} nodes serve only while most of them are online, also with serve-alone");
+            Write();
+            if (daemon.IsUp)
+            {
+                _ = Commands.RunNamed("corosync-cfgtool", ["-R"], []);
+            }
+
+            return;
         }
-        else if (Control.ControlClient.Absence() is null)
+
+        Console.WriteLine(new SharedFiles(daemon, Console.Out).ChangeRingFile(NodeFiles.Corosync, Write)
+            ? $"all nodes have loaded the new {NodeFiles.Corosync}"
+            : $"copy {NodeFiles.Corosync} to the other nodes as well, then run: buoy corosync-cfgtool -R");
+        Console.WriteLine($"{nodes} nodes serve only while most of them are online, also with serve-alone");
+    }
+
+    /// <summary>The node joins all the same if they cannot be sent.</summary>
+    private static List<byte[]>? PackBalancerFiles(JoinRequest request)
+    {
+        using var daemon = new ControlConnection(null, TimeSpan.FromMilliseconds(TalkMs));
+        try
         {
-            _ = Commands.RunNamed("corosync-cfgtool", ["-R"], []);
+            if (request.TakesVersions && daemon.IsUp)
+            {
+                var files = new SharedFiles(daemon, Console.Out);
+                return [.. from resource in new CibResources(new LiveCibSource(daemon).Query().Root).Primitives
+                           where resource.IsBalancer
+                           let packed = files.Pack(FileCommand.Pack, new(resource.Id) { WithKeys = true }).Packed
+                           select new JoinFiles(ClusterCommand.StateDirectory).Read(packed.Version!)];
+            }
         }
+        catch (Exception e) when (e is CibException or IOException)
+        {
+            Console.Error.WriteLine($"WARNING: only haproxy.cfg is sent: {e.Message}");
+        }
+
+        Console.WriteLine("if haproxy.cfg names certificates or maps, send them from here: buoy apply");
+        return null;
     }
 
     private static int Fail(string message)

@@ -25,8 +25,8 @@ internal static class JoinCommand
         };
         var force = new Option<bool>("--force") { Description = "replace files and resources of another cluster" };
         var root = new Command("join",
-            "Makes this machine a node of an existing cluster: gets corosync.conf, authkey and haproxy.cfg from one of "
-                + "its nodes and starts the service.") { host, code, force };
+            "Makes this machine a node of an existing cluster: gets corosync.conf, the key, haproxy.cfg and its "
+                + "files from one of the nodes, and starts the service.") { host, code, force };
         root.SetAction(p => Join(p.GetValue(host)!, p.GetValue(code), p.GetValue(force)));
         return root;
     }
@@ -41,6 +41,12 @@ internal static class JoinCommand
         if (!force && File.Exists(NodeFiles.Key) && ExistingCluster.Find().HasPeer(host))
         {
             Console.WriteLine($"this machine is already configured for a cluster with {host}; no file was changed");
+            if (ExistingCluster.Find().IsAlone)
+            {
+                Console.Error.WriteLine("WARNING: it reaches no other node. If it was removed from that cluster, join "
+                    + "again with --force");
+            }
+
             return ClusterStart.Service("join") ? 0 : 1;
         }
 
@@ -60,6 +66,7 @@ internal static class JoinCommand
             return Fail("this is no code: expected the 20 letters and digits that buoy init or buoy invite printed");
         }
 
+        List<byte[]> versions = [];
         byte[] formerKey = File.Exists(NodeFiles.Key) ? File.ReadAllBytes(NodeFiles.Key) : [];
         try
         {
@@ -71,7 +78,7 @@ internal static class JoinCommand
 
             client.ReceiveTimeout = client.SendTimeout = TalkMs;
             using var stream = client.GetStream();
-            if (Talk(stream, code) is { } problem)
+            if (Talk(stream, code, versions) is { } problem)
             {
                 return Fail(problem);
             }
@@ -91,6 +98,7 @@ internal static class JoinCommand
             return Fail(left);
         }
 
+        versions.ForEach(Install);
         if (Control.ControlClient.Absence() is null)
         {
             Console.WriteLine("the cluster daemon still runs with the previous files; to join: systemctl restart buoy");
@@ -99,12 +107,29 @@ internal static class JoinCommand
         return ClusterStart.Service("join") ? 0 : 1;
     }
 
+    private static void Install(byte[] version)
+    {
+        try
+        {
+            new Cluster.Sharing.JoinFiles(Composition.ClusterCommand.StateDirectory)
+                .Install(version, Path.GetDirectoryName(NodeFiles.Balancer)!, Console.WriteLine);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
+        {
+            Console.Error.WriteLine($"WARNING: the balancer's files are not complete: {e.Message}. Correct that, and "
+                + "run buoy apply on another node");
+        }
+    }
+
     /// <summary>Null: the files are written and the cluster knows this node.</summary>
-    private static string? Talk(Stream stream, JoinCode code)
+    /// <param name="versions">Gets the balancer's further files. Writing thousands takes longer than the peer waits.
+    /// </param>
+    private static string? Talk(Stream stream, JoinCode code, List<byte[]> versions)
     {
         byte[] theirs = JoinWire.Receive(stream), own = RandomNumberGenerator.GetBytes(JoinWire.SaltLength);
         byte[] salt = [.. theirs, .. own];
-        var request = new JoinRequest(HostName.Full, [.. UdpInterfaces.List().Select(static i => $"{i.Address}")]);
+        var request = new JoinRequest(
+            HostName.Full, [.. UdpInterfaces.List().Select(static i => $"{i.Address}")], TakesVersions: true);
         JoinWire.Send(stream, own);
         JoinWire.Send(stream, code.Seal("request", salt,
             JsonSerializer.SerializeToUtf8Bytes(request, JoinJson.Default.JoinRequest)));
@@ -122,6 +147,7 @@ internal static class JoinCommand
         try
         {
             Store(answer);
+            versions.AddRange(answer.Versions ?? []);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

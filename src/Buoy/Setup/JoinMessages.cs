@@ -5,7 +5,7 @@ namespace Buoy.Setup;
 
 /// <summary>What a new node says of itself.</summary>
 /// <param name="Addresses">Those of all its interfaces. Null: it runs an earlier release.</param>
-internal sealed record JoinRequest(string Node, string[]? Addresses = null);
+internal sealed record JoinRequest(string Node, string[]? Addresses = null, bool TakesVersions = false);
 
 /// <summary>What it gets: its files, or why it gets none.</summary>
 internal sealed record JoinAnswer(string? Problem, byte[] CorosyncConf, byte[] Authkey, byte[] HaproxyCfg)
@@ -21,6 +21,9 @@ internal sealed record JoinAnswer(string? Problem, byte[] CorosyncConf, byte[] A
 
     /// <summary>The units of <c>buoy init --service</c>.</summary>
     public string[]? Services { get; init; }
+
+    /// <summary>For each balancer, the files that its configuration names.</summary>
+    public List<byte[]>? Versions { get; init; }
 
     /// <summary>The files' modes by path; null from an older release.</summary>
     public Dictionary<string, UnixFileMode>? Modes { get; init; }

@@ -98,3 +98,18 @@ def test_files_of_roles(site):
        "crm -w configure primitive service lsb:haproxy op monitor interval=5")
     site.await_response(HEALTH)
     on(node, "systemctl reload haproxy", "apt remove buoy", "test ! -e /etc/init.d/haproxy")
+
+
+def test_init_is_corrected(site):
+    site.serve()
+    node, = site.add(1)
+    on(node, INSTALL)
+    for address, why in ("4.21", "in use by"), ("9.20", "in no subnet"), ("4.11 --node-address 192.168.4.11", "own"):
+        assert why in on(node, f"! buoy init --address 192.168.{address} 2>&1")
+    assert not node.file("/etc/corosync/authkey").exists()
+
+    init = "buoy init --kubernetes 192.168.4.21 --address"
+    on(node, f"{init} 192.168.9.20 --force --no-invite",
+       f"{init} 192.168.4.26 >said 2>&1 & until grep -E 'buoy (join|init:)' said; do sleep 0.2; done; kill $!",
+       f"{init} {FLOATING} --no-invite", "! ip address | grep 192.168.4.26")
+    site.await_response()

@@ -2,6 +2,7 @@
 import http.client
 import itertools
 import os
+import random
 import shutil
 import subprocess
 import threading
@@ -44,6 +45,21 @@ def all_serve(pair, version):
     until(lambda: f"all serve {version}: {[serves(n) for n in pair.nodes]} {complaint(pair.active)}",
           lambda: all(serves(n) == version and n.read("v.map") == f"k {version}\n" and not complaint(n)
                       for n in pair.nodes))
+
+
+def attempt(node, *words):
+    """Whether the command has succeeded, and both of its outputs."""
+    done = subprocess.run(node.inside("buoy", *words), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    return done.returncode == 0, done.stdout
+
+
+def copies(node):
+    return [path.read_text() for path in node.mnt.glob("state/**/replaced/**/*") if path.is_file()]
+
+
+def fails_on(node):
+    """Lines that pass the check, and fail at the start of that node's balancer."""
+    return f'.if streq("$HAPROXY_LOCALPEER",{node.name})\nlisten more\n  bind :8099 interface missing0\n.endif\n'
 
 
 def test_differences(start):
@@ -185,9 +201,11 @@ def test_links_and_owners(start):
     """An apply and its undo switch a link, carry owners, and remove no file that the applying node still has."""
     pair = start(site() | {"blue": "k 0\n", "green": "k 1\n", "certs/.list": "/x\n"})
     a, b = pair.active, pair.passive
-    for node, target in (a, "green"), (b, "blue"):
-        sh(f"ln -sf {target} {node.mnt}/etc/v.map")
-    b.write("haproxy.cfg", SITE.replace("VERSION", "0") + "  acl x path -f /mnt/etc/certs/.list\n")
+    for node in pair.nodes:
+        sh(f"ln -sf blue {node.mnt}/etc/v.map")
+        node.write("haproxy.cfg", SITE.replace("VERSION", "0") + "  acl x path -f /mnt/etc/certs/.list\n")
+    a.buoy("reload")
+    sh(f"ln -sf green {a.mnt}/etc/v.map")
     a.write("haproxy.cfg", SITE.replace("VERSION", "1"))
     shutil.chown(a.mnt / "etc/certs/a.pem", "daemon", "adm")
     assert "daemon:adm" in a.refusal("diff")
@@ -249,11 +267,82 @@ def test_refusals(start):
 
 
 def test_load_fails(start):
-    """A check does not bind an address that the machine lacks, so only the load finds it."""
+    """On either node. The edit is kept, and no undo leads to it."""
     pair = start(site())
-    edit(pair.passive, 1, "listen more\n  bind 192.0.2.1:8099\n")
-    assert "all nodes are back on the previous files" in pair.passive.refusal("apply")
-    all_serve(pair, 0)
+    for version, (editor, failing) in enumerate(itertools.product(pair.nodes, repeat=2), 1):
+        edit(editor, version, fails_on(failing))
+        assert "all nodes are back on the previous files" in editor.refusal("apply")
+        all_serve(pair, 0)
+        assert f"k {version}\n" in copies(editor)
+        assert "no earlier version" in editor.refusal("apply", "--undo")
+
+
+def test_address_of_one_node(start):
+    """It is refused when it is new. Once it is in use, it blocks no other change."""
+    pair = start(site())
+    a, b = pair.active, pair.passive
+    own = f"listen more\n  bind {VIP}:8099\n  bind {a.address}:8099\n"
+    edit(a, 1, own)
+    assert f"{b.name}: Binding" in a.refusal("apply")
+    assert (serves(a), b.read("v.map")) == (0, "k 0\n")
+    assert f"WARNING: the waiting balancer on {b.name}" in attempt(a, "apply", "--force")[1]
+    until("the address is reported", lambda: a.address in str(a.call("membership")["Evidence"][pair.nodes.index(a)]))
+    edit(a, 2, own)
+    a.buoy("apply")
+    assert serves(a) == 2
+
+
+def test_warnings_and_dry_run(start):
+    pair = start(site())
+    a, b = pair.active, pair.passive
+    a.ask("set maxconn frontend f 77")
+    a.write("haproxy.cfg", SITE.replace("VERSION", "0").replace(":8443", ":8433")
+            + "listen raw\n  mode tcp\n  bind :8099\n  http-request deny\n")
+    before = a.balancer(), b.read("haproxy.cfg"), (b.mnt / "etc").stat().st_ctime_ns
+    for words in ["apply", "--dry-run"], ["reload"]:
+        assert (a.balancer(), b.read("haproxy.cfg"), (b.mnt / "etc").stat().st_ctime_ns) == before
+        is_done, said = attempt(a, *words)
+        warnings = "".join(line for line in said.splitlines() if line.startswith("WARNING: "))
+        assert is_done and all(text in warnings for text in ("http-request", "port 8443", "frontend f 77")), said
+
+
+def test_files_that_are_too_large_can_be_dropped(start):
+    pair = start(site())
+    for node in pair.nodes:
+        node.write("large", ("#" * 1023 + "\n") * 33 * 1024)
+        edit(node, 0, "  acl x path -f /mnt/etc/large\n")
+    edit(pair.active, 1)
+    pair.active.buoy("apply")
+    all_serve(pair, 1)
+
+
+@pytest.mark.parametrize("seed", range(1, 5))
+def test_edits_applies_and_undos(start, seed):
+    """Clients only get accepted versions, a success brings all nodes to one, and no edit is destroyed."""
+    pair, draw = start(site()), random.Random(seed)
+    active, accepted, wrong = pair.active, {0}, set()
+    for version in range(1, 41):
+        node = draw.choice(pair.nodes)
+        if draw.random() < 0.4:
+            mistake = draw.choice(["", "", "", "nonsense\n", fails_on(draw.choice(pair.nodes))])
+            wrong |= {version} if mistake else set()
+            edit(node, version, mistake)
+            print(f"{node.name}: edit {version} {mistake!r}")
+            continue
+        options = draw.choice([[], [], [], ["--undo"], ["--undo", "--force"]])
+        before, disks = serves(active), {n: int(n.read("v.map").split()[1]) for n in pair.nodes}
+        is_done, said = attempt(node, "apply", *options)
+        print(node.name, options, said)
+        if is_done and not options:
+            accepted.add(disks[node])
+            all_serve(pair, disks[node])
+        elif is_done:
+            all_serve(pair, serves(active))
+        else:
+            assert serves(active) == before
+        assert serves(active) in accepted - wrong
+        for n, had in disks.items():
+            assert had in accepted or f"k {had}\n" in [n.read("v.map"), *copies(n)]
 
 
 @pytest.mark.limit(3 * 3600)

@@ -5,7 +5,7 @@ import time
 from lab.manual.site import FLOATING
 from lab.slips import setups
 from lab.slips.advice import Knowledge
-from lab.slips.judge import refusable, slip
+from lab.slips.judge import slip
 from lab.slips.scene import Scene
 from lab.slips.setups import SECOND, WEB
 from lab.stack import HAPROXY_CFG, Stack
@@ -88,7 +88,7 @@ def test_address_stays_bound_after_scale_in(scene):
     delete_the_second_address(scene, active)
 
 
-@refusable
+@slip
 def test_undo_after_a_refused_apply(scene):
     setups.start_web(scene, WEB.replace(":443", ":8404"))
     first = scene.nodes[0]
@@ -98,7 +98,7 @@ def test_undo_after_a_refused_apply(scene):
     scene.await_ok()
     scene.edit(first, "maxconn", "maxcon")
     scene.attempt(first, "buoy apply")
-    scene.attempt(first, "buoy apply --undo")
+    assert not scene.attempt(first, "buoy apply --undo")
     scene.knowledge = Knowledge(scene.nodes[1].name)
 
 

@@ -4,7 +4,7 @@ import struct
 from lab.manual.site import FLOATING
 from lab.slips import setups
 from lab.slips.authority import issue
-from lab.slips.judge import looming, refusable, slip
+from lab.slips.judge import looming, slip
 from lab.slips.scene import NIC
 from lab.stack import COROSYNC_CONF, Stack
 from lab.system import HERE, sh, until
@@ -72,7 +72,7 @@ def test_listed_node_gets_a_new_address(scene):
     renumber(scene, setups.web(scene)[1])
 
 
-@refusable
+@slip
 def test_unlisted_node_gets_a_new_address(scene):
     renumber(scene, setups.example(scene)[1])
 
@@ -127,7 +127,7 @@ def test_clock_steps_and_returns(scene):
         first.shell("buoy apply")
 
 
-@refusable
+@slip
 def test_clone_runs_for_a_while(scene):
     active, passive = setups.example(scene)
     clone = scene.add_bystander("clone")

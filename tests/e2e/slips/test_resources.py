@@ -2,7 +2,7 @@
 from lab.manual.site import FLOATING, SERVERS
 from lab.slips import setups
 from lab.slips.advice import Knowledge
-from lab.slips.judge import refusable, slip
+from lab.slips.judge import slip
 from lab.slips.setups import INIT, URL, WEB
 from lab.stack import Stack
 
@@ -11,8 +11,9 @@ def correct_a_wrong_address(scene, wrong):
     scene.add()
     setups.web_files(scene, WEB.replace("bind :", f"bind {wrong}:"))
     first = setups.daemons(scene)
-    scene.attempt(first, f"{INIT} --address {wrong}", 15)
-    scene.attempt(first, f"crm resource param address set ip {FLOATING} || {INIT} --address {FLOATING}", 15)
+    Stack().await_members(scene.nodes)
+    assert not scene.attempt(first, f"{INIT} --address {wrong}", 15)
+    scene.attempt(first, f"{INIT} --address {FLOATING}", 15)
     scene.clients.visit(URL)
 
 
@@ -33,13 +34,15 @@ def test_address_changes_without_its_bind_line(scene):
     scene.clients.visit(f"https://{setups.SECOND}:443" if is_changed else URL)
 
 
-@refusable
+@slip
 def test_node_address_floats(scene):
     first, second = scene.add()
     setups.web_files(scene)
     setups.daemons(scene)
-    scene.attempt(first, f"{INIT} --address {scene.addresses[second]}", 30)
-    scene.clients.visit(f"https://{scene.addresses[second]}:443")
+    for node in first, second:
+        assert not scene.attempt(first, f"{INIT} --address {scene.addresses[node]}", 30)
+    scene.attempt(first, f"{INIT} --address {FLOATING}", 30)
+    scene.clients.visit(URL)
 
 
 @slip
@@ -55,7 +58,7 @@ def test_commands_without_root(scene):
         scene.attempt(active, f"setpriv --reuid=nobody --regid=nogroup --clear-groups {command}")
 
 
-@refusable
+@slip
 def test_value_is_mistyped(scene):
     active, _ = setups.web(scene)
     scene.attempt(active, "crm resource param address set early_takeover flase")

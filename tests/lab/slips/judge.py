@@ -21,7 +21,6 @@ WATCHED_SECONDS, MOST_REPAIRS = 20, 4
 
 class Kind(enum.Enum):
     SLIP = "the status may say whatever is true"
-    REFUSABLE = "likewise, and no advice is tried, because the cure is to refuse the slip"
     LOOMING = "the harm is beyond what a failover or a reboot shows, and the status must warn of it"
     HEALTHY = "the status must stay OK"
 
@@ -131,6 +130,7 @@ def judge(situation: Callable[[Scene], None], kind: Kind, steps: list[str]) -> N
         situation(scene)
         trial = Trial(scene, findings, steps)
         statuses = trial.watch_health() if kind is Kind.HEALTHY else trial.settle(kind is Kind.LOOMING)
+        findings |= rules.silent(scene.silent_command, scene.clients.failing())
         scene.after_verdict()
         has_advice = kind in (Kind.SLIP, Kind.LOOMING) and advice.commands(statuses, scene.knowledge)
         if not has_advice:
@@ -163,5 +163,4 @@ def judged(kind: Kind) -> Callable[[Callable[[Scene], None]], Callable[..., None
     return decorate
 
 
-slip, refusable = judged(Kind.SLIP), judged(Kind.REFUSABLE)
-looming, healthy = judged(Kind.LOOMING), judged(Kind.HEALTHY)
+slip, looming, healthy = judged(Kind.SLIP), judged(Kind.LOOMING), judged(Kind.HEALTHY)

@@ -73,6 +73,10 @@ def green(statuses: Sequence[Status], failing: Collection[str]) -> Findings:
             for status in statuses if failing and (status.says_ok or status.says_served)}
 
 
+def silent(command: str | None, failing: Collection[str]) -> Findings:
+    return {"silent": f"'{command}' gave no warning, and clients fail"} if command and failing else {}
+
+
 def unwarned(statuses: Sequence[Status]) -> Findings:
     """For a fault that has done no harm yet. An operator may ask any node."""
     return {"unwarned": str(status) for status in statuses if status.says_ok}

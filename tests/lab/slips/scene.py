@@ -1,4 +1,5 @@
 """The machines and clients of one situation, and what an operator does with them."""
+import re
 import threading
 from collections.abc import Callable
 
@@ -31,6 +32,8 @@ class Scene(Network):
         self.disturb: Callable[[], object] = lambda: None
         # This runs before the promises are tried. An idle cluster needs clients for that.
         self.after_verdict: Callable[[], object] = lambda: None
+        # The last command of the slip, if it is Buoy's and has succeeded without a warning.
+        self.silent_command: str | None = None
         self._began, self._noting = now(), threading.Lock()
         traffic.serve(self.servers, *SERVERS)
 
@@ -93,6 +96,8 @@ class Scene(Network):
         """For the slip itself, which Buoy is free to refuse."""
         code, output = node.attempt(command, seconds)
         self.note(f"{node.name}# {command}\n{output}exit code {code}")
+        is_silent = not code and not re.search("WARNING|no node serves", output)
+        self.silent_command = command if is_silent and re.match("buoy |crm", command) else None
         return not code
 
     def write(self, path: str, text: str, mode: int = 0o644) -> None:

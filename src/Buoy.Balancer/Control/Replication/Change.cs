@@ -1,5 +1,4 @@
 using System.IO.Hashing;
-using System.Text;
 using Buoy.Balancer.Control.Cli;
 using Buoy.Balancer.Language;
 using Buoy.Replication;
@@ -63,29 +62,12 @@ internal sealed record Change(string Key, string[] Words)
     public static ulong DigestOf(string[] words, string? payload) =>
         XxHash3.HashToUInt64(ByteText.Bytes($"{string.Join('\n', words)}\n{payload}"));
 
-    public byte[] ToBytes()
-    {
-        using var bytes = new MemoryStream();
-        using var w = new BinaryWriter(bytes, Encoding.Latin1);
-        w.Write(Typed);
-        w.Write(Appends);
-        w.Write(Response);
-        w.Write(Payload ?? "");
-        Array.ForEach(Words, w.Write);
-        return bytes.ToArray();
-    }
+    public byte[] ToBytes() => new JournalCommand(Typed, Appends, Response, Payload ?? "", Words).ToBytes();
 
     public static Change Read(string key, ReadOnlyMemory<byte> body)
     {
-        using var r = new BinaryReader(new MemoryStream(body.ToArray()), Encoding.Latin1);
-        var (typed, appends, response, payload) = (r.ReadUInt64(), r.ReadBoolean(), r.ReadString(), r.ReadString());
-        List<string> words = [];
-        while (r.BaseStream.Position < body.Length)
-        {
-            words.Add(r.ReadString());
-        }
-
-        return new Change(key, [.. words])
+        var (typed, appends, response, payload, words) = JournalCommand.Read(body);
+        return new Change(key, words)
         {
             Typed = typed, Appends = appends, Response = response, Payload = payload.Length > 0 ? payload : null,
         };

@@ -18,6 +18,14 @@ internal sealed class InventoryReporter(ControlPlane plane)
 
     private IEnumerable<BindConfig> Binds => Config.Binds.Where(b => !Config.Proxies[b.Proxy].Disabled);
 
+    /// <inheritdoc cref="Inventory.Ports"/>
+    public static string PortsOf(BalancerConfig config) => PortTerms.Line((
+        from bind in config.Binds
+        let proxy = config.Proxies[bind.Proxy]
+        where !proxy.Disabled && bind.EndPoint is not null
+        let hasBackend = proxy.Servers.Count > 0 || proxy.DefaultBackend is not null || proxy.Rules?.Backends is [_, ..]
+        select new PortTerms(bind.EndPoint!.Port, bind.Tls is not null, bind.AcceptProxy, hasBackend)).Distinct());
+
     /// <summary>Another daemon listens, and knows nothing yet.</summary>
     public void Restart() => _sent = null;
 
@@ -31,7 +39,10 @@ internal sealed class InventoryReporter(ControlPlane plane)
 
         _seconds = 0;
         var present = new Inventory(_sent?.Addresses ?? [.. Addresses()], Certificates(),
-            [.. plane.Proxies.Where(IsPaused).Select(static p => p.Config.Name)]);
+            [.. plane.Proxies.Where(IsPaused).Select(static p => p.Config.Name)])
+        {
+            Ports = _sent?.Ports ?? PortsOf(Config),
+        };
         bool isKnown = _sent is not null && _sent.Certificates.SequenceEqual(present.Certificates)
             && _sent.Paused.SequenceEqual(present.Paused);
         if (isKnown)

@@ -21,17 +21,19 @@ internal sealed class BarredNodes(XElement cib)
 
     private IEnumerable<XElement> Nodes => cib.Elements("configuration").Elements("nodes").Elements("node");
 
-    private string[] Resting => field ??= [.. Nodes.Concat(cib.Elements("status").Elements("node_state"))
-        .Where(static n => n.Elements("transient_attributes").Append(n).Elements("instance_attributes")
-            .Where(static set => set.Element("rule") is null).Elements("nvpair")
-            .Any(static p => (string?)p.Attribute("name") is "standby" or "maintenance"
-                && IsTrue((string?)p.Attribute("value"))))
-        .Select(NameOf)];
+    private string[] Resting => field ??= [.. With("standby"), .. With("maintenance")];
 
     private (string Resource, string Node)[] Bans => field ??= [.. cib.Elements("configuration")
         .Elements("constraints").Elements("rsc_location")
         .Where(static l => (string?)l.Attribute("score") == "-INFINITY")
         .Select(static l => ((string?)l.Attribute("rsc") ?? "", (string?)l.Attribute("node") ?? ""))];
+
+    /// <summary>The nodes on which an attribute is true.</summary>
+    public IEnumerable<string> With(string attribute) => Nodes.Concat(cib.Elements("status").Elements("node_state"))
+        .Where(n => n.Elements("transient_attributes").Append(n).Elements("instance_attributes")
+            .Where(static set => set.Element("rule") is null).Elements("nvpair")
+            .Any(p => (string?)p.Attribute("name") == attribute && IsTrue((string?)p.Attribute("value"))))
+        .Select(NameOf);
 
     public HashSet<string> Of(string address)
     {

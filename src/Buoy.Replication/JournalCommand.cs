@@ -1,0 +1,36 @@
+using System.Text;
+
+namespace Buoy.Replication;
+
+/// <summary>The body of an entry in a balancer's journal.</summary>
+/// <param name="Typed">Identifies the command as it was typed; 0: nobody typed it.</param>
+public readonly record struct JournalCommand(ulong Typed, bool Appends, string Response, string Payload, string[] Words)
+{
+    public static bool IsTyped(ReadOnlySpan<byte> body) =>
+        body.Length > sizeof(ulong) && body[..sizeof(ulong)].ContainsAnyExcept((byte)0);
+
+    public static JournalCommand Read(ReadOnlyMemory<byte> body)
+    {
+        using var r = new BinaryReader(new MemoryStream(body.ToArray()), Encoding.Latin1);
+        var (typed, appends, response, payload) = (r.ReadUInt64(), r.ReadBoolean(), r.ReadString(), r.ReadString());
+        List<string> words = [];
+        while (r.BaseStream.Position < body.Length)
+        {
+            words.Add(r.ReadString());
+        }
+
+        return new(typed, appends, response, payload, [.. words]);
+    }
+
+    public byte[] ToBytes()
+    {
+        using var bytes = new MemoryStream();
+        using var w = new BinaryWriter(bytes, Encoding.Latin1);
+        w.Write(Typed);
+        w.Write(Appends);
+        w.Write(Response);
+        w.Write(Payload);
+        Array.ForEach(Words, w.Write);
+        return bytes.ToArray();
+    }
+}

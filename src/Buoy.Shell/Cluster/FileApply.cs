@@ -1,0 +1,173 @@
+using System.Net;
+using Buoy.Cib;
+using Buoy.Control;
+using static Buoy.Shell.Cluster.SharedFiles;
+
+namespace Buoy.Shell.Cluster;
+
+/// <summary>One run of <c>buoy apply</c>; pair.md, "Files", has its steps. Throws <see cref="CibException"/>.</summary>
+public sealed class FileApply(ControlConnection daemon, TextWriter output, TextWriter errors)
+{
+    private const string Unchanged = "nothing was changed\n";
+    private const int ClockToleranceSeconds = 5;
+
+    private readonly SharedFiles _files = new(daemon, output);
+
+    public bool IsUndo { get; init; }
+
+    /// <summary>Neither newer files nor a waiting balancer that fails stop it.</summary>
+    public bool IsForced { get; init; }
+
+    public bool IsDryRun { get; init; }
+
+    public void Run(string? resource)
+    {
+        var (request, packed) =
+            _files.Pack(IsUndo ? FileCommand.Previous : FileCommand.Pack, new(resource) { WithKeys = true });
+        request = request with
+        {
+            Times = IsForced ? null : packed.Times, ExpectedAddresses = IsForced ? null : ExpectedAddresses(),
+            IsDryRun = IsDryRun,
+        };
+        var staged = Stage(request);
+        output.Write($"The configuration is valid on {Names(staged)}.\n");
+        if (IsDryRun)
+        {
+            output.Write("This was a dry run, so nothing was changed.\n");
+            return;
+        }
+
+        // Files that all nodes run already are still recorded once, for a later undo and for offline nodes.
+        bool isIdle = staged.TrueForAll(static r => r.IsCurrent);
+        bool isRecorded = isIdle && packed.IsApplied && _files.Offline(request, staged) is [];
+        var loaded = isRecorded ? staged : Load(request, staged, packed.IsApplied);
+        output.Write(isIdle ? "Nothing differs, so nothing was written or reloaded.\n" : "");
+        output.Write($"{request.Resource} has the files on {Names(loaded)}; no connection was ended.\n");
+        foreach (string node in _files.Offline(request, loaded))
+        {
+            output.Write($"{node} is offline and gets them when it returns.\n");
+        }
+    }
+
+    /// <summary>
+    /// Those that some resource may bring at a failover, and those that the active balancer has bound already. An old
+    /// mistake must not block the renewal of a certificate.
+    /// </summary>
+    private List<string> ExpectedAddresses()
+    {
+        var ring = daemon.Membership();
+        var cib = new LiveCibSource(daemon).Query();
+        var view = new Service.StatusView(cib, DateTimeOffset.Now);
+        var managed = from resource in new CibResources(cib.Root).Primitives
+                      from parameter in resource.Parameters.SelectMany(static values => values)
+                      from word in parameter.Value.Split(' ', '/')
+                      where IPAddress.IsValid(word)
+                      select $"{IPAddress.Parse(word)}";
+        var bound = from node in ring.Evidence ?? []
+                    from balancer in node.Balancers
+                    where ResourceQueries.NodesOf(view, balancer.Resource).Contains(node.Node)
+                    from bind in balancer.Binds ?? []
+                    select bind.Address;
+        return [.. managed.Except(ring.Members.SelectMany(static m => m.Addresses)).Union(bound)
+            .Except([$"{IPAddress.Any}", $"{IPAddress.IPv6Any}"])];
+    }
+
+    private List<FileResponse> Stage(FileRequest request)
+    {
+        var began = DateTimeOffset.UtcNow;
+        var staged = _files.Call(FileCommand.Stage, request);
+        if (staged.Exists(static r => r.Error?.StartsWith(FileCommand.NoBalancer, StringComparison.Ordinal) == true))
+        {
+            // A node that has just joined learns of the balancer through its probe.
+            daemon.Call(ControlCommand.WaitIdle, null, ("timeout", "60"));
+            staged = _files.Call(FileCommand.Stage, request);
+        }
+
+        Warn(ClockWarnings(staged, began, DateTimeOffset.UtcNow));
+        if (IsUndo && !IsForced)
+        {
+            RefuseOverAnEdit(new ServedFiles(staged));
+        }
+
+        staged.ForEach(r => output.Write(r.Difference));
+        bool lacksAddress = staged.Exists(static r => r.Error?.Contains("Cannot assign requested address") == true);
+        _ = Require(staged, (lacksAddress ? "if a failover brings that address, use --force\n" : "") + Unchanged);
+        Warn(staged.SelectMany(static r => r.Warnings ?? []));
+        return staged;
+    }
+
+    private static IEnumerable<string> ClockWarnings(
+        List<FileResponse> staged, DateTimeOffset began, DateTimeOffset ended) =>
+        from r in staged
+        where r.Time is not null
+        let seconds = Math.Max((r.Time!.Value - ended).TotalSeconds, (began - r.Time!.Value).TotalSeconds)
+        where seconds > ClockToleranceSeconds
+        select $"the clock of {r.Node} differs from this node's by {seconds:0} s, so an older change can count as the "
+            + "newer one. Synchronize the clocks";
+
+    /// <summary>After a refused apply the operator means the edit, and not the good change before it.</summary>
+    private static void RefuseOverAnEdit(ServedFiles served)
+    {
+        if (served.Edited is { } edited)
+        {
+            throw new CibException(ControlStatus.Error,
+                $"{edited.Use!.Edited} on {edited.Node} has an edit that was never applied, and is not in effect\n"
+                + (served.Intact is { } node ? $"to drop that edit, run this on {node}: buoy apply\n" : "")
+                + "to take the last apply back as well: buoy apply --undo --force\n" + Unchanged.TrimEnd());
+        }
+    }
+
+    private List<FileResponse> Load(FileRequest request, List<FileResponse> staged, bool isRepeated)
+    {
+        var (served, before) = (new ServedFiles(staged), _files.Call(FileCommand.Previous, request)[0]);
+        var loaded = Commit(request with { Previous = served.Latest ?? (isRepeated ? before.Version ?? "" : null) })
+            .ConvertAll(r => IsNewFailure(r) ? r with { Error = r.Error ?? r.StandbyError } : r);
+        if (loaded.Exists(static r => r.Error is not null))
+        {
+            _ = Require(loaded,
+                Revert(request with { Version = served.Current ?? before.InEffect, Previous = before.Version ?? "" }));
+        }
+
+        Warn(from r in loaded
+             where r.StandbyError is not null
+             select $"the waiting balancer on {r.Node} cannot load the files: {r.StandbyError}");
+        return loaded;
+
+        bool IsNewFailure(FileResponse r)
+        {
+            bool failedWithOldFiles =
+                staged.Exists(s => s.Node == r.Node && s is { StandbyError: not null, Difference.Length: > 0 });
+            return r.StandbyError is { } error && !IsForced && !failedWithOldFiles
+                && !request.ExpectedAddresses!.Any(a => error.Contains($"requested address) for [{a}:")
+                    || error.Contains($"requested address) for [[{a}]"));
+        }
+    }
+
+    /// <summary>A node could not load what it had found valid. What became of the cluster, for people.</summary>
+    private string Revert(FileRequest previous)
+    {
+        if (previous.Version is null)
+        {
+            return "no node had the previous files any more, so the new ones stay; correct them and apply again\n";
+        }
+
+        return Commit(previous).TrueForAll(static r => r.Error is null) ? "all nodes are back on the previous files\n"
+            : "the nodes run different files; crm status has the details\n";
+    }
+
+    private List<FileResponse> Commit(FileRequest request)
+    {
+        var responses = _files.Call(FileCommand.Commit, request);
+        Warn(responses.SelectMany(static r => r.Warnings ?? []));
+        return responses.Count > 0 ? responses
+            : throw new CibException(ControlStatus.Error, "another apply has replaced this one");
+    }
+
+    private void Warn(IEnumerable<string> warnings)
+    {
+        foreach (string warning in warnings.Distinct())
+        {
+            errors.Write($"WARNING: {warning}\n");
+        }
+    }
+}

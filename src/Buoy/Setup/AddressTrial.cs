@@ -1,0 +1,69 @@
+using System.Net;
+using Buoy.Linux;
+using Buoy.Network;
+using Buoy.Network.GuardHost;
+
+namespace Buoy.Setup;
+
+/// <summary>Tries a new floating IP before it is written, with the lookups that its agent uses.</summary>
+internal static class AddressTrial
+{
+    /// <summary>Why the address cannot be used; null: nothing shows that.</summary>
+    /// <param name="text">IP[/LENGTH].</param>
+    /// <param name="isRouted">It is not announced on a segment.</param>
+    public static string? Problem(string text, bool isRouted, ExistingCluster cluster)
+    {
+        var address = IPAddress.Parse($"{InitCommand.AddressOf(text)}");
+        string own = $"{address} is a node's own address, which that node would lose at a failover";
+        if (cluster.NodeAddresses.Contains(address))
+        {
+            return own;
+        }
+
+        if (isRouted)
+        {
+            return null;
+        }
+
+        using var stack = new NetworkStack();
+        if (stack.ConnectedRoute(address) is not { } route || stack.Link(route.Interface) is not { } link)
+        {
+            return $"{address} is in no subnet of this machine's interfaces";
+        }
+
+        if (stack.View.Find(address).Count > 0 && stack.OwnAddress(address, link.Index) is null)
+        {
+            return own;
+        }
+
+        // Automation runs the same command on all nodes at once, so a partner may just have taken the address.
+        return cluster.IsComplete && Holder(link, address) is { } mac && !ExistingCluster.Find().HasAddress(text)
+            ? $"{address} is in use by {mac} on {link.Name}" : null;
+    }
+
+    private static string? Holder(LinkInfo link, IPAddress address)
+    {
+        if (!Announcer.Applies(link))
+        {
+            return null;
+        }
+
+        try
+        {
+            string? holder = null;
+            using var loop = new EventLoop();
+            using var inquiry = new AddressInquiry(loop, link, address, (mac, _) =>
+            {
+                holder = mac?.ToString();
+                loop.Stop();
+            });
+            loop.Run();
+            return holder;
+        }
+        catch (LinuxException)
+        {
+            // Without a packet socket nothing is known. The daemon asks again before it takes the address.
+            return null;
+        }
+    }
+}

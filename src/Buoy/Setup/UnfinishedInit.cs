@@ -1,0 +1,62 @@
+using Buoy.Cib;
+using Buoy.Cib.Joining;
+using Buoy.Control;
+using Buoy.Kubernetes;
+using Buoy.Shell.Cluster;
+
+namespace Buoy.Setup;
+
+/// <summary>The floating IP of a <c>buoy init</c> that has failed or was interrupted since the last boot.</summary>
+internal static class UnfinishedInit
+{
+    private const string Resource = "address";
+
+    /// <summary>Beside the daemon's directory, which systemd removes when the service fails.</summary>
+    private static string Path => ControlPaths.RunFolder.TrimEnd('/') + ".init";
+
+    public static void Begin(string address) => File.WriteAllText(Path, address);
+
+    public static void End() => File.Delete(Path);
+
+    /// <summary>Null: there is none, or the cluster has come into use with it.</summary>
+    public static string? Address(ExistingCluster cluster) =>
+        File.Exists(Path) && File.ReadAllText(Path) is var address && !cluster.IsInUse(address) ? address : null;
+
+    /// <summary>Replaces that address wherever <c>init</c> has written it. Returns why that has failed.</summary>
+    public static string? Replace(string former, string address, ExistingCluster cluster)
+    {
+        ApiSection.Rebind($"{InitCommand.AddressOf(former)}", $"{InitCommand.AddressOf(address)}");
+        if (!cluster.HasAddress(former))
+        {
+            return null;
+        }
+
+        using var daemon = new ControlConnection(null);
+        try
+        {
+            var source = new LiveCibSource(daemon);
+            var (before, parts) = (source.Query(), address.Split('/'));
+            var after = before.Clone();
+            after.Edit(_ =>
+            {
+                var ip = CibEdits.Attribute(after, Resource, "param", "ip")
+                    ?? throw new CibException(ControlStatus.Error, $"the resource {Resource} has no parameter ip");
+                ip.SetAttributeValue("value", parts[0]);
+                CibEdits.Attribute(after, Resource, "param", "cidr_netmask")?.Remove();
+                if (parts is [_, var length])
+                {
+                    ip.AddAfterSelf(System.Xml.Linq.XElement.Parse(
+                        $"<nvpair id='{Resource}-cidr_netmask' name='cidr_netmask' value='{length}'/>"));
+                }
+            });
+            source.Apply([.. CibChanges.Between(before, after).Operations], before.Version, "buoy-init");
+            daemon.Call(ControlCommand.Cleanup);
+            Console.WriteLine($"{address} replaces {former}, because the last buoy init did not finish");
+            return null;
+        }
+        catch (CibException e)
+        {
+            return e.Message;
+        }
+    }
+}
