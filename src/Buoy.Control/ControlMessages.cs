@@ -104,7 +104,7 @@ public static class ControlCommand
     /// </summary>
     public const string Drain = "drain";
 
-    /// <summary>Argument <c>node</c>, by id: that node probes the frontends in the body, for a drill.</summary>
+    /// <summary>Argument <c>node</c>, by id: that node serves the body, such as a drill's probes.</summary>
     public const string Probe = "probe";
 
     /// <summary>Argument <c>clients</c>: a network whose connections all members close. Output: a line each.</summary>

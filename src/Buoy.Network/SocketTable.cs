@@ -221,7 +221,26 @@ public sealed class SocketTable : IDisposable
     public IReadOnlyList<ListeningAt> ListenersOf(int pid)
     {
         var all = ListenersByInode();
-        var found = new HashSet<ListeningAt>();
+        return [.. InodesOf(pid).Where(all.ContainsKey).Select(inode => all[inode]).Distinct()];
+    }
+
+    /// <summary>The other ends of these processes' established connections.</summary>
+    public List<IPEndPoint> PeersOf(IEnumerable<int> pids)
+    {
+        var (inodes, peers) = (pids.SelectMany(InodesOf).ToHashSet(), new List<IPEndPoint>());
+        Dump(1u << Established, null, (_, s) =>
+        {
+            if (inodes.Contains(BinaryPrimitives.ReadUInt32LittleEndian(s[68..])))
+            {
+                peers.Add(new(new IPAddress(Peer(s)), Port(s, 6)));
+            }
+        });
+        return peers;
+    }
+
+    private static List<uint> InodesOf(int pid)
+    {
+        List<uint> found = [];
         try
         {
             foreach (string fd in Directory.GetFiles($"/proc/{pid}/fd"))
@@ -229,10 +248,9 @@ public sealed class SocketTable : IDisposable
                 // Null for one that was closed meanwhile, as a busy balancer does all the time.
                 if (new FileInfo(fd).LinkTarget is { } name
                     && name.StartsWith("socket:[", StringComparison.Ordinal)
-                    && uint.TryParse(name.AsSpan(8, name.Length - 9), CultureInfo.InvariantCulture, out uint inode)
-                    && all.TryGetValue(inode, out var at))
+                    && uint.TryParse(name.AsSpan(8, name.Length - 9), CultureInfo.InvariantCulture, out uint inode))
                 {
-                    found.Add(at);
+                    found.Add(inode);
                 }
             }
         }
@@ -242,7 +260,7 @@ public sealed class SocketTable : IDisposable
             return [];
         }
 
-        return [.. found];
+        return found;
     }
 
     /// <summary>INET_DIAG_SKV6ONLY, which the kernel tells of every IPv6 socket that listens.</summary>

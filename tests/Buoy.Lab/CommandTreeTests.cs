@@ -10,14 +10,15 @@ public sealed class CommandTreeTests
     private static readonly Dictionary<string, int> Clients = new()
     {
         ["status"] = 3, ["top"] = 102, ["history"] = 1, ["explain"] = 66, ["drill"] = 2, ["diff"] = 2, ["apply"] = 1,
-        ["reload"] = 102, ["drain"] = 102, ["disconnect"] = 102, ["scale"] = 1,
+        ["reload"] = 102, ["drain"] = 102, ["disconnect"] = 102, ["scale"] = 1, ["node"] = 3, ["move"] = 3,
+        ["server"] = 3, ["address"] = 3,
     };
 
     /// <summary>These work without a daemon. A new command must be in one of the two lists.</summary>
     private static readonly string[] Independent =
     [
         "console", "metrics", "check", "init", "invite", "join", "migrate", "cloud-init", "install", "uninstall",
-        "cluster", "witness", "demo", "help", "kubernetes", "report",
+        "cluster", "witness", "demo", "help", "kubernetes", "report", "backup", "restore",
     ];
 
     public static TheoryData<string> Names => [.. CommandTree.All.Select(static e => e.Name).Where(CommandTree.Has)];
@@ -38,7 +39,7 @@ public sealed class CommandTreeTests
         {
             // Nagios reads only standard output.
             var alone = Run(name == "explain" ? [name, "address"] : name == "disconnect" ? [name, "::2"]
-                : name == "scale" ? [name, "in"] : [name]);
+                : name == "scale" ? [name, "in"] : name is "node" or "server" or "address" ? [name, "list"] : [name]);
             Assert.Equal(Clients[name], alone.Status);
             Assert.Contains("to start it: systemctl start buoy", name == "status" ? alone.Output : alone.Errors);
             Assert.DoesNotContain("cibadmin", alone.Errors);
@@ -47,6 +48,7 @@ public sealed class CommandTreeTests
 
     [Theory]
     [InlineData("stauts", 64, "\nbuoy: did you mean status?\n")]
+    [InlineData("standby", 64, "\nbuoy: did you mean node standby?\n")]
     [InlineData("migrate /dev/null /nonexistent.conf", 1, "buoy migrate: /nonexistent.conf: no such file\n")]
     [InlineData("migrate /dev", 1, "buoy migrate: /dev: is a directory, expected a file\n")]
     [InlineData("migrate --keep-haproxy /dev/null", 1, "To go on using your own HAProxy, use --keep-service\n")]

@@ -5,7 +5,7 @@ using Buoy.Linux;
 namespace Buoy.Cluster.Traffic;
 
 /// <summary>
-/// Has another node send a drill's probes. Those of the node with the floating IP would not cross the wire.
+/// Passes a tool's request to another node, such as the probes of a drill, which must cross the wire.
 /// <code>
 /// a message: "ask" or "result" | the node that it is for | the tool's request | the text
 /// </code>
@@ -16,6 +16,9 @@ internal sealed class ProbeRelay(
 {
     private const byte Mark = (byte)RingMessageKind.Probe;
     private const int PatienceMs = 15_000;
+
+    /// <summary>The ring takes a message of 1 MiB.</summary>
+    private const int MostBytes = 1_000_000;
     private readonly HashSet<long> _open = [];
 
     public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
@@ -38,13 +41,16 @@ internal sealed class ProbeRelay(
         if (kind == "ask")
         {
             _ = Task.Run(() => probe(text)).ContinueWith(done => loop.Post(() => Send($"result {sender} {id} "
-                + (done.Exception?.GetBaseException().Message ?? done.Result))), TaskScheduler.Default);
+                + (done.Exception?.GetBaseException().Message ?? Bounded(done.Result)))), TaskScheduler.Default);
         }
         else
         {
             End(id, new ControlResponse(ControlStatus.Ok, text));
         }
     }
+
+    private static string Bounded(string result) =>
+        Encoding.UTF8.GetByteCount(result) <= MostBytes ? result : "the response has more than 1 MB";
 
     private void Send(string text) => send([Mark, .. Encoding.UTF8.GetBytes(text)]);
 

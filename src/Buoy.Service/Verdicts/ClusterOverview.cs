@@ -74,13 +74,13 @@ public sealed class ClusterOverview
     internal ILookup<string, ResourceView> Instances { get; }
 
     /// <summary>By floating IP's resource, the online nodes that have it.</summary>
-    internal ILookup<string, string> Owners { get; }
+    public ILookup<string, string> Owners { get; }
 
     /// <summary>The nodes that have a floating IP.</summary>
     internal IReadOnlyList<string> ActiveNames { get; }
 
     /// <summary>By active node, what would happen if it failed.</summary>
-    internal IReadOnlyDictionary<string, Finding> Forecasts { get; }
+    public IReadOnlyDictionary<string, Finding> Forecasts { get; }
 
     /// <summary>The checks by which an active node serves nobody. It may be active for another service only.</summary>
     internal IEnumerable<NodeLack> ActiveLacks => Model.Lacks.Where(l =>
@@ -116,6 +116,19 @@ public sealed class ClusterOverview
         ?? record.Steps.Select(static s => s.Milliseconds).DefaultIfEmpty().Max();
 
     public static string Milliseconds(double ms) => ms < 1000 ? $"{ms:0}\u00a0ms" : $"{ms / 1000:0.00}\u00a0s";
+
+    /// <summary>Why a node could not serve although the scheduler would choose it. Null: nothing shows that.</summary>
+    public string? Impairment(string node)
+    {
+        var lacks = from lack in Model.Lacks
+                    where lack.Node == node && lack.PreventsTakeover
+                    select $"{LackText.Title(lack)} ({lack.Reason})";
+        var errors = from b in Balancers
+                     let error = b.Node == node ? new BalancerFindings(this).Obstacle(node, b.Balancer.Resource) : null
+                     where error is not null
+                     select $"{node} cannot run {b.Balancer.Resource} ({error})";
+        return lacks.Concat(errors).FirstOrDefault();
+    }
 
     /// <summary>Where an event left the addresses; its cause alone does not say that.</summary>
     public string Outcome(FailoverRecord record) => string.Join(' ', record.Steps

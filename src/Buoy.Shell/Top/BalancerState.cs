@@ -70,10 +70,11 @@ public static class BalancerState
         }
     }
 
-    private static string? Call(string path, string command)
+    /// <summary>Null: no balancer responds on that socket.</summary>
+    public static string? Call(string path, string command, int limitMs = LimitMs)
     {
         using var s = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        s.ReceiveTimeout = s.SendTimeout = LimitMs;
+        s.ReceiveTimeout = s.SendTimeout = limitMs;
         try
         {
             s.Connect(new UnixDomainSocketEndPoint(path));

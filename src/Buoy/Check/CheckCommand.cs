@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
@@ -30,17 +31,32 @@ internal static class CheckCommand
         {
             Description = "only check that this program accepts the files of the services that run on this machine",
         };
+        var json = new Option<bool>("--json") { Description = "print the result as JSON" };
         var root = new Command("check",
             "Predicts the outage that each failure causes with these files, and warns of risky settings.")
         {
-            folder, upgrade,
+            folder, upgrade, json,
         };
-        root.SetAction(p => p.GetValue(upgrade) ? UpgradeCheck.Run(p.InvocationConfiguration.Error)
-            : Check(p.GetValue(folder), p.InvocationConfiguration.Output, p.InvocationConfiguration.Error));
+        root.SetAction(p =>
+        {
+            var (io, report) = (p.InvocationConfiguration, new CheckReport());
+            using var messages = new StringWriter();
+            var (output, error) = p.GetValue(json) ? (TextWriter.Null, messages) : (io.Output, io.Error);
+            int status =
+                p.GetValue(upgrade) ? UpgradeCheck.Run(error) : Check(p.GetValue(folder), output, error, report);
+            if (p.GetValue(json))
+            {
+                report.Passed = status == 0;
+                report.Messages.AddRange($"{messages}".Split('\n', StringSplitOptions.RemoveEmptyEntries));
+                io.Output.WriteLine(JsonSerializer.Serialize(report, Daily.DailyJson.Default.CheckReport));
+            }
+
+            return status;
+        });
         return root;
     }
 
-    private static int Check(string? folder, TextWriter output, TextWriter error)
+    private static int Check(string? folder, TextWriter output, TextWriter error, CheckReport report)
     {
         string In(string name, string otherwise) => folder is null ? otherwise : Path.Combine(folder, name);
         var ring = Ring(In("corosync.conf", CorosyncConfig.DefaultPath), error);
@@ -77,6 +93,7 @@ internal static class CheckCommand
         foreach (var (what, text) in Budget.Of(facts))
         {
             output.WriteLine($"  {what,-34} {text}");
+            report.Outages.Add(new(what.Trim(), text));
         }
 
         foreach (var takeover in SlowTakeovers.Delayed(daemon))
@@ -127,6 +144,9 @@ internal static class CheckCommand
 
         Buoy.Shell.Status.ConflictSection.Print(output, folder is null ? daemon : null);
         PrintVerdict(output, overview);
+        report.Warnings.AddRange(traps);
+        report.NotReady.AddRange(unready);
+        report.Differences.AddRange(differing);
         bool isUnready = unready.Count > 0 && LocalFacts.ModelOf(cib!).Lacks.Any(static l => l.PreventsTakeover);
         return isUnready || (hasBalancer && balancer is null) || ring is null || (folder is not null && cib is null)
             ? 1 : 0;

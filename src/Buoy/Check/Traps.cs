@@ -170,6 +170,14 @@ internal static class Traps
                     + "fencing");
         }
 
+        bool hasArbiter = f.Cib.Property("quorum-witness") is { Length: > 0 } || f.Ring?.Device is not null
+            || Cib.ClusterProperties.Fences(f.Cib.Root);
+        if (!ignores && !hasArbiter && f.Ring?.Quorum.TwoNode == true)
+        {
+            yield return new Trap("corosync.conf", "a network partition causes split brain: a pair has no witness",
+                "run buoy witness on a third machine, and then: crm cluster witness add HOST CODE");
+        }
+
         if (ignores && f.Ring?.Quorum is { TwoNode: true, WaitForAll: true })
         {
             yield return new Trap(properties, "two_node turns wait_for_all on, which no-quorum-policy=ignore undoes: a "

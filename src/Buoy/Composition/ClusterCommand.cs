@@ -137,7 +137,7 @@ internal static class ClusterCommand
                         _ = ToolLinks.Lay(logger);
                         overview?.Open();
                     },
-                    Probe = Drill.WireCheck.Serve,
+                    Probe = Daily.NodeRequests.Serve,
                     ReadScript = Shell.Cluster.ScriptFiles.TryText,
                     InspectMachine = ControlPaths.IsPod ? static () => null
                         : new Status.MachineInspector(onCorosync ? null : Path.GetFullPath(path), authkey).Inspect,

@@ -14,6 +14,9 @@ namespace Buoy.Composition;
 internal sealed record CommandEntry(string Usage, string Summary, Func<Command>? Create, int UsageStatus = 1)
 {
     public string Name => Usage.Split(' ')[0];
+
+    /// <summary>Of the group that begins with this command.</summary>
+    public string? Heading { get; init; }
 }
 
 /// <summary>Buoy's own commands. Parsing, help, completion, buoy(8) and the reference follow this list.</summary>
@@ -22,40 +25,68 @@ internal static class CommandTree
     /// <summary>In the order of <c>buoy help</c>.</summary>
     public static IReadOnlyList<CommandEntry> All { get; } =
     [
-        new("status [--json]", "say whether clients are served, and whether a failover would work",
-            Status.StatusCommand.Create, (int)ServiceState.Unknown),
-        new("top", "watch nodes, floating IPs, resources and servers", ViewCommands.Top),
+        new("status [--wait] [--json]", "say whether clients are served, and whether a failover would work",
+            Status.StatusCommand.Create, (int)ServiceState.Unknown)
+        {
+            Heading = "Every day",
+        },
+        new("apply [--undo]", "validate and load this node's haproxy.cfg and its files on all nodes",
+            ApplyCommand.Apply),
+        new("diff", "show how the other nodes' haproxy.cfg and its files differ",
+            ApplyCommand.Diff, ApplyCommand.DiffFailed),
+        new("reload", "load a changed haproxy.cfg without failing a request", ReloadCommand.Create),
+        new("server drain | ready | ...", "list servers, or take one out for a deployment and back",
+            Daily.ServerCommand.Create),
+        new("node standby | online | ...", "list nodes, take one out of service and back, or remove it",
+            Daily.NodeCommand.Create),
+        new("move [NODE]", "move the floating IP to another node", Daily.MoveCommand.Create),
+        new("address add | remove | list", "change the floating IPs", Daily.AddressCommand.Create),
+        new("backup [FILE]", "write one archive from which all nodes can be restored", Daily.BackupCommand.Backup),
+
+        new("top", "watch nodes, floating IPs, resources and servers", ViewCommands.Top)
+        {
+            Heading = "Look closer",
+        },
         new("console", "serve the cluster's state as a web page", Web.ConsoleCommand.Create),
         new("history", "list failovers, step by step", ViewCommands.History),
         new("explain RESOURCE", "explain where a resource runs, and what would move or block it",
             ViewCommands.Explain, ControlStatus.Usage),
-        new("metrics", "print the cluster's metrics for Prometheus", MetricsCommand.Create),
-        new("report [NAME]", "collect status, logs and masked files for a bug report", Status.ReportCommand.Create),
         new("check [--files DIR]", "predict the outage of each failure, and warn of risky settings",
             Check.CheckCommand.Create),
         new("drill [RESOURCE]", "move the floating IP there and back, and report what a client noticed",
             Drill.DrillCommand.Create, Drill.DrillCommand.NotStarted),
-        new("diff", "show how the other nodes' haproxy.cfg and its files differ",
-            ApplyCommand.Diff, ApplyCommand.DiffFailed),
-        new("apply [--undo]", "validate and load this node's haproxy.cfg and its files on all nodes",
-            ApplyCommand.Apply),
-        new("reload", "load a changed haproxy.cfg without failing a request", ReloadCommand.Create),
-        new("drain [--now]", "list or close connections that drain after a planned move", DrainCommand.Create),
+        new("metrics", "print the cluster's metrics for Prometheus", MetricsCommand.Create),
+        new("report [NAME]", "collect status, logs and masked files for a bug report", Status.ReportCommand.Create),
+
+        new("drain [--now]", "list or close connections that drain after a planned move", DrainCommand.Create)
+        {
+            Heading = "Connections and resources",
+        },
         new("disconnect CLIENT", "close a client's connections on all nodes", DisconnectCommand.Create),
         new("crm [LEVEL COMMAND ...]", "configure and operate the cluster, as with crmsh", null),
+
         new("init [--address IP]", "make this machine the first node of a cluster, and invite the next",
-            InitCommand.Create),
+            InitCommand.Create)
+        {
+            Heading = "Set up",
+        },
         new("invite", "print a one-time code for one more node", InviteCommand.Create),
         new("join HOST CODE", "make this machine a node of an existing cluster", JoinCommand.Create),
+        new("restore FILE", "make a new machine a node again, from a backup", Daily.BackupCommand.Restore),
         new("scale out [IP ...] | in", "make all nodes active, or only one again", Scale.ScaleCommand.Create),
-        new("migrate FILE", "convert a configuration of keepalived or kube-vip", Migrate.MigrateCommand.Create),
+        new("migrate FILE [--apply]", "convert a configuration of keepalived or kube-vip, or apply its changes",
+            Migrate.MigrateCommand.Create),
         new("kubernetes manifest", "print a static pod or DaemonSet for the control-plane nodes",
             Kubernetes.KubernetesCommand.Create),
         new("cloud-init NODE", "print user-data that makes a fresh machine a node", CloudInitCommand.Create),
         new("install --prefix DIR", "install the program, its services, and links such as haproxy and crm",
             InstallCommand.Create),
         new("uninstall", "stop the services and remove what install wrote", UninstallCommand.Create),
-        new("balancer -f haproxy.cfg", "run the load balancer, with HAProxy's options", null),
+
+        new("balancer -f haproxy.cfg", "run the load balancer, with HAProxy's options", null)
+        {
+            Heading = "Services and more",
+        },
         new("cluster", "run the cluster daemon", ClusterCommand.Create),
         new("witness", "run a witness on a third machine, to prevent split brain", Witness.WitnessCommand.Create),
         new("demo [--keep] [--json]", "run a two-node failover demo on this machine", Demo.DemoCommand.Create),

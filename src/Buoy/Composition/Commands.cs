@@ -86,7 +86,12 @@ internal static class Commands
     public static int Unknown(string name)
     {
         Console.Error.WriteLine($"buoy: unknown command '{name}'. 'buoy help' lists the commands.");
-        if (Nearest.Question(name, CommandTree.All.Select(static e => e.Name).Concat(Names)) is { } question)
+        var parents = CommandTree.Root().Subcommands.Where(c => c.Subcommands.Any(inner => inner.Name == name));
+        if (parents.Select(c => $"{c.Name} {name}").ToList() is [_, ..] meant)
+        {
+            Console.Error.WriteLine($"buoy: did you mean {string.Join(" or ", meant)}?");
+        }
+        else if (Nearest.Question(name, CommandTree.All.Select(static e => e.Name).Concat(Names)) is { } question)
         {
             Console.Error.WriteLine($"buoy: {question}");
         }

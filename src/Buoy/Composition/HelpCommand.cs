@@ -22,13 +22,15 @@ internal static class HelpCommand
 
     public static int List()
     {
-        Console.WriteLine("Buoy is a highly available load balancer with a floating IP (VIP).\n");
+        Console.WriteLine("Buoy is a highly available load balancer with a floating IP (VIP).");
         foreach (var entry in CommandTree.All)
         {
+            Console.Write(entry.Heading is null ? "" : $"\n{entry.Heading}\n");
             Console.WriteLine($"  buoy {entry.Usage,-27} {entry.Summary}");
         }
 
-        Console.WriteLine("\nBuoy also acts as these programs, as a subcommand or through a link with that name:");
+        Console.WriteLine("\n'buoy help COMMAND' describes one of them.");
+        Console.WriteLine("Buoy also acts as these programs, as a subcommand or through a link with that name:");
         Console.WriteLine("  " + string.Join(' ', Commands.Names));
         return 0;
     }

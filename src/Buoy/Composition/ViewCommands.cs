@@ -24,16 +24,17 @@ internal static class ViewCommands
     {
         var view = new Argument<string[]>("view") { Description = "latest: only the newest one; info: a summary" };
         view.CompletionSources.Add("latest", "info");
+        var json = Daily.DailyTask.Json();
         var root = new Command(
-            "history", "Lists failovers and planned moves, with their cause and the time of each step.") { view };
-        root.SetAction(p => PrintHistory(p.GetValue(view) ?? []));
+            "history", "Lists failovers and planned moves, with their cause and the time of each step.") { view, json };
+        root.SetAction(p => PrintHistory(p.GetValue(view) ?? [], p.GetValue(json)));
         return root;
     }
 
-    private static int PrintHistory(string[] view)
+    private static int PrintHistory(string[] view, bool isJson)
     {
         // The shell would report a missing daemon in crmsh's words, as a failure of cibadmin.
-        bool needsDaemon = view is [] or ["latest" or "info", ..];
+        bool needsDaemon = isJson || view is [] or ["latest" or "info", ..];
         using var daemon = ControlClient.TryConnect();
         if (needsDaemon && daemon is null)
         {
@@ -41,12 +42,21 @@ internal static class ViewCommands
             return 1;
         }
 
+        if (isJson)
+        {
+            return Daily.DailyTask.Run("history", task => Console.WriteLine(System.Text.Json.JsonSerializer.Serialize(
+                [.. Shell.Cluster.LocalFacts.Ask(task.Daemon).Failovers.Take(view is ["latest"] ? ^1.. : ..)],
+                Daily.DailyJson.Default.ListFailoverRecord)));
+        }
+
         return Crm.Run(["history", .. view], Console.In, Console.Out, Console.Error);
     }
 
     public static Command Explain()
     {
-        var resource = new Argument<string>("resource") { Description = "the resource's id" };
+        var resource = new Argument<string>("resource") { Description = "the resource's id", HelpName = "resource" };
+        resource.CompletionSources.Add(static _ =>
+            Daily.DailyTask.Offer(static task => task.Look().Model.Resources.Primitives.Select(static r => r.Id)));
         var node = new Option<string>("--node", "-n") { Description = "explain only this node", HelpName = "NODE" };
         var json = new Option<bool>("--json") { Description = "print the explanation as JSON" };
         var file = new Option<string>("--xml-file", "-x")

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Runtime.InteropServices;
+using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
@@ -42,15 +43,27 @@ internal static class DrillCommand
             Description = $"time on the other node (default: {ScriptSeconds} if a resource changes its role, else 0)",
             HelpName = "SECONDS",
         };
+        var json = new Option<bool>("--json") { Description = "print the result as JSON, and the rest to stderr" };
         var root = new Command("drill", "Moves a floating IP to another node and back, probes every frontend "
             + "meanwhile, and reports what a client noticed. The exit status is 0 if it passed, 1 if not, and 2 if "
-            + "it did not start.") { resource, yes, ports, skipped, timeout, stay };
-        root.SetAction(p => Run(p.GetValue(resource), p.GetValue(yes), p.GetValue(ports) ?? [],
-            p.GetValue(skipped) ?? [], p.GetValue(timeout), p.GetValue(stay)));
+            + "it did not start.") { resource, yes, ports, skipped, timeout, stay, json };
+        root.SetAction(p =>
+        {
+            var output = Console.Out;
+            Console.SetOut(p.GetValue(json) ? Console.Error : output);
+            var report = Run(p.GetValue(resource), p.GetValue(yes), p.GetValue(ports) ?? [],
+                p.GetValue(skipped) ?? [], p.GetValue(timeout), p.GetValue(stay));
+            if (p.GetValue(json))
+            {
+                output.WriteLine(JsonSerializer.Serialize(report, Daily.DailyJson.Default.DrillReport));
+            }
+
+            return report.Passed ? 0 : report.Started ? NotPassed : NotStarted;
+        });
         return root;
     }
 
-    private static int Run(
+    private static DrillReport Run(
         string? resource, bool isConfirmed, ushort[] ports, ushort[] skipped, int seconds, int? givenStay)
     {
         using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(30));
@@ -73,7 +86,7 @@ internal static class DrillCommand
                 Say("\nNot checked: single requests. The nodes' counters show only failures that last.");
                 Say(fault is null ? $"\nPassed: the other nodes served, and {route.Node} has clients again."
                     : $"\nNot passed: {fault}.");
-                return fault is null ? 0 : NotPassed;
+                return new(true, fault is null ? [] : [fault], []);
             }
 
             var plan = DrillPlan.Make(facts, resource);
@@ -111,7 +124,7 @@ internal static class DrillCommand
         catch (CibException e)
         {
             Console.Error.WriteLine($"buoy drill: {(hasStarted ? "" : "not started: ")}{ControlConnection.Explain(e)}");
-            return hasStarted ? NotPassed : NotStarted;
+            return new(hasStarted, [ControlConnection.Explain(e)], []);
         }
     }
 
@@ -184,7 +197,7 @@ internal static class DrillCommand
         }
     }
 
-    private static int Report(List<ProbeSeries> probes, List<string> faults)
+    private static DrillReport Report(List<ProbeSeries> probes, List<string> faults)
     {
         int width = probes.Max(static p => Label(p).Length), failed = probes.Sum(static p => p.Failed);
         Say($"\n{"frontend".PadRight(width)}  probes  failed  longest wait");
@@ -198,7 +211,8 @@ internal static class DrillCommand
 
         faults.AddRange(failed > 0 ? [$"{failed} of the probes failed"] : []);
         Say(faults.Count == 0 ? "\nPassed: no probe failed." : $"\nNot passed: {string.Join("; ", faults)}.");
-        return faults.Count == 0 ? 0 : NotPassed;
+        return new(true, faults, probes.ConvertAll(static p =>
+            new ProbedFrontend(p.Frontend.Name, $"{p.Frontend.At}", p.Count, p.Failed, p.LongestWaitMs)));
     }
 
     private static string Label(ProbeSeries p) => $"{p.Frontend.Name} {p.Frontend.At}";

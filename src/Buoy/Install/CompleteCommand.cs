@@ -47,7 +47,7 @@ internal static class CompleteCommand
     /// <summary>Options are offered only after a dash, so that the shell can complete file names otherwise.</summary>
     private static IEnumerable<Candidate> FromTree(string line) => CommandTree.Root().Parse(line).GetCompletions()
         .Where(c => c.Label[0] != '/' && (c.Label[0] != '-' || line.Split(' ')[^1].StartsWith('-')))
-        .Select(static c => new Candidate(c.Label, c.Detail ?? ""));
+        .Select(static c => new Candidate(c.Label, c.Detail?.Split('\n')[0] ?? ""));
 
     /// <summary>The options that a command's help names at the beginning of a line.</summary>
     private static IEnumerable<Candidate> Options(string command) =>

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Text;
 using Buoy.Composition;
 
@@ -27,13 +28,17 @@ internal static class ManPages
         page.Append(".SH SYNOPSIS\n.B buoy\n.I COMMAND\n[ARGUMENT ...]\n.SH DESCRIPTION\n"
             + "Buoy balances load over servers, knows which nodes are alive, and moves a floating address with its\n"
             + "balancer to a healthy node when one fails. Started under the name of one of the programs that it\n"
-            + "stands in for, it behaves as that program; each has a page of its own.\n.SH COMMANDS\n");
+            + "stands in for, it behaves as that program; each has a page of its own.\n");
         foreach (var word in CommandTree.All)
         {
-            page.Append($".SS {Escape(word.Usage)}\n{Escape(word.Summary)}\n");
-            if (word.Create is not null)
+            page.Append(word.Heading is null ? "" : $".SH {word.Heading.ToUpperInvariant()}\n");
+            if (word.Create is null)
             {
-                Verbatim(page, HelpText.Of(word.Name));
+                page.Append($".SS buoy {Escape(word.Usage)}\nUse it to {Escape(word.Summary)}.\n");
+            }
+            else
+            {
+                Describe(page, "buoy", word.Create());
             }
         }
 
@@ -44,6 +49,27 @@ internal static class ManPages
         }
 
         return page.Append(".SH SEE ALSO\n.BR crm (8),\n.BR haproxy (8),\n.BR crm_mon (8)\n").ToString();
+    }
+
+    private static void Describe(StringBuilder page, string parent, Command command)
+    {
+        static string Usage(Argument a) => (a.Arity.MinimumNumberOfValues == 0 || a.HasDefaultValue
+            ? $" [{a.Name}]" : $" {a.Name}").ToUpperInvariant() + (a.Arity.MaximumNumberOfValues > 1 ? " ..." : "");
+        string name = $"{parent} {command.Name}";
+        page.Append($".SS \"{Escape(name + string.Concat(command.Arguments.Select(Usage)))}\"\n")
+            .AppendJoin(".PP\n", (command.Description ?? "").Split("\n\n").Select(static text => $"{Escape(text)}\n"));
+        var terms = command.Arguments.Select(static a => (Term: a.Name.ToUpperInvariant(), a.Description))
+            .Concat(command.Options.Where(static o => !o.Hidden).Select(static o =>
+                (Term: $"{string.Join(", ", o.Aliases.Append(o.Name))} {o.HelpName}", o.Description)));
+        foreach (var (term, description) in terms)
+        {
+            page.Append($".TP\n\\fB{Escape(term)}\\fR\n{Escape(description ?? "")}\n");
+        }
+
+        foreach (var inner in command.Subcommands.Where(static c => !c.Hidden))
+        {
+            Describe(page, name, inner);
+        }
     }
 
     private static string OfTool(string name)

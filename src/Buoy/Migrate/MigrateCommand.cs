@@ -47,16 +47,40 @@ internal static class MigrateCommand
             Description = $"with keepalived.conf: a check's kind, which is {CheckKinds.Expected}; may be repeated",
             HelpName = "NAME=KIND",
         };
+        var apply = new Option<bool>("--apply")
+        {
+            Description = "convert changed keepalived.conf files again, and apply what differs from the last "
+                + "conversion, which is in --into or /etc/corosync. Name the files in the same order as then",
+        };
+        var dryRun = new Option<bool>("--dry-run") { Description = "with --apply: only show the difference" };
+        var force = Daily.DailyTask.Force("with --apply: also remove floating IPs, and reset values changed by hand");
         var root = new Command("migrate",
             "Prints corosync.conf, haproxy.cfg and cluster.crm of a cluster that does what a keepalived.conf or "
                 + "kube-vip's manifest says, and names what is not in them. Without a file, it names what of this "
-                + "machine's HAProxy, Corosync and Pacemaker would not work.")
+                + "machine's HAProxy, Corosync and Pacemaker would not work."
+                + "\n\nExample: buoy migrate --apply /etc/keepalived/keepalived.conf other.conf")
         {
-            files, into, nodes, keep, keepService, stateless, kinds,
+            files, into, nodes, keep, keepService, stateless, kinds, apply, dryRun, force,
         };
-        root.SetAction(p => Migrate(p.GetValue(files) ?? [], p.GetValue(into), p.GetValue(nodes) ?? [],
-            p.GetValue(keep), p.GetValue(keepService), p.GetValue(stateless), p.GetValue(kinds) ?? []));
+        root.SetAction(p => p.GetValue(apply) || p.GetValue(dryRun) ? Daily.DailyTask.Run("migrate", t => Apply(t, p))
+            : Migrate(p.GetValue(files) ?? [], p.GetValue(into), p.GetValue(nodes) ?? [],
+                p.GetValue(keep), p.GetValue(keepService), p.GetValue(stateless), p.GetValue(kinds) ?? []));
         return root;
+
+        void Apply(Daily.DailyTask task, ParseResult p)
+        {
+            if (Read(p.GetValue(files) ?? []) is not [var first, ..] texts || KubeVipManifest.IsOne(first.Text))
+            {
+                throw new FormatException("--apply needs each node's keepalived.conf");
+            }
+
+            string directory = p.GetValue(into) ?? Path.GetDirectoryName(Setup.NodeFiles.Corosync)!;
+            new ConversionApply(task, directory, p.GetValue(dryRun), p.GetValue(force))
+                .Run(texts, p.GetValue(nodes) ?? [], InstalledStack.Haproxy() with
+                {
+                    IsStateless = p.GetValue(stateless), Kinds = ParseKinds(p.GetValue(kinds) ?? []),
+                });
+        }
     }
 
     private static int Migrate(

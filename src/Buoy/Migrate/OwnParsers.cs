@@ -25,15 +25,29 @@ internal static class OwnParsers
                 throw Refused("haproxy.cfg", string.Join('\n', loaded.Diagnostics.Select(static d => d.Format(0))));
             }
 
-            File.WriteAllText(file, CibDocument.Empty().ToXml());
-            using var said = new StringWriter();
-            return Crm.Run(["configure"], new StringReader(plan.ClusterCrm), said, said,
-                new ShellServices { CibFile = file, IsTerminal = static () => false }) == 0
-                ? CibDocument.Parse(File.ReadAllText(file)) : throw Refused("cluster.crm", $"{said}");
+            return ReadCrm(plan.ClusterCrm);
         }
         catch (CorosyncConfigException e)
         {
             throw Refused("corosync.conf", e.Message);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    /// <inheritdoc cref="Read"/>
+    public static CibDocument ReadCrm(string lines)
+    {
+        string file = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(file, CibDocument.Empty().ToXml());
+            using var said = new StringWriter();
+            return Crm.Run(["configure"], new StringReader(lines), said, said,
+                new ShellServices { CibFile = file, IsTerminal = static () => false }) == 0
+                ? CibDocument.Parse(File.ReadAllText(file)) : throw Refused("cluster.crm", $"{said}");
         }
         finally
         {

@@ -144,7 +144,7 @@ internal static class ScaleCommand
         foreach (var (address, nodes) in places)
         {
             Console.WriteLine($"{address.Value("ip")} ({address.Id}) is on "
-                + (nodes == "" ? $"no node; buoy status says why. To remove it: crm configure delete {address.Id}"
+                + (nodes == "" ? $"no node; buoy status says why. To remove it: buoy address remove {address.Id}"
                     : nodes));
         }
 

@@ -11,7 +11,8 @@ internal static class AddressTrial
     /// <summary>Why the address cannot be used; null: nothing shows that.</summary>
     /// <param name="text">IP[/LENGTH].</param>
     /// <param name="isRouted">It is not announced on a segment.</param>
-    public static string? Problem(string text, bool isRouted, ExistingCluster cluster)
+    /// <param name="nic">Its interface, where that is configured.</param>
+    public static string? Problem(string text, bool isRouted, ExistingCluster cluster, string? nic = null)
     {
         var address = IPAddress.Parse($"{InitCommand.AddressOf(text)}");
         string own = $"{address} is a node's own address, which that node would lose at a failover";
@@ -26,7 +27,9 @@ internal static class AddressTrial
         }
 
         using var stack = new NetworkStack();
-        if (stack.ConnectedRoute(address) is not { } route || stack.Link(route.Interface) is not { } link)
+        var link = stack.ConnectedRoute(address) is { } route ? stack.Link(route.Interface)
+            : nic is null ? null : stack.Link(nic);
+        if (link is null)
         {
             return $"{address} is in no subnet of this machine's interfaces";
         }

@@ -31,9 +31,9 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
 
     public bool IsScaledOut => facts is not null && Scale.ScalePlan.HasHomes(facts.Cib.Root);
 
-    /// <summary>It has no node of which this one knows nothing at present.</summary>
-    public bool IsComplete => facts?.Membership is { } known ? known.TotalVotes >= known.ExpectedVotes
-        : ring is null or { Nodes.Count: 1 };
+    /// <summary>No other node can have resources that this one does not know yet.</summary>
+    public bool IsComplete => facts?.Membership is { } known
+        ? _resources.Count > 0 || known.TotalVotes >= known.ExpectedVotes : ring is null or { Nodes.Count: 1 };
 
     public IEnumerable<IPAddress> NodeAddresses => (ring?.Nodes ?? []).SelectMany(static n => n.Addresses)
         .Union((facts?.Membership.Members ?? []).SelectMany(static m => m.Addresses)).SelectMany(Resolve);

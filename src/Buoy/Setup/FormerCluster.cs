@@ -8,15 +8,15 @@ namespace Buoy.Setup;
 internal static class FormerCluster
 {
     /// <summary>Null: nothing of it is in use any more. Otherwise what the operator must do.</summary>
-    public static string? SetAside()
+    public static string? SetAside(string word)
     {
         string state = ClusterCommand.StateDirectory;
-        string aside = Path.Combine(state, $"before-join-{DateTime.Now:yyyyMMdd-HHmmss}");
+        string aside = Path.Combine(state, $"before-{word}-{DateTime.Now:yyyyMMdd-HHmmss}");
         string byHand = $"Stop the daemon and move {state} away before you start it, or the other cluster's "
             + "resources can replace this one's";
         if (ControlClient.Absence() is null && MachineSetup.HasSystemd)
         {
-            _ = MachineSetup.Do("join", "stopped buoy.service", ["systemctl", "stop", "buoy.service"]);
+            _ = MachineSetup.Do(word, "stopped buoy.service", ["systemctl", "stop", "buoy.service"]);
         }
 
         if (ControlClient.Absence() is null)

@@ -93,7 +93,8 @@ internal static class JoinCommand
                 $"{host} closed the connection ({e.Message}): is the code right? buoy invite prints a new one");
         }
 
-        if (!formerKey.AsSpan().SequenceEqual(File.ReadAllBytes(NodeFiles.Key)) && FormerCluster.SetAside() is { } left)
+        bool isNewCluster = !formerKey.AsSpan().SequenceEqual(File.ReadAllBytes(NodeFiles.Key));
+        if (isNewCluster && FormerCluster.SetAside("join") is { } left)
         {
             return Fail(left);
         }
@@ -102,9 +103,30 @@ internal static class JoinCommand
         if (Control.ControlClient.Absence() is null)
         {
             Console.WriteLine("the cluster daemon still runs with the previous files; to join: systemctl restart buoy");
+            return 0;
         }
 
-        return ClusterStart.Service("join") ? 0 : 1;
+        if (!ClusterStart.Service("join"))
+        {
+            return 1;
+        }
+
+        if (Buoy.Install.MachineSetup.HasSystemd)
+        {
+            // The exit status stays 0, as in earlier releases, which did not wait.
+            _ = Daily.DailyTask.Run("join", AwaitMembership);
+        }
+
+        return 0;
+    }
+
+    private static void AwaitMembership(Daily.DailyTask task)
+    {
+        task.HasBegun = true;
+        Daily.DailyTask.Await(static () => ExistingCluster.Find().OtherMembers.Count > 0 ? null
+            : "the other nodes; a firewall must let their UDP ports pass", TalkMs / 1000);
+        task.AwaitIdle();
+        task.Finish(settles: Status.StatusCommand.Ask().FloatingIps.Count > 0);
     }
 
     private static void Install(byte[] version)

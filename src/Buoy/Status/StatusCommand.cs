@@ -18,14 +18,20 @@ internal static class StatusCommand
     public static Command Create()
     {
         var json = new Option<bool>("--json") { Description = "print everything as JSON" };
-        var root = new Command("status", "Says whether clients are served, by which node, whether a failover would "
-            + "work now, and what to do if not. The exit status is 0 (OK), 1 (warning), 2 (critical) or 3 (unknown).")
+        var wait = new Option<bool>("--wait") { Description = "return at OK, or at the time limit" };
+        var timeout = new Option<ushort>("--timeout")
         {
-            json,
+            Description = "time limit of --wait", HelpName = "SECONDS", DefaultValueFactory = static _ => 60,
+        };
+        var root = new Command("status", "Says whether clients are served, by which node, whether a failover would "
+            + "work now, and what to do if not. The exit status is 0 (OK), 1 (warning), 2 (critical) or 3 (unknown)."
+            + "\n\nExample: buoy status --wait --timeout 120")
+        {
+            json, wait, timeout,
         };
         root.SetAction(p =>
         {
-            var summary = Ask();
+            var summary = p.GetValue(wait) ? AskUntil(p.GetValue(timeout), IsOkAtRest) : Ask();
             Console.WriteLine(p.GetValue(json) ? JsonSerializer.Serialize(summary, SummaryJson.Default.ServiceSummary)
                 : string.Join('\n', Lines(summary)));
             return (int)summary.State;
@@ -88,7 +94,37 @@ internal static class StatusCommand
     private static IEnumerable<string> Few(IEnumerable<string> values) => values.ToList() is var all
         && all.Count > MostRows ? [.. all.Take(MostRows - 1), $"and {all.Count - MostRows + 1} more"] : all;
 
-    private static ServiceSummary Ask()
+    /// <summary>Right after a change the status is still OK, because nothing has moved yet.</summary>
+    private static bool IsOkAtRest(ServiceSummary summary)
+    {
+        using var daemon = Control.ControlClient.TryConnect(null, TimeSpan.FromSeconds(5));
+        return summary.State == ServiceState.Ok
+            && daemon?.Call(Control.ControlCommand.WaitIdle, null, ("timeout", "1")).Status
+                != Control.ControlStatus.Timeout
+            && Ask().State == ServiceState.Ok;
+    }
+
+    /// <summary>Returns the last answer. What it waits for goes to standard error, after a moment.</summary>
+    public static ServiceSummary AskUntil(int seconds, Func<ServiceSummary, bool> isGood)
+    {
+        const int PollMs = 250, QuietMs = 2000;
+        var (clock, reported) = (System.Diagnostics.Stopwatch.StartNew(), new HashSet<string>());
+        var summary = Ask();
+        for (; !isGood(summary) && clock.Elapsed.TotalSeconds < seconds; summary = Ask())
+        {
+            string why = summary.Problems is [var first, ..] ? first.Text : summary.Summary;
+            if (clock.ElapsedMilliseconds > QuietMs && reported.Add(why))
+            {
+                Console.Error.WriteLine($"waiting: {why}");
+            }
+
+            Thread.Sleep(PollMs);
+        }
+
+        return summary;
+    }
+
+    public static ServiceSummary Ask()
     {
         using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(5));
         try

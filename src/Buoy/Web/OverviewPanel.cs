@@ -33,18 +33,38 @@ internal sealed class OverviewPanel(bool quotes)
     public Html Cards(ClusterOverview o, IEnumerable<Finding> problems) => Html.Of($"""
         <div class="overview">
         {Card("clients", "Clients", [o.Clients.Card])}
-        {Card("address", "Floating IP", o.Addresses)}{Card("takeover", "Failover", o.Takeover)}
-        {(o.Active.Count > 0 ? Card("active", "Active nodes", [.. o.Active.Select(Describe)]) : default)}
+        {CardBesideTable(o, "address", "Floating IP", o.Addresses)}
+        {CardBesideTable(o, "takeover", "Failover", o.Takeover)}
         {(o.Files is { } files ? Card("files", "Configuration", [files]) : default)}
         {Card("last", "Last event", [o.LastEvent])}{Card("draining", "Draining", [.. o.Drains])}
+        {(o.Active.Count > 0 ? NodeTable(o) : default)}
         {problems.Except(o.Takeover).Where(static p => !IsOnAddressCard(p)).Select(Problem)}</div>
         """);
 
     private static bool IsOnAddressCard(Finding f) =>
         f.Reason is Reason.NoAddress or Reason.AddressDown or Reason.SplitBrain;
 
-    private static Finding Describe(ActiveNode node) =>
-        new(node.Serves ? Health.Good : Health.Neutral, node.Name, $"{node.Text}. {node.Advice}".TrimEnd());
+    private static Html NodeTable(ClusterOverview o) => Html.Of($"""
+        <section class="nodes neutral" data-card="active"><h2>Active nodes</h2><table>
+        <tr><th>Node</th><th>Floating IPs</th><th>Clients</th><th>If it fails</th></tr>
+        {o.Active.Select(node => Row(o, node))}</table></section>
+        """);
+
+    private static Html Row(ClusterOverview o, ActiveNode node)
+    {
+        string addresses = string.Join(", ", o.Model.FloatingIps.Values
+            .Where(ip => o.Owners[ip.Id].Contains(node.Name)).Select(static ip => ip.Address));
+        return Html.Of($"""
+            <tr><td><b class="mark {(node.Serves ? Health.Good : Health.Neutral)}">{node.Name}</b></td>
+            <td>{addresses}</td><td>{node.Text}. {node.Advice ?? ""}</td>
+            <td>{o.Forecasts.GetValueOrDefault(node.Name)?.Title ?? ""}</td></tr>
+            """);
+    }
+
+    /// <summary>With several active nodes the table has what is good, and the card only the problems.</summary>
+    private Html CardBesideTable(ClusterOverview o, string name, string title, IEnumerable<Finding> findings) =>
+        findings.Where(f => o.Active.Count == 0 || f.Health > Health.Good).ToList() is [_, ..] shown
+            ? Card(name, title, shown) : default;
 
     private Html Card(string name, string title, IReadOnlyList<Finding> findings) => Html.Of($"""
         <section class="card {findings.Max(static f => f.Health)}" data-card="{name}"><h2>{title}</h2>

@@ -1,4 +1,5 @@
 """docs/maintenance.md, and the way back to the last release. The commands are read from the pages."""
+import json
 import re
 
 import pytest
@@ -26,21 +27,30 @@ def test_routine(site):
         assert site.settle() is second
         follow(first, [command.replace("lb2", "lb1") for command in move])
         assert site.settle() is first
+        assert "location" not in on(first, "crm configure show")
+        assert "straight back" in on(first, "crm configure location home address 50: lb1", "! buoy move 2>&1")
+        on(first, "crm configure delete home")
         follow(first, leave)
         assert site.owners() == [second]
+        assert "no other node" in on(first, *leave, "! buoy node standby lb2 2>&1")
+        assert [n["floating_ips"] for n in json.loads(on(first, "buoy node list --json"))] == [[], [FLOATING]]
     await_status(second, "Last event .*standby of lb1")
     first.shut_down()
     boot(first)
     await_status(first, "lb1 is in standby")
-    follow(first, come_back)
+    on(first, "crm node online lb1", "crm node standby lb1", IDLE)
+    assert on(first, *come_back).splitlines()[-1].startswith("OK: ")
+    assert json.loads(on(first, "buoy history --json latest"))[0]["steps"]
+    assert "split brain" in str(json.loads(on(first, "buoy check --json"))["warnings"])
+    assert json.loads(on(first, "buoy drill --yes --json 2>/dev/null"))["passed"]
     assert fails_over(site) is second
 
 
 def test_second_address(site):
-    lines, load = blocks("Add a floating IP")
+    (load,), ((remove,), _) = blocks("Add a floating IP"), blocks("Change the floating IP")
     first, _ = open_shop(site)
-    first.write("/root/address-2.crm", "\n".join([*lines, ""]))
     with site.load():
+        assert f"for {SECOND}:6443" in on(first, load[0])
         follow(first, load)
         await_status(first, f"{FLOATING}, {SECOND} on lb1")
         assert page(site, SECOND) == "open" and not site.responds(SECOND)
@@ -50,7 +60,13 @@ def test_second_address(site):
     # The optional order is enough for a cold start.
     site.nodes[1].cut_power()
     boot(*site.nodes)
-    fails_over(site, SECOND)
+    boot(fails_over(site, SECOND))
+    await_status(first)
+    with site.load(f"tcp@{SECOND}"):
+        assert "still bound" in on(first, f"! {remove} 2>&1")
+        on(first, f"sed -i '/bind {FLOATING}/d' {HAPROXY_CFG}", "buoy apply", remove, remove, "buoy move")
+    assert not site.owners()
+    assert "no floating IP is served" in on(first, f"! buoy address remove {SECOND} 2>&1")
 
 
 def test_changed_address(site):
@@ -89,25 +105,46 @@ def test_maintenance_mode(site):
 
 
 def test_add_and_remove(site):
-    install, (invitation,), (join,), spread, apply = blocks("Add a node")
-    stop, remove = blocks("Remove a node")
+    install, (invitation,), (join,) = blocks("Add a node")
+    remove, = blocks("Remove a node")
     first, _ = open_shop(site)
     third, = site.add(1)
     with site.load():
         follow(third, install)
         assert join.removesuffix("CODE") in invite(first, invitation, third)
-        follow(first, spread)
-        await_status(first, "lb1, lb2, lb3 online")
-        follow(first, apply)
-    on(first, "crm resource move address lb3", IDLE, "crm resource clear address")
+    on(first, "buoy move lb3")
     assert site.settle() is third and page(site) == "open"
     with site.load():
-        follow(third, stop)
-        follow(first, remove)
+        follow(first, remove * 2)
+    on(third, "! systemctl is-enabled buoy")
     site.nodes.remove(third)
     for node in site.nodes:
         assert re.search(r"Expected votes: +2\n", on(node, "corosync-quorumtool -s"))
     fails_over(site)
+
+
+def test_remove_with_crm(site):
+    site.with_init()
+    first, second = site.nodes
+    on(second, "systemctl disable --now buoy")
+    assert re.search(r"Expected votes: +1\n", on(first, "crm cluster remove lb2", "corosync-quorumtool -s"))
+
+
+def test_drained_server(site):
+    """Its connections count on whichever node, also those of a process from before a reload."""
+    first, second = open_shop(site)
+    assert "no server for new clients" in on(second, "! buoy server drain echo/first 2>&1")
+    drain = "buoy server drain echo/first --force --wait --timeout 2"
+    with site.client.socket(FLOATING) as held:
+        held.settimeout(5)
+        held.connect((FLOATING, 6443))
+        for change in "true", "buoy reload", "buoy move lb2":
+            on(first, change)
+            status, said = second.attempt(drain)
+            assert status == 2 and "1 connections" in said, said
+    assert "DRAIN, 0 connections" in on(second, drain)
+    on(first, "buoy server ready first")
+    assert site.responds()
 
 
 @pytest.mark.parametrize("revision", from_each(["33c0b20d", "f1068cb9", "fd56a343"]))

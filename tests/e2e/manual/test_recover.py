@@ -10,13 +10,18 @@ from lab.manual.site import IDLE, boot, invite, on, shows
 from lab.system import require
 
 AS_IN_THE_MANUAL, BACKUP, SHOW = True, "/root/buoy-backup.tar.gz", "crm configure show"
+# As the manual of 0.6.0 has it.
+WITH_TAR = ["install -m 600 /dev/null buoy-backup.tar.gz",
+            "tar -czf buoy-backup.tar.gz --ignore-failed-read /etc/haproxy /etc/corosync /etc/default/haproxy "
+            "/etc/default/buoy* /var/lib/buoy/cib /var/lib/buoy/acme /var/lib/corosync/ringid_*"]
 
 
-def test_restore(site):
+@pytest.mark.parametrize("maker", ["buoy", "tar"])
+def test_restore(site, maker):
     (back_up,), (restore, check) = blocks("Back up"), blocks("Restore both nodes")
     old = open_shop(site)
     configuration = on(old[1], "crm resource param address set drain_idle 7min", IDLE, SHOW)
-    follow(old[1], back_up)
+    follow(old[1], back_up if maker == "buoy" else WITH_TAR)
     assert old[1].file(BACKUP).stat().st_mode & 0o777 == 0o600
     for node in old:
         node.cut_power()
@@ -27,7 +32,7 @@ def test_restore(site):
         follow(node, restore)
         require(30, lambda: page(site) == "open", "the page is served")
     for node in site.nodes:
-        follow(node, check)
+        follow(node, [restore[-1], *check])
         assert on(node, SHOW) == configuration
         assert node.file(PEM).stat().st_mode & 0o777 == 0o600
     on(site.nodes, "systemctl reload haproxy")
@@ -36,7 +41,7 @@ def test_restore(site):
 
 @pytest.mark.parametrize("name", ["lb2", "lb3"])
 def test_replace(site, name):
-    install, (invitation,), (join,), apply, check = blocks("With the same name and address")
+    install, (invitation,), (join,) = blocks("With the same name and address")
     remove, = blocks("With another name or address")
     first, dead = open_shop(site)
     on(first, "crm resource move address lb2", IDLE, "crm resource clear address")
@@ -47,8 +52,7 @@ def test_replace(site, name):
             follow(first, remove)
         follow(new, install)
         assert join.removesuffix("CODE") in invite(first, invitation, new)
-        await_status(first, f"lb1, {name} online")
-        follow(first, apply + check)
+        await_status(first)
     assert re.search(r"Expected votes: +2\n", on(first, "corosync-quorumtool -s"))
     with site.load():
         new.shut_down()

@@ -5,7 +5,7 @@ import sys
 import textwrap
 
 from lab.manual.pages import await_status
-from lab.manual.site import HEALTH, IDLE, SERVERS, boot, on, shows
+from lab.manual.site import HEALTH, SERVERS, boot, on, shows
 from lab.stack import HAPROXY_CFG
 from lab.system import LOGS, REPOSITORY, WORK, require, sh
 
@@ -53,11 +53,11 @@ def test_tutorial(site):
     watch_continues()
     shows(first, "crm status", "Protected Connections")
 
-    standby, idle, status = block(5, 1).strip().splitlines()
-    on(first, standby, idle)
+    standby, status = block(5, 1).strip().splitlines()
+    on(first, standby)
     assert_shown(5, 2, first.attempt(status)[1])
     watch_continues()
-    on(first, block(5, 3).strip(), IDLE)
+    on(first, block(5, 3).strip())
     assert site.owners() == [second]
 
     second.cut_power()

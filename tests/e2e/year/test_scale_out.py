@@ -30,7 +30,7 @@ def passed_requests(cluster):
 def test_from_a_pair_to_three_and_back(form, pytestconfig):
     (watch,), ((grow,),) = blocks("Watch it"), blocks("Grow and shrink")
     (back, delete), ((counters,),) = blocks("Back to one active node"), blocks("What stays per node")
-    stop, remove = blocks("Remove a node")
+    remove, = blocks("Remove a node")
     with ActiveCluster.running(form, pytestconfig.option.logs) as cluster:
         first, second = cluster.nodes
 
@@ -57,7 +57,6 @@ def test_from_a_pair_to_three_and_back(form, pytestconfig):
                 follow(first, watch)
                 shows(first, "buoy check", "web: server maxconn 500")
                 assert len(re.findall(r"(?m)^buoy_node_serves\S+ 1$", on(second, "buoy metrics"))) == 3
-                follow(third, stop)
                 follow(first, remove)
                 third.save_journal()
                 cluster.nodes.remove(third)

@@ -34,6 +34,10 @@ def with_services() -> Path:
     return _offering("haproxy keepalived dnsmasq", "psmisc nginx-light libnginx-mod-stream", "systemctl disable nginx")
 
 
+def with_certbot() -> Path:
+    return _offering("certbot", "openssl", "")
+
+
 def with_rivals() -> Path:
     """apt can install the programs that Buoy replaces, and pcs."""
     return _offering("haproxy corosync pacemaker pacemaker-cli-utils crmsh keepalived pcs",

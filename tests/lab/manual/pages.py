@@ -6,7 +6,7 @@ from ..machine import Machine
 from ..system import REPOSITORY, Failure, until
 from .site import on
 
-PAGES = "recover", "maintenance", "upgrade", "own-service", "web-site", "scale-out"
+PAGES = "recover", "maintenance", "upgrade", "own-service", "web-site", "scale-out", "tls"
 STATUS = "buoy status"
 
 

@@ -83,13 +83,11 @@ class ActiveCluster(Pair):
         on(first, "buoy apply")
 
     def add_third(self) -> Container:
-        install, (invitation,), _, spread, apply = blocks("Add a node")
+        install, (invitation,), _ = blocks("Add a node")
         first, (third,) = self.nodes[0], self.add(1)
         follow(third, install)
         invite(first, invitation, third)
-        follow(first, spread)
         await_status(first, "lb1, lb2, lb3 online")
-        follow(first, apply)
         return third
 
     def owners(self) -> list[Container]:

@@ -57,11 +57,13 @@ class Pair(Site):
         self.addresses, self.findings, self.figures = [FLOATING], dict[str, str](), list[str]()
         # The Debian package of a service that is not Buoy's balancer, and the package of Buoy that the nodes run.
         self.service, self.deb = "", self.built("buoy")
-        # The resources that a further floating IP is tied to.
-        self.address_id, self.balancer_id = "address", "haproxy"
+        # The resource that a further floating IP is tied to.
+        self.balancer_id = "haproxy"
         # Debian's HAProxy was there before, so the operator's scripts call its init script.
         self.reload = "systemctl reload haproxy"
         self.files: dict[str, str] = {}
+        # Operators who come from Pacemaker or from the example keep their commands.
+        self.uses_crm = way.runner is Runner.RESOURCE or way.interfaces > 1
 
     @staticmethod
     def prepare(suite: str) -> None:

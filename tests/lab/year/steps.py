@@ -10,7 +10,7 @@ from ..stack import COROSYNC_CONF, HAPROXY_CFG
 from ..system import LOGS, Failure, each, require
 from .pair import Pair, Promise, Runner
 
-NGINX_SITE, SECOND = "/etc/nginx/conf.d/lab.conf", "192.168.4.25"
+NGINX_SITE = "/etc/nginx/conf.d/lab.conf"
 # Seconds without service, as counts: after a crash, where a unit must first be started or a monitor run, after a boot.
 CRASH, RESTART, COLD_START = 10, 30, 90
 UNNOTICED = Promise()
@@ -25,6 +25,10 @@ def crash(pair: Pair) -> Promise:
     if pair.runner is Runner.RESOURCE:
         return Promise(RESTART, "none")
     return Promise(CRASH, "protected" if pair.runner is Runner.CLUSTER else "none")
+
+
+def node_command(pair: Pair) -> str:
+    return "crm --wait node" if pair.uses_crm else "buoy node"
 
 
 def reboot(*nodes: Container) -> None:
@@ -72,10 +76,10 @@ def upgrade_service(pair: Pair) -> None:
     """Its package restarts it. So a node is upgraded while the other one serves, as with the plain stack."""
     for node in reversed(pair.roles()) if pair.service else ():
         with pair.clients(f"upgrade of {pair.service} on {node.name}", Promise(planned_move(pair).outage, "none")):
-            on(node, f"crm --wait node standby {node.name}", f"apt install --reinstall {pair.service}")
+            on(node, f"{node_command(pair)} standby {node.name}", f"apt install --reinstall {pair.service}")
             if pair.runner is Runner.RESOURCE:
                 on(node, f"systemctl stop {pair.service}")
-            on(node, f"crm --wait node online {node.name}")
+            on(node, f"{node_command(pair)} online {node.name}")
             pair.await_ready()
 
 
@@ -125,23 +129,20 @@ def add_floating_ip(pair: Pair) -> None:
     address = f"192.168.4.{23 + number}"
     if pair.way.form:
         with pair.clients("further floating IP", UNNOTICED):
-            on(active, f"buoy scale out {address if pair.way.form == 'segment' else '10.9.8.4'}")
+            on(active, f"buoy address add {address}" if pair.way.form == "segment" else "buoy scale out 10.9.8.4")
         pair.addresses += [address] if pair.way.form == "segment" else []
         return
 
-    def adapted(line: str) -> str:
-        line = re.sub(r"(?<= )haproxy$", pair.balancer_id, line.replace("address-2", f"address-{number}"))
-        nic = " nic=enp0s3.41 cidr_netmask=27" * pair.is_bare
-        return line.replace(SECOND, address + nic).replace(" address'", f" {pair.address_id}'")
-
+    name, nic = f"address-{number}", " nic=enp0s3.41 cidr_netmask=27" * pair.is_bare
     with pair.clients("further floating IP", UNNOTICED):
-        if pair.runner is Runner.SYSTEMD:
-            load, = blocks("A second floating IP")
+        if pair.uses_crm:
+            active.write("/root/more.crm", f"primitive {name} IPaddr2 params ip={address}{nic} op monitor interval=20\n"
+                         f"colocation {name}-with-haproxy inf: {name} {pair.balancer_id}\n"
+                         f"order {name}-then-haproxy Optional: {name} {pair.balancer_id}\n")
+            on(active, "crm configure load update more.crm", IDLE)
+            await_status(active)
         else:
-            lines, load = blocks("Add a floating IP")
-            active.write(f"/root/address-{number}.crm", "".join(f"{adapted(line)}\n" for line in lines))
-        follow(active, list(map(adapted, load)))
-        on(active, IDLE)
+            on(active, f"buoy address add {address}")
         if pair.runner is Runner.CLUSTER and f"bind {FLOATING}:" in active.file(HAPROXY_CFG).read_text():
             on(active, rf"sed -i 's/^ *bind {FLOATING}\(:.*\)/&\n  bind {address}\1/' {HAPROXY_CFG}", "buoy apply")
     pair.addresses.append(address)
@@ -196,7 +197,7 @@ def cut_power(pair: Pair) -> None:
 
 def replace_node(pair: Pair) -> None:
     active, dead = pair.roles()
-    _, (invitation,), _, apply, _ = blocks("With the same name and address")
+    _, (invitation,), _ = blocks("With the same name and address")
     # The new machine's logs get the same name.
     (LOGS / f"{dead.name}-replaced.log").write_text(dead.own_logs())
     if pair.serves(dead):
@@ -216,13 +217,13 @@ def replace_node(pair: Pair) -> None:
             on(new, f"systemctl disable --now {pair.service}")
         invite(active, invitation, new)
         await_status(active, r"Nodes +lb1, lb2 online")
-        if pair.runner is Runner.CLUSTER:
-            follow(active, apply)
+        if pair.runner is Runner.CLUSTER and pair.uses_crm:
+            on(active, "buoy apply")
         pair.await_ready()
     with pair.clients("failover to the new node", planned_move(pair)):
-        on(active, f"crm --wait node standby {active.name}")
+        on(active, f"{node_command(pair)} standby {active.name}")
         require(30, lambda: pair.owners() == [new], "the new node has the floating IP")
-        on(active, f"crm --wait node online {active.name}")
+        on(active, f"{node_command(pair)} online {active.name}")
 
 
 STEPS: list[Step] = [stop_and_start, reboot_in_turn, reboot_both, upgrade_buoy, upgrade_service, upgrade_system,

@@ -3,6 +3,7 @@ import os
 import re
 
 from ..container import DEBIAN_12, packages
+from ..machine import Machine
 from ..manual.pages import await_status, blocks, follow
 from ..manual.site import EXAMPLE, FLOATING, IDLE, INSTALL, SERVERS, UNPACK, invite, on, wait
 from ..stack import AUTHKEY, COROSYNC_CONF, HAPROXY_CFG, RELEASES, corosync_conf, release, statistics
@@ -78,7 +79,7 @@ def web_site(pair: Pair) -> None:
     install, (init,) = blocks("Make the pair")
     certify, lines, apply = blocks("Add the site")
     (standby, online), = blocks("Try a failover")
-    (drain,), (ready,) = blocks("Take a server out for a deployment")
+    (drain,), ready = blocks("Take a server out for a deployment")
     on(pair.nodes, *install)
     invite(first, init, second)
     await_status(first)
@@ -91,10 +92,11 @@ def web_site(pair: Pair) -> None:
         raise Failure("the tutorial's site does not respond")
     first.write(HAPROXY_CFG, text.replace("frontend https\n", "frontend https\n" + LAB_BINDS))
     on(first, "buoy apply")
+    on(second, drain)
     with pair.clients("deployment", steps.UNNOTICED):
-        on(first, drain, standby)
+        on(first, standby)
         require(10, lambda: statistics(second)["web", "web1"]["status"] == "DRAIN", "the state has followed")
-        on(second, ready, online)
+        on(first, "buoy server maint web/web1", *ready, online)
         require(10, lambda: statistics(second)["web", "web1"]["status"] == "UP", "the server is back")
 
 
@@ -129,6 +131,16 @@ def keepalived_with_haproxy(pair: Pair) -> None:
         follow(first, adopt)
         invite(first, invitation, second)
         follow(second, confirm)
+        _convert_again(first)
+
+
+def _convert_again(node: Machine) -> None:
+    files = "/etc/keepalived/keepalived.conf other.conf"
+    is_idle = "Nothing differs" in on(node, f"buoy migrate --apply {files}")
+    shown = on(node, "crm resource meta address set owner ops", f"sed -i 's/interval 2/interval 1/' {files}",
+               f"buoy migrate --apply {files}", "crm configure show")
+    if not is_idle or "owner=ops" not in shown or "interval=2s" in shown:
+        raise Failure(f"the second conversion has made this:\n{shown}")
 
 
 def keepalived_to_built_in(pair: Pair) -> None:
@@ -202,7 +214,9 @@ def last_release(pair: Pair) -> None:
         pair.install(node)
     tutorial(pair, install="buoy --version")
     pair.check("the release's start")
+    pair.uses_crm = True
     steps.live(pair, steps.STEPS[0], without=steps.upgrade_buoy)
+    pair.uses_crm = False
     steps.upgrade_buoy(pair)
 
 

@@ -1,0 +1,182 @@
+using System.CommandLine;
+using System.CommandLine.Completions;
+using System.Net;
+using Buoy.Balancer.Loading;
+using Buoy.Cib;
+using Buoy.Scale;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
+using Buoy.Setup;
+using static Buoy.Daily.DailyTask;
+
+namespace Buoy.Daily;
+
+/// <summary><c>buoy address</c>: further floating IPs of a running cluster.</summary>
+internal static class AddressCommand
+{
+    public static Command Create()
+    {
+        var json = Json();
+        var list = Describe("list", "Lists the floating IPs and their nodes.", "address list");
+        list.Add(json);
+        list.SetAction(p => Run("address list", task => Print([.. All(task.Look())],
+            p.GetValue(json) ? DailyJson.Default.ListFloatingIpSummary : null, ["ADDRESS", "RESOURCE", "NODE"],
+            static ip => [ip.Address, ip.Resource, string.Join(',', ip.Nodes.DefaultIfEmpty("-"))])));
+        var known = new Argument<string>("ip") { Description = "a floating IP or its resource", HelpName = "ip" };
+        known.CompletionSources.Add(Completions);
+        return new("address", $"Adds and removes floating IPs. To change one, add the new one first. {ExitCodes}")
+        {
+            list,
+            Change("add", "Adds a floating IP with the settings of the present ones, and names the bind lines that "
+                + "lack it.", new("ip") { Description = "a free address, as IP or IP/LENGTH" },
+                Force("take it without trying it first"), Add),
+            Change("remove", "Removes a floating IP, which ends its connections.", known,
+                Force("also the last one, or one that a bind line still has"), Remove),
+        };
+    }
+
+    public static IEnumerable<string> Completions(CompletionContext _) =>
+        Offer(static task => All(task.Look()).Select(static ip => ip.Address));
+
+    /// <param name="name">An address or a resource. Null: the first.</param>
+    public static FloatingIpSummary? Find(ClusterOverview o, string? name) => All(o).FirstOrDefault(ip =>
+        name is null || name == ip.Resource
+        || (InitCommand.AddressOf(name) is { } address && address == InitCommand.AddressOf(ip.Address)));
+
+    public static string Unknown(ClusterOverview o, string name) => $"there is no floating IP '{name}'; the cluster "
+        + $"has {string.Join(", ", All(o).Select(static ip => ip.Address).DefaultIfEmpty("none"))}";
+
+    public static void PrintPlace(FloatingIpSummary ip) =>
+        Console.WriteLine($"{ip.Address} is on {string.Join(" and ", ip.Nodes.DefaultIfEmpty("no node"))}");
+
+    /// <summary>Also those that are stopped.</summary>
+    private static IEnumerable<FloatingIpSummary> All(ClusterOverview o) =>
+        from ip in o.Model.FloatingIps.Values
+        let nodes = o.Resources.Where(r => r.Name == ip.Id).SelectMany(static r => r.On, static (_, at) => at.Node)
+        select new FloatingIpSummary(ip.Id, ip.Address ?? "", [.. nodes.Where(n => n.Online).Select(n => n.Name)]);
+
+    private static Command Change(string word, string text, Argument<string> ip, Option<bool> force,
+        Action<DailyTask, string, bool> work)
+    {
+        var command = Describe(word, text, $"address {word} 192.0.2.25");
+        command.Add(ip);
+        command.Add(force);
+        command.SetAction(p => Run($"address {word}", task =>
+        {
+            if (Control.ControlPaths.IsPod)
+            {
+                throw Refusal("a pod's floating IPs come from its manifest");
+            }
+
+            work(task, p.GetValue(ip)!, p.GetValue(force));
+            task.Finish(settles: true);
+        }));
+        return command;
+    }
+
+    private static void Add(DailyTask task, string text, bool force)
+    {
+        var address = ScaleCommand.Problem([text]) is { } wrong ? throw Refusal(wrong)
+            : IPAddress.Parse($"{InitCommand.AddressOf(text)}");
+        var o = task.LookAtRest();
+        var (model, sharesSubnet) = new AddressPlan(o.Facts.Cib.Root).ModelFor(address);
+        if (Find(o, text) is null)
+        {
+            var draft = Draft(o, address, text);
+            string? nic = sharesSubnet ? model.Resource.Value("nic") : null;
+            if (!force && AddressTrial.Problem(text, model.IsRouted, ExistingCluster.Find(), nic) is { } mistake)
+            {
+                throw Refusal($"{mistake}. Choose a free address, or take this one with --force");
+            }
+
+            task.Commit(draft);
+        }
+
+        var added = Find(task.Look(), text) ?? throw Refusal($"somebody else has removed {address} again");
+        PrintPlace(added);
+        if (added.Nodes.Count == 0)
+        {
+            throw Refusal($"buoy explain {added.Resource} says why. To give it up: buoy address remove {address}");
+        }
+
+        var binds = Binds(o);
+        bool Reaches(IPAddress bound) => bound.Equals(address) || bound.Equals(IPAddress.IPv6Any)
+            || (bound.Equals(IPAddress.Any) && bound.AddressFamily == address.AddressFamily);
+        var missing = binds.Where(b => $"{b.At.Address}" == model.Address || b.At.Address.Equals(IPAddress.Any))
+            .ExceptBy(binds.Where(b => Reaches(b.At.Address)).Select(static b => b.At.Port), static b => b.At.Port);
+        foreach (var (place, at) in missing.DistinctBy(static b => b.Place))
+        {
+            Console.WriteLine($"To do: repeat {place} for {new IPEndPoint(address, at.Port)}, and {HowToLoad(o)}");
+        }
+    }
+
+    private static CibDraft Draft(ClusterOverview o, IPAddress address, string text)
+    {
+        var draft = new CibDraft(o);
+        if (o.Model.Layout is { Shared.Count: > 0 })
+        {
+            throw Refusal("all nodes share one routed address. buoy scale out adds a return address, and crm configure "
+                + "edit a further shared one");
+        }
+
+        if (o.Model.Layout is null)
+        {
+            draft.Edit(cib => new AddressPlan(cib).Add(address, text.Split('/').ElementAtOrDefault(1)));
+            return draft;
+        }
+
+        var plan = new ScalePlan(o.Facts.Cib.Root);
+        plan.Out([text]);
+        plan.Spread([.. o.View.Nodes.Select(static n => n.Name)]);
+        draft.Apply(plan.Operations);
+        return draft;
+    }
+
+    private static void Remove(DailyTask task, string text, bool force)
+    {
+        var o = task.LookAtRest();
+        if (Find(o, text) is not { } ip)
+        {
+            Console.WriteLine($"nothing to remove: {Unknown(o, text)}");
+            return;
+        }
+
+        var draft = new CibDraft(o);
+        draft.Edit(cib => new AddressPlan(cib).Release(ip.Resource));
+        _ = draft.Edits.SetAttribute(ip.Resource, "meta", "target-role", "Stopped");
+        bool IsIt(string address) => InitCommand.AddressOf(address) == InitCommand.AddressOf(ip.Address);
+        List<string> places = [.. Binds(o).Where(b => IsIt($"{b.At.Address}")).Select(static b => b.Place)
+            .Union(o.Balancers.SelectMany(static b => b.Balancer.Binds ?? []).Where(b => IsIt(b.Address))
+                .Select(static b => b.Place).Where(_ => o.Files?.Health == Health.Warning))];
+        string? harm = ip.Nodes.Count > 0 && All(o).Count(static other => other.Nodes.Count > 0) == 1
+            ? $"without {ip.Address} no floating IP is served"
+            : places.Count > 0 ? $"{ip.Address} is still bound at {string.Join(", ", places)}. Remove that, and "
+                + HowToLoad(o) : null;
+        if (harm is not null && !force)
+        {
+            throw Refusal($"{harm}. To go on all the same: --force");
+        }
+
+        task.Commit(draft);
+        draft = new CibDraft(task.Look());
+        draft.Edit(cib => new CibResources(cib).Find(ip.Resource)?.Element.Remove());
+        task.Commit(draft);
+        Console.WriteLine($"{ip.Address} is removed");
+    }
+
+    private static string HowToLoad(ClusterOverview o) =>
+        o.Facts.Membership.Sharing is null ? "reload HAProxy on all nodes" : "run buoy apply";
+
+    /// <summary>Of this node's files, also where systemd runs HAProxy.</summary>
+    private static List<(string Place, IPEndPoint At)> Binds(ClusterOverview o) =>
+    [
+        .. from files in o.Model.Resources.Primitives.Where(static r => r.IsBalancer).Select(ServiceModel.FilesOf)
+               .DefaultIfEmpty(Migrate.InstalledStack.BalancerFiles())
+           let config = Path.Exists(files[0]) ? ConfigurationLoader.Load(files, LoadOptions.OfThisNode()).Config : null
+           where config is not null
+           from bind in config.Binds.Select(static b => (b.Place, At: b.EndPoint ?? b.Quic?.EndPoint))
+               .Concat(config.UdpBinds.Select(static b => (b.Place, At: b.EndPoint)))
+           where bind.At is not null
+           select ($"{bind.Place}", bind.At),
+    ];
+}

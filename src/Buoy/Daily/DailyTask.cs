@@ -1,0 +1,171 @@
+using System.CommandLine;
+using System.Diagnostics;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Service.Verdicts;
+using Buoy.Shell.Cluster;
+using Buoy.Shell.Language;
+using Buoy.Status;
+
+namespace Buoy.Daily;
+
+/// <summary>What the everyday commands share: exit codes, waiting, and the status as their last line.</summary>
+internal sealed class DailyTask : IDisposable
+{
+    public const int Refused = 1, Unfinished = 2, NoDaemon = 3;
+    public const string ExitCodes = "The exit status is 0 if it is done, 1 if it was refused, 2 if it has begun and is "
+        + "not finished, and 3 without a daemon.";
+
+    private const int PollMs = 200, ProgressSeconds = 3, DefaultSeconds = 120;
+
+    /// <summary>A standby needs a moment to start its balancer, and a node that returns to pass its checks.</summary>
+    private const int SettleSeconds = 15;
+
+    private List<string>? _earlierProblems;
+
+    public ControlConnection Daemon { get; } = new(null, TimeSpan.FromSeconds(100));
+
+    /// <summary>A failure from now on leaves the task half done.</summary>
+    public bool HasBegun { get; set; }
+
+    public static Option<bool> Force(string what) => new("--force") { Description = what };
+
+    public static Option<bool> Json() => new("--json") { Description = "print the list as JSON" };
+
+    public static Command Describe(string name, string text, string example) =>
+        new(name, $"{text}\n\nExample: buoy {example}");
+
+    public static CibException Refusal(string why) => new(ControlStatus.Error, why);
+
+    public static string Unknown(string kind, string name, IReadOnlyList<string> known) =>
+        $"there is no {kind} '{name}'; " + (Nearest.Question(name, known)
+            ?? $"the cluster has {string.Join(", ", known.Take(10).DefaultIfEmpty("none"))}");
+
+    public static int Run(string word, Action<DailyTask> work)
+    {
+        using var task = new DailyTask();
+        try
+        {
+            work(task);
+            return 0;
+        }
+        catch (Exception e) when (e is CibException or IOException or UnauthorizedAccessException or FormatException)
+        {
+            Console.Error.WriteLine($"buoy {word}: {(e is CibException c ? ControlConnection.Explain(c) : e.Message)}");
+            if (task.HasBegun)
+            {
+                Console.WriteLine(StatusCommand.Lines(StatusCommand.Ask()).First());
+                return Unfinished;
+            }
+
+            return e is CibException { Status: ControlStatus.NotConnected } ? NoDaemon : Refused;
+        }
+    }
+
+    /// <summary>For a shell's completion, which must print no error.</summary>
+    public static IEnumerable<string> Offer(Func<DailyTask, IEnumerable<string>> names)
+    {
+        using var task = new DailyTask();
+        try
+        {
+            return [.. names(task)];
+        }
+        catch (CibException)
+        {
+            return [];
+        }
+    }
+
+    public static void Print<T>(List<T> rows, JsonTypeInfo<List<T>>? json, string[] heads, Func<T, string[]> cells)
+    {
+        if (json is not null)
+        {
+            Console.WriteLine(JsonSerializer.Serialize(rows, json));
+            return;
+        }
+
+        List<string[]> lines = [heads, .. rows.Select(cells)];
+        int[] widths = [.. heads.Select((_, i) => lines.Max(line => line[i].Length))];
+        lines.ForEach(line =>
+            Console.WriteLine(string.Join("  ", line.Select((cell, i) => cell.PadRight(widths[i]))).TrimEnd()));
+    }
+
+    /// <param name="pending">What is still missing, to follow "waiting for". Null: nothing.</param>
+    public static void Await(Func<string?> pending, int seconds = DefaultSeconds)
+    {
+        var (clock, reportAt) = (Stopwatch.StartNew(), 1.0);
+        string? reported = null;
+        while (pending() is { } what)
+        {
+            if (clock.Elapsed.TotalSeconds >= seconds)
+            {
+                throw new CibException(ControlStatus.Timeout, $"after {seconds} s, still waiting for {what}");
+            }
+
+            if (what != reported && clock.Elapsed.TotalSeconds >= reportAt)
+            {
+                Console.WriteLine($"waiting for {what}");
+                (reported, reportAt) = (what, clock.Elapsed.TotalSeconds + ProgressSeconds);
+            }
+
+            Thread.Sleep(PollMs);
+        }
+    }
+
+    public ClusterOverview Look()
+    {
+        var overview = new ClusterOverview(LocalFacts.Ask(Daemon), DateTimeOffset.Now);
+        _earlierProblems ??= [.. ServiceSummary.Of(overview, []).Problems.Select(static p => p.Text)];
+        return overview;
+    }
+
+    /// <summary>The state in which a change is planned. A transition under way would falsify the plan.</summary>
+    public ClusterOverview LookAtRest()
+    {
+        AwaitIdle();
+        var overview = Look();
+        return !overview.View.Status.MaintenanceMode ? overview : throw Refusal("nothing moves in maintenance mode; "
+            + "end it first: crm configure property maintenance-mode=false");
+    }
+
+    /// <summary>Fails if somebody else has changed the configuration since it was read.</summary>
+    public void Commit(CibDraft draft)
+    {
+        if (draft.Operations.Count > 0)
+        {
+            new LiveCibSource(Daemon).Apply(draft.Operations, draft.Version, "buoy");
+        }
+
+        HasBegun = true;
+        AwaitIdle();
+    }
+
+    public void AwaitIdle() => Await(() =>
+    {
+        try
+        {
+            Daemon.Call(ControlCommand.WaitIdle, null, ("timeout", "1"));
+            return null;
+        }
+        catch (CibException e) when (e.Status == ControlStatus.Timeout)
+        {
+            return "the cluster to start, stop or check its resources";
+        }
+    });
+
+    public void PrintDrains() =>
+        Look().Facts.Drains.ToList().ForEach(static d => Console.WriteLine(Shell.Status.DrainingSection.Line(d)));
+
+    /// <summary>Prints the status's first line.</summary>
+    /// <param name="settles">The task should leave no new problem, so one gets some seconds to pass.</param>
+    public void Finish(bool settles)
+    {
+        var summary = StatusCommand.AskUntil(settles ? SettleSeconds : 0, s =>
+            s.State != ServiceState.Unknown && s.Problems.All(p => _earlierProblems?.Contains(p.Text) == true));
+        Console.WriteLine(StatusCommand.Lines(summary).First());
+    }
+
+    public void Dispose() => Daemon.Dispose();
+}

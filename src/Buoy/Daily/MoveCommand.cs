@@ -1,0 +1,138 @@
+using System.CommandLine;
+using System.Xml.Linq;
+using Buoy.Drill;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
+using static Buoy.Daily.DailyTask;
+
+namespace Buoy.Daily;
+
+/// <summary><c>buoy move</c>. It uses the constraint of a drill, which goes however the command ends.</summary>
+internal static class MoveCommand
+{
+    private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(3);
+
+    public static Command Create()
+    {
+        var node = NodeCommand.Name("where it goes (default: another node that is ready)");
+        var address = new Option<string?>("--address")
+        {
+            Description = "the floating IP or its resource (default: the first)", HelpName = "IP",
+        };
+        address.CompletionSources.Add(AddressCommand.Completions);
+        var force = Force("also to a node that could not serve");
+        var command = Describe("move", "Moves the floating IP to another node, and leaves no constraint. Open "
+            + $"connections drain where they are. {ExitCodes}", "move lb2");
+        command.Add(node);
+        command.Add(address);
+        command.Add(force);
+        command.SetAction(p =>
+            Run("move", task => Move(task, p.GetValue(node), p.GetValue(address), p.GetValue(force))));
+        return command;
+    }
+
+    /// <summary>Why a node could not serve. Null: nothing shows that.</summary>
+    public static string? Obstacle(ClusterOverview o, NodeView node)
+    {
+        if (node is not { Online: true, Standby: false, Maintenance: false })
+        {
+            return $"{node.Name} is {(!node.Online ? "offline" : node.Standby ? "in standby" : "in maintenance")}";
+        }
+
+        return o.Impairment(node.Name);
+    }
+
+    private static void Move(DailyTask task, string? target, string? address, bool force)
+    {
+        var o = task.LookAtRest();
+        var ip = AddressCommand.Find(o, address) ?? throw Refusal(AddressCommand.Unknown(o, address ?? ""));
+        if (o.Model.FloatingIps[ip.Resource].IsCloned || ip.Nodes.Count != 1)
+        {
+            throw Refusal(ip.Nodes.Count == 0 ? $"{ip.Address} runs nowhere; buoy status says why"
+                : $"all nodes serve {ip.Address}. To take one out: buoy node standby");
+        }
+
+        if (target != ip.Nodes[0])
+        {
+            target = Choose(o, ip, target, force);
+            using var constraint = new DrillConstraint(task.Daemon, ip.Resource, Lifetime);
+            constraint.Prefer(target, o.Facts.Cib.Version);
+            task.HasBegun = true;
+            task.AwaitIdle();
+        }
+
+        task.AwaitIdle();
+        ip = AddressCommand.Find(task.Look(), ip.Resource) ?? ip;
+        AddressCommand.PrintPlace(ip);
+        if (!ip.Nodes.Contains(target))
+        {
+            throw Refusal($"it has not stayed on {target}: buoy explain {ip.Resource}");
+        }
+
+        task.PrintDrains();
+        task.Finish(settles: true);
+    }
+
+    private static string Choose(ClusterOverview o, FloatingIpSummary ip, string? target, bool force)
+    {
+        if (DrillConstraint.IsIn(o.Facts.Cib))
+        {
+            throw Refusal($"a drill or another move is under way (constraint {DrillConstraint.Id})");
+        }
+
+        var nodes = target is null ? o.View.Nodes.Where(n => n.Name != ip.Nodes[0]) : [NodeCommand.Find(o, target)];
+        var tried = nodes.Select(n => (n.Name, Why: (force ? null : Obstacle(o, n)) ?? Objection(o, ip, n.Name, force)))
+            .ToList();
+        return tried.Find(static t => t.Why is null).Name
+            ?? throw Refusal(string.Join("; ", tried.Select(static t => t.Why).DefaultIfEmpty("there is one node")));
+    }
+
+    /// <summary>The scheduler's. Null: it would move the floating IP, and leave it there.</summary>
+    private static string? Objection(ClusterOverview o, FloatingIpSummary ip, string node, bool force)
+    {
+        var draft = new CibDraft(o);
+        draft.Apply(DrillConstraint.Preferring(ip.Resource, node, Lifetime));
+        var actions = CibDraft.ActionsFor(draft.Query());
+        if (!actions["start"].Contains((ip.Resource, node)))
+        {
+            return $"a constraint or a failure keeps {ip.Address} off {node}: buoy explain {ip.Resource}";
+        }
+
+        if (!force && draft.Lost() is [var lost, ..])
+        {
+            return $"{lost} would not run on {node}: buoy explain {lost}";
+        }
+
+        var moved = actions["start"].Concat(actions["promote"]).Where(a => a.Node == node).Select(a => a.Id).ToList();
+        var afterwards = o.Facts.Cib.Clone();
+        afterwards.Edit(root => SwapHistories(root, moved, ip.Nodes[0], node));
+        if (!CibDraft.ActionsFor(afterwards)["start"].Any(a => a.Id == ip.Resource && a.Node != node))
+        {
+            return null;
+        }
+
+        var preferences = o.Model.Locations.Where(l => l.Node != node
+            && moved.Exists(id => o.Model.Resources.Find(id)?.IsWithin(l.Resource) == true)).Select(static l => l.Id);
+        return $"{ip.Address} would come straight back from {node}, because of "
+            + string.Join(", ", preferences.DefaultIfEmpty("the nodes' load and a resource-stickiness of 0"))
+            + $". To empty {ip.Nodes[0]}: buoy node standby {ip.Nodes[0]}. To pin the address: crm resource move "
+            + $"{ip.Resource} {node}";
+    }
+
+    /// <summary>Makes the status say that these resources have moved.</summary>
+    private static void SwapHistories(XElement cib, List<string> resources, string from, string to)
+    {
+        XElement Of(string node) => cib.Descendants("node_state").Where(s => (string?)s.Attribute("uname") == node)
+            .Descendants("lrm_resources").FirstOrDefault() ?? new("lrm_resources");
+        List<XElement> Take(string node)
+        {
+            var taken = Of(node).Elements().Where(r => resources.Contains((string?)r.Attribute("id") ?? "")).ToList();
+            taken.Remove();
+            return taken;
+        }
+
+        var (active, passive) = (Take(from), Take(to));
+        Of(to).Add(active);
+        Of(from).Add(passive);
+    }
+}

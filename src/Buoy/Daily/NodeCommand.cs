@@ -1,0 +1,196 @@
+using System.CommandLine;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
+using Buoy.Shell.Cluster;
+using static Buoy.Daily.DailyTask;
+
+namespace Buoy.Daily;
+
+internal sealed record ListedNode(string Name, string State, IReadOnlyList<string> Addresses,
+    IReadOnlyList<string> FloatingIps, int DrainingConnections);
+
+/// <summary><c>buoy node</c>: takes a node out of service, brings it back, or removes it.</summary>
+internal static class NodeCommand
+{
+    public static Command Create()
+    {
+        var json = Json();
+        var list = Describe("list", "Lists the nodes and their floating IPs.", "node list");
+        list.Add(json);
+        list.SetAction(p => Run("node list", task => List(task.Look(), p.GetValue(json))));
+        return new("node", $"Takes nodes out of service and back. To add one, run buoy invite. {ExitCodes}")
+        {
+            list,
+            ForNode("standby", "Moves everything off a node, as before a reboot, until buoy node online.",
+                "also if no other node can serve", Standby),
+            ForNode("online", "Ends a standby, and waits until the node is ready.", null,
+                static (task, name, _) => Online(task, name)),
+            ForNode("remove", "Moves everything off another node, stops and disables its daemon, and removes its vote.",
+                "also if nobody serves afterwards; for a lost node, this confirms that it is off", Remove),
+        };
+    }
+
+    public static Argument<string?> Name(string description, bool isRequired = false)
+    {
+        var name = new Argument<string?>("node")
+        {
+            Description = description, HelpName = "node",
+            Arity = isRequired ? ArgumentArity.ExactlyOne : ArgumentArity.ZeroOrOne,
+        };
+        name.CompletionSources.Add(static _ =>
+            Offer(static task => new LiveCibSource(task.Daemon).Query().Nodes().Select(static n => n.Uname)));
+        return name;
+    }
+
+    public static NodeView Find(ClusterOverview o, string? name) =>
+        o.View.Nodes.FirstOrDefault(n => n.Name == (name ?? o.Facts.Membership.NodeName))
+        ?? throw Refusal(Unknown("node", name ?? "", [.. o.View.Nodes.Select(static n => n.Name)]));
+
+    private static Command ForNode(string word, string text, string? forced, Action<DailyTask, string?, bool> work)
+    {
+        var name = word == "remove" ? Name("the node that leaves", isRequired: true) : Name("default: this one");
+        var (command, force) = (Describe(word, text, $"node {word} lb2"), Force(forced ?? ""));
+        command.Add(name);
+        if (forced is not null)
+        {
+            command.Add(force);
+        }
+
+        command.SetAction(p => Run($"node {word}", task => work(task, p.GetValue(name), p.GetValue(force))));
+        return command;
+    }
+
+    private static void List(ClusterOverview o, bool isJson)
+    {
+        var summary = ServiceSummary.Of(o, []);
+        var states = summary.Nodes.Concat(o.Facts.UnknownVoters.Select(static n => KeyValuePair.Create(n, "offline")));
+        List<ListedNode> nodes = [.. states.DistinctBy(static n => n.Key).Select(n => new ListedNode(n.Key, n.Value,
+            [.. o.Facts.Membership.Members.Where(m => m.Name == n.Key).SelectMany(static m => m.Addresses)],
+            [.. summary.FloatingIps.Where(ip => ip.Nodes.Contains(n.Key)).Select(static ip => ip.Address)],
+            o.Facts.Drains.Where(d => d.Node == n.Key).Sum(static d => d.Connections)))];
+        Print(nodes, isJson ? DailyJson.Default.ListListedNode : null,
+            ["NODE", "STATE", "ADDRESS", "FLOATING IP", "DRAINING"], static n =>
+            [
+                n.Name, n.State, string.Join(',', n.Addresses.DefaultIfEmpty("-")),
+                string.Join(',', n.FloatingIps.DefaultIfEmpty("-")), $"{n.DrainingConnections}",
+            ]);
+    }
+
+    private static void Standby(DailyTask task, string? name, bool force)
+    {
+        Vacate(task, name, force);
+        task.Finish(settles: false);
+    }
+
+    private static void Vacate(DailyTask task, string? name, bool force)
+    {
+        var o = task.LookAtRest();
+        var (node, draft) = (Find(o, name), new CibDraft(o));
+        draft.Edits.SetNodeAttribute(node.Name, "standby", "on");
+        var moving = ServiceSummary.Of(o, []).FloatingIps.Where(ip => ip.Nodes.Contains(node.Name)).ToList();
+        if (!force && draft.Lost() is [var lost, ..])
+        {
+            throw Refusal($"no other node would run {lost}; buoy status says why. To stop serving: --force");
+        }
+
+        var others = o.View.Nodes.Where(n => n != node).Select(n => MoveCommand.Obstacle(o, n)).ToList();
+        if (!force && moving.Count > 0 && !others.Contains(null))
+        {
+            throw Refusal($"no other node could serve: {string.Join("; ", others)}. To go on all the same: --force");
+        }
+
+        task.Commit(draft);
+        Console.WriteLine($"{node.Name} is in standby, also after a reboot. To end that: buoy node online {node.Name}");
+        var moved = ServiceSummary.Of(task.Look(), []).FloatingIps
+            .IntersectBy(moving.Select(static ip => ip.Resource), static ip => ip.Resource).ToList();
+        moved.ForEach(AddressCommand.PrintPlace);
+        if (moved.Find(ip => ip.Nodes.Contains(node.Name) || (ip.Nodes.Count == 0 && !force)) is { } stuck)
+        {
+            throw Refusal($"no other node has taken {stuck.Address}: buoy explain {stuck.Resource}");
+        }
+
+        task.PrintDrains();
+    }
+
+    private static void Online(DailyTask task, string? name)
+    {
+        var o = task.Look();
+        var (node, draft) = (Find(o, name), new CibDraft(o));
+        if (node.Standby)
+        {
+            _ = draft.Edits.SetTransient(node.Name, "standby", null);
+            draft.Edits.SetNodeAttribute(node.Name, "standby", "off");
+        }
+
+        task.Commit(draft);
+        Await(() => Find(task.Look(), name).Online ? null : $"the daemon of {node.Name}, which is offline");
+        if (Find(task.Look(), name) is { Standby: true } or { Maintenance: true })
+        {
+            throw Refusal($"a rule, a failure or maintenance keeps {node.Name} aside: crm node show {node.Name}");
+        }
+
+        task.AwaitIdle();
+        Console.WriteLine($"{node.Name} is online");
+        task.Finish(settles: true);
+    }
+
+    private static void Remove(DailyTask task, string? name, bool force)
+    {
+        var o = task.Look();
+        var (ring, node) = (o.Facts.Membership, o.View.Nodes.FirstOrDefault(n => n.Name == name));
+        if (o.Facts.IsPod || name == ring.NodeName)
+        {
+            throw Refusal(o.Facts.IsPod ? "a pod's nodes come from its manifest" : "run this on a node that stays");
+        }
+
+        if (node is null && !o.Facts.UnknownVoters.Contains(name))
+        {
+            Console.WriteLine($"nothing to remove: {Unknown("node", name!, [.. o.View.Nodes.Select(n => n.Name)])}");
+            task.Finish(settles: false);
+            return;
+        }
+
+        if (ring.Members.FirstOrDefault(m => m.Present && m.Name == name) is { } member)
+        {
+            Stop(task, member, ring, force);
+        }
+        else if (node is { ExpectedUp: true } or { Unclean: true } && !force)
+        {
+            throw Refusal($"{name} was lost, and may still serve. Make sure that it is off, and then use --force");
+        }
+
+        task.HasBegun = true;
+        if (Composition.Commands.RunNamed("crm", ["cluster", "remove", "-F", name!], []) != 0)
+        {
+            throw Refusal($"{name} is still configured");
+        }
+
+        task.AwaitIdle();
+        Console.WriteLine($"{name} is removed");
+        task.Finish(settles: ring.Members.Count(m => m.Present && m.Name != name) > 1);
+    }
+
+    private static void Stop(DailyTask task, MemberReport member, MembershipReport ring, bool force)
+    {
+        if (!force && ring.TotalVotes - member.Votes < ring.Quorum)
+        {
+            throw Refusal($"without {member.Name} the others would have no quorum. Start or remove the offline nodes "
+                + "first, or use --force");
+        }
+
+        Vacate(task, member.Name, force);
+        Console.WriteLine($"stopping the daemon of {member.Name}");
+        try
+        {
+            Console.Write(NodeRequests.Ask(task.Daemon, member, NodeRequests.Leave));
+        }
+        catch (CibException e) when (e.Status == ControlStatus.Timeout)
+        {
+            // It may have left before its response was sent.
+        }
+
+        Await(() => Find(task.Look(), member.Name).Online ? $"{member.Name} to leave" : null);
+    }
+}

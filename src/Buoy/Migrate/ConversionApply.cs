@@ -1,0 +1,154 @@
+using Buoy.Cib;
+using Buoy.Daily;
+using Buoy.Service;
+using Buoy.Service.Guessing;
+using Buoy.Service.Verdicts;
+using Buoy.Setup;
+using Buoy.Shell;
+using Buoy.Shell.Cluster;
+using static Buoy.Daily.DailyTask;
+
+namespace Buoy.Migrate;
+
+/// <summary><c>buoy migrate --apply</c>. The last conversion's files tell what it has written.</summary>
+/// <param name="directory">Where those are.</param>
+internal sealed class ConversionApply(DailyTask task, string directory, bool isDryRun, bool force)
+{
+    private string CrmPath => Path.Combine(directory, "cluster.crm");
+
+    private string CfgPath => Path.Combine(directory, "haproxy.cfg");
+
+    public void Run(List<(string Name, string Text)> files, string[] nodes, HaproxyService options)
+    {
+        var o = task.LookAtRest();
+        var plan = Convert(o, files, nodes, options);
+        var next = OwnParsers.Read(plan);
+        var earlier = File.Exists(CrmPath) ? OwnParsers.ReadCrm(File.ReadAllText(CrmPath)) : null;
+        if (earlier is null && !force)
+        {
+            throw Refusal($"{CrmPath} of the last conversion is missing. Run this where that was made, name its "
+                + "directory with --into, or use --force, which overwrites values and deletes nothing");
+        }
+
+        var (draft, merge) = (new CibDraft(o), new ConversionMerge { Overrules = force });
+        draft.Edit(live => merge.Merge(earlier?.Root.Element("configuration"), next.Root.Element("configuration")!,
+            live.Element("configuration")!));
+        string? balancerFile = ChangedBalancerFile(plan.HaproxyCfg);
+        PrintDifference(Show(o.Facts.Cib), Show(draft.Query()));
+        PrintDifference(balancerFile is null ? "" : File.ReadAllText(NodeFiles.Balancer), balancerFile ?? "");
+        merge.Kept.ForEach(static id => Console.WriteLine($"{id} was changed by hand and stays; --force resets it"));
+        foreach (var (line, text) in plan.Left)
+        {
+            Console.Error.WriteLine($"WARNING: {files[0].Name}{(line > 0 ? $":{line}" : "")}: not converted: {text}");
+        }
+
+        RefuseHarm(o, draft);
+        bool isIdle = draft.Operations.Count == 0 && balancerFile is null;
+        if (!isDryRun)
+        {
+            Commit(draft, plan, balancerFile);
+        }
+
+        Console.WriteLine(isIdle ? "Nothing differs." : isDryRun ? "This was a dry run." : "The change is applied.");
+        task.Finish(settles: !isIdle && !isDryRun);
+    }
+
+    /// <summary>The options of the first conversion show in the cluster, so nobody has to remember them.</summary>
+    private static IMigrationPlan Convert(
+        ClusterOverview o, List<(string Name, string Text)> files, string[] nodes, HaproxyService options)
+    {
+        bool IsStateless(CibPrimitive ip) => ip.Value("drain_limit") is not null && !UnmarkedChecks.MayHaveData(ip);
+        var resources = o.Model.Resources.Primitives;
+        options = options with
+        {
+            IsKept = !resources.Any(static r => r.IsBalancer),
+            IsStateless = options.IsStateless || (o.Model.FloatingIps.Count > 0
+                && o.Model.FloatingIps.Values.All(ip => IsStateless(ip.Resource))),
+        };
+        nodes = nodes.Length > 0 ? nodes : [.. o.Facts.Membership.Members.OrderBy(static m => m.NodeId)
+            .Select(static m => $"{m.Name}={m.Addresses.SelectMany(ExistingCluster.Resolve).FirstOrDefault()}")];
+        var converted = new CibResources(OwnParsers.Read(MigrateCommand.Plan(files, nodes, options)).Root);
+        var kinds = new Dictionary<string, CheckKind>(options.Kinds ?? []);
+        foreach (var check in resources.Where(static r => r.IsCheck))
+        {
+            if (CheckKinds.Parse(check.Meta(CheckKinds.Attribute)) is { } kind && converted.Find(check.Id) is { } twin
+                && CheckKinds.Parse(twin.Meta(CheckKinds.Attribute)) != kind)
+            {
+                kinds.TryAdd(check.Id, kind);
+            }
+        }
+
+        return MigrateCommand.Plan(files, nodes, options with { Kinds = kinds });
+    }
+
+    private static string Show(CibDocument cib)
+    {
+        string file = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(file, cib.ToXml());
+            using var text = new StringWriter();
+            _ = Crm.Run(["configure", "show"], TextReader.Null, text, Console.Error,
+                new ShellServices { CibFile = file, IsTerminal = static () => false });
+            return $"{text}".Replace("\\\n\t", "");
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    private static void PrintDifference(string before, string after)
+    {
+        var (old, next) = (before.Split('\n'), after.Split('\n'));
+        old.Except(next).ToList().ForEach(static line => Console.WriteLine($"- {line}"));
+        next.Except(old).ToList().ForEach(static line => Console.WriteLine($"+ {line}"));
+    }
+
+    private void RefuseHarm(ClusterOverview o, CibDraft draft)
+    {
+        var addresses = new CibResources(draft.Query().Root).Primitives.SelectMany(static r => r.Addresses).ToList();
+        if (addresses.CountBy(static a => a).FirstOrDefault(static a => a.Value > 1).Key is { } twice)
+        {
+            throw Refusal($"two resources would have {twice}. Remove the one that no conversion has written, with crm "
+                + "configure edit");
+        }
+
+        var gone = o.Model.FloatingIps.Values.Select(static ip => ip.Address).OfType<string>().Except(addresses);
+        if (!force && gone.Concat(draft.Lost()).FirstOrDefault() is { } lost)
+        {
+            throw Refusal($"{lost} would run on no node afterwards. If you want that: --force");
+        }
+    }
+
+    /// <summary>haproxy.cfg with the new virtual servers in place of the old ones. Null: they are the same.</summary>
+    private string? ChangedBalancerFile(string next)
+    {
+        string earlier = File.Exists(CfgPath) ? File.ReadAllText(CfgPath) : "";
+        string live = File.Exists(NodeFiles.Balancer) ? File.ReadAllText(NodeFiles.Balancer) : "";
+        if (next == earlier)
+        {
+            return null;
+        }
+
+        // One text can contain the other, as when a last server was added or removed.
+        string? found = ((string[])[earlier, next]).Where(text => text != "" && live.Contains(text))
+            .MaxBy(static text => text.Length);
+        return found is not null ? live.Replace(found, next)
+            : throw Refusal($"the virtual servers have changed, but {NodeFiles.Balancer} does not have the lines of "
+                + $"{CfgPath} as they are. Edit it and run buoy apply; buoy migrate FILE prints the new lines");
+    }
+
+    /// <summary>Each conversion is recorded after it has taken effect, so an interrupted run can be repeated.</summary>
+    private void Commit(CibDraft draft, IMigrationPlan plan, string? balancerFile)
+    {
+        task.Commit(draft);
+        File.WriteAllText(CrmPath, plan.ClusterCrm);
+        if (balancerFile is not null)
+        {
+            File.WriteAllText(NodeFiles.Balancer, balancerFile);
+            new FileApply(task.Daemon, TextWriter.Null, Console.Error).Run(null);
+            File.WriteAllText(CfgPath, plan.HaproxyCfg);
+        }
+    }
+}

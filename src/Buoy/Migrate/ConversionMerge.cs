@@ -1,0 +1,88 @@
+using System.Xml.Linq;
+
+namespace Buoy.Migrate;
+
+/// <summary>
+/// Carries the difference between two conversions over to the live configuration. What neither has, and what both
+/// have alike, stays as the operator has made it. Pure.
+/// </summary>
+internal sealed class ConversionMerge
+{
+    /// <summary>The ids of what differs from both conversions, and stays so.</summary>
+    public List<string> Kept { get; } = [];
+
+    /// <summary>The new conversion also wins where it has not changed.</summary>
+    public bool Overrules { get; init; }
+
+    /// <param name="earlier">Null: the earlier conversion lacks this element.</param>
+    public void Merge(XElement? earlier, XElement next, XElement live)
+    {
+        MergeAttributes(earlier, next, live);
+        foreach (var dropped in (earlier?.Elements() ?? []).Where(e => Twin(next, e) is null))
+        {
+            Drop(dropped, Twin(live, dropped));
+        }
+
+        XElement? previous = null;
+        foreach (var child in next.Elements())
+        {
+            var (before, present) = (Twin(earlier, child), Twin(live, child));
+            if (present is not null)
+            {
+                Merge(before, child, present);
+            }
+            else if (XNode.DeepEquals(before, child) && !Overrules)
+            {
+                Kept.Add(Id(child) ?? child.Name.LocalName);
+            }
+            else if (previous is null)
+            {
+                live.AddFirst(present = new XElement(child));
+            }
+            else
+            {
+                previous.AddAfterSelf(present = new XElement(child));
+            }
+
+            previous = present ?? previous;
+        }
+    }
+
+    private static string? Id(XElement e) => (string?)e.Attribute("id");
+
+    /// <summary>Tools give a pair different ids, so it goes by its name.</summary>
+    private static string? Key(XElement e) => e.Name == "nvpair" ? (string?)e.Attribute("name") : Id(e);
+
+    private static XElement? Twin(XElement? parent, XElement e) =>
+        parent?.Elements(e.Name).FirstOrDefault(other => Key(other) == Key(e));
+
+    /// <summary>A set stays while it has pairs of the operator.</summary>
+    private void Drop(XElement earlier, XElement? live)
+    {
+        bool isContainer = Id(earlier) is null || earlier.Element("nvpair") is not null;
+        if (live is not null && isContainer && earlier.Element("rule") is null)
+        {
+            Merge(earlier, new XElement(earlier.Name, earlier.Attributes()), live);
+            live = live.HasElements ? null : live;
+        }
+
+        live?.Remove();
+    }
+
+    private void MergeAttributes(XElement? earlier, XElement next, XElement live)
+    {
+        var names = next.Attributes().Concat(earlier?.Attributes() ?? []).Select(static a => a.Name).Distinct();
+        foreach (var name in names.Where(static name => name != "id"))
+        {
+            string? value = (string?)next.Attribute(name);
+            if (Overrules || value != (string?)earlier?.Attribute(name))
+            {
+                live.SetAttributeValue(name, value);
+            }
+            else if (value != (string?)live.Attribute(name))
+            {
+                Kept.Add(Id(live) ?? live.Name.LocalName);
+            }
+        }
+    }
+}
