@@ -17,18 +17,28 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
     /// <summary>Whether a check's attribute is 0 on this node.</summary>
     public bool HasFailed(string resource) => _states.GetValueOrDefault(resource)?.Results.IsGood == false;
 
-    public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
+    public static (Parameters Check, long DampenMs) Read(ParameterReader reader)
     {
-        var reader = new ParameterReader(BuiltInAgents.Check, request.Attributes);
         var p = new Parameters(reader.Given("script"), reader.Given("process"), reader.Number("rise", 1, MostInARow),
             reader.Number("fall", 1, MostInARow), reader.Flag("init_fail"),
             (int)reader.Time("timeout", LongestTimeoutMs, "a time up to 1h"), reader.Text("user")!);
         long dampenMs = reader.Time("dampen", LongestTimeoutMs, "a time up to 1h");
-        if ((p.Script is null) == (p.Process is null))
+        if (p is { Script: null, Process: null })
         {
             reader.Missing("script", "either script or process");
         }
+        else if (p is { Script: not null, Process: { } process })
+        {
+            reader.Conflict("process", process, "either script or process");
+        }
 
+        return (p, dampenMs);
+    }
+
+    public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
+    {
+        var reader = new ParameterReader(BuiltInAgents.Check, request.Attributes);
+        var (p, dampenMs) = Read(reader);
         _states.TryAdd(request.ResourceId, new State());
         var state = _states[request.ResourceId];
         Outcome? answer = request.Task switch
@@ -146,7 +156,7 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
             });
     }
 
-    private sealed record Parameters(
+    internal sealed record Parameters(
         string? Script, string? Process, int Rise, int Fall, bool BeginsFailed, int TimeoutMs, string User);
 
     private sealed class State

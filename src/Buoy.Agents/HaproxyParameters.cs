@@ -27,18 +27,21 @@ internal sealed record HaproxyParameters
         var r = new ParameterReader(BuiltInAgents.Haproxy, request.Attributes);
         string own = options.BalancerPidFile
             ?? Path.Combine(options.StateDirectory, request.ResourceId.Replace(':', '-').Replace('/', '-') + ".pid");
-        var result = new HaproxyParameters
-        {
-            BinPath = Absolute(r, "binpath"),
-            ConfFile = Absolute(r, "conffile")!,
-            Extra = BalancerArguments.Extra(r.Text("extraconf")),
-            PidFile = r.Given("pidfile") is null ? own : Absolute(r, "pidfile")!,
-            StatusUrl = ReadUrl(r),
-            Unknown = [.. r.Unknown()],
-        };
+        var result = Read(r, own);
         failure = r.Failure ?? default;
         return r.Failure is null ? result : null;
     }
+
+    /// <summary>The result is of no use if the reader has a failure afterwards.</summary>
+    public static HaproxyParameters Read(ParameterReader r, string defaultPidFile) => new()
+    {
+        BinPath = Absolute(r, "binpath"),
+        ConfFile = Absolute(r, "conffile")!,
+        Extra = BalancerArguments.Extra(r.Text("extraconf")),
+        PidFile = r.Given("pidfile") is null ? defaultPidFile : Absolute(r, "pidfile")!,
+        StatusUrl = ReadUrl(r),
+        Unknown = [.. r.Unknown()],
+    };
 
     /// <summary><c>-f CONFFILE</c> and what follows it.</summary>
     public List<string> FileArguments() => ["-f", ConfFile, .. Extra];

@@ -1,11 +1,14 @@
 using System.Globalization;
 using System.Text;
+using System.Text.RegularExpressions;
 
 namespace Buoy.Agents;
 
 /// <summary>Intervals as people write them.</summary>
-public static class Interval
+public static partial class Interval
 {
+    private const long LargestNumber = 1L << 40;
+
     /// <summary>90000 → 1m30s, 1500 → 1.500s, 20 → 20ms.</summary>
     public static string Text(long milliseconds)
     {
@@ -33,25 +36,46 @@ public static class Interval
         return text.ToString();
     }
 
-    /// <summary>Milliseconds of <c>500ms</c>, <c>10s</c>, <c>2m</c>, <c>2min</c>, <c>1h</c>; a bare number counts
-    /// <paramref name="bareUnit"/> ms each. Null: it is none of these.</summary>
+    /// <summary>
+    /// Milliseconds of <c>500ms</c>, <c>2.5s</c>, <c>2 minutes</c>, <c>1h30m</c> or <c>1d</c>. A bare number counts
+    /// <paramref name="bareUnit"/> ms each. Null: it is no time.
+    /// </summary>
     public static long? Parse(string text, int bareUnit)
     {
-        int digits = text.TakeWhile(char.IsAsciiDigit).Count();
-        if (!long.TryParse(text.AsSpan(0, digits), NumberStyles.None, CultureInfo.InvariantCulture, out long n)
-            || n > 1L << 40)
+        var groups = Terms().Match(text).Groups;
+        var (numbers, units) = (groups["number"].Captures, groups["unit"].Captures);
+        decimal? sum = numbers.Count == 0 ? null : 0;
+        foreach (var (number, unit) in numbers.Zip(units))
         {
-            return null;
+            bool isBare = unit.Length == 0 && numbers.Count == 1;
+            sum += NumberOf(number.Value) * (isBare ? bareUnit : MillisecondsOf(unit.Value));
         }
 
-        return text[digits..].Trim() switch
-        {
-            "" => n * bareUnit,
-            "ms" or "msec" => n,
-            "s" or "sec" => n * 1000,
-            "m" or "min" => n * 60_000,
-            "h" or "hr" => n * 3_600_000,
-            _ => null,
-        };
+        // It is rounded up, because 0 often turns something off.
+        return sum <= long.MaxValue / 2 ? (long)Math.Ceiling(sum.Value) : null;
     }
+
+    /// <summary>Whether releases up to 0.6.0 read this time too.</summary>
+    public static bool IsInFirstSyntax(string text) => FirstSyntax().IsMatch(text);
+
+    private static decimal? NumberOf(string text) =>
+        decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal number)
+        && number <= LargestNumber ? number : null;
+
+    private static decimal? MillisecondsOf(string unit) => unit.ToLowerInvariant() switch
+    {
+        "us" or "usec" => 0.001m,
+        "ms" or "msec" or "millisecond" or "milliseconds" => 1,
+        "s" or "sec" or "secs" or "second" or "seconds" => 1000,
+        "m" or "min" or "mins" or "minute" or "minutes" => 60_000,
+        "h" or "hr" or "hrs" or "hour" or "hours" => 3_600_000,
+        "d" or "day" or "days" => 86_400_000,
+        _ => null,
+    };
+
+    [GeneratedRegex(@"^(?>(?<number>[0-9.]+)\s*(?<unit>[A-Za-z]*)\s*){1,6}$")]
+    private static partial Regex Terms();
+
+    [GeneratedRegex(@"^[0-9]+\s*(ms|msec|s|sec|m|min|h|hr)?$")]
+    private static partial Regex FirstSyntax();
 }

@@ -99,7 +99,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             case "monitor" or "status":
                 return Watch(request, parameters, failure, end);
             case "validate-all":
-                return Now(end, parameters is null ? failure : parameters.WrongProtection ?? new Outcome(Ocf.Ok));
+                return Now(end, BuiltInParameters.Validate(BuiltInAgents.IpAddress, request.Attributes));
             case "reload-agent":
                 return parameters is null ? Now(end, failure) : Reload(request, parameters, end);
             default:

@@ -80,9 +80,6 @@ internal sealed record IpAddressParameters
 
     public IReadOnlyList<PortMap> PortMaps { get; init; } = [];
 
-    /// <summary>Fails validate-all only. The daemon takes a wrong value for off; the address starts.</summary>
-    public Outcome? WrongProtection { get; init; }
-
     /// <summary>Names that are no parameters of this agent.</summary>
     public IReadOnlyList<string> Unknown { get; init; } = [];
 
@@ -92,10 +89,18 @@ internal sealed record IpAddressParameters
     public static IpAddressParameters? Read(IReadOnlyDictionary<string, string> attributes, out Outcome failure)
     {
         var r = new ParameterReader(BuiltInAgents.IpAddress, attributes);
+        var result = Read(r);
+        failure = r.Failure ?? default;
+        return r.Failure is null ? result : null;
+    }
+
+    /// <summary>The result is of no use if the reader has a failure afterwards.</summary>
+    public static IpAddressParameters Read(ParameterReader r)
+    {
         var address = ReadAddress(r);
         r.RefuseUnavailable();
         (string? nic, string? label) = ReadNic(r, address);
-        var announce = AnnounceTerms.Read(r, attributes.ContainsKey("CRM_meta_clone_max"));
+        var announce = AnnounceTerms.Read(r, r.HasMeta("clone_max"));
         bool nodad = r.Flag("nodad");
         bool noPrefixRoute = r.Flag("noprefixroute");
         _ = r.Flag("arp_bg");
@@ -108,7 +113,7 @@ internal sealed record IpAddressParameters
         }
 
         string? options = r.Text("send_arp_opts");
-        var result = new IpAddressParameters
+        return new IpAddressParameters
         {
             Address = address ?? IPAddress.None,
             Announce = announce,
@@ -142,11 +147,8 @@ internal sealed record IpAddressParameters
             IsDrainAsked = r.Given("drain_limit") is not null,
             DrainIdleMs = r.Time("drain_idle", LongestDrainMs,
                 "a time up to 24h, as 5min; not below drain_limit: never"),
-            WrongProtection = CheckProtection(attributes),
             Unknown = [.. r.Unknown()],
         };
-        failure = r.Failure ?? default;
-        return r.Failure is null ? result : null;
     }
 
     /// <summary>The address to add on an interface.</summary>
@@ -188,16 +190,14 @@ internal sealed record IpAddressParameters
         return new IPAddress(b);
     }
 
-    private static Outcome? CheckProtection(IReadOnlyDictionary<string, string> attributes)
+    /// <summary>A start does not ask for this: the daemon takes a wrong value for off.</summary>
+    public static void CheckProtection(ParameterReader r)
     {
-        var r = new ParameterReader(BuiltInAgents.IpAddress, attributes);
         string value = r.Text("protection")!;
         if (value.ToLowerInvariant() is not ("kubernetes" or "auto" or "on" or "off"))
         {
             r.Wrong("protection", value, "auto, on or off, or kubernetes");
         }
-
-        return r.Failure;
     }
 
     private static IPAddress? ReadAddress(ParameterReader r)
@@ -281,7 +281,7 @@ internal sealed record IpAddressParameters
 
         if (address is { AddressFamily: AddressFamily.InterNetworkV6 })
         {
-            r.Wrong("broadcast", text, "nothing: IPv6 has no broadcast");
+            r.Conflict("broadcast", text, "nothing: IPv6 has no broadcast");
             return null;
         }
 
@@ -298,9 +298,13 @@ internal sealed record IpAddressParameters
     {
         string? text = r.Text(PortMap.Parameter);
         var maps = PortMap.Parse(text);
-        if (text is not null && (maps is [] || !r.Flag("guard")))
+        if (text is not null && maps is [])
         {
-            r.Wrong(PortMap.Parameter, text, maps is [] ? PortMap.Expected : "nothing, because guard is off");
+            r.Wrong(PortMap.Parameter, text, PortMap.Expected);
+        }
+        else if (text is not null && !r.Flag("guard"))
+        {
+            r.Conflict(PortMap.Parameter, text, "nothing, because guard is off");
         }
 
         return maps;

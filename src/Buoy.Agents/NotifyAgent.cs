@@ -18,15 +18,21 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
     /// <summary>The role of each resource, as the parameter that holds its command.</summary>
     private readonly Dictionary<string, string> _roles = [];
 
-    public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
+    /// <summary>Leaves what is wrong in the reader.</summary>
+    public static void Validate(ParameterReader reader)
     {
-        var reader = new ParameterReader(BuiltInAgents.Notify, request.Attributes);
-        bool isBackground = reader.Flag("background");
+        _ = reader.Flag("background");
         if (reader.Given("address") is { } text && UdpAddress.Parse(text) is null)
         {
             reader.Wrong("address", text, "an IP address");
         }
+    }
 
+    public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
+    {
+        var reader = new ParameterReader(BuiltInAgents.Notify, request.Attributes);
+        bool isBackground = reader.Flag("background");
+        Validate(reader);
         if (reader.Failure is { } failure && request.Task is "start" or "validate-all")
         {
             end(failure);

@@ -9,8 +9,13 @@ namespace Buoy.Agents;
 /// </summary>
 internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionary<string, string> attributes)
 {
+    public List<ParameterProblem> Problems { get; } = [];
+
     /// <summary>The first error; null: all is well.</summary>
-    public Outcome? Failure { get; private set; }
+    public Outcome? Failure => Problems is [var first, ..] ? new Outcome(Ocf.NotConfigured, first.Text) : null;
+
+    /// <summary>Whether the cluster has passed this meta attribute.</summary>
+    public bool HasMeta(string name) => attributes.ContainsKey($"CRM_meta_{name}");
 
     /// <summary>What the user wrote; null: nothing.</summary>
     public string? Given(string name) =>
@@ -50,15 +55,20 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
             return ms;
         }
 
-        Wrong(name, Text(name)!, expected);
+        bool lacksUnit = Text(name)!.All(char.IsAsciiDigit);
+        Wrong(name, Text(name)!, lacksUnit ? $"{expected} (a number without a unit is seconds)" : expected);
         return 0;
     }
 
     public void Wrong(string name, string value, string expected) =>
-        Fail(Ocf.NotConfigured, $"parameter {name}=\"{value}\": expected {expected}");
+        Problems.Add(new(name, $"parameter {name}=\"{value}\": expected {expected}"));
+
+    /// <summary>The value is wrong only beside that of another parameter.</summary>
+    public void Conflict(string name, string value, string expected) =>
+        Problems.Add(new(name, $"parameter {name}=\"{value}\": expected {expected}", IsCombination: true));
 
     public void Missing(string name, string expected) =>
-        Fail(Ocf.NotConfigured, $"parameter {name} is mandatory: expected {expected}");
+        Problems.Add(new(name, $"parameter {name} is mandatory: expected {expected}", IsCombination: true));
 
     /// <summary>Refuses parameters of the original that do nothing here, unless they are turned off.</summary>
     public void RefuseUnavailable()
@@ -66,9 +76,9 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
         foreach (var p in agent.Parameters)
         {
             if (p.Unavailable is { } why && Given(p.Name) is { } value && Ocf.Boolean(value) != false
-                && (!p.IsForClones || attributes.ContainsKey("CRM_meta_clone")))
+                && (!p.IsForClones || HasMeta("clone")))
             {
-                Fail(Ocf.NotConfigured, $"parameter {p.Name}=\"{value}\" is not supported: {why}");
+                Problems.Add(new(p.Name, $"parameter {p.Name}=\"{value}\" is not supported: {why}"));
             }
         }
     }
@@ -78,6 +88,4 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
         .Where(static k =>
             !k.StartsWith("CRM_meta_", StringComparison.Ordinal) && k is not ("crm_feature_set" or "OCF_CHECK_LEVEL"))
         .Except(agent.Parameters.Select(static p => p.Name));
-
-    private void Fail(int rc, string reason) => Failure ??= new Outcome(rc, reason);
 }

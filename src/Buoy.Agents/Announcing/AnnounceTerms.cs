@@ -27,7 +27,7 @@ internal sealed record AnnounceTerms(AnnounceKind? Kind, string? Command, ushort
 
         if (kind is not (null or AnnounceKind.Arp) && !r.Flag("guard"))
         {
-            r.Wrong("guard", r.Text("guard")!, $"true with announce={text}, which sends no probes anyway");
+            r.Conflict("guard", r.Text("guard")!, $"true with announce={text}, which sends no probes anyway");
         }
 
         string? command = Only(AnnounceKind.Command, "announce_command", "the program that calls the provider");
@@ -41,7 +41,7 @@ internal sealed record AnnounceTerms(AnnounceKind? Kind, string? Command, ushort
             string with = $"announce={wanted.ToString().ToLowerInvariant()}";
             if (r.Given(name) is { } value && kind != wanted)
             {
-                r.Wrong(name, value, $"{with} beside it");
+                r.Conflict(name, value, $"{with} beside it");
             }
             else if (r.Given(name) is null && kind == wanted)
             {

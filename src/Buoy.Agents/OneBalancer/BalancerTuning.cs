@@ -17,9 +17,11 @@ public sealed record BalancerTuning(int? HangTimeoutMs = null, bool SharesState 
     public static BalancerTuning Read(Func<string, string?> valueOf) =>
         Read(Names.ToDictionary(static name => name, name => valueOf(name) ?? ""));
 
-    public static BalancerTuning Read(IReadOnlyDictionary<string, string> parameters)
+    public static BalancerTuning Read(IReadOnlyDictionary<string, string> parameters) =>
+        Read(new ParameterReader(BuiltInAgents.Haproxy, parameters));
+
+    internal static BalancerTuning Read(ParameterReader r)
     {
-        var r = new ParameterReader(BuiltInAgents.Haproxy, parameters);
         bool shares = r.Flag(ShareState) || r.Failure is not null;
         string? text = r.Given(HangTimeout);
         int? timeout = Interval.Parse(text ?? "", 1000) is >= ShortestMs and <= LongestMs and var ms ? (int)ms : null;

@@ -26,8 +26,11 @@ internal static class ClusterProtocol
     /// <summary>Release 0.3.0. Its merge of two CIBs does not ask what would run afterwards.</summary>
     public const int Fourth = 3;
 
+    /// <summary>Releases 0.4.0 to 0.6.0. Their agents read no fractions in a time, and fewer units.</summary>
+    public const int Fifth = 4;
+
     /// <summary>This program's.</summary>
-    public const int Current = 4;
+    public const int Current = 5;
 
     /// <summary>Why a member of the first release refuses a change that is valid today; null: it does not.</summary>
     public static string? FirstRefuses(XElement before, XElement after)

@@ -120,13 +120,6 @@ internal sealed class ControlRequests(
             return;
         }
 
-        // Refused here and not by every member: those of an earlier release would accept it, and the CIBs would differ.
-        if (ProtectionSetting.Refusal(desk.Cib.Root, operations, desk.Options.Editor) is { } wrong)
-        {
-            desk.Refuse(id, ControlStatus.Invalid, wrong);
-            return;
-        }
-
         if (state.Established && operations.All(static o => o.Section == "status"))
         {
             // Agents run by now, and their node attributes are wanted within their operation's time.

@@ -18,7 +18,7 @@ internal sealed class ControllerParts : IFencingCluster, IAttributeCluster
     {
         _state = state;
         var locks = new ShutdownLocks(desk.Cib);
-        var trial = new ChangeTrial(desk);
+        var trial = new ChangeTrial(desk, state);
         Alerts = new AlertSender(desk);
         Fencing = new FencingManager(desk, state, Alerts, this);
         Attributes = new AttributeManager(desk, Alerts, this);

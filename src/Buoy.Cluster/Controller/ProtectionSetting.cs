@@ -83,26 +83,4 @@ public sealed record ProtectionSetting(
         "off" => ProtectionMode.Off,
         _ => null,
     };
-
-    /// <summary>The wrong value that a change would bring in; null: none.</summary>
-    internal static string? Refusal(XElement cib, IReadOnlyList<CibOperation> operations, CibEditor editor)
-    {
-        if (!operations.Any(static o => $"{o.XPath}{o.Xml}".Contains(Parameter, StringComparison.Ordinal)))
-        {
-            return null;
-        }
-
-        try
-        {
-            return Problems(editor(new XElement(cib), operations)).Except(Problems(cib)).FirstOrDefault();
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            // The change fails again when it is applied, and is answered there.
-            return null;
-        }
-
-        static IEnumerable<string> Problems(XElement cib) =>
-            Of(cib, ProtectionMode.Off).Select(static s => s.Problem).OfType<string>();
-    }
 }

@@ -33,7 +33,7 @@ def test_blocking_script_has_the_hang_timeout(start):
     assert survives(1.5)
     set_parameter(pair, "hang_timeout", "20s")
     assert survives(5)
-    set_parameter(pair, "hang_timeout", "soon")
+    set_parameter(pair, "hang_timeout", "2.5s")
     assert not survives(15)
 
 

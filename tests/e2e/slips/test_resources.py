@@ -55,10 +55,12 @@ def test_commands_without_root(scene):
         scene.attempt(active, f"setpriv --reuid=nobody --regid=nogroup --clear-groups {command}")
 
 
-@refusable
+@slip
 def test_value_is_mistyped(scene):
     active, _ = setups.web(scene)
-    scene.attempt(active, "crm resource param address set early_takeover flase")
+    for setting in "early_takeover flase", "reset_delay 3000", "cidr_netmask /27":
+        assert not scene.attempt(active, f"crm resource param address set {setting}")
+    assert scene.attempt(active, "crm resource param address set reset_delay 2.5s")
 
 
 @slip

@@ -9,7 +9,7 @@ namespace Buoy.Cluster.Controller.Containment;
 /// Tries a change on the node that was asked for it, before any other node sees it. All nodes run the same code, so a
 /// change that breaks one would break all.
 /// </summary>
-internal sealed class ChangeTrial(ControllerDesk desk)
+internal sealed class ChangeTrial(ControllerDesk desk, ViewState state)
 {
     /// <summary>An attribute of the root of a CIB that is only tried.</summary>
     public const string Mark = "trial";
@@ -66,6 +66,14 @@ internal sealed class ChangeTrial(ControllerDesk desk)
         try
         {
             next = desk.Options.Editor(new XElement(present), change.Operations);
+
+            // Only this node refuses: a member of an earlier release would accept it, and the CIBs would differ.
+            bool hasOlderMember = state.Protocols.Values.Any(static p => p <= ClusterProtocol.Fifth);
+            if (ParameterTrial.Refusal(present, next, hasOlderMember) is { } wrong)
+            {
+                return wrong;
+            }
+
             if (desk.Options.Scheduler.UnsupportedFeatures(next).Count > 0)
             {
                 return null;
