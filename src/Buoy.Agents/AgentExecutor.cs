@@ -56,7 +56,7 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
             }
         };
         _haproxy.Readiness.Told = _ipAddress.ReadinessChanged = OnReadiness;
-        _haproxy.ReloadAsked = resource => Reload(resource, static _ => { });
+        _haproxy.ReloadAsked = (resource, isByOperator) => Reload(resource, isByOperator, static _ => { });
         _ipAddress.Begin();
         _check = new CheckAgent(loop, _options);
         _notify = new NotifyAgent(loop, _options, _check.HasFailed);
@@ -72,7 +72,7 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
     }
 
     /// <inheritdoc/>
-    public void Reload(string? resourceId, Action<IReadOnlyList<ReloadResult>> done)
+    public void Reload(string? resourceId, bool refusesDamagedPem, Action<IReadOnlyList<ReloadResult>> done)
     {
         const int TimeoutMs = 30_000;
         var known = _haproxy.Readiness.Known.Where(r => resourceId is null || r.ResourceId == resourceId).ToList();
@@ -82,7 +82,7 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
             done(results);
         }
 
-        foreach (var request in known)
+        foreach (var request in known.Select(r => r with { RefusesDamagedPem = refusesDamagedPem }))
         {
             Execute(request with { Task = "reload", IntervalMs = 0, TimeoutMs = TimeoutMs }, r =>
             {

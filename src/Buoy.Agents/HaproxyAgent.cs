@@ -47,8 +47,8 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
     public IEnumerable<(string Resource, string Text)> ForeignListeners =>
         from s in _supervisors where s.Value.ForeignListener is not null select (s.Key, s.Value.ForeignListener!);
 
-    /// <summary>A balancer was sent SIGUSR2; gets its resource.</summary>
-    public Action<string> ReloadAsked { get; set; } = static _ => { };
+    /// <summary>Gets a balancer's resource, and whether it was sent SIGUSR2 or is only being adopted.</summary>
+    public Action<string, bool> ReloadAsked { get; set; } = static (_, _) => { };
 
     /// <summary>
     /// The one balancer of this node hangs. Where there are several nobody knows which address is whose: then none is
@@ -85,7 +85,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         p = p.BinPath is { } program && IsOurs(program) ? p with { BinPath = null } : p;
         var supervisor = SupervisorOf(request.ResourceId);
         supervisor.Know(request, p);
-        Readiness.Know(request, p);
+        Readiness.Know(request with { RefusesDamagedPem = false }, p);
         _options.Balancers?.Know(request.ResourceId, p.BinPath is not null ? null : new BalancerSetup(
             request.ResourceId, _options.BalancerCommand, p.FileArguments(),
             _launcher.PathOf(request.ResourceId, BalancerLauncher.LoadedEnd)));
@@ -98,7 +98,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         // maintenance mode ends, so that is when it makes way for a child of this daemon.
         if (p.BinPath is null && request.IntervalMs > 0 && supervisor.RunsOutside)
         {
-            _loop.Post(() => ReloadAsked(request.ResourceId));
+            _loop.Post(() => ReloadAsked(request.ResourceId, false));
         }
         else if (p.BinPath is null && request.IntervalMs > 0)
         {
@@ -117,7 +117,8 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             case "reload":
                 return Reload(supervisor, request, p, o =>
                 {
-                    if (o.Rc != Ocf.NotRunning)
+                    bool wouldStillStart = o.Reason.Contains(DamagedPem.Advice, StringComparison.Ordinal);
+                    if (o.Rc != Ocf.NotRunning && !wouldStillStart)
                     {
                         Readiness.Reloaded(request.ResourceId, o.Rc == Ocf.Ok ? null : o.Reason);
                     }
@@ -163,7 +164,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         _supervisors.TryGetValue(resource, out var there) ? there : _supervisors[resource] =
             new BalancerSupervisor(_loop, _options, resource, _launcher, outcome => _report(resource, outcome))
             {
-                ReloadRequested = () => ReloadAsked(resource),
+                ReloadRequested = () => ReloadAsked(resource, true),
                 IsInDoubt = () => Readiness.IsInDoubt(resource),
                 StandbyStarted = () => Readiness.StandbyStarted(resource),
             };
@@ -267,6 +268,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         arguments.AddRange(["-c", .. p.FileArguments()]);
         var environment = AgentEnvironment.ForBalancer();
         environment["BUOY_CHECK_START"] = "1";
+        environment[DamagedPem.Variable] = request.RefusesDamagedPem ? DamagedPem.Refuse : DamagedPem.Accept;
         static Outcome Judge(ProcessResult r) => r is { End: { Code: 0, Signalled: false }, TimedOut: false }
             ? new Outcome(Ocf.Ok)
             : new Outcome(Ocf.NotInstalled, r.TimedOut ? "the check of its configuration does not end"

@@ -19,7 +19,11 @@ public sealed record AgentName(string Class, string? Provider, string Type)
 /// <param name="Attributes">Resource parameters and CRM_meta_*, each given to the agent as OCF_RESKEY_NAME.</param>
 public sealed record AgentRequest(
     AgentName Agent, string ResourceId, string Task, long IntervalMs, int TimeoutMs, int TargetRc,
-    IReadOnlyDictionary<string, string> Attributes);
+    IReadOnlyDictionary<string, string> Attributes)
+{
+    /// <summary>For a balancer's reload; see <see cref="IAgentExecutor.Reload"/>.</summary>
+    internal bool RefusesDamagedPem { get; init; }
+}
 
 /// <summary>Status of an operation as the CIB's <c>op-status</c> says it.</summary>
 public enum OperationStatus
@@ -95,7 +99,8 @@ public interface IAgentExecutor : IDisposable
     /// <paramref name="done"/> gets a result for each resource that this node knows and that can reload: 0 reloaded; 7
     /// it does not run here, and could; else what is wrong, and the former configuration stays in effect.
     /// </summary>
-    void Reload(string? resourceId, Action<IReadOnlyList<ReloadResult>> done) => done([]);
+    /// <param name="refusesDamagedPem">True for an operator's reload; false if a node only catches up.</param>
+    void Reload(string? resourceId, bool refusesDamagedPem, Action<IReadOnlyList<ReloadResult>> done) => done([]);
 
     /// <summary>
     /// Queues an operation. <paramref name="done"/> is called once for a single operation. For a recurring one it is

@@ -16,6 +16,9 @@ public sealed record BalancerEvidence(string Resource, bool Listens, string? Sta
 
     /// <summary>The frontends that a runtime command keeps from accepting clients.</summary>
     public IReadOnlyList<string>? Paused { get; init; }
+
+    /// <summary>Describes the damaged PEM files that it has started with.</summary>
+    public IReadOnlyList<string>? Damage { get; init; }
 }
 
 /// <summary>An address that the balancer has bound.</summary>

@@ -17,13 +17,16 @@ public readonly record struct LoadedCertificate(
 public sealed record Inventory(
     IReadOnlyList<BoundAddress> Addresses, IReadOnlyList<LoadedCertificate> Certificates, IReadOnlyList<string> Paused)
 {
+    /// <summary>Describes the damaged PEM files that it has started with.</summary>
+    public IReadOnlyList<string> Damage { get; init; } = [];
+
     public static Inventory Read(ReadOnlyMemory<byte> body)
     {
         using var r = new BinaryReader(new MemoryStream(body.ToArray()));
         return new(List(() => new BoundAddress(IPAddress.Parse(r.ReadString()), r.ReadString(), r.ReadBoolean())),
             List(() =>
                 new LoadedCertificate(r.ReadString(), r.ReadInt64(), r.ReadInt64(), r.ReadBoolean(), r.ReadString())),
-            List(r.ReadString));
+            List(r.ReadString)) { Damage = List(r.ReadString) };
 
         List<T> List<T>(Func<T> read) => [.. Enumerable.Range(0, r.ReadInt32()).Select(_ => read())];
     }
@@ -52,6 +55,8 @@ public sealed record Inventory(
 
         w.Write(Paused.Count);
         Paused.ToList().ForEach(w.Write);
+        w.Write(Damage.Count);
+        Damage.ToList().ForEach(w.Write);
         return bytes.ToArray();
     }
 }

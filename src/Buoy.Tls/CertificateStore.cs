@@ -15,6 +15,8 @@ public sealed class CertificateStore
     private readonly Dictionary<string, IReadOnlyList<byte[]>> _authorities = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<(string?, string?, string?), TrustStore> _trust = new();
     private readonly List<Func<IEnumerable<TlsClient>>> _clients = [];
+    private readonly List<(string Path, string File, byte[] Text)> _uninspected = [];
+    private readonly Dictionary<string, string> _damage = new(StringComparer.Ordinal);
     private List<(string Subject, string File, byte[] Pem)>? _chains;
 
     /// <summary>
@@ -51,6 +53,30 @@ public sealed class CertificateStore
 
     /// <summary>What the runtime API prepares.</summary>
     public CertificateChanges Changes => field ??= new CertificateChanges(this);
+
+    /// <summary>What is damaged in files that were loaded nevertheless, by the names that lines use.</summary>
+    public IReadOnlyDictionary<string, string> Damage => _damage;
+
+    /// <summary>Notes the damage of a file that belongs to <paramref name="name"/>, if it has any.</summary>
+    public void Inspect(string name, string file, byte[]? pem, bool wasRejected = false)
+    {
+        if (PemDamage.Find(pem, wasRejected) is { } damage)
+        {
+            _damage.TryAdd(name, damage.Describe(file));
+        }
+    }
+
+    /// <summary>Inspects the CA and CRL files. It comes after their use, which shows what OpenSSL rejects.</summary>
+    public void InspectAuthorities()
+    {
+        bool wasRejected = _trust.Values.Any(static store => store.IsCut);
+        foreach (var (path, file, text) in _uninspected.Where(static f => f.Path != PemFiles.SystemAuthorities))
+        {
+            Inspect(path, file, text, wasRejected);
+        }
+
+        _uninspected.Clear();
+    }
 
     /// <summary>All certificates by their paths.</summary>
     public IReadOnlyDictionary<string, TlsCertificate> Certificates => _certificates;
@@ -140,12 +166,39 @@ public sealed class CertificateStore
             Status = Extra(".ocsp"), Timestamps = Extra(".sctl"), IsFromFile = true,
         };
         var certificate = Read(texts, path, key, out problem);
-        return certificate is null ? null : _certificates[name] = certificate;
+        bool wasRejected = certificate is not { IsChainCut: false };
+        Inspect(name, path, pem, wasRejected);
+        Inspect(name, key, texts.Key, wasRejected);
+        if (certificate is null)
+        {
+            string? cause = _damage.Remove(name, out string? damage) ? damage
+                : Encryption(path, pem) ?? Encryption(key, texts.Key);
+            problem = cause is null ? problem : $"unable to load certificate from file '{path}': {cause}.";
+            return null;
+        }
+
+        Inspect(name, others.GetValueOrDefault(".issuer") ?? NameBeside(path, ".issuer"), texts.Issuer);
+        if (certificate.Texts.ChainFile is { } chain)
+        {
+            Inspect(name, chain, _chains!.Find(c => c.File == chain).Pem, wasRejected);
+        }
+
+        if (certificate.IsChainCut)
+        {
+            _damage.TryAdd(name, $"'{path}' is damaged after certificate number {certificate.Chain.Count + 1}");
+        }
+
+        return _certificates[name] = certificate;
 
         byte[]? Extra(string ending) => others.TryGetValue(ending, out string? file) ? ReadFile(file)
             : Beside.Contains(ending[1..]) && NameBeside(path, ending) is var usual && NamedFiles.Exists(usual)
             ? ReadFile(usual) : null;
     }
+
+    private static string? Encryption(string file, ReadOnlySpan<byte> pem) =>
+        pem.IndexOf("BEGIN ENCRYPTED PRIVATE KEY"u8) >= 0 || pem.IndexOf("Proc-Type: 4,ENCRYPTED"u8) >= 0
+            ? $"the private key in '{file}' is encrypted, expected one without a passphrase ('openssl pkey' removes it)"
+            : null;
 
     /// <summary>Adds a certificate that no file has yet.</summary>
     public void Add(string name, CertificateTexts texts)
@@ -183,7 +236,8 @@ public sealed class CertificateStore
     {
         var before = _certificates.GetValueOrDefault(path, certificate);
         _certificates[path] = certificate;
-        return Renew(e => e.Paths.Contains(path), c => c.Certificate == path, () => _certificates[path] = before);
+        return Renew(
+            path, e => e.Paths.Contains(path), c => c.Certificate == path, () => _certificates[path] = before);
     }
 
     /// <summary>The same for a CA or CRL file.</summary>
@@ -196,11 +250,11 @@ public sealed class CertificateStore
         users = Entrances.Sum(e => e.Entries.Where(Listens).Sum(static x => x.Paths.Count)) + Clients.Count(Connects);
         var before = Authorities(path);
         SetAuthorities(path, [pem]);
-        return Renew(Listens, Connects, () => SetAuthorities(path, before));
+        return Renew(path, Listens, Connects, () => SetAuthorities(path, before));
     }
 
     /// <summary>Only a listener can refuse a file, so the listeners come first.</summary>
-    private string? Renew(Func<CertificateEntry, bool> listens, Func<TlsClient, bool> connects, Action undo)
+    private string? Renew(string path, Func<CertificateEntry, bool> listens, Func<TlsClient, bool> connects, Action undo)
     {
         var listeners = Entrances.FindAll(e => e.Entries.Any(listens));
         foreach (var listener in listeners)
@@ -220,6 +274,7 @@ public sealed class CertificateStore
             sharing.ToList().ForEach(static c => c.Renewed?.Invoke());
         }
 
+        _damage.Remove(path);
         return null;
     }
 
@@ -241,12 +296,22 @@ public sealed class CertificateStore
     public bool Remove(string path)
     {
         UpdatesStatus.Remove(path);
+        _damage.Remove(path);
         return _certificates.Remove(path);
     }
 
     /// <summary>The texts in PEM of a file of authorities or revocations.</summary>
-    public IReadOnlyList<byte[]> Authorities(string path) =>
-        _authorities.TryGetValue(path, out var known) ? known : _authorities[path] = PemFiles.Read(path, out _);
+    public IReadOnlyList<byte[]> Authorities(string path)
+    {
+        if (_authorities.TryGetValue(path, out var known))
+        {
+            return known;
+        }
+
+        var files = PemFiles.ReadNamed(path, out _);
+        _uninspected.AddRange(files.Select(file => (path, file.Name, file.Text)));
+        return _authorities[path] = files.ConvertAll(static file => file.Text);
+    }
 
     /// <summary>Other texts take a file's place.</summary>
     public void SetAuthorities(string path, IReadOnlyList<byte[]> texts)

@@ -11,9 +11,13 @@ public static class PemFiles
     /// <summary>
     /// The texts of a file, or of all files of a folder, that have something in PEM; empty with the reason.
     /// </summary>
-    public static List<byte[]> Read(string path, out string problem)
+    public static List<byte[]> Read(string path, out string problem) =>
+        ReadNamed(path, out problem).ConvertAll(static file => file.Text);
+
+    /// <summary>The same, each with its file's name.</summary>
+    internal static List<(string Name, byte[] Text)> ReadNamed(string path, out string problem)
     {
-        var texts = new List<byte[]>();
+        List<(string, byte[])> texts = [];
         problem = "no certificate or crl found";
         bool system = path == SystemAuthorities;
         foreach (string place in system ? Places : [path])
@@ -55,14 +59,14 @@ public static class PemFiles
     ];
 
     /// <summary>What is wrong with the file; null = nothing.</summary>
-    private static string? Read(string file, List<byte[]> texts, bool system)
+    private static string? Read(string file, List<(string, byte[])> texts, bool system)
     {
         try
         {
             byte[] text = system ? File.ReadAllBytes(file) : NamedFiles.ReadAllBytes(file);
             if (text.AsSpan().IndexOf("-----BEGIN "u8) >= 0)
             {
-                texts.Add(text);
+                texts.Add((file, text));
             }
 
             return null;

@@ -61,6 +61,9 @@ public sealed unsafe class TrustStore : SafeHandle
     /// <summary>Which file holds nothing of its kind.</summary>
     internal ServerProblem Problem { get; }
 
+    /// <summary>OpenSSL has stopped before the end of a text.</summary>
+    internal bool IsCut { get; private set; }
+
     /// <summary>Identifies the content.</summary>
     internal string Digests { get; }
 
@@ -93,7 +96,7 @@ public sealed unsafe class TrustStore : SafeHandle
         return true;
     }
 
-    private int AddCertificates(byte[] pem, bool isNamed) => Each(pem, OpenSsl.PEM_read_bio_X509_AUX, one =>
+    private int AddCertificates(byte[] pem, bool isNamed) => Add(pem, OpenSsl.PEM_read_bio_X509_AUX, one =>
     {
         _ = OpenSsl.X509_STORE_add_cert(handle, one);
         if (isNamed)
@@ -102,13 +105,20 @@ public sealed unsafe class TrustStore : SafeHandle
         }
 
         OpenSsl.X509_free(one);
-    }, out _);
+    });
 
-    private int AddLists(byte[] pem) => Each(pem, OpenSsl.PEM_read_bio_X509_CRL, one =>
+    private int AddLists(byte[] pem) => Add(pem, OpenSsl.PEM_read_bio_X509_CRL, one =>
     {
         _ = OpenSsl.X509_STORE_add_crl(handle, one);
         OpenSsl.X509_CRL_free(one);
-    }, out _);
+    });
+
+    private int Add(byte[] pem, Func<nint, nint, nint, nint, nint> read, Action<nint> take)
+    {
+        int count = Each(pem, read, take, out bool isDamaged);
+        IsCut |= isDamaged;
+        return count;
+    }
 
     private static int Each(byte[] pem, Func<nint, nint, nint, nint, nint> read, Action<nint> take, out bool isDamaged)
     {

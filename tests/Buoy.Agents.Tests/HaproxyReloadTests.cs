@@ -183,7 +183,7 @@ public sealed class HaproxyReloadTests
     private static IReadOnlyList<ReloadResult> Reload(Bench bench)
     {
         IReadOnlyList<ReloadResult>? results = null;
-        bench.Executor.Reload("r", r => results = r);
+        bench.Executor.Reload("r", refusesDamagedPem: true, r => results = r);
         bench.Loop.Until(() => results is not null);
         return results!;
     }

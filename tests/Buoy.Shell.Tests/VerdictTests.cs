@@ -35,6 +35,14 @@ public sealed class VerdictTests
         Assert.Contains($"node=\"a\",file=\"/a.pem\"}} {end}\n", MetricsOf(Plain(), ring));
     }
 
+    [Fact]
+    public void DamagedPemFile_IsNamedOnce()
+    {
+        var damaged = Healthy with { Damage = ["'/a.pem' is damaged at line 7"] };
+        var problem = Assert.Single(Judge(Plain(), With(damaged, damaged)).Problems);
+        Assert.Equal((Reason.DamagedPem, damaged.Damage[0]), (problem.Reason, problem.Quote));
+    }
+
     [Theory]
     [InlineData("192.0.2.9", true, new Reason[0])]
     [InlineData("::", false, new Reason[0])]

@@ -20,7 +20,7 @@ C
 for path in new old 1a-.-7 222x 1+; do get -k -o /dev/null -w "$path %{http_code}\n" "https://127.0.0.1:8443/$path"; done
 { echo 'set ssl cert cut.pem <<'; cat cut.pem; echo; } | socat -t 30 - ./sock | grep -o 'unable to load certificate chain'
 finish
-grep WARNING log | grep -o 'ssl-engine\|evaluated for HAProxy 2.6\|not valid for PCRE2\|DHE ciphers\|number 2 is cut off'
+grep WARNING log | grep -o 'ssl-engine\|evaluated for HAProxy 2.6\|not valid for PCRE2\|DHE ciphers\|there is cut off'
 echo '  nonsense' >>haproxy.cfg; "$HAPROXY" -c -f haproxy.cfg >/dev/null 2>&1; echo "outside a block: $?"
 #> new 201
 #> old 202
@@ -34,5 +34,5 @@ echo '  nonsense' >>haproxy.cfg; "$HAPROXY" -c -f haproxy.cfg >/dev/null 2>&1; e
 #> not valid for PCRE2
 #> not valid for PCRE2
 #> DHE ciphers
-#> number 2 is cut off
+#> there is cut off
 #> outside a block: 1

@@ -141,7 +141,7 @@ public static class BalancerProgram
             new LoadOptions
             {
                 LocalPeer = line.LocalPeer, Diagnosing = line.Diagnosing, GlobalLines = line.GlobalLines,
-                OnlyIpv4 = line.OnlyIpv4,
+                OnlyIpv4 = line.OnlyIpv4, RefusesDamagedPem = DamagePolicy.Refuses(line, role),
                 MasterWorker = line.MasterWorker || role is not null,
 
                 // A master's variables would be its workers' for ever.

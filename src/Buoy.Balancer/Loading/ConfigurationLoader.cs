@@ -56,6 +56,12 @@ public sealed class ConfigurationLoader
     public static LoadResult Load(IReadOnlyList<string> paths, LoadOptions? options = null)
     {
         options ??= new LoadOptions();
+        var loaded = LoadForEitherVersion(paths, options);
+        return options.RefusesDamagedPem ? TlsParsers.DamagedFiles.Refuse(loaded) : loaded;
+    }
+
+    private static LoadResult LoadForEitherVersion(IReadOnlyList<string> paths, LoadOptions options)
+    {
         var blocks = new VersionBlocks([]);
         var first = Attempt(paths, options, blocks);
         var result = first;
@@ -229,12 +235,7 @@ public sealed class ConfigurationLoader
             TlsParsers.StatusUpdateParser.Finish(_context, new(config.Global.Kept));
         }
 
-        foreach (var (path, certificate) in _context.Certificates.Certificates.Where(static c => c.Value.IsChainCut))
-        {
-            _context.Advise($"config : unable to load certificate chain from file '{path}': certificate number "
-                + $"{certificate.Chain.Count + 2} is cut off or damaged. Only those before it are sent.");
-        }
-
+        TlsParsers.DamagedFiles.Warn(_context, config?.Global);
         if (config is null || _context.Alerts > 0)
         {
             return Failed();

@@ -88,7 +88,9 @@ internal static class LenientSettings
     {
         try
         {
-            byte[] pem = NamedFiles.ReadAllBytes(context.FilePath(context[1]));
+            string path = context.FilePath(context[1]);
+            byte[] pem = NamedFiles.ReadAllBytes(path);
+            context.Certificates.Inspect(path, path, pem);
             return TlsLibrary.Problem is null && DhParameters.AreIn(pem)
                 ? global with { DhParameters = Encoding.Latin1.GetString(pem) }
                 : Ignore(context, global, TlsLibrary.Problem ?? $"'{context[1]}' has no DH parameters in PEM");

@@ -44,6 +44,9 @@ public sealed record LoadOptions
     /// <summary><c>-4</c>, which overrides <c>dns-accept-family</c>.</summary>
     public bool OnlyIpv4 { get; init; }
 
+    /// <summary>False: a damaged PEM file that the balancer can start with only causes a warning.</summary>
+    public bool RefusesDamagedPem { get; init; }
+
     /// <summary><c>-dD</c>: are suspicious things told?</summary>
     public bool Diagnosing { get; init; }
 }

@@ -18,7 +18,7 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
     private long _lookedAt;
     private IReadOnlyList<BindEvidence> _binds = [];
     private IReadOnlyList<CertificateEvidence> _certificates = [];
-    private IReadOnlyList<string> _paused = [];
+    private IReadOnlyList<string> _paused = [], _damage = [];
 
     /// <param name="now">Seconds since 1970.</param>
     /// <param name="balancers">So many share one message.</param>
@@ -36,9 +36,10 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
                 new BindEvidence($"{b.Address}", b.Place, b.MustBeLocal && isMissing(b.Address)))]);
             Update(ref _certificates, Certificates(inventory, now, MostBytes / balancers));
             Update(ref _paused, inventory.Paused);
+            Update(ref _damage, inventory.Damage);
         }
 
-        return state with { Binds = _binds, Certificates = _certificates, Paused = _paused };
+        return state with { Binds = _binds, Certificates = _certificates, Paused = _paused, Damage = _damage };
     }
 
     private static void Update<T>(ref IReadOnlyList<T> kept, IReadOnlyList<T> present)

@@ -54,7 +54,7 @@ internal sealed class ReloadHost(
         var asked = new Asked(local ? [] : [.. _members.Select(static m => m.NodeId).Except(old)], old, resource);
         if (local)
         {
-            executor.Reload(resource, results =>
+            executor.Reload(resource, refusesDamagedPem: true, results =>
             {
                 asked.Answers[engine.LocalNodeName] = [.. results];
                 answer(id, Sum(asked));
@@ -88,7 +88,7 @@ internal sealed class ReloadHost(
 
         if (word.Results is null)
         {
-            executor.Reload(word.Resource,
+            executor.Reload(word.Resource, refusesDamagedPem: true,
                 results => Send(word with { Node = engine.LocalNodeName, Results = [.. results] }));
         }
         else if (word.Origin == engine.LocalNodeId && _open.TryGetValue(word.Id, out var asked))

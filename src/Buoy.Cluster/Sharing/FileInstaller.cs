@@ -86,7 +86,7 @@ internal sealed class FileInstaller(
     /// <summary>Throws unless the version could be installed and loaded here. Changes nothing.</summary>
     public void Rehearse()
     {
-        Check();
+        Check(refusesDamagedPem: true);
         WriteBeside(static _ => { });
     }
 
@@ -157,7 +157,7 @@ internal sealed class FileInstaller(
         }
     }
 
-    private void Check()
+    private void Check(bool refusesDamagedPem = false)
     {
         foreach (var (item, _, _) in Changes)
         {
@@ -170,7 +170,8 @@ internal sealed class FileInstaller(
             _ = problem is null ? problem : throw new IOException($"{item.Path} differs, but {problem}");
         }
 
-        if (setup is not null && Staged(() => tools.Check(setup, store.Staging).Problem) is { } invalid)
+        if (setup is not null
+            && Staged(() => tools.Check(setup, store.Staging, refusesDamagedPem).Problem) is { } invalid)
         {
             throw new IOException(invalid);
         }

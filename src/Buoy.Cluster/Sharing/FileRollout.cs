@@ -93,7 +93,7 @@ internal sealed class FileRollout(
         {
             if (isNeeded)
             {
-                executor.Reload(setup.Resource, results =>
+                executor.Reload(setup.Resource, refusesDamagedPem: false, results =>
                     End(true, results.FirstOrDefault(static r => r.Rc is not (Ok or NotRunning))?.Reason));
             }
             else

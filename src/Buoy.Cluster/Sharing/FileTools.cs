@@ -10,13 +10,15 @@ internal sealed class FileTools(string runFolder)
 
     /// <summary>The files that a configuration names, as far as it could be read, and what is wrong with it.</summary>
     /// <param name="staging">Files that stand in for the real ones. Then ports and directories are checked too.</param>
-    public (FileList Files, string? Problem) Check(BalancerSetup setup, string? staging = null)
+    public (FileList Files, string? Problem) Check(
+        BalancerSetup setup, string? staging = null, bool refusesDamagedPem = false)
     {
         string list = Path.Combine(runFolder, "files.list");
         File.Delete(list);
         var (code, output) = Run(setup.Command[0], [.. setup.Command.Skip(1), "-c", .. setup.Arguments],
         [
             $"{NamedFiles.ListVariable}={list}",
+            $"{DamagedPem.Variable}={(refusesDamagedPem ? DamagedPem.Refuse : DamagedPem.Accept)}",
             .. staging is null ? [] : (string[])[$"{NamedFiles.StagingVariable}={staging}", "BUOY_CHECK_START=1"],
         ]);
         string? problem = code == 0 ? null : BalancerSetup.Reason(output);

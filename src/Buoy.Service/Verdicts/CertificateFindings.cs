@@ -4,10 +4,18 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>Certificates that clients get, and that have expired, will soon, or are not renewed.</summary>
+/// <summary>Certificates that clients get, and that have expired, will soon, are not renewed, or are damaged.</summary>
 internal static class CertificateFindings
 {
-    public static IEnumerable<Finding> Of(ClusterOverview o) => [.. Renewals(o), .. Expiries(o)];
+    public static IEnumerable<Finding> Of(ClusterOverview o) => [.. Renewals(o), .. Expiries(o), .. Damage(o)];
+
+    private static IEnumerable<Finding> Damage(ClusterOverview o) =>
+        from b in o.Balancers
+        from damage in b.Balancer.Damage ?? []
+        group b.Node by damage into nodes
+        select Warning(Reason.DamagedPem, $"A damaged PEM file is in use on {string.Join(", ", nodes.Distinct())}",
+            "Its damaged part has no effect, so clients can fail.", "Repair it. Then apply the files.")
+            with { Quote = nodes.Key };
 
     private static IEnumerable<Finding> Renewals(ClusterOverview o) =>
         from c in o.Balancers.SelectMany(static b => b.Balancer.Certificates ?? [])

@@ -14,7 +14,7 @@ public enum Reason
 
     // The service.
     ResourceStopped, ResourceFailed, NodeImpaired, CheckFails, CheckMissing, NoListener, ForeignListener,
-    FrontendPaused, BackendDown, ClientsFail, CertificateInvalid, CertificateExpiring, RenewalFails,
+    FrontendPaused, BackendDown, ClientsFail, CertificateInvalid, CertificateExpiring, RenewalFails, DamagedPem,
 
     // A failover.
     NoFailover, SlowFailover, StandbyFails, FilesDiffer, NotReplicated, NoProtection,

@@ -158,7 +158,7 @@ internal static class CheckCommand
             return null;
         }
 
-        var loaded = ConfigurationLoader.Load(files, LoadOptions.OfThisNode());
+        var loaded = ConfigurationLoader.Load(files, LoadOptions.OfThisNode() with { RefusesDamagedPem = true });
         foreach (var d in loaded.Diagnostics.Where(d => d.Advisory || loaded.Config is null))
         {
             error.WriteLine(d.Format(Environment.ProcessId));

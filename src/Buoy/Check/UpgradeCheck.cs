@@ -110,6 +110,7 @@ internal static class UpgradeCheck
             start.Environment[variable.Key] = variable.Value;
         }
 
+        start.Environment[DamagedPem.Variable] = DamagedPem.Accept;
         return start;
     }
 
@@ -119,6 +120,7 @@ internal static class UpgradeCheck
         "--quiet", "--wait", "--pipe", "--collect", $"--property=Environment={Property(Unit, "Environment")}",
         .. Property(Unit, "EnvironmentFiles").Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(static line => $"--property=EnvironmentFile=-{line.Split(" (ignore_errors=")[0]}"),
+        $"--setenv={DamagedPem.Variable}={DamagedPem.Accept}",
         OwnProgram.Path, "balancer", "-c", "-f", "$CONFIG", "$EXTRAOPTS",
     ]);
 

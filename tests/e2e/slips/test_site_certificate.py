@@ -86,3 +86,12 @@ def test_certificate_lacks_its_key(scene):
     active.write(PEM, issue().partition("-----BEGIN PRIVATE")[0], 0o600)
     scene.attempt(active, "buoy apply")
     scene.knowledge = Knowledge(passive.name)
+
+
+@slip
+def test_damaged_chain_is_applied(scene):
+    active, passive = setups.web(scene)
+    active.write(PEM, issue() + "-----BEGIN CERTIFICATE-----\nMIIB\n", 0o600)
+    assert not scene.attempt(active, "buoy apply")
+    assert not scene.attempt(active, "buoy reload")
+    scene.knowledge = Knowledge(passive.name)

@@ -10,6 +10,7 @@ internal sealed class InventoryReporter(ControlPlane plane)
 {
     /// <summary>With more certificates than this, it looks less often.</summary>
     private const int CertificatesPerSecond = 200;
+    private const int MostDamagedFiles = 20;
 
     private Inventory? _sent;
     private int _seconds;
@@ -31,9 +32,12 @@ internal sealed class InventoryReporter(ControlPlane plane)
 
         _seconds = 0;
         var present = new Inventory(_sent?.Addresses ?? [.. Addresses()], Certificates(),
-            [.. plane.Proxies.Where(IsPaused).Select(static p => p.Config.Name)]);
+            [.. plane.Proxies.Where(IsPaused).Select(static p => p.Config.Name)])
+        {
+            Damage = [.. Config.Certificates.Damage.Values.Distinct().Take(MostDamagedFiles)],
+        };
         bool isKnown = _sent is not null && _sent.Certificates.SequenceEqual(present.Certificates)
-            && _sent.Paused.SequenceEqual(present.Paused);
+            && _sent.Paused.SequenceEqual(present.Paused) && _sent.Damage.SequenceEqual(present.Damage);
         if (isKnown)
         {
             return null;

@@ -15,6 +15,9 @@ internal sealed class PatternStore
     /// <summary>All in the order of their numbers.</summary>
     public IReadOnlyList<PatternReference> References => _byId ??= Number();
 
+    /// <summary>The other files that expressions name: those with the public keys of converters.</summary>
+    public HashSet<string> KeyFiles { get; } = [];
+
     /// <summary>Where a relative name leads (<c>default-path</c>).</summary>
     public Func<string, string> Locate { get; set; } = static path => path;
 

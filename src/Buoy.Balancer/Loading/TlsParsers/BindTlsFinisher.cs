@@ -114,7 +114,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         return tls with { Entrance = entrance };
     }
 
-    private static CertificateForge Forge(BindTls tls, string where)
+    private CertificateForge Forge(BindTls tls, string where)
     {
         if (tls.SigningFile is not { } path)
         {
@@ -123,8 +123,9 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
                 + "'ca-sign-file').");
         }
 
-        return (NamedFiles.Exists(path)
-                ? CertificateForge.Read(NamedFiles.ReadAllBytes(path), tls.SigningPassword) : null)
+        byte[]? pem = NamedFiles.Exists(path) ? NamedFiles.ReadAllBytes(path) : null;
+        context.Certificates.Inspect(path, path, pem);
+        return (pem is null ? null : CertificateForge.Read(pem, tls.SigningPassword))
             ?? throw new ConfigurationException(
                 $"cannot enable certificate generation {where}: '{path}' must have a certificate and its key, in PEM.");
     }

@@ -59,12 +59,12 @@ internal static unsafe class CryptoConverters
         }
 
         string key = arguments[1]?.Text ?? "";
-        arguments.Data = new Verification(algorithm, Source.Of(key), LoadKey(key));
+        arguments.Data = new Verification(algorithm, Source.Of(key), LoadKey(key, context));
         return null;
     }
 
     /// <summary>The public key of a PEM file; null where it is none: the text may be a secret.</summary>
-    private static AsymmetricAlgorithm? LoadKey(string text)
+    private static AsymmetricAlgorithm? LoadKey(string text, SampleContext context)
     {
         string path = Language.ByteText.ToSystem(text);
         try
@@ -75,6 +75,7 @@ internal static unsafe class CryptoConverters
             }
 
             string pem = NamedFiles.ReadAllText(path);
+            context.Patterns.KeyFiles.Add(path);
             if (!pem.Contains(" PUBLIC KEY-----", StringComparison.Ordinal))
             {
                 return null; // the original takes no certificate either, whatever the manual says

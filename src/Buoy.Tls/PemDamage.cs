@@ -1,0 +1,142 @@
+using System.Buffers;
+using System.Buffers.Text;
+using System.Formats.Asn1;
+using System.Text;
+
+namespace Buoy.Tls;
+
+/// <summary>
+/// The first damage in a PEM text (RFC 7468). OpenSSL names no line, and passes over a block whose first line is lost.
+/// Text between the blocks is no damage.
+/// </summary>
+public sealed record PemDamage(int Line, string Cause)
+{
+    private static readonly SearchValues<byte> Base64Text =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/= \t\r\n"u8);
+
+    private static ReadOnlySpan<byte> Begin => "-----BEGIN "u8;
+
+    private static ReadOnlySpan<byte> End => "-----END "u8;
+
+    /// <summary>Null: the text is whole.</summary>
+    /// <param name="wasRejected">OpenSSL has failed on it. It then decodes each block again, which is slow.</param>
+    public static PemDamage? Find(ReadOnlySpan<byte> pem, bool wasRejected)
+    {
+        Block? open = null;
+        int number = 0;
+        bool isCommentedOut = false;
+        foreach (var range in pem.Split((byte)'\n'))
+        {
+            number++;
+            var line = pem[range].TrimStart(Encoding.UTF8.Preamble).TrimEnd(" \t\r\0\x1a"u8);
+            if (open is not null && line.StartsWith(End))
+            {
+                var damage = OfEndLine(open, line, number) ?? OfBody(open, pem[open.Body..range.Start], wasRejected)
+                    ?? (wasRejected ? OfContent(open, pem[open.Start..range.End]) : null);
+                if (damage is not null)
+                {
+                    return damage;
+                }
+
+                open = null;
+            }
+            else if (open is not null && line.IndexOf(Begin) >= 0)
+            {
+                return CutOff(open);
+            }
+            else if (line.StartsWith(Begin))
+            {
+                if (!line.EndsWith("-----"u8) || line.IndexOf(End) >= 0)
+                {
+                    return new(number, "expected a newline after five dashes at the end of the BEGIN line");
+                }
+
+                open = new(Encoding.ASCII.GetString(line[Begin.Length..^5]), number, range.Start, range.End);
+                isCommentedOut = false;
+            }
+            else if (line.StartsWith(End) && !isCommentedOut)
+            {
+                return new(number, "this END line has no BEGIN line");
+            }
+            else if (line.IndexOf("-----"u8) >= 0)
+            {
+                isCommentedOut = line.TrimStart("# \t"u8).StartsWith(Begin) && line.Contains((byte)'#');
+            }
+        }
+
+        return open is null ? null : CutOff(open);
+    }
+
+    public string Describe(string file) => $"'{file}' is damaged at line {Line}: {Cause}";
+
+    private static PemDamage CutOff(Block block) => block.Damage("is cut off: it has no END line");
+
+    private static PemDamage? OfEndLine(Block block, ReadOnlySpan<byte> line, int number)
+    {
+        string expected = $"-----END {block.Label}-----", found = Encoding.ASCII.GetString(line);
+        if (found == expected)
+        {
+            return null;
+        }
+
+        return new(number, found.StartsWith(expected, StringComparison.Ordinal)
+            ? $"a newline is missing after {expected}" : $"expected {expected}");
+    }
+
+    /// <param name="body">From the newline of the BEGIN line on.</param>
+    private static PemDamage? OfBody(Block block, ReadOnlySpan<byte> body, bool wasRejected)
+    {
+        bool hasHeaders = body.IndexOf("Proc-Type:"u8) >= 0;
+        if (!block.HoldsDer || hasHeaders)
+        {
+            return null;
+        }
+
+        if (body.IndexOfAnyExcept(Base64Text) is >= 0 and var wrong)
+        {
+            return new(block.Line + body[..wrong].Count((byte)'\n'),
+                $"found the byte 0x{body[wrong]:x2}, expected base64");
+        }
+
+        if (wasRejected && Math.Max(body[1..].IndexOf("\n\n"u8), body[1..].IndexOf("\n\r\n"u8)) is >= 0 and var empty)
+        {
+            return new(block.Line + body[..(empty + 2)].Count((byte)'\n'), "found an empty line, expected base64");
+        }
+
+        return IsComplete(body) ? null : block.Damage("is incomplete: a line or a character is missing");
+    }
+
+    /// <summary>Whether it has as many bytes as its ASN.1 header announces.</summary>
+    private static bool IsComplete(ReadOnlySpan<byte> base64)
+    {
+        byte[] der = new byte[base64.Length];
+        if (Base64.DecodeFromUtf8(base64, der, out _, out int length) != OperationStatus.Done)
+        {
+            return false;
+        }
+
+        try
+        {
+            _ = AsnDecoder.ReadEncodedValue(der.AsSpan(0, length), AsnEncodingRules.BER, out _, out _, out _);
+            return true;
+        }
+        catch (AsnContentException)
+        {
+            return false;
+        }
+    }
+
+    private static PemDamage? OfContent(Block block, ReadOnlySpan<byte> text) =>
+        block.IsCertificateOrList && !TrustStore.IsWhole(text.ToArray()) ? block.Damage("cannot be decoded") : null;
+
+    private sealed record Block(string Label, int Line, Index Start, Index Body)
+    {
+        public bool IsCertificateOrList =>
+            Label is "CERTIFICATE" or "TRUSTED CERTIFICATE" or "X509 CERTIFICATE" or "X509 CRL";
+
+        public bool HoldsDer => IsCertificateOrList || Label is "PRIVATE KEY" or "RSA PRIVATE KEY" or "EC PRIVATE KEY"
+            or "DSA PRIVATE KEY" or "PUBLIC KEY" or "RSA PUBLIC KEY" or "DH PARAMETERS" or "EC PARAMETERS";
+
+        public PemDamage Damage(string what) => new(Line, $"the {Label} that begins there {what}");
+    }
+}
