@@ -31,6 +31,9 @@ internal sealed class AcmeStore : IDisposable
     /// <summary>Certificates that are in their own files, so that no state file needs them.</summary>
     private readonly Dictionary<string, string> _filed = [];
 
+    /// <summary>By the certificates' names; empty in a cluster.</summary>
+    private readonly Dictionary<string, CertificateFile> _files = [];
+
     /// <summary>Paths now lead into a chroot, where the next process will not look.</summary>
     private bool _confined;
 
@@ -75,18 +78,20 @@ internal sealed class AcmeStore : IDisposable
             }
         }
 
+        // The notes say whose a file's content is, so they are read before any stored certificate is used.
+        EachStateFile(file => file.News().ToList().ForEach(_share.Tell));
         foreach (var wanted in _config.Acme)
         {
+            if (!_share.IsKept)
+            {
+                _files[wanted.Name] = new CertificateFile(wanted, this);
+            }
+
             var own = _config.Certificates.Certificates[wanted.Name];
             if (IsIssued(own.Facts, wanted))
             {
-                // A file that was written after the state file is the operator's choice. One that is near its
-                // renewal is rather the stored one's predecessor, copied there again.
-                bool isFresh = own.Facts.NotAfter - DateTimeOffset.UtcNow
-                    > (own.Facts.NotAfter - own.Facts.NotBefore) * 0.4;
-                bool isChosen = isFresh && !_share.IsKept && File.GetLastWriteTimeUtc(wanted.File)
-                    > File.GetLastWriteTimeUtc(SectionOf(wanted).AccountKey + ".state");
-                _share.Tell(SecretOf(wanted, own, isChosen ? Now + 1 : 0));
+                long latest = Math.Max(Now + 1, After(NameOf("certificate", wanted)));
+                _share.Tell(SecretOf(wanted, own, IsOperatorsChoice(wanted, own.Facts) ? latest : 0));
                 _filed[NameOf("certificate", wanted)] = TextOf(own);
             }
         }
@@ -158,6 +163,7 @@ internal sealed class AcmeStore : IDisposable
         {
             var secret = SecretOf(wanted, certificate, After(NameOf("certificate", wanted)));
             _share.Tell(secret);
+            _files.GetValueOrDefault(wanted.Name)?.Supersede();
             bool kept = Append(SectionOf(wanted), secret);
             problem = Serve(wanted, certificate, "Successful update of the certificate", kept);
         }
@@ -170,6 +176,25 @@ internal sealed class AcmeStore : IDisposable
     {
         _share.Dispose();
         _stateFiles.Values.ToList().ForEach(static file => file.Dispose());
+    }
+
+    /// <summary>One that is due is rather the stored one's predecessor, and would be renewed at once anyway.</summary>
+    private bool IsOperatorsChoice(AcmeCertificate wanted, CertificateFacts own)
+    {
+        if (!_files.TryGetValue(wanted.Name, out var file) || ManagedCertificate.UsualDue(own) <= DateTimeOffset.UtcNow)
+        {
+            return false;
+        }
+
+        bool isStored = _share.Known[NameOf("certificate", wanted)] is not null;
+        if (isStored && file.HasChangedSinceOrder is { } hasChanged)
+        {
+            return hasChanged;
+        }
+
+        // Releases up to 0.6.0 have left no note.
+        return File.GetLastWriteTimeUtc(wanted.File)
+            > File.GetLastWriteTimeUtc(SectionOf(wanted).AccountKey + ".state");
     }
 
     private long After(string name) => (_share.Known[name]?.Version ?? 0) + 1;
@@ -240,12 +265,10 @@ internal sealed class AcmeStore : IDisposable
             }
             else if (!certificate.Facts.Der.AsSpan().SequenceEqual(served?.Facts.Der))
             {
-                if (served is { Texts.IsFromFile: true } && IsIssued(served.Facts, wanted))
+                if (_share.IsKept && served is { Texts.IsFromFile: true } && IsIssued(served.Facts, wanted))
                 {
-                    // It may be the only copy of a bought certificate's key. A directory's hidden files are not loaded.
-                    string file = Path.GetFullPath(wanted.File);
-                    _ = Attempt(() => PrivateFile.Write(
-                        $"{Path.GetDirectoryName(file)}/.{Path.GetFileName(file)}.replaced", TextOf(served)));
+                    // It may be the only copy of a bought certificate's key.
+                    _ = Attempt(() => PrivateFile.Write(CertificateFile.CopyOf(wanted.File), TextOf(served)));
                 }
 
                 _ = Serve(wanted, certificate, $"{whose} certificate is served", kept: true);
@@ -268,7 +291,15 @@ internal sealed class AcmeStore : IDisposable
 
         string? problem = Attempt(() =>
         {
-            PrivateFile.Write(wanted.File, TextOf(certificate));
+            if (!_confined && _files.TryGetValue(wanted.Name, out var file))
+            {
+                file.Write(TextOf(certificate));
+            }
+            else
+            {
+                PrivateFile.Write(wanted.File, TextOf(certificate));
+            }
+
             FolderSync.Sync(Path.GetDirectoryName(Path.GetFullPath(wanted.File))!);
             if (!_confined)
             {

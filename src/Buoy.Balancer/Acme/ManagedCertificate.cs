@@ -45,8 +45,7 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
         ? new RenewalInfo(Time(at), Time(poll) ?? default) : null;
 
     /// <summary>When the CA suggests; else with a third of the lifetime left.</summary>
-    public DateTimeOffset DueAt => Renewal?.RenewAt is { } at && at < Facts.NotAfter ? at
-        : Facts.NotAfter - ((Facts.NotAfter - Facts.NotBefore) / 3);
+    public DateTimeOffset DueAt => Renewal?.RenewAt is { } at && at < Facts.NotAfter ? at : UsualDue(Facts);
 
     /// <summary>Only <c>acme renew</c> orders it before that.</summary>
     public DateTimeOffset PausedUntil =>
@@ -57,6 +56,21 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
     /// <summary>An order is resumed only if it would be placed in the same way again.</summary>
     private string Purpose => $"{(AcmeStore.IsIssued(Facts, line) ? Convert.ToHexString(Facts.Sha1) : "first")} "
         + $"{Section.Profile} {Section.ReusesKey} {(Section.UsesRsa ? $"RSA-{Section.Bits}" : Section.Curve)}";
+
+    public static DateTimeOffset UsualDue(CertificateFacts facts) =>
+        facts.NotAfter - ((facts.NotAfter - facts.NotBefore) / 3);
+
+    /// <summary>
+    /// The schedule of Let's Encrypt's integration guide: 1, 10 and 100 minutes, then a day. A certificate that would
+    /// expire within a few such days gets more attempts.
+    /// </summary>
+    /// <param name="left">Of the served certificate's lifetime.</param>
+    public static TimeSpan PauseAfter(int failures, TimeSpan left)
+    {
+        const double Day = 24 * 60;
+        double longest = left > TimeSpan.Zero ? Math.Clamp(left.TotalMinutes / 4, 100, Day) : Day;
+        return TimeSpan.FromMinutes(failures switch { 1 => 1, 2 => 10, 3 => 100, _ => longest });
+    }
 
     public bool IsDue(DateTimeOffset now) =>
         (DueAt <= now || !AcmeStore.Covers(Facts, line) || Order is not null) && PausedUntil <= now;
@@ -87,10 +101,10 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
         (State, _failures, _pausedUntil) = ("Scheduled", 0, now + Hour);
     }
 
-    /// <summary>The pause: a minute, doubled with each failure up to an hour, or the CA's if longer.</summary>
+    /// <summary>The pause: <see cref="PauseAfter"/>, or the CA's if longer.</summary>
     public TimeSpan Failed(AcmeException why, DateTimeOffset now)
     {
-        var pause = TimeSpan.FromMinutes(Math.Min(Hour.TotalMinutes, Math.Pow(2, _failures++)));
+        var pause = PauseAfter(++_failures, AcmeStore.IsIssued(Facts, line) ? Facts.NotAfter - now : TimeSpan.Zero);
         if (why.RetryAfter > TimeSpan.Zero)
         {
             var asked = Limited(why.RetryAfter.Value) + TimeSpan.FromSeconds(1);

@@ -22,6 +22,14 @@ public sealed class AcmeTests : IDisposable
     private readonly List<PlacedOrder> _placed = [];
     private readonly List<string> _published = [];
 
+    [Theory]
+    [InlineData(30, 1440)]
+    [InlineData(2, 720)]
+    [InlineData(0.1, 100)]
+    [InlineData(-1, 1440)]
+    public void FailingOrder_BacksOff(double daysLeft, double longest) => Assert.Equal([1, 10, 100, longest, longest],
+        Enumerable.Range(1, 5).Select(n => ManagedCertificate.PauseAfter(n, TimeSpan.FromDays(daysLeft)).TotalMinutes));
+
     /// <summary>The example of RFC 7638, 3.1.</summary>
     [Fact]
     public void Thumbprint_OfAKey_IsThatOfTheStandard()
