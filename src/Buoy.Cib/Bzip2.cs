@@ -18,7 +18,7 @@ public static class Bzip2
             while (packed.Position < packed.Length)
             {
                 using var stream = new BZip2InputStream(packed) { IsStreamOwner = false };
-                stream.CopyTo(plain);
+                CibFile.Copy(stream, plain);
             }
         }
         catch (Exception e) when (e is SharpZipBaseException or IOException or IndexOutOfRangeException)

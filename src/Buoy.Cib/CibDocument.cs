@@ -39,7 +39,7 @@ public sealed partial class CibDocument
         XElement root;
         try
         {
-            root = XElement.Parse(xml, LoadOptions.SetLineInfo);
+            root = CibXml.Parse(xml, LoadOptions.SetLineInfo);
         }
         catch (System.Xml.XmlException e)
         {

@@ -6,6 +6,9 @@ namespace Buoy.Cib;
 /// <summary>XML files as users have them: compressed by bzip2 or not, in the encoding that they name.</summary>
 public static partial class CibFile
 {
+    public const int MostMebibytes = 256;
+
+    private const int MostBytes = MostMebibytes << 20;
     private const int DeclarationLength = 200;
 
     /// <summary>
@@ -14,14 +17,39 @@ public static partial class CibFile
     /// </summary>
     public static string ReadText(string path)
     {
+        if (Directory.Exists(path))
+        {
+            throw new IOException($"{path} is a directory, expected a file");
+        }
+
         try
         {
-            return Decode(File.ReadAllBytes(path));
+            using var file = File.OpenRead(path);
+            long size = file.CanSeek ? file.Length : 0;
+            CheckSize(size);
+            using var content = new MemoryStream((int)size);
+            Copy(file, content);
+            return Decode(content.ToArray());
         }
         catch (InvalidDataException e)
         {
             throw new IOException($"{path}: {e.Message}", e);
         }
+    }
+
+    /// <summary>The rest of a pipe. Throws <see cref="IOException"/> if that is too much.</summary>
+    public static string ReadToEnd(TextReader input)
+    {
+        var (text, buffer) = (new StringBuilder(), new char[1 << 14]);
+        for (int count; (count = input.Read(buffer, 0, buffer.Length)) > 0;)
+        {
+            if (text.Append(buffer, 0, count).Length > MostBytes)
+            {
+                throw new IOException($"the input is too large, expected at most {MostMebibytes} MiB");
+            }
+        }
+
+        return text.ToString();
     }
 
     /// <summary>
@@ -30,7 +58,7 @@ public static partial class CibFile
     public static TextReader OpenText(string path)
     {
         const int Large = 1 << 20, Piece = 1 << 16;
-        if (new FileInfo(path) is not { Exists: true, Length: > Large })
+        if (new FileInfo(path) is not { Exists: true, Length: > Large and <= MostBytes })
         {
             return new StringReader(ReadText(path));
         }
@@ -58,6 +86,25 @@ public static partial class CibFile
         using var reader =
             new StreamReader(new MemoryStream(data), Named(start), detectEncodingFromByteOrderMarks: true);
         return reader.ReadToEnd();
+    }
+
+    /// <summary>A device or a compressed file does not tell its size beforehand.</summary>
+    internal static void Copy(Stream from, MemoryStream to)
+    {
+        byte[] buffer = new byte[1 << 14];
+        for (int count; (count = from.Read(buffer)) > 0;)
+        {
+            CheckSize(to.Length + count);
+            to.Write(buffer, 0, count);
+        }
+    }
+
+    private static void CheckSize(long bytes)
+    {
+        if (bytes > MostBytes)
+        {
+            throw new InvalidDataException($"it is too large, expected at most {MostMebibytes} MiB");
+        }
     }
 
     private static Encoding Named(string start)

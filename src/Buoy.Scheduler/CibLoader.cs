@@ -1,5 +1,6 @@
 using System.Xml;
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -16,7 +17,7 @@ internal static class CibLoader
     {
         if (whole)
         {
-            return XElement.Load(text);
+            return CibXml.Parse(CibFile.ReadToEnd(text));
         }
 
         using var reader = XmlReader.Create(text, new XmlReaderSettings
@@ -61,6 +62,7 @@ internal static class CibLoader
                         Operation(parent);
                         break;
                     case XmlNodeType.Element:
+                        CibXml.CheckDepth(_reader);
                         bool empty = _reader.IsEmptyElement;
                         XElement child = Element();
                         parent.Add(child);

@@ -260,7 +260,7 @@ public sealed class Crm : IDisposable
             text = _terminal = new PromptingReader(this);
         }
 
-        foreach ((int _, string line) in CrmTokenizer.Lines(text))
+        foreach ((int _, string line) in CrmTokenizer.Lines(text, Messages.Warning))
         {
             bool ok = Line(line);
             good &= ok || interactive;
@@ -277,7 +277,7 @@ public sealed class Crm : IDisposable
     {
         try
         {
-            return new StreamReader(file);
+            return InputFile.Open(file);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

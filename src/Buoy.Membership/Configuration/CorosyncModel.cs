@@ -234,7 +234,7 @@ public sealed record CorosyncConfig
     /// <summary>
     /// Reads a file. Throws <see cref="CorosyncConfigException"/>, or IOException where it cannot be read.
     /// </summary>
-    public static CorosyncConfig Load(string path) => Parse(System.IO.File.ReadAllText(path), path);
+    public static CorosyncConfig Load(string path) => Parse(Linux.InputFile.ReadText(path), path);
 
     /// <summary>Reads a text; <paramref name="file"/> names it in messages.</summary>
     public static CorosyncConfig Parse(string text, string file) => new CorosyncConfigReader(text, file).Read();

@@ -554,7 +554,7 @@ public sealed partial class ConfigureSession
         XElement e;
         try
         {
-            e = XElement.Parse(text);
+            e = CibXml.Parse(text);
         }
         catch (System.Xml.XmlException x)
         {

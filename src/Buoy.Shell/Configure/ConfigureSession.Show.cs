@@ -169,7 +169,7 @@ public sealed partial class ConfigureSession
         string text;
         try
         {
-            text = a[1] == "-" ? input.ReadToEnd() : CibFile.ReadText(a[1]);
+            text = a[1] == "-" ? CibFile.ReadToEnd(input) : CibFile.ReadText(a[1]);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -208,34 +208,34 @@ public sealed partial class ConfigureSession
 
     private bool LoadText(string text)
     {
-        bool good = true;
-        foreach ((int number, string line) in CrmTokenizer.Lines(new StringReader(text)))
+        const int MostErrors = 100;
+        int errors = CrmTokenizer.Lines(new StringReader(text), _messages.Warning)
+            .Where(l => !LoadLine(l.Number, l.Line)).Take(MostErrors).Count();
+        if (errors == MostErrors)
         {
-            if (line.StartsWith("xml ", StringComparison.Ordinal))
-            {
-                good &= Xml(line[4..].Trim().Trim('\''), update: true);
-                continue;
-            }
-
-            try
-            {
-                List<string> words = CrmTokenizer.Split(line);
-                if (words[0] == "monitor")
-                {
-                    good &= Monitor(words);
-                    continue;
-                }
-
-                good &= Define(words, number, update: true);
-            }
-            catch (CrmSyntaxException x)
-            {
-                _messages.Error($"{number}: {x.Message}");
-                good = false;
-            }
+            _messages.Error($"stopped after {MostErrors} wrong lines; expected the lines of crm configure");
         }
 
-        return good;
+        return errors == 0;
+    }
+
+    private bool LoadLine(int number, string line)
+    {
+        if (line.StartsWith("xml ", StringComparison.Ordinal))
+        {
+            return Xml(line[4..].Trim().Trim('\''), update: true);
+        }
+
+        try
+        {
+            List<string> words = CrmTokenizer.Split(line);
+            return words[0] == "monitor" ? Monitor(words) : Define(words, number, update: true);
+        }
+        catch (CrmSyntaxException x)
+        {
+            _messages.Error($"{number}: {x.Message}");
+            return false;
+        }
     }
 
     private bool LoadXml(string text) => ConfigurationOf(text) is { } configuration && LoadXml(configuration);
@@ -245,7 +245,7 @@ public sealed partial class ConfigureSession
     {
         try
         {
-            XElement root = XElement.Parse(text);
+            XElement root = CibXml.Parse(text);
             return root.Name == "configuration" ? root : root.Element("configuration")
                 ?? throw new CibException(78, "the XML has no <configuration>");
         }

@@ -59,7 +59,8 @@ public static class CrmTokenizer
 
     /// <summary>Logical lines of a text with the number of their first line; comments and blank lines are left
     /// out.</summary>
-    public static IEnumerable<(int Number, string Line)> Lines(TextReader text)
+    /// <param name="warn">Is told of a line that was not in UTF-8.</param>
+    public static IEnumerable<(int Number, string Line)> Lines(TextReader text, Action<string>? warn = null)
     {
         int number = 0;
         while (text.ReadLine() is { } line)
@@ -84,6 +85,11 @@ public static class CrmTokenizer
 
                 number++;
                 trimmed = trimmed + " " + more.Trim().Replace("\t", "    ");
+            }
+
+            if (trimmed.Contains('\ufffd'))
+            {
+                warn?.Invoke($"{first}: bytes that are not UTF-8 have become U+FFFD; convert the text with iconv");
             }
 
             if (trimmed.Length > 0)

@@ -130,8 +130,8 @@ internal sealed class CibAdmin(ShellServices services)
         try
         {
             string? text = o.Value("xml-text") ?? (file is not null ? CibFile.ReadText(file)
-                : o.Has("xml-pipe") ? input.ReadToEnd() : null);
-            return text is null ? null : XElement.Parse(text, LoadOptions.SetLineInfo);
+                : o.Has("xml-pipe") ? CibFile.ReadToEnd(input) : null);
+            return text is null ? null : CibXml.Parse(text, LoadOptions.SetLineInfo);
         }
         catch (Exception e) when (e is XmlException or IOException or UnauthorizedAccessException)
         {
@@ -180,7 +180,7 @@ internal sealed class CibAdmin(ShellServices services)
     {
         if (o.Value("xml-text") is { } text)
         {
-            XElement e = XElement.Parse(text);
+            XElement e = CibXml.Parse(text);
             output.Write(CibText.Format(new XElement("failed", new XElement("failed_update",
                 new XAttribute("id", (string?)e.Attribute("id") ?? ""), new XAttribute("object_type", e.Name.LocalName),
                 new XAttribute("operation", "cib_create"), new XAttribute("reason", reason), e))));

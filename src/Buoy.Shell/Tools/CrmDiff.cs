@@ -63,8 +63,8 @@ internal sealed class CrmDiff(ShellServices services)
         try
         {
             string? text = c.Options.Value(option + "-string") ?? (c.Options.Value(option) is { } file
-                ? file == "-" ? c.Input.ReadToEnd() : CibFile.ReadText(file) : null);
-            return text is null ? null : XElement.Parse(text);
+                ? file == "-" ? CibFile.ReadToEnd(c.Input) : CibFile.ReadText(file) : null);
+            return text is null ? null : CibXml.Parse(text);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or XmlException)
         {

@@ -76,9 +76,9 @@ internal sealed class CrmRule(ShellServices services)
 
         try
         {
-            return CibDocument.Parse(text == "-" ? c.Input.ReadToEnd() : text);
+            return CibDocument.Parse(text == "-" ? CibFile.ReadToEnd(c.Input) : text);
         }
-        catch (XmlException e)
+        catch (Exception e) when (e is XmlException or IOException)
         {
             throw new CibException(ExitCode.BadData, $"Couldn't parse input string: {e.Message}");
         }

@@ -43,7 +43,8 @@ internal sealed class CrmVerify(ShellServices services)
         string from = file is not null ? $"file: {file}" : text is not null ? $"string: {text}" : "";
         try
         {
-            text ??= file is not null ? CibFile.ReadText(file) : c.Options.Has("xml-pipe") ? c.Input.ReadToEnd() : null;
+            text ??= file is not null ? CibFile.ReadText(file)
+                : c.Options.Has("xml-pipe") ? CibFile.ReadToEnd(c.Input) : null;
             if (text is not null)
             {
                 return (CibDocument.Parse(text), 0);
@@ -59,7 +60,8 @@ internal sealed class CrmVerify(ShellServices services)
         }
         catch (Exception e) when (e is XmlException or IOException or UnauthorizedAccessException)
         {
-            c.Misused($"Couldn't parse input {from}");
+            bool isMissing = e is FileNotFoundException or DirectoryNotFoundException;
+            c.Misused($"Couldn't parse input {from}{(isMissing ? "" : $"\n{e.Message}")}");
             return (null, ExitCode.Error);
         }
         catch (CibException e) when (e.Status == ExitCode.NotConnected)

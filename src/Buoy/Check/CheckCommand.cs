@@ -196,7 +196,7 @@ internal static class CheckCommand
     /// <summary>The lines as the shell understands them, on a CIB of their own.</summary>
     private static CibDocument? CibOf(string path, TextWriter error)
     {
-        if (!File.Exists(path))
+        if (!Path.Exists(path))
         {
             error.WriteLine($"buoy check: {path}: no such file");
             return null;
@@ -207,7 +207,7 @@ internal static class CheckCommand
         {
             File.WriteAllText(cib, CibDocument.Empty().ToXml());
             using var said = new StringWriter();
-            using var lines = new StringReader(File.ReadAllText(path));
+            using var lines = new StringReader(CibFile.ReadText(path));
             int status = Crm.Run(["configure"], lines, said, said,
                 new ShellServices { CibFile = cib, IsTerminal = static () => false });
             if (status != 0)
@@ -217,6 +217,11 @@ internal static class CheckCommand
             }
 
             return CibDocument.Parse(File.ReadAllText(cib));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            error.WriteLine($"buoy check: {e.Message}");
+            return null;
         }
         finally
         {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text;
+using Buoy.Linux;
 
 namespace Buoy.Migrate;
 
@@ -74,8 +75,8 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
         && seconds <= 86_400 ? (int)(seconds * 1000) : throw Wrong(Value, "seconds");
 
     public IPAddress Address(string text) =>
-        IPAddress.TryParse(text, out var ip) && (text.Contains(':') || text.Count('.') == 3) ? ip
-            : throw new FormatException($"{Place}: '{text}' is no address");
+        KeepalivedFile.ParseAddress(text) ?? throw new FormatException($"{Place}: '{text}' is no address"
+            + (IPAddress.TryParse(text, out _) ? ", expected four decimal numbers without leading zeros" : ""));
 
     public FormatException Wrong(string found, string expected) =>
         new($"{Place}: {Name} has '{found}', expected {expected}");
@@ -84,9 +85,17 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
 /// <summary>Reads keepalived.conf into statements.</summary>
 internal static class KeepalivedFile
 {
+    /// <summary>The readers of statements recurse. keepalived's own blocks have five levels.</summary>
+    private const int MostLevels = 32;
+
     /// <summary>Throws <see cref="FormatException"/> with the line of a brace that has no other one.</summary>
     public static KeepalivedStatement Parse(string text)
     {
+        if (text.Length > InputFile.MostMebibytes << 20)
+        {
+            throw new FormatException($"it is too large, expected at most {InputFile.MostMebibytes} MiB");
+        }
+
         var root = new KeepalivedStatement(["file"], 0);
         var open = new Stack<KeepalivedStatement>([root]);
         int number = 0;
@@ -108,6 +117,11 @@ internal static class KeepalivedFile
                 {
                     open.Peek().Inner.Add(last!);
                     words.Clear();
+                }
+
+                if (word == "{" && open.Count > MostLevels)
+                {
+                    throw new FormatException($"line {number}: braces are nested more than {MostLevels} levels deep");
                 }
 
                 if (word == "{")
@@ -132,6 +146,19 @@ internal static class KeepalivedFile
 
         return open.Count == 1 ? root
             : throw new FormatException($"line {open.Peek().Line}: the '{{' of {open.Peek().Name} has no '}}'");
+    }
+
+    /// <summary>Null also for forms such as 10.0.0.050, which the runtime would read as octal.</summary>
+    public static IPAddress? ParseAddress(string text) =>
+        IPAddress.TryParse(text, out var ip) && (text.Contains(':') || $"{ip}" == text) ? ip : null;
+
+    /// <summary>The decoder has replaced such bytes, so a converted command or path would be another one.</summary>
+    public static void RequireUtf8(KeepalivedStatement file)
+    {
+        if (file.All().FirstOrDefault(static s => s.Words.Any(static word => word.Contains('\ufffd'))) is { } wrong)
+        {
+            throw new FormatException($"{wrong.Place}: expected UTF-8; convert the file, as with iconv -f latin1");
+        }
     }
 
     /// <summary>Words, quoted texts and braces; # and ! begin a comment.</summary>

@@ -66,7 +66,7 @@ internal sealed class KeepalivedIncludes(string home, bool isLocal)
         KeepalivedStatement file;
         try
         {
-            file = depth <= Deepest ? KeepalivedFile.Parse(File.ReadAllText(path))
+            file = depth <= Deepest ? KeepalivedFile.Parse(Linux.InputFile.ReadText(path))
                 : throw new FormatException($"it includes itself, or more than {Deepest} files include each other");
         }
         catch (FormatException e)

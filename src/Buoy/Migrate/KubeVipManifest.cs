@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using YamlDotNet.Core;
+using Buoy.Setup;
 using YamlDotNet.RepresentationModel;
 
 namespace Buoy.Migrate;
@@ -17,20 +17,7 @@ internal static partial class KubeVipManifest
     /// <exception cref="FormatException">It is no YAML, or has not exactly one such container.</exception>
     public static List<KubeVipSetting> Parse(string text)
     {
-        var stream = new YamlStream();
-        try
-        {
-            stream.Load(new StringReader(text));
-        }
-        catch (YamlException e)
-        {
-            throw new FormatException($"line {e.Start.Line}: expected YAML: {e.Message}");
-        }
-        catch (InvalidOperationException)
-        {
-            throw new FormatException("expected YAML: a bracket or a quote is not closed");
-        }
-
+        var stream = YamlFile.Parse(text);
         var found = stream.Documents.SelectMany(static d => Items(d.RootNode, "items").Prepend(d.RootNode))
             .SelectMany(static o => Items(At(o, "spec", "template", "spec") ?? At(o, "spec"), "containers"))
             .Where(static c => Text(c, "name") == "kube-vip" || Image().IsMatch(Text(c, "image") ?? "")).ToList();
@@ -62,7 +49,7 @@ internal static partial class KubeVipManifest
     private static IList<YamlNode> Items(YamlNode? node, string key) =>
         (At(node, key) as YamlSequenceNode)?.Children ?? [];
 
-    [GeneratedRegex("""^\s*apiVersion\s*:|"apiVersion"\s*:""", RegexOptions.Multiline)]
+    [GeneratedRegex("""^[ \t]*apiVersion\s*:|"apiVersion"\s*:""", RegexOptions.Multiline)]
     private static partial Regex ApiVersion();
 
     [GeneratedRegex("(^|/)kube-vip(-iptables)?([:@]|$)")]

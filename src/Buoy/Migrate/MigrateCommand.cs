@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Net;
 using Buoy.Cib;
 using Buoy.Service;
 
@@ -127,7 +126,7 @@ internal static class MigrateCommand
         {
             try
             {
-                texts.Add((file, File.ReadAllText(file)));
+                texts.Add((file, Linux.InputFile.ReadText(file, CibFile.MostMebibytes)));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -211,7 +210,8 @@ internal static class MigrateCommand
         var seen = new HashSet<string>();
         List<(string, string)> given = [.. nodes.Select(node =>
             node.Split('=') is [var name, var address] && Uri.CheckHostName(name) == UriHostNameType.Dns
-                && IPAddress.TryParse(address, out var ip) && seen.Add(name) && seen.Add($"{ip}") ? (name, $"{ip}")
+                && KeepalivedFile.ParseAddress(address) is { } ip && seen.Add(name) && seen.Add($"{ip}")
+                ? (name, $"{ip}")
                 : throw new FormatException($"--node is '{node}', expected NAME=ADDRESS, each of them once"))];
         if (!KubeVipManifest.IsOne(files[0].Text))
         {
@@ -230,6 +230,7 @@ internal static class MigrateCommand
         {
             var content = KeepalivedFile.Parse(file.Text);
             KeepalivedIncludes.Expand(content, file.Name, first);
+            KeepalivedFile.RequireUtf8(content);
             return content;
         }
         catch (FormatException e) when (position > 0)

@@ -57,21 +57,7 @@ internal static class UserData
             throw new FormatException($"line 1: expected {Header}");
         }
 
-        var stream = new YamlStream();
-        try
-        {
-            stream.Load(new StringReader(own));
-        }
-        catch (YamlException e)
-        {
-            throw new FormatException($"line {e.Start.Line}: expected YAML: {e.Message}");
-        }
-        catch (InvalidOperationException)
-        {
-            throw new FormatException("expected YAML: a bracket or a quote is not closed");
-        }
-
-        return stream.Documents switch
+        return YamlFile.Parse(own).Documents switch
         {
             [] or [{ RootNode: YamlScalarNode { Value: "" } }] => [],
             [{ RootNode: YamlMappingNode keys }] => keys,

@@ -63,7 +63,7 @@ internal static class KeepalivedSurvey
                 return [];
             }
 
-            var file = KeepalivedFile.Parse(File.ReadAllText(path));
+            var file = KeepalivedFile.Parse(Linux.InputFile.ReadText(path));
             KeepalivedIncludes.Expand(file, path, path);
             return [.. file.All().Where(static s => s.Name is "virtual_ipaddress" or "virtual_ipaddress_excluded")
                 .SelectMany(static s => s.Inner).Select(static a => a.Name.Split('/')[0])

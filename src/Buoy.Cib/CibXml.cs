@@ -1,0 +1,35 @@
+using System.Xml;
+using System.Xml.Linq;
+
+namespace Buoy.Cib;
+
+/// <summary>Parses a user's XML within limits. Building a tree takes time with the square of its depth.</summary>
+public static class CibXml
+{
+    /// <summary>More than <see cref="CibNesting.MostLevels"/>, because a patch wraps the elements of a CIB.</summary>
+    private const int MostLevels = 256;
+
+    /// <exception cref="XmlException">It is no XML, or is nested too deeply.</exception>
+    public static XElement Parse(string text, LoadOptions options = LoadOptions.None)
+    {
+        using var reader = XmlReader.Create(new StringReader(text),
+            new() { DtdProcessing = DtdProcessing.Parse, MaxCharactersFromEntities = 10_000_000 });
+        while (reader.Read())
+        {
+            CheckDepth(reader);
+        }
+
+        return XElement.Parse(text, options);
+    }
+
+    /// <exception cref="XmlException">The reader's node is nested too deeply.</exception>
+    public static void CheckDepth(XmlReader reader)
+    {
+        if (reader.Depth > MostLevels)
+        {
+            var place = (IXmlLineInfo)reader;
+            throw new XmlException(
+                $"Elements are nested more than {MostLevels} levels deep.", null, place.LineNumber, place.LinePosition);
+        }
+    }
+}

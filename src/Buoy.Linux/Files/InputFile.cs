@@ -1,0 +1,33 @@
+using System.Text;
+
+namespace Buoy.Linux;
+
+/// <summary>Reads a file that a user has named, and that may be a directory, a log or a device by mistake.</summary>
+public static class InputFile
+{
+    /// <summary>The limit for a configuration file.</summary>
+    public const int MostMebibytes = 16;
+
+    /// <summary>Throws as <see cref="File.ReadAllText(string)"/> does, and also for a file that is too large.</summary>
+    public static string ReadText(string path, int mostMebibytes = MostMebibytes)
+    {
+        using var reader = Open(path);
+        long most = (long)mostMebibytes << 20, size = reader.BaseStream.CanSeek ? reader.BaseStream.Length : 0;
+        var (text, buffer) = (new StringBuilder(), new char[4096]);
+        while (Math.Max(size, text.Length) <= most)
+        {
+            if (reader.Read(buffer) is not (> 0 and var count))
+            {
+                return text.ToString();
+            }
+
+            text.Append(buffer, 0, count);
+        }
+
+        throw new IOException($"{path} is too large, expected at most {mostMebibytes} MiB");
+    }
+
+    /// <summary>The runtime would report a directory as denied access.</summary>
+    public static StreamReader Open(string path) =>
+        Directory.Exists(path) ? throw new IOException($"{path} is a directory, expected a file") : new(path);
+}

@@ -1,0 +1,50 @@
+using Buoy.Linux;
+using YamlDotNet.Core;
+using YamlDotNet.RepresentationModel;
+
+namespace Buoy.Setup;
+
+/// <summary>Parses a user's YAML within limits. The library recurses, and has none of its own.</summary>
+internal static class YamlFile
+{
+    private const int MostLevels = 100;
+
+    /// <exception cref="FormatException">It is no YAML, or exceeds a limit.</exception>
+    public static YamlStream Parse(string text)
+    {
+        if (text.Length > InputFile.MostMebibytes << 20)
+        {
+            throw new FormatException($"it is too large, expected at most {InputFile.MostMebibytes} MiB of YAML");
+        }
+
+        try
+        {
+            CheckDepth(new Parser(new StringReader(text)));
+            var stream = new YamlStream();
+            stream.Load(new StringReader(text));
+            return stream;
+        }
+        catch (YamlException e)
+        {
+            throw new FormatException($"line {e.Start.Line}: expected YAML: {e.Message}");
+        }
+        catch (InvalidOperationException)
+        {
+            throw new FormatException("expected YAML: a bracket or a quote is not closed");
+        }
+    }
+
+    private static void CheckDepth(Parser parser)
+    {
+        // The stream and the document are no levels of the user's.
+        int depth = -2;
+        while (parser.MoveNext() && parser.Current is { } next)
+        {
+            depth += next.NestingIncrease;
+            if (depth > MostLevels)
+            {
+                throw new FormatException($"line {next.Start.Line}: it is nested more than {MostLevels} levels deep");
+            }
+        }
+    }
+}
