@@ -34,7 +34,8 @@ internal static partial class ReportSecrets
                 .Where(static n => n.Second is not null).Select(static n => n.First),
         ];
         var found = Parameter().Matches(text).Where(m => secret.Contains(m.Groups["name"].Value))
-            .Concat(Setting().Matches(text)).Concat(Rule().Matches(text)).Concat(Credential().Matches(text));
+            .Concat(Setting().Matches(text)).Concat(Rule().Matches(text)).Concat(Credential().Matches(text))
+            .Concat(CommandArguments(text));
         var (masked, at) = (new StringBuilder(), 0);
         foreach (var value in found.Select(static m => m.Groups["s"]).OrderBy(static s => s.Index))
         {
@@ -48,6 +49,21 @@ internal static partial class ReportSecrets
 
         return masked.Append(text.AsSpan(at)).ToString();
     }
+
+    /// <summary>Each program has its own option for a password, so only the program's name stays.</summary>
+    private static IEnumerable<Match> CommandArguments(string text) =>
+        from parameter in Parameter().Matches(text)
+        where CommandName().IsMatch(parameter.Groups["name"].Value)
+        let command = parameter.Groups["s"]
+        let arguments = AfterProgram().Match(text, command.Index, command.Length)
+        where arguments.Success
+        select arguments;
+
+    [GeneratedRegex("^(OCF_RESKEY_)?(script|on_(active|passive|fault|stop)|announce_command)$")]
+    private static partial Regex CommandName();
+
+    [GeneratedRegex(@"^(?>\s*([\w./+-]+(\s+|$))?)(?<s>.+)", RegexOptions.Singleline)]
+    private static partial Regex AfterProgram();
 
     [GeneratedRegex(Hint, Lines)]
     private static partial Regex SecretName();
