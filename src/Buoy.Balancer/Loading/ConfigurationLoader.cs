@@ -235,6 +235,12 @@ public sealed class ConfigurationLoader
             TlsParsers.StatusUpdateParser.Finish(_context, new(config.Global.Kept));
         }
 
+        foreach (string file in _context.Patterns.WithByteOrderMark)
+        {
+            _context.Advise($"config : '{file}' begins with a byte order mark, so an entry in its first line does not "
+                + "match. Save it as UTF-8 without that mark.");
+        }
+
         TlsParsers.DamagedFiles.Warn(_context, config?.Global);
         if (config is null || _context.Alerts > 0)
         {

@@ -18,6 +18,9 @@ internal sealed class PatternStore
     /// <summary>The other files that expressions name: those with the public keys of converters.</summary>
     public HashSet<string> KeyFiles { get; } = [];
 
+    /// <summary>The files that begin with a byte order mark. As in HAProxy, it is part of their first line.</summary>
+    public List<string> WithByteOrderMark { get; } = [];
+
     /// <summary>Where a relative name leads (<c>default-path</c>).</summary>
     public Func<string, string> Locate { get; set; } = static path => path;
 
@@ -47,6 +50,11 @@ internal sealed class PatternStore
         if (Read(file, out error) is not { } content)
         {
             return null;
+        }
+
+        if (content.AsSpan().StartsWith(Encoding.UTF8.Preamble))
+        {
+            WithByteOrderMark.Add(file);
         }
 
         var reference = new PatternReference(file, place) { HasValues = values };

@@ -62,7 +62,7 @@ internal static class InternalFetches
     {
         string name = arguments[0]?.Text ?? "";
         string? value = Linux.NamedFiles.Variable(name, Environment.GetEnvironmentVariable(name));
-        return value is null ? null : Keep(arguments, value);
+        return value is null ? null : Keep(arguments, Language.ByteText.FromSystem(value));
     }
 
     private static unsafe bool Kept(SampleScope scope, SampleArguments arguments, ref Sample sample)

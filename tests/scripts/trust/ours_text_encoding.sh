@@ -1,0 +1,12 @@
+# A variable keeps its bytes, and a list's byte order mark is named.
+# shellcheck shell=bash
+export V='Kö東'; printf '\357\273\277/admin\n' >denied
+serve '  zero-warning' <<'C'
+frontend f
+  bind 127.0.0.1:8002
+  http-request deny if { path -f denied }
+  http-request return content-type text/plain lf-string "%[env(V),hex]\n"
+C
+get 127.0.0.1:8002; grep -o "'denied' begins with a byte order mark" log
+#> 4BC3B6E69DB1
+#> 'denied' begins with a byte order mark
