@@ -10,6 +10,8 @@ public sealed class ControlClient : IDisposable
     /// <summary>Largest message either side takes, in bytes: a CIB of thousands of resources fits.</summary>
     public const int MaxMessage = 64 << 20;
 
+    private const string Denied = "Permission denied";
+
     private readonly Socket _socket;
 
     private ControlClient(Socket socket) => _socket = socket;
@@ -34,6 +36,12 @@ public sealed class ControlClient : IDisposable
         }
     }
 
+    /// <summary>Whether this user lacks the right to connect to the daemon.</summary>
+    public static bool IsDenied() => Absence()?.StartsWith(Denied, StringComparison.Ordinal) == true;
+
+    /// <summary>Why a connection has failed, in the words of strerror(3).</summary>
+    public static string ConnectError() => IsDenied() ? Denied : "Connection refused";
+
     /// <summary>Why no daemon answers and what to do, in one line; null where one does.</summary>
     public static string? Absence(string? path = null)
     {
@@ -47,7 +55,7 @@ public sealed class ControlClient : IDisposable
         catch (SocketException e)
         {
             return e.SocketErrorCode == SocketError.AccessDenied
-                ? $"Permission denied for {path}: run this as root or as a member of the group haclient"
+                ? $"{Denied} for {path}: run this as root or as a member of the group haclient"
                 : ControlPaths.IsPod ? "The cluster daemon does not run on this node; the pod's log says why"
                 : "The cluster daemon does not run on this node; to start it: systemctl start buoy";
         }

@@ -80,8 +80,9 @@ internal static class StatusCommand
         }
         catch (CibException e) when (e.Status == ControlStatus.NotConnected)
         {
-            crm.Messages.ErrorOutput.Write("error: Could not connect to launcher: Connection refused\ncrm_mon: "
-                + "Connection to cluster failed: Connection refused\n");
+            string why = ControlClient.ConnectError();
+            crm.Messages.ErrorOutput.Write(
+                $"error: Could not connect to launcher: {why}\ncrm_mon: Connection to cluster failed: {why}\n");
             crm.Messages.Error("status: crm_mon (rc=102): ");
             crm.Messages.ErrorOutput.Write(crm.Services.Absence());
             return false;

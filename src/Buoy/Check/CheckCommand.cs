@@ -185,8 +185,9 @@ internal static class CheckCommand
         using var client = ControlClient.TryConnect();
         if (client is null)
         {
-            error.WriteLine("buoy check: cannot check the resources: the cluster daemon does not run on this node. "
-                + "Start it, or use --files DIR with a cluster.crm");
+            string? why = ControlClient.IsDenied() ? ControlClient.Absence()
+                : "the cluster daemon does not run on this node. Start it, or use --files DIR with a cluster.crm";
+            error.WriteLine($"buoy check: cannot check the resources: {why}");
             return null;
         }
 

@@ -35,9 +35,19 @@ internal static class InviteCommand
     {
         foreach (string file in (string[])[NodeFiles.Corosync, NodeFiles.Key])
         {
-            if (!File.Exists(file))
+            try
             {
-                return Fail($"{file}: no such file; buoy init makes a first node");
+                InputFile.Open(file).Dispose();
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                return Fail(e switch
+                {
+                    FileNotFoundException or DirectoryNotFoundException =>
+                        $"{file}: no such file; buoy init makes a first node",
+                    UnauthorizedAccessException => $"{file}: permission denied; run this as root",
+                    _ => e.Message,
+                });
             }
         }
 

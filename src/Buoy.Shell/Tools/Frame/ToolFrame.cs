@@ -26,17 +26,7 @@ internal static class ToolFrame
     /// <summary>A failure in a tool's own words, each line with its end.</summary>
     public static string Words(string tool, CibException e) => e.Status switch
     {
-        ControlStatus.NotConnected => tool switch
-        {
-            "crm_mon" => "error: Could not connect to launcher: Connection refused\ncrm_mon: Connection to "
-                + "cluster failed: Connection refused\n",
-            "crm_node" => "error: Could not connect to controller: Connection refused\n",
-            "crmadmin" => "error: Could not connect to controller: Connection refused\nerror: Command "
-                + "failed: Connection refused\n",
-            "crm_resource" => "crm_resource: Could not connect to the CIB: Transport endpoint is not connected\n"
-                + "Error performing operation: Not connected\n",
-            _ => $"{tool}: Could not connect to the CIB: Transport endpoint is not connected\n",
-        },
+        ControlStatus.NotConnected => NotConnected(tool, ControlClient.ConnectError()),
         ControlStatus.NoSuchObject when e.Message.StartsWith("Could not map", StringComparison.Ordinal) =>
             $"{tool}: {e.Message}\n",
         ControlStatus.Invalid when tool == "crm_resource" =>
@@ -44,6 +34,16 @@ internal static class ToolFrame
         _ when tool == "crm_resource" => $"{tool}: {e.Message}\nError performing operation: "
             + $"{ExitCode.Text(e.Status)}\n",
         _ => $"{tool}: Error performing operation: {e.Message}\n",
+    };
+
+    private static string NotConnected(string tool, string why) => tool switch
+    {
+        "crm_mon" => $"error: Could not connect to launcher: {why}\ncrm_mon: Connection to cluster failed: {why}\n",
+        "crm_node" => $"error: Could not connect to controller: {why}\n",
+        "crmadmin" => $"error: Could not connect to controller: {why}\nerror: Command failed: {why}\n",
+        "crm_resource" => "crm_resource: Could not connect to the CIB: Transport endpoint is not connected\n"
+            + "Error performing operation: Not connected\n",
+        _ => $"{tool}: Could not connect to the CIB: Transport endpoint is not connected\n",
     };
 
     /// <summary>The name of this node: of the daemon, or of the machine on a CIB file.</summary>
