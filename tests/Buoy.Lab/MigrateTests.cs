@@ -524,6 +524,8 @@ public sealed class MigrateTests
     [InlineData("A=1\r\n#A=2\n", "1")]
     [InlineData("A=1\n A = 'a \\b'", "a \\b")]
     [InlineData("A=\"-f \\\n\\\"x\\d\"", "-f \"x\\d")]
+    [InlineData("A='a'\"b\" 'c'd'e'", "abcd'e'")]
+    [InlineData("A='a\nA=b\n", "a\nA=b\n")]
     public void Variables_AreReadAsBySystemd(string text, string value) =>
         Assert.Equal(value, Linux.UnitVariables.Parse(text)["A"]);
 

@@ -45,7 +45,8 @@ public static partial class UnitVariables
     }
 
     /// <summary>The last assignment counts. A file that is missing, or only for root, has none.</summary>
-    public static Dictionary<string, string> Read(string[] files) => Parse(string.Join('\n', files.Select(Text)));
+    public static Dictionary<string, string> Read(string[] files) => Enumerable.Reverse(files)
+        .SelectMany(static file => Parse(Text(file))).DistinctBy(static v => v.Key).ToDictionary();
 
     private static string Text(string file)
     {
@@ -64,16 +65,20 @@ public static partial class UnitVariables
         Dictionary<string, string> all = [];
         foreach (var g in Assignment().Matches(text.ReplaceLineEndings("\n")).Select(static m => m.Groups))
         {
-            all[g["name"].Value] = g["single"].Value + QuotedEscape().Replace(g["double"].Value, "$1")
+            all[g["name"].Value] = string.Concat(g["quoted"].Captures.Select(static c => Unquote(c.Value)))
                 + Escape().Replace(g["plain"].Value.Trim(), "$1");
         }
 
         return all;
     }
 
+    /// <param name="part">It has its opening quote, but not the closing one.</param>
+    private static string Unquote(string part) => part[0] == '"' ? QuotedEscape().Replace(part[1..], "$1") : part[1..];
+
+    /// <summary>Quoted parts may follow each other. One that is not closed takes the rest of the file.</summary>
     [GeneratedRegex("""
         ^[ \t]*(?<name>[A-Za-z_]\w*)[ \t]*=[ \t]*
-        (?:'(?<single>[^']*)'|"(?<double>(?:\\.|[^"\\])*)")?(?<plain>(?:\\.|[^\n\\])*)
+        (?:(?:(?<quoted>'[^']*)'?|(?<quoted>"(?:\\.|[^"\\])*)"?)[ \t]*)*(?<plain>(?:\\.|[^\n\\])*)
         """, RegexOptions.Multiline | RegexOptions.Singleline | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex Assignment();
 

@@ -58,6 +58,13 @@ internal static class InstallCommand
 
     private static int Install(string prefix, string? staging, InstallPart part, bool onCorosync, bool force)
     {
+        if (prefix.Any(static c => c is '"' or '\'' or '\\' || char.IsControl(c)))
+        {
+            Console.Error.WriteLine($"buoy install: systemd runs no program in {prefix}; expected a prefix without "
+                + "quotes, backslashes and control characters");
+            return 1;
+        }
+
         bool machine = staging is not null || ProcessControl.EffectiveUser == 0, good = true, unitsChanged = false;
         string present = Path.Join(prefix, "bin", "buoy");
         if (staging is null && machine && File.Exists(present) && !Same(Environment.ProcessPath!, present)

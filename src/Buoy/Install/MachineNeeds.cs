@@ -70,9 +70,12 @@ internal static class MachineNeeds
             compress
             delaycompress
             postrotate
-                {{prefix}}/bin/buoy corosync-cfgtool -L >/dev/null 2>&1 || true
+                {{ShellWord(prefix)}}/bin/buoy corosync-cfgtool -L >/dev/null 2>&1 || true
             endscript
         }
 
         """;
+
+    private static string ShellWord(string path) =>
+        path.All(static c => char.IsLetterOrDigit(c) || "/._-".Contains(c)) ? path : $"'{path}'";
 }

@@ -73,13 +73,13 @@ internal static class ServiceUnits
             EnvironmentFile=-/etc/sysconfig/sbd
             # Optional. BUOY_SPLICE=off keeps this node out of connection protection.
             EnvironmentFile=-/etc/default/buoy
-            ExecStart={prefix}/bin/buoy cluster{(onCorosync ? " --engine corosync" : "")}
+            ExecStart={ProgramIn(prefix)} cluster{(onCorosync ? " --engine corosync" : "")}
             # corosync.conf on every node, then this node's haproxy.cfg. No request fails.
-            ExecReload={prefix}/bin/buoy corosync-cfgtool -R
-            ExecReload={prefix}/bin/buoy reload
+            ExecReload={ProgramIn(prefix)} corosync-cfgtool -R
+            ExecReload={ProgramIn(prefix)} reload
             # The balancer outlives the daemon: old connections go on, and the next daemon finds it again.
             KillMode=process
-            ExecStopPost=-{prefix}/bin/buoy {DrainScope.Word}
+            ExecStopPost=-{ProgramIn(prefix)} {DrainScope.Word}
             # Stopping moves what runs here first, however long that takes; killing the daemon gets the node fenced.
             TimeoutStopSec=30min
             SendSIGKILL=no
@@ -106,7 +106,7 @@ internal static class ServiceUnits
             [Service]
             Environment=LISTEN=[::]:9664
             EnvironmentFile=-/etc/default/buoy-metrics
-            ExecStart={prefix}/bin/buoy metrics --listen $LISTEN
+            ExecStart={ProgramIn(prefix)} metrics --listen $LISTEN
             DynamicUser=yes
             SupplementaryGroups={Control.ControlPaths.ReaderGroup}
             {Sandbox}
@@ -127,7 +127,7 @@ internal static class ServiceUnits
             Environment=LISTEN=127.0.0.1:9665 OPTIONS=
             # LISTEN, BUOY_CONSOLE_PASSWORD and OPTIONS=--allow-actions
             EnvironmentFile=-/etc/default/buoy-console
-            ExecStart={prefix}/bin/buoy console --listen $LISTEN $OPTIONS
+            ExecStart={ProgramIn(prefix)} console --listen $LISTEN $OPTIONS
             DynamicUser=yes
             # For the daemon's socket and the balancer's.
             SupplementaryGroups=haclient haproxy
@@ -148,7 +148,7 @@ internal static class ServiceUnits
 
             [Service]
             Type=notify
-            ExecStart={prefix}/bin/buoy witness --no-code
+            ExecStart={ProgramIn(prefix)} witness --no-code
             # Where nodes are parted a right lasts for a token.
             Restart=always
             RestartSec=100ms
@@ -175,13 +175,13 @@ internal static class ServiceUnits
             EnvironmentFile=-/etc/default/haproxy
             EnvironmentFile=-/etc/sysconfig/haproxy
             EnvironmentFile=-{TakeoverFile}
-            ExecStartPre=-{prefix}/bin/buoy {BalancerUnit.Command} prepare
-            ExecStartPre={prefix}/bin/buoy balancer -c -f $CONFIG $EXTRAOPTS
+            ExecStartPre=-{ProgramIn(prefix)} {BalancerUnit.Command} prepare
+            ExecStartPre={ProgramIn(prefix)} balancer -c -f $CONFIG $EXTRAOPTS
             # Called haproxy, as ps, pgrep and checks of processes expect.
-            ExecStart=@{prefix}/bin/buoy haproxy -Ws -f $CONFIG -p $PIDFILE $EXTRAOPTS $TAKEOVER
+            ExecStart=@{ProgramIn(prefix)} haproxy -Ws -f $CONFIG -p $PIDFILE $EXTRAOPTS $TAKEOVER
             ExecStartPost=/bin/rm -f {TakeoverFile}
-            ExecReload={prefix}/bin/buoy balancer -c -f $CONFIG $EXTRAOPTS
-            ExecReload={prefix}/bin/buoy {BalancerUnit.Command} reload $MAINPID
+            ExecReload={ProgramIn(prefix)} balancer -c -f $CONFIG $EXTRAOPTS
+            ExecReload={ProgramIn(prefix)} {BalancerUnit.Command} reload $MAINPID
             ExecStopPost=/bin/rm -f {BalancerUnit.HandleFile}
             KillMode=mixed
             Restart=always
@@ -193,6 +193,13 @@ internal static class ServiceUnits
 
             """),
     ];
+
+    /// <summary>As a unit's command line needs it: a blank would end the path, and % begins a specifier.</summary>
+    private static string ProgramIn(string prefix)
+    {
+        string path = $"{prefix.Replace("%", "%%", StringComparison.Ordinal)}/bin/buoy";
+        return path.Contains(' ') ? $"\"{path}\"" : path;
+    }
 
     private static string Against(IReadOnlyList<string> rivals, string unit) =>
         rivals.Contains(unit) ? $"Conflicts={unit}\nAfter={unit}" : $"# {unit} is another name of this unit.";

@@ -46,8 +46,10 @@ internal static class CloudInitCommand
             }
         }
 
+        string? own;
         try
         {
+            own = File.Exists(In("user-data")) ? Linux.InputFile.ReadText(In("user-data")) : null;
             var nodes = CorosyncConfig.Load(In("corosync.conf")).Nodes;
             string host = node.Split('.')[0];
             if (nodes.Count > 0 && !nodes.Any(n => n.Label == node || n.Label == host))
@@ -56,12 +58,11 @@ internal static class CloudInitCommand
                     + string.Join(", ", nodes.Select(n => n.Label)));
             }
         }
-        catch (CorosyncConfigException e)
+        catch (Exception e) when (e is CorosyncConfigException or IOException or UnauthorizedAccessException)
         {
             return Fail(e.Message);
         }
 
-        string? own = File.Exists(In("user-data")) ? File.ReadAllText(In("user-data")) : null;
         if (own is not null && UserData.Problem(own) is { } problem)
         {
             return Fail($"{In("user-data")}: {problem}");
@@ -76,12 +77,16 @@ internal static class CloudInitCommand
         Console.Write(UserData.Write(node,
         [
             new(NodeFiles.Key, "0400", File.ReadAllBytes(In("authkey"))),
-            new(NodeFiles.Corosync, "0644", File.ReadAllBytes(In("corosync.conf"))),
-            new(NodeFiles.Balancer, "0644", File.ReadAllBytes(In("haproxy.cfg"))),
-            new(Resources, "0644", File.ReadAllBytes(In("cluster.crm"))),
+            new(NodeFiles.Corosync, ModeFor(In("corosync.conf")), File.ReadAllBytes(In("corosync.conf"))),
+            new(NodeFiles.Balancer, ModeFor(In("haproxy.cfg")), File.ReadAllBytes(In("haproxy.cfg"))),
+            new(Resources, ModeFor(In("cluster.crm")), File.ReadAllBytes(In("cluster.crm"))),
         ], Commands(package), own));
         return 0;
     }
+
+    /// <summary>A file may hold passwords, so on the node it gets no reader that its source does not have.</summary>
+    private static string ModeFor(string source) =>
+        "0" + Convert.ToString((int)(NodeFiles.ModeOf(source) & NodeFiles.Public), 8);
 
     private static IEnumerable<string[]> Commands(string package)
     {
