@@ -26,7 +26,7 @@ internal static class ClusterProtocol
     /// <summary>Release 0.3.0. Its merge of two CIBs does not ask what would run afterwards.</summary>
     public const int Fourth = 3;
 
-    /// <summary>Releases 0.4.0 to 0.6.0. They list a name once for each id that it has had.</summary>
+    /// <summary>Releases 0.4.0 to 0.6.0. They list a name once for each of its ids, and read fewer times.</summary>
     public const int Fifth = 4;
 
     /// <summary>This program's.</summary>

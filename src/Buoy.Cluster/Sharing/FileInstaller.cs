@@ -91,8 +91,8 @@ internal sealed class FileInstaller(
     /// <returns>What the check has written.</returns>
     public string[] Rehearse(FileRequest request)
     {
-        string[] output =
-            Check(request.ExpectedAddresses is { } all ? [$"BUOY_FLOATING_IPS=,{string.Join(',', all)}"] : []);
+        string[] addresses = request.ExpectedAddresses is { } all ? [$"BUOY_FLOATING_IPS={string.Join(',', all)}"] : [];
+        string[] output = Check([$"{DamagedPem.Variable}={DamagedPem.Refuse}", .. addresses]);
         if (!request.IsDryRun)
         {
             WriteBeside(static _ => { });

@@ -106,7 +106,7 @@ internal sealed class FileRollout(
             var result = new InstallResult(stamp, true, null, Kept: installed.Kept);
             if (installed.NeedsReload)
             {
-                executor.Reload(setup.Resource, all => End(result with
+                executor.Reload(setup.Resource, refusesDamagedPem: false, all => End(result with
                 {
                     Error = all.FirstOrDefault(static r => r.Rc is not (Ok or NotRunning))?.Reason,
                     StandbyError = all.FirstOrDefault(static r => r is { Rc: NotRunning, Reason.Length: > 0 })?.Reason,

@@ -178,7 +178,7 @@ internal static class CheckCommand
             return null;
         }
 
-        var loaded = ConfigurationLoader.Load(files, LoadOptions.OfThisNode());
+        var loaded = ConfigurationLoader.Load(files, LoadOptions.OfThisNode() with { RefusesDamagedPem = true });
         foreach (var d in loaded.Diagnostics.Where(d => d.Advisory || loaded.Config is null))
         {
             error.WriteLine(d.Format(Environment.ProcessId));
@@ -205,8 +205,9 @@ internal static class CheckCommand
         using var client = ControlClient.TryConnect();
         if (client is null)
         {
-            error.WriteLine("buoy check: cannot check the resources: the cluster daemon does not run on this node. "
-                + "Start it, or use --files DIR with a cluster.crm");
+            string? why = ControlClient.IsDenied() ? ControlClient.Absence()
+                : "the cluster daemon does not run on this node. Start it, or use --files DIR with a cluster.crm";
+            error.WriteLine($"buoy check: cannot check the resources: {why}");
             return null;
         }
 
@@ -216,7 +217,7 @@ internal static class CheckCommand
     /// <summary>The lines as the shell understands them, on a CIB of their own.</summary>
     private static CibDocument? CibOf(string path, TextWriter error)
     {
-        if (!File.Exists(path))
+        if (!Path.Exists(path))
         {
             error.WriteLine($"buoy check: {path}: no such file");
             return null;
@@ -227,7 +228,7 @@ internal static class CheckCommand
         {
             File.WriteAllText(cib, CibDocument.Empty().ToXml());
             using var said = new StringWriter();
-            using var lines = new StringReader(File.ReadAllText(path));
+            using var lines = new StringReader(CibFile.ReadText(path));
             int status = Crm.Run(["configure"], lines, said, said,
                 new ShellServices { CibFile = cib, IsTerminal = static () => false });
             if (status != 0)
@@ -237,6 +238,11 @@ internal static class CheckCommand
             }
 
             return CibDocument.Parse(File.ReadAllText(cib));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            error.WriteLine($"buoy check: {e.Message}");
+            return null;
         }
         finally
         {
