@@ -14,6 +14,8 @@ internal sealed record ListedNode(string Name, string State, IReadOnlyList<strin
 /// <summary><c>buoy node</c>: takes a node out of service, brings it back, or removes it.</summary>
 internal static class NodeCommand
 {
+    private const int RecoveryMs = 15_000;
+
     public static Command Create()
     {
         var json = Json();
@@ -131,8 +133,12 @@ internal static class NodeCommand
             throw Refusal($"a rule, a failure or maintenance keeps {node.Name} aside: crm node show {node.Name}");
         }
 
+        // A node that returns passes its checks first. A long preempt-delay is not waited for.
+        long until = Environment.TickCount64 + RecoveryMs;
+        bool IsRecovering() => task.Look().Model.IsRecovering(node.Name);
+        Await(() => IsRecovering() && Environment.TickCount64 < until ? $"{node.Name} to pass its checks" : null);
         task.AwaitIdle();
-        Console.WriteLine($"{node.Name} is online");
+        Console.WriteLine($"{node.Name} is online{(IsRecovering() ? ", and takes clients once it is ready" : "")}");
         task.Finish(settles: true);
     }
 

@@ -200,7 +200,7 @@ def test_local_files(start):
 def test_links_and_owners(start):
     """An apply and its undo switch a link, carry owners, and remove no file that the applying node still has."""
     pair = start(site() | {"blue": "k 0\n", "green": "k 1\n", "certs/.list": "/x\n"})
-    a, b = pair.active, pair.passive
+    a = pair.active
     for node in pair.nodes:
         sh(f"ln -sf blue {node.mnt}/etc/v.map")
         node.write("haproxy.cfg", SITE.replace("VERSION", "0") + "  acl x path -f /mnt/etc/certs/.list\n")
