@@ -1,5 +1,5 @@
 # curl, Go and Chromium repeat requests by themselves. They get the same results and runs as behind HAProxy 3.2,
-# except that a POST over which its server dies gets 502 and runs once, also on a reused connection.
+# except that a POST over which its server dies without a reset gets 502 and runs once.
 # shellcheck shell=bash
 # shellcheck source=../endings/lib.bash
 . "$0/endings/lib.bash"
@@ -41,7 +41,7 @@ observe() {
 }
 observe >ours
 HAPROXY=$0/../newest.sh observe >theirs
-dies='POST keep (die|reset) '
+dies='POST keep die '
 diff <(grep -Ev "$dies" theirs) <(grep -Ev "$dies" ours); grep -Ec "${dies}502, run 1$" ours; wc -l <ours
-#> 12
+#> 6
 #> 96
