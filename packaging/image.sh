@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes an image archive (OCI image layout) without a container engine: the program, the libraries that it needs,
-# certificates of authorities, a list of their packages, and nothing else.
+# certificates of authorities, a list of their packages, and the licence notices. NOTICES names a directory with Buoy's.
 #   packaging/image.sh PROGRAM VERSION ARCH FILE [ROOT]      ROOT: where the libraries come from (default: this machine)
 set -euo pipefail
 program="$1" version="$2" arch="$3" file="$4" from="${5:-/}"
@@ -16,6 +16,11 @@ package() { # package ROOT FILE: lists the package of that file, where scanners 
   list="$(grep -lsxF -e "$2" -e "/usr$2" "$1"/var/lib/dpkg/info/*.list | sed -n 1p)" ||
     { echo "image.sh: dpkg does not know $2, so the image's list of packages lacks it" >&2; return 0; }
   name="$(basename "$list" .list)"
+  if [ -e "$1/usr/share/doc/${name%:*}/copyright" ]; then
+    install -D -m 644 {"$1","$fs"}"/usr/share/doc/${name%:*}/copyright"
+  else
+    echo "image.sh: the package $name has no copyright file here, so do not distribute this image" >&2
+  fi
   grep -qsxF "Package: ${name%:*}" "$fs/var/lib/dpkg/status" || {
     dpkg-query --admindir="$1/var/lib/dpkg" -s "$name" | grep -E '^(Package|Source|Version|Architecture):'
     printf 'Status: install ok installed\n\n'
@@ -39,6 +44,12 @@ for name in $(needed "$program") libssl.so.3 libpcre2-8.so.0; do library "$name"
 if [ -e /etc/ssl/certs/ca-certificates.crt ]; then
   cp /etc/ssl/certs/ca-certificates.crt "$fs/etc/ssl/certs/"; package / /usr/sbin/update-ca-certificates
 fi
+mkdir -p "$fs/usr/share/doc/buoy"
+for name in LICENSE copyright THIRD-PARTY-NOTICES; do
+  [ ! -e "${NOTICES:-}/$name" ] || cp "$NOTICES/$name" "$fs/usr/share/doc/buoy/"
+done
+# Debian's copyright files refer to these texts.
+[ ! -d "$from/usr/share/common-licenses" ] || cp -r "$from/usr/share/common-licenses" "$fs/usr/share/"
 # They tell a scanner whose advisories apply.
 for name in os-release debian_version; do [ ! -e "$from/etc/$name" ] || cp "$from/etc/$name" "$fs/etc/"; done
 printf 'root:x:0:0::/:/sbin/nologin\nhaproxy:x:99:99::/var/lib/haproxy:/sbin/nologin\n' >"$fs/etc/passwd"

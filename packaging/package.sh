@@ -23,7 +23,7 @@ command -v dpkg-deb >/dev/null || { echo "dpkg-deb is missing (package dpkg)" >&
 installer="$program" libraries=/
 if [ -n "$target" ]; then
   bash "$here/portable.sh" "$target"; program="$root/out/$target/buoy"
-  libraries="$(bash "$here/sysroot.sh" bookworm "$target" libc6 libssl3 libpcre2-8-0 libgcc-s1 base-files)"
+  libraries="$(bash "$here/sysroot.sh" bookworm "$target" libc6 libssl3 libpcre2-8-0 libgcc-s1 gcc-12-base base-files)"
 fi
 case "$(od -An -tx1 -j18 -N1 "$program" | tr -d ' ')" in
 3e) arch=amd64 ;; b7) arch=arm64 ;; *) echo "$program: not for amd64 or arm64" >&2; exit 1 ;;
@@ -35,6 +35,7 @@ export SOURCE_DATE_EPOCH="${SOURCE_DATE_EPOCH:-$(git -C "$root" log -1 --format=
 # Licences of what is linked into the program; the runtime's own list lies beside its libraries.
 notices="$(find "${NUGET_PACKAGES:-$HOME/.nuget/packages}"/runtime.linux-*.microsoft.dotnet.ilcompiler -name 'THIRD-PARTY-NOTICES.TXT' \
   2>/dev/null | sort -V | tail -1)" || notices=
+[ -n "$notices" ] || [ -z "$target" ] || { echo "the runtime's THIRD-PARTY-NOTICES.TXT is not among NuGet's packages" >&2; exit 1; }
 pages() { # pages FOLDER: the manual
   mkdir -p "$1/examples"; cp -r "$root"/*.md "$root/docs" "$1/"
   cp -r "$root"/examples/{ansible,web-acme,postgresql,three-nodes,bgp,lua,spoe,fastcgi,fail2ban} "$1/examples/"
@@ -74,7 +75,7 @@ deb buoy-cluster cluster
 
 # For other systems: the program, which installs itself, and the manual.
 name="buoy-$version-linux-$arch"; mkdir -p "$work/$name/examples"
-install -m 755 "$program" "$work/$name/buoy"; cp "$root/LICENSE" "$work/$name/"; cp "$root"/examples/{seed,monitoring,kubernetes,announce}/* "$work/$name/examples/"
+install -m 755 "$program" "$work/$name/buoy"; cp "$root/LICENSE" "$here/debian/copyright" "$work/$name/"; cp "$root"/examples/{seed,monitoring,kubernetes,announce}/* "$work/$name/examples/"
 pages "$work/$name"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -cf - "$name" | gzip -"$level"n >"$out/$name.tar.gz"
 echo "$out/$name.tar.gz"
@@ -84,7 +85,7 @@ if [ -e "$program.dbg" ]; then
 else
   echo "no symbols were kept: $program.dbg is missing" >&2
 fi
-image="buoy_${version}_$arch.oci.tar.gz"; LEVEL=$level bash "$here/image.sh" "$program" "$version" "$arch" "$out/$image" "$libraries"
+image="buoy_${version}_$arch.oci.tar.gz"; LEVEL=$level NOTICES="$work/$name" bash "$here/image.sh" "$program" "$version" "$arch" "$out/$image" "$libraries"
 
 if command -v rpmbuild >/dev/null; then
   "$installer" install --prefix /usr --destdir "$work/rpm" >/dev/null

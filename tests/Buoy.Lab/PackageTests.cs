@@ -50,6 +50,9 @@ public sealed class PackageTests
             LabProcess.Run(["sh", "-c", $"cd {folder} && sha256sum -c SHA256SUMS"]).Require("checksums");
             Assert.Contains(".dbg.gz", File.ReadAllText(Path.Combine(folder, "SHA256SUMS")));
             LabProcess.Run(["zgrep", "-cae", @"-linux-gnu/libpcre2-8\.so\.0", made[4]]).Require("PCRE2 in the image");
+            LabProcess.Run(["zgrep", "-ca", "usr/share/doc/libc6/copyright", made[4]]).Require("glibc's notice");
+            Assert.All(made[3..5], static file =>
+                LabProcess.Run(["zgrep", "-ca", "contributors (YamlDotNet)", file]).Require($"notices in {file}"));
 
             string rpm = LabProcess.Run(["rpm", "--dbpath", folder, "-qpc", "--requires", "--conflicts", made[5]])
                 .Require("rpm").Output;
