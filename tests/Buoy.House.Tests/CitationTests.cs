@@ -15,7 +15,7 @@ public sealed partial class CitationTests
         "bench-lb.sh", // the benchmark that a user may bring along
     ];
 
-    private static readonly string[] Folders = ["src", "tests", "bench", "docs", "examples"];
+    private static readonly string[] Folders = ["packaging", "src", "tests", "bench", "docs", "examples"];
 
     private static readonly string[] Files =
         [.. Folders.Select(f => Path.Combine(RoomTests.Root(), f)).Where(Directory.Exists)

@@ -20,8 +20,8 @@ TRAITS = ("realtime", "compare", "reference", "soak")
 LIST_SECONDS = 300
 
 # The longest start first, so that the short ones fill the gaps at the end.
-LONGEST = [BALANCER, LAB, "Buoy.Shell.Tests", "Buoy.Cluster.Tests", "Buoy.Scheduler.Tests", "Buoy.Simulation",
-           "Buoy.Network.Tests", "Buoy.Agents.Tests", "Buoy.Membership.Tests", "Buoy.Splice.Tests"]
+LONGEST = [BALANCER, "Buoy.Simulation", LAB, "Buoy.Cluster.Tests", "Buoy.Network.Tests", "Buoy.Splice.Tests",
+           "Buoy.House.Tests", "Buoy.Shell.Tests", "Buoy.Replication.Tests", "Buoy.Agents.Tests"]
 
 
 class Failure(Exception):
