@@ -254,7 +254,8 @@ public sealed class CertificateStore
     }
 
     /// <summary>Only a listener can refuse a file, so the listeners come first.</summary>
-    private string? Renew(string path, Func<CertificateEntry, bool> listens, Func<TlsClient, bool> connects, Action undo)
+    private string? Renew(
+        string path, Func<CertificateEntry, bool> listens, Func<TlsClient, bool> connects, Action undo)
     {
         var listeners = Entrances.FindAll(e => e.Entries.Any(listens));
         foreach (var listener in listeners)

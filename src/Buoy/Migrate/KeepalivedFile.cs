@@ -76,7 +76,7 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
 
     public IPAddress Address(string text) =>
         KeepalivedFile.ParseAddress(text) ?? throw new FormatException($"{Place}: '{text}' is no address"
-            + (IPAddress.TryParse(text, out _) ? ", expected four decimal numbers without leading zeros" : ""));
+            + (text.Split('.').Any(static n => n is ['0', _, ..]) ? ", expected no leading zeros" : ""));
 
     public FormatException Wrong(string found, string expected) =>
         new($"{Place}: {Name} has '{found}', expected {expected}");

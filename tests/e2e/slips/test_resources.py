@@ -53,6 +53,9 @@ def test_commands_without_root(scene):
     active, _ = setups.web(scene)
     for command in "buoy apply", "buoy reload", "buoy drill --yes", "crm node standby", "crm resource stop address":
         scene.attempt(active, f"setpriv --reuid=nobody --regid=nogroup --clear-groups {command}")
+    for command in "crm status", "buoy check", "buoy invite --wait 1":
+        _, output = active.attempt(f"setpriv --reuid=nobody --regid=nogroup --clear-groups {command}")
+        assert "run this as root" in output and "Connection refused" not in output, output
 
 
 @slip
