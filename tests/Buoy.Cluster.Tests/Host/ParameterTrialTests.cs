@@ -21,7 +21,7 @@ public sealed class ParameterTrialTests
     [InlineData("", "announce=probe probe_port=61000", null)]
     [InlineData("nodad=x", "nodad=x reset_delay=2s", null)]
     [InlineData("nodad=x", "nodad=x reset_delay=2min", "reset_delay")]
-    [InlineData("nodad=x", "nodad=y", "nodad")]
+    [InlineData("nodad=x", "nodad=z", "nodad")]
     [InlineData("ip=x cidr_netmask=x", "cidr_netmask=x", null)]
     public void Change_IsRefusedOnlyForANewMistake(string before, string after, string? expected) =>
         Assert.Contains(expected ?? "accepted", Refusal(Address(before), Address(after)) ?? "accepted");
