@@ -96,6 +96,7 @@ public sealed partial class AddressMachine
         Assert(purpose != Purpose.Early || (against is not null && _facts is { AllowsEarly: true, MayRenew: true }));
         Assert(purpose != Purpose.Return || (State == Draining && !IsStarted && _facts.MayRenew));
         (State, _purpose, _against, _released) = (Taking, purpose, against, default);
+        _againstKey = against?.Contact.Key;
     }
 
     private void EnterActive()

@@ -39,6 +39,9 @@ public sealed partial class AddressMachine(
     /// <summary>The node whose status is stale while this one takes the address.</summary>
     private AddressPeer? _against;
 
+    /// <summary>The key of that node's heartbeats when the takeover began. Each daemon has a new one.</summary>
+    private byte[]? _againstKey;
+
     private enum Purpose
     {
         Start,
@@ -502,7 +505,8 @@ public sealed partial class AddressMachine(
 
     private void Release((uint Node, uint Request) to)
     {
-        if (IsProvisional)
+        bool hasRestarted = _against?.Contact.Key != _againstKey;
+        if (IsProvisional && !hasRestarted)
         {
             _watch.NoteNeedless(_now);
         }

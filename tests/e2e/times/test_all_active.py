@@ -66,7 +66,7 @@ def test_all_active(form, record_property, pytestconfig):
         rounds = []
         for node in cluster.nodes:
             rounds.append(power_cut(cluster, node))
-            # Only a container can boot within the token. The takeover would then count as a needless one.
+            # Only a container can boot within the token. A machine is seen to be offline first.
             await_status(next(other for other in cluster.nodes if other is not node), f"{node.name} is offline")
             boot(node)
             cluster.check(f"the return of {node.name}")
