@@ -94,6 +94,11 @@ internal static class CheckCommand
             traps.AddRange(limits?.Traps(layout) ?? []);
         }
 
+        if (cib is not null && RouterRequirements.ApplyTo(cib))
+        {
+            output.WriteLine($"\n{RouterRequirements.Text}");
+        }
+
         output.WriteLine();
         output.WriteLine(traps.Count == 0 ? "No warnings." : "Warnings");
         foreach (var trap in traps)

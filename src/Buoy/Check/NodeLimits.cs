@@ -56,6 +56,20 @@ internal sealed record NodeLimits(BalancerConfig Config, bool SumsCounters)
                 $"put '{SumLine}' into the global section");
         }
 
+        foreach (var (place, table, peers) in TableSharing.Unshared(Config))
+        {
+            yield return new Trap(place,
+                $"the stick table {table} is not shared, because the peers section {peers} reaches no other node",
+                "declare the table without peers, so that the cluster shares it, or list all nodes in that section");
+        }
+
+        foreach (var p in Proxies.Where(TableSharing.Sticks))
+        {
+            yield return new Trap($"{p.Place}",
+                $"'stick on' or 'stick match' in {p.Name} can give a client another server on each active node",
+                "use a cookie, or 'balance source' with 'hash-type consistent'");
+        }
+
         // Return addresses have no clients.
         List<IPAddress> fronts = layout.Shared.Count > 0 ? [] : [.. Parse(layout.Single)];
         var named = Proxies.SelectMany(static p => p.Binds).Where(b => fronts.Contains(b.EndPoint?.Address!)).ToList();

@@ -31,7 +31,10 @@ internal static partial class BirdFile
     public const string Path = "/etc/bird/bird.conf", Program = "/usr/sbin/bird";
     public const string Missing = "BIRD is not installed: apt install bird2";
 
-    private const string Mark = "# Written by Buoy", Packaged = "/usr/share/bird2/bird.conf";
+    private const string Mark = "# Written by Buoy";
+
+    /// <summary>Where Debian's packages keep the original of their bird.conf.</summary>
+    private static readonly string[] Packaged = ["/usr/share/bird2/bird.conf", "/usr/share/bird3/bird.conf"];
 
     /// <param name="nodes">The addresses of the nodes that get this file.</param>
     public static string Text(
@@ -90,7 +93,8 @@ internal static partial class BirdFile
     public static bool Install(string word, string text)
     {
         string? present = File.Exists(Path) ? File.ReadAllText(Path) : null;
-        if (present is not null && present != text && !(File.Exists(Packaged) && present == File.ReadAllText(Packaged)))
+        bool isFresh = present is null || Packaged.Where(File.Exists).Select(File.ReadAllText).Contains(present);
+        if (!isFresh && present != text)
         {
             Console.WriteLine($"{Path} exists and is left as it is. It needs lines like these:\n{text}");
             return true;

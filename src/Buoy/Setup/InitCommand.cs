@@ -149,6 +149,11 @@ internal static class InitCommand
             return 1;
         }
 
+        if (bgp.Routers.Length > 0)
+        {
+            Console.WriteLine(Check.RouterRequirements.Text);
+        }
+
         if (existing.IsDebianPlaceholder)
         {
             File.Move(NodeFiles.Corosync, NodeFiles.Corosync + ".before-init", overwrite: true);

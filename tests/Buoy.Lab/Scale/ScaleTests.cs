@@ -152,6 +152,19 @@ public sealed class ScaleTests : IDisposable
         Assert.Equal("web", limits.ConnectingFrom(layout.Single)?.Name);
     }
 
+    [Theory]
+    [InlineData("", "peers keep", "the stick table web is not shared")]
+    [InlineData("peer b 192.0.2.2:1024", "peers keep", null)]
+    [InlineData("", "\nstick on src", "'stick on'")]
+    [InlineData("", "", null)]
+    public void Check_NamesTablesThatDifferBetweenActiveNodes(string peer, string more, string? warning)
+    {
+        File.WriteAllText(_file, $"global\nlocalpeer a\npeers keep\npeer a 127.0.0.1:1024\n{peer}\n"
+            + $"listen web\nbind :80\nstick-table type ip size 9 {more}\n");
+        var traps = NodeLimits.Load([_file])!.Traps(AllActive.Of(Out(Cib(Segment), "192.0.2.10").Root)!);
+        Assert.Equal(warning, traps.SingleOrDefault()?.Text[..(warning?.Length ?? 0)]);
+    }
+
     private static TrafficReport Report(string node, double rate) =>
         new("address", "192.0.2.9", node, [], new Dictionary<string, bool>()) { ClientRate = rate };
 

@@ -1,0 +1,16 @@
+using Buoy.Cib;
+
+namespace Buoy.Check;
+
+/// <summary>Settings of a BGP router that no node can see. They are named always, and so are no warning.</summary>
+internal static class RouterRequirements
+{
+    public const string Text = """
+        Check on the router, because Buoy cannot see it (docs/routed.md)
+          ICMP redirects must be off in the nodes' subnet (Linux: send_redirects=0), or hosts there stay with one node
+          route dampening must be off for the nodes' routes, or a few failovers suppress them all
+        """;
+
+    public static bool ApplyTo(CibDocument cib) => new CibResources(cib.Root).Primitives.Any(static p =>
+        p.IsBuiltInFloatingIp && "route".Equals(p.Value("announce"), StringComparison.OrdinalIgnoreCase));
+}
