@@ -27,6 +27,9 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
     /// <inheritdoc/>
     public IEnumerable<(string Resource, string Text)> ForeignListeners => _haproxy.ForeignListeners;
 
+    /// <inheritdoc/>
+    public bool HasBeenPassive(string resource, long ms) => _notify.HasBeenPassive(resource, ms);
+
     /// <summary>Makes an executor whose whole work runs on <paramref name="loop"/>.</summary>
     public AgentExecutor(EventLoop loop, AgentExecutorOptions? options = null)
         : base(loop, options?.Addresses)

@@ -79,6 +79,10 @@ public interface IAgentExecutor : IDisposable
     /// <summary>Other processes that listen on the ports of this node's balancers.</summary>
     IEnumerable<(string Resource, string Text)> ForeignListeners => [];
 
+    /// <summary>Whether a resource of ocf:buoy:Notify is active here, or its on_passive has ended so long ago.
+    /// </summary>
+    bool HasBeenPassive(string resource, long ms) => true;
+
     /// <summary>
     /// This node could not start a resource's program, for this reason (null: it can again), whether or not it runs
     /// here now: known before a failover needs it.

@@ -18,6 +18,18 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
     /// <summary>The role of each resource, as the parameter that holds its command.</summary>
     private readonly Dictionary<string, string> _roles = [];
 
+    /// <summary>Of each resource: how many of its on_passive run, and when its role or that number last changed.
+    /// </summary>
+    private readonly Dictionary<string, (int Running, long ChangedAt)> _passive = [];
+
+    /// <inheritdoc cref="IAgentExecutor.HasBeenPassive"/>
+    public bool HasBeenPassive(string resource, long ms) => _roles.GetValueOrDefault(resource) switch
+    {
+        Active => true,
+        Standby => _passive.GetValueOrDefault(resource) is (0, var since) && EventLoop.Now - since >= ms,
+        _ => false,
+    };
+
     public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
     {
         var reader = new ParameterReader(BuiltInAgents.Notify, request.Attributes);
@@ -52,6 +64,11 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
             _ => new Outcome(Ocf.Unimplemented, $"Notify has no action {request.Task}"),
         };
         _roles[request.ResourceId] = role;
+        if (role != before)
+        {
+            NotePassive(request.ResourceId, role, 0);
+        }
+
         if ((before, role) == (Fault, Active) && reader.Given(Standby) is { } recovery)
         {
             // The promotion came before the monitor. As under keepalived, a database first catches up as a replica.
@@ -97,6 +114,14 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
             .Any(static nic => KeptDrain.TextOf($"/sys/class/net/{nic}/operstate").Contains("down"))
             ? Fault : Standby;
 
+    private void NotePassive(string resource, string role, int moreRunning)
+    {
+        if (role == Standby)
+        {
+            _passive[resource] = (_passive.GetValueOrDefault(resource).Running + moreRunning, EventLoop.Now);
+        }
+    }
+
     private void AfterKeepalived(string resource, Action action) => _ = Task.Run(() =>
     {
         bool runs = CheckAgent.Runs(Keepalived);
@@ -121,8 +146,16 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
             _ = loop.Schedule(HeadStartMs, End);
         }
 
+        if (isBackground && role == Standby)
+        {
+            // A conversion joins the scripts of notify_backup and notify with "&", and both must have ended.
+            command = $"trap wait EXIT; {command}";
+        }
+
+        NotePassive(request.ResourceId, role, 1);
         _ = UserCommand.Run(loop, options, request, command, user, result =>
         {
+            NotePassive(request.ResourceId, role, -1);
             if (result.Rc != Ocf.Ok)
             {
                 options.Log(new AgentLogLine(request.ResourceId, request.Task, true, $"{role}: {result.Reason}"));

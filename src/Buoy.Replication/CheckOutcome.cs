@@ -19,6 +19,9 @@ public enum BackendHealth
 
     /// <summary>So is every other backend, since the balancer's start.</summary>
     NoneUp = 4,
+
+    /// <summary>Since the balancer's start, its own checks have not yet decided the state of each server.</summary>
+    Unchecked = 5,
 }
 
 /// <summary>What a balancer tells its daemon of one backend, in a <see cref="FrameKind.Checks"/>.</summary>

@@ -15,7 +15,7 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     public const string Start = "start";
 
     /// <summary>The kinds with which a node still serves all clients.</summary>
-    public const string Disk = "disk", Quic = "quic";
+    public const string Disk = "disk", Quic = "quic", Tunnel = "tunnel";
 
     /// <summary>The balancer fails again and again; a move to this node has ended the service.</summary>
     public const string Restarts = "restarts", Clients = "clients";
@@ -26,7 +26,7 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     /// <summary>A check of the service behind a floating IP has failed: <see cref="ServiceChecks"/>.</summary>
     public const string Service = "service";
 
-    /// <summary>The value of <see cref="FitterName"/> on a node that has just recovered.</summary>
+    /// <summary>The value of <see cref="FitterName"/> on a node that has just recovered or returned.</summary>
     public const string Nobody = "none";
 
     private const string StartPrefix = "cannot-run-", Prefix = "cannot-serve-", FitterPrefix = "#fitter-";
@@ -49,7 +49,7 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     /// <summary>A failover to this node would make things worse.</summary>
     public bool PreventsTakeover => Kind is Clients or Service || (ServesNobody && (Kind == Start || Fitter.Count > 0));
 
-    public bool IsMinor => Kind is Disk or Quic;
+    public bool IsMinor => Kind is Disk or Quic or Tunnel;
 
     public static string NameOf(string resource, string kind) =>
         kind == Start ? StartPrefix + resource : Prefix + kind + (resource.Length > 0 ? "-" + resource : "");

@@ -24,6 +24,7 @@ internal sealed class BalancerChecks(AddressNode node)
         var (fitness, now) = (node.Fitness, node.Clock.Now);
         _standbyFrom = isActive || node.HoldsAny ? now + MovedMs : _standbyFrom;
         fitness.Note(new(resource, Need.Descriptors), frame.Stamp == 1 ? "the balancer is out of descriptors" : null);
+        fitness.Unchecked[resource] = [];
         foreach (var (backend, health, ageMs) in CheckOutcome.Read(frame.Body))
         {
             var need = new Need(resource, Need.Servers, backend);
@@ -31,6 +32,10 @@ internal sealed class BalancerChecks(AddressNode node)
             {
                 _ = now >= _standbyFrom && _reachedAsStandby.Add(backend);
                 fitness.Pass(need);
+            }
+            else if (health == BackendHealth.Unchecked)
+            {
+                fitness.Unchecked[resource].Add(need);
             }
             else if (isActive || _reachedAsStandby.Contains(backend) || !MayNeedFloatingIp(frame.Key, backend))
             {

@@ -146,7 +146,16 @@ internal sealed class GuardStanding
         }
     }
 
-    private bool ChecksServers(string address, AddressPlan plan) => IsAskedForProof(address, plan) || IsWithdrawn(plan);
+    private bool ChecksServers(string address, AddressPlan plan) =>
+        IsAskedForProof(address, plan) || IsWithdrawn(plan) || IsReturning(address, plan);
+
+    /// <summary>It needs a balancer to pass its checks. One floating IP asks for it, to save runs of the scheduler.
+    /// </summary>
+    private bool IsReturning(string address, AddressPlan plan) =>
+        plan is { Balancer: { } balancer } and not { IsShared: false, HasStandby: true, NotNext: null }
+        && _node is { Nodes.Count: > 1, Denied: null } && _node.Fitness.Returning.Contains(balancer)
+        && _node.Plans.FirstOrDefault(p => p.Value.Balancer == balancer && !p.Value.IsBarred).Key == address
+        && MayMoveHere(address);
 
     /// <summary>A constraint may stop the balancer with the route. Without checks the node would return unrepaired.
     /// </summary>
@@ -160,8 +169,11 @@ internal sealed class GuardStanding
     private bool IsAskedForProof(string address, AddressPlan plan) =>
         plan is { MovesToFittest: true, Balancer: { } balancer } and not { HasStandby: true, NotNext: null }
         && _node.Nodes.Any(n => _node.Fitness.Fails(n, balancer, Need.Servers) && n == _node.ServerOf(address))
-        && (_mayMoveHere.TryGetValue(address, out bool may) ? may : _mayMoveHere[address] =
-            EarlyPolicy.MayMoveTo(_controller.Cib, address, _controller.NodeName, _scheduler, _controller.Wall));
+        && MayMoveHere(address);
+
+    private bool MayMoveHere(string address) => _mayMoveHere.TryGetValue(address, out bool may) ? may
+        : _mayMoveHere[address] =
+            EarlyPolicy.MayMoveTo(_controller.Cib, address, _controller.NodeName, _scheduler, _controller.Wall);
 
     private void Judge() => _node.SetDenied(_quorate || _controller.KeepsWithoutQuorum
         ? _node.Balancers?.Fault ?? _node.Yield.Reason : "this node has no quorum");

@@ -29,6 +29,7 @@ internal sealed class DaemonCore : IDisposable
     private readonly IAgentExecutor _executor;
     private readonly AddressNode? _addresses;
     private readonly AddressMembership? _guard;
+    private readonly LackPublisher? _lacks;
     private readonly SleepGauge _sleep;
     private readonly EventQueue<ControllerEvent> _events;
     private readonly Queue<byte[]> _outbox = new();
@@ -58,7 +59,7 @@ internal sealed class DaemonCore : IDisposable
         LookAtClock();
         if (_addresses is { } node)
         {
-            var lacks = new LackPublisher(Controller, node, Feed, text => Log.Guard(log, text), () =>
+            _lacks = new LackPublisher(Controller, node, Feed, text => Log.Guard(log, text), () =>
             {
                 _restarts.Report(Controller.Cib, node);
                 node.Fitness.Note(new("", NodeLack.Disk), _host.DiskProblem);
@@ -67,8 +68,9 @@ internal sealed class DaemonCore : IDisposable
             })
             {
                 ForeignListeners = () => _executor.ForeignListeners,
+                Returns = new ReturnWatch(Controller, node, _executor, _host.IsApplyPending),
             };
-            _executor.ReadinessChanged += lacks.OnReadiness;
+            _executor.ReadinessChanged += _lacks.OnReadiness;
         }
     }
 
@@ -194,6 +196,7 @@ internal sealed class DaemonCore : IDisposable
         }
 
         _guard?.OnTurn();
+        _lacks?.OnTurn();
         _host.AfterEffects();
         if (Controller.RestingRing is { } ring)
         {

@@ -16,6 +16,9 @@ internal interface IDaemonHost
 
     bool IsOutOfDescriptors { get; }
 
+    /// <summary>Whether this node has yet to install the files that were applied for a balancer.</summary>
+    bool IsApplyPending(string balancer);
+
     /// <summary>A number that no previous daemon has used.</summary>
     ulong NewNonce();
 

@@ -165,6 +165,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     string? IDaemonHost.DiskProblem =>
         Disks.IsReadOnly(_options.StateFolder) ? $"{_options.StateFolder} is read-only" : _writer.Problem;
 
+    bool IDaemonHost.IsApplyPending(string balancer) => _sharing?.IsApplyPending(balancer) == true;
+
     bool IDaemonHost.IsOutOfDescriptors => DescriptorBudget.IsExhausted();
 
     /// <summary>

@@ -78,6 +78,10 @@ internal sealed class SharingHost : IDisposable
         _exchange.OnView();
     }
 
+    /// <summary>The last apply was meant for this node too, and has no result here yet.</summary>
+    public bool IsApplyPending(string balancer) => _loop.Faults?.IsOff(FaultReport.Files) != true
+        && _rollout.HasMissed(balancer, _hub.Self) && _rollout.ResultOf(balancer, _hub.Self) is null;
+
     /// <summary>After each turn of the controller.</summary>
     public void OnTurn() => History.Note(_controller.LastFailover, IsOldest);
 

@@ -8,7 +8,7 @@ public readonly record struct Need(string Resource, string Kind, string Item = "
 {
     public const string Gateway = "gateway", Segment = "segment", Route = "route", Servers = "servers";
     public const string Descriptors = "descriptors", Carrier = "carrier", Port = "port", Loss = "loss", Quic = "quic";
-    public const string Disk = "disk";
+    public const string Disk = "disk", Tunnel = "tunnel";
 
     /// <summary>A move to this node has ended the service. The item is the id of the node that served before.</summary>
     public const string Clients = "clients";

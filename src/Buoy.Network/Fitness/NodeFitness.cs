@@ -59,6 +59,12 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     /// <summary>By floating IP and balancer.</summary>
     public Dictionary<string, ClientEvidence> Clients { get; } = [];
 
+    /// <summary>The resources for which this node has returned, and is not yet ready to take clients.</summary>
+    public IReadOnlySet<string> Returning { get; set; } = new HashSet<string>();
+
+    /// <summary>By balancer, the backends whose first checks have not ended.</summary>
+    public Dictionary<string, List<Need>> Unchecked { get; } = [];
+
     /// <summary>The balancers that have a process on this node.</summary>
     public IEnumerable<string> Running => _loaded.Keys;
 
@@ -88,6 +94,17 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
 
     /// <summary>A check fails here that has passed before.</summary>
     public bool IsFailing(Need need) => _lacks.ContainsKey(need) && _everPassed.Contains(need);
+
+    /// <summary>Whether this node passes its checks, apart from those that one of the active nodes fails too.
+    /// </summary>
+    public bool PassesChecks(string balancer, List<string> addresses, List<uint> active)
+    {
+        // A check of the network may not exist on the other nodes, so it counts only once one has passed it.
+        var failing = _lacks.Where(l => l.Key.Resource == balancer ? l.Key.Kind == Need.Servers
+            : addresses.Contains(l.Key.Resource) && l.Value.Proofs.Count > 0).Select(static l => l.Key);
+        return failing.Concat(Unchecked.GetValueOrDefault(balancer, []))
+            .All(need => active.Exists(node => HasFailed(node, need, 0)));
+    }
 
     public bool IsAsked(Need need) => _asked.Contains(need);
 
@@ -137,6 +154,11 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
         if ((_asked.Remove(need) && _passed.Add(need)) || hasRecovered)
         {
             Flush(asks: hasRecovered);
+        }
+
+        if (need.Kind == Need.Servers && _asked.Count > 0)
+        {
+            AnswerOtherFiles(need.Resource);
         }
     }
 
@@ -249,8 +271,8 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
 
         if (message[0] == Having)
         {
-            foreach (var lack in needs.Where(need => need.Kind != Need.Servers || HasSameFiles(node))
-                .Select(need => _lacks.GetValueOrDefault(need)).OfType<Lack>())
+            foreach (var lack in needs.Where(need => _lacks.ContainsKey(need) && IsComparable(need, node))
+                .Select(need => _lacks[need]))
             {
                 _ = lack.Proofs.TryAdd(node, new Proof());
                 lack.Proofs[node].PassedAt ??= Now;
@@ -279,11 +301,36 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     private bool HasSameFiles(uint node) => _loadedThere.GetValueOrDefault(node, []).TrueForAll(there =>
         !_loaded.TryGetValue(there.Resource, out string? own) || (own == there.Item && own.Length > 0));
 
-    /// <summary>In another configuration, a backend of the same name may have other servers.</summary>
+    /// <summary>
+    /// In other files, a backend of the same name may have other servers. That is still better than serving nobody.
+    /// </summary>
+    private bool IsComparable(Need need, uint node) =>
+        need.Kind != Need.Servers || HasSameFiles(node) || IsTotal(new(need, _lacks[need]));
+
+    /// <summary>Other files may have other names, so a backend that passes stands in for all that do not fail here.
+    /// </summary>
+    private void AnswerOtherFiles(string balancer)
+    {
+        var asked = _asked.Where(n => (n.Resource, n.Kind) == (balancer, Need.Servers) && !_lacks.ContainsKey(n));
+        foreach (var need in asked.Except(Unchecked.GetValueOrDefault(balancer, [])).ToList())
+        {
+            if (_loadedThere.Keys.Any(node => HasFailed(node, need, 0) && !HasSameFiles(node)))
+            {
+                _asked.Remove(need);
+                _passed.Add(need);
+                Flush(asks: false);
+            }
+        }
+    }
+
     private void CompareAgain()
     {
-        var compared = _lacks.Where(static l => l.Key.Kind == Need.Servers).Select(static l => l.Value).ToList();
-        compared.ForEach(lack => lack.Proofs.Keys.Where(n => !HasSameFiles(n)).ToList().ForEach(lack.Forget));
+        var compared = _lacks.Where(static l => l.Key.Kind == Need.Servers).ToList();
+        foreach (var (need, lack) in compared)
+        {
+            lack.Proofs.Keys.Where(node => !IsComparable(need, node)).ToList().ForEach(lack.Forget);
+        }
+
         Flush(asks: compared.Count > 0);
     }
 
@@ -291,7 +338,7 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
 
     /// <summary>The node serves nobody. One port or backend of many counts so if it is the only one in use.</summary>
     private bool IsTotal(KeyValuePair<Need, Lack> l) =>
-        l.Key.Kind is not (Need.Loss or Need.Quic or Need.Disk or Need.Clients)
+        l.Key.Kind is not (Need.Loss or Need.Quic or Need.Disk or Need.Tunnel or Need.Clients)
         && (!l.Value.ServesSome || (Hurts(l.Key) && !Clients[l.Key.Resource].AreServed));
 
     private void EndLacksOf(uint node) => _theirs.Where(t => t.Key.Node == node && t.Value == long.MaxValue).ToList()

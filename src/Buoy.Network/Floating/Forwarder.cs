@@ -6,6 +6,7 @@ namespace Buoy.Network.Floating;
 /// <summary>Keeps a floating IP's <see cref="ForwardPlan"/> in the kernel, and probes the other nodes' rules.</summary>
 internal sealed class Forwarder(AddressHost host, AddressNode node)
 {
+    private readonly TunnelWatch _tunnel = new(host, node);
     private long _probeAt;
     private bool _holdsResets;
 
@@ -67,13 +68,15 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
 
     private void Probe(AddressMachine m, IAddressKernel kernel)
     {
+        _tunnel.Look(m, kernel);
         foreach (var peer in host.Peers.Where(peer => ForwardPlan.IsProbed(m, peer, Now)))
         {
             FlowKey? sample = peer.Details.Clients is [var first, ..] ? first : null;
 
             // Where probes are rare, fewer decide about a node that sends no heartbeats either.
             int before = peer.Misses, weight = peer.IsHeard(Now) ? 1 : Math.Min(ProbeMs / ForwardPlan.ProbeMs, 4);
-            peer.Misses = kernel.ProbeForwarding(peer.Status.Mac, sample) ? 0 : before + weight;
+            bool isOldResult = _tunnel.HandOver(peer);
+            peer.Misses = kernel.ProbeForwarding(peer.Status.Mac, sample) && !isOldResult ? 0 : before + weight;
             if (before < ForwardPlan.MostMisses && peer.Misses >= ForwardPlan.MostMisses
                 && m.Role == AddressRole.Active)
             {

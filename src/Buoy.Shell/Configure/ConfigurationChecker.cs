@@ -19,7 +19,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
         "local-variables", "maintenance",
         "migration-threshold", "multiple-active", "priority", "requires", "resource-stickiness", "restart-type",
         "target-role", "remote-node", "remote-addr", "remote-port", "remote-connect-timeout", "remote-allow-migrate",
-        "description", "provides", ServiceChecks.Mark, CheckKinds.Attribute,
+        "description", "provides", ServiceChecks.Mark, CheckKinds.Attribute, Preemption.Attribute,
     ];
 
     private static readonly HashSet<string> CloneAttributes =

@@ -43,7 +43,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             "With all nodes active, a node's part of the last minute's new TCP clients.", "node"),
         NodeLacks = Gauge("buoy_node_lacks",
             "1 for each thing that a node lacks for serving: gateway, segment, loss, port, route, servers, "
-                + "descriptors, restarts, stalls, clients, disk, quic, service or start.",
+                + "descriptors, restarts, stalls, clients, disk, quic, tunnel, service or start.",
             "node", "resource", "kind"),
         PortServed = Gauge("buoy_clients_served",
             "Whether real clients were served at a port in the last ten seconds.", "address", "port", "node"),

@@ -50,6 +50,9 @@ internal sealed record ClusterSetup
     /// <summary>The kind of the order from address to balancer. A mandatory one stops both together.</summary>
     public string Order { get; init; } = "Mandatory";
 
+    /// <summary>As each floating IP of a cluster that has scaled out on one segment prefers a node.</summary>
+    public bool PrefersFirstNode { get; init; }
+
     public string Interleave { get; init; } = "true";
 
     /// <summary>A drawn scenario has <see cref="ImpairingFaults"/>.</summary>
@@ -104,6 +107,7 @@ internal sealed record ClusterSetup
           <constraints>
             <rsc_colocation id="loc" score="INFINITY" rsc="{Address1}{Plural}" with-rsc="{Balancer}{Plural}"/>
             <rsc_order id="ord" kind="{Order}" first="{Address1}{Plural}" then="{Balancer}{Plural}"/>
+            {(PrefersFirstNode ? $"<rsc_location id='home' rsc='{Address1}' node='n1' score='10000'/>" : "")}
           </constraints>
           <rsc_defaults><meta_attributes id="rsc-options">
             <nvpair name="resource-stickiness" value="100" id="rsc-options-s"/>

@@ -63,19 +63,28 @@ public sealed class FitnessScenarioTests
         Assert.InRange(world.Watch.Takeovers, 3, 11);
     });
 
-    [Fact]
-    public void StandbyWithOtherFiles_ProvesNothing_UntilItHasTheSame() => Play(2, world =>
-    {
-        var standby = world.Machines.Single(static m => !m.Kernel.Speaks);
-        world.Machines.ToList().ForEach(m =>
-            m.Daemon!.Context.Fitness.SetLoaded(ClusterSetup.Balancer, m == standby ? "old" : "new"));
-        Check(world, "web", m => m == standby);
-        world.Run(20_000);
-        Assert.False(standby.Kernel.Speaks);
-        standby.Daemon!.Context.Fitness.SetLoaded(ClusterSetup.Balancer, "new");
-        world.Run(6000);
-        Assert.True(standby.Kernel.Speaks);
-    });
+    [Theory]
+    [InlineData("web", false)]
+    [InlineData("renamed", false)]
+    [InlineData("web", true)]
+    public void StandbyWithOtherFiles_CountsOnlyAgainstANodeThatServesNobody(string backend, bool servesSome) =>
+        Play(2, world =>
+        {
+            var active = world.Machines.Single(static m => m.Kernel.Speaks);
+            var standby = world.Machines.Single(m => m != active);
+            var (ours, theirs) = (active.Daemon!.Context.Fitness, standby.Daemon!.Context.Fitness);
+            ours.SetLoaded(ClusterSetup.Balancer, "new");
+            theirs.SetLoaded(ClusterSetup.Balancer, "old");
+            for (int i = 0; i < 8; i++)
+            {
+                active.NoteTrouble();
+                ours.Fail(new(ClusterSetup.Balancer, Need.Servers, "web"), "web", Certainty.Relative, 0, servesSome);
+                theirs.Pass(new(ClusterSetup.Balancer, Need.Servers, backend));
+                world.Run(InterMs);
+            }
+
+            Assert.Equal((!servesSome, !servesSome), (standby.Kernel.Speaks, Lacks(active).Any()));
+        });
 
     private static IEnumerable<NodeLack> Lacks(Machine at) => NodeLack.Certain(at.Daemon!.Controller.Cib);
 

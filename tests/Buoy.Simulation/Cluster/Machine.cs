@@ -21,6 +21,8 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientS
     /// <summary>A balancer runs that the cluster has not started here.</summary>
     public bool HasStandby { get; private set; }
 
+    public bool IsApplyPending { get; set; }
+
     public bool Listens => HasStandby || Programs.Contains(ClusterSetup.Balancer);
 
     /// <summary>Its port on the segment forwards.</summary>

@@ -12,6 +12,7 @@ namespace Buoy.Simulation.Cluster;
 /// C2: a client is served while some node could serve it.
 /// C15: no outage lasts while a node's status is clean, whether or not any node could serve.
 /// Their exceptions are <see cref="IsKeptFrom"/> and <see cref="SeemsNormal"/>, which docs/failover.md states.
+/// C16: a node that starts unfit gets no clients while the other nodes stay well and serve them.
 /// </remarks>
 internal sealed class ServiceWatch(ClusterWorld world, List<string> violations)
 {
@@ -23,6 +24,11 @@ internal sealed class ServiceWatch(ClusterWorld world, List<string> violations)
     /// <summary>By node: since when it could have served, and since when its status has hidden the outage.</summary>
     private readonly Dictionary<Machine, long> _ableSince = [], _cleanSince = [];
     private readonly HashSet<string> _broken = [];
+
+    /// <summary>Each node's last daemon, and the nodes for which the conditions of C16 have held since its start.
+    /// </summary>
+    private readonly Dictionary<Machine, SimulatedDaemon?> _daemons = [];
+    private readonly HashSet<Machine> _returnedUnfit = [];
     private long _lookAt, _dampedMs;
 
     /// <summary>Where all nodes are active, each one that gets packets must serve.</summary>
@@ -56,6 +62,29 @@ internal sealed class ServiceWatch(ClusterWorld world, List<string> violations)
             Check("C2", ableMs, machine, "could serve");
             Check("C15", Lasted(_cleanSince, machine, isOutage && HasCleanStatus(machine)), machine,
                 "shows a clean status");
+            CheckReturn(machine);
+        }
+    }
+
+    private void CheckReturn(Machine m)
+    {
+        if (m.Daemon != _daemons.GetValueOrDefault(m) && IsServed && !m.Kernel.Speaks)
+        {
+            _returnedUnfit.Add(m);
+        }
+
+        _daemons[m] = m.Daemon;
+        bool areOthersWell = world.Machines.Except([m]).All(other => other.WellSince < world.Now - LookMs
+            && IsFit(other) && world.Reaches(m.Id, other.Id) && world.Reaches(other.Id, m.Id));
+        bool mustStayOut = _returnedUnfit.Contains(m) && m.Daemon is not null && !IsFit(m) && areOthersWell
+            && world.Setup.MovesToFittest && !Operator.IsMovedTo(m);
+        if (!mustStayOut)
+        {
+            _returnedUnfit.Remove(m);
+        }
+        else if (m.Kernel.Speaks && m.Daemon!.Context.Nodes.Count == world.Machines.Count && _broken.Add("C16"))
+        {
+            violations.Add($"C16: {m.Name} has started unfit, and takes clients at {world.Now}");
         }
     }
 

@@ -77,6 +77,8 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartb
 
     string? IDaemonHost.DiskProblem => _writer.Problem;
 
+    bool IDaemonHost.IsApplyPending(string balancer) => Machine.IsApplyPending;
+
     bool IDaemonHost.IsOutOfDescriptors => false;
 
     long IAddressQuorum.LeaseUntil => Has(ClusterMutation.OutlivesItsRight) ? long.MaxValue : _quorum.LeaseUntil;

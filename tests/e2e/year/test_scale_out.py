@@ -89,3 +89,36 @@ def test_node_without_servers_withdraws(form, pytestconfig):
                                "lb1 gets no new clients while it is impaired.*")[0])
             first.run("nft", "delete table inet test")
             cluster.check("the repair")
+
+
+def test_node_that_returns_unfit_fails_no_request(form, pytestconfig):
+    with ActiveCluster.running(form, pytestconfig.option.logs) as cluster:
+        new_cluster(cluster)
+        cluster.check("the way in")
+        first, second = cluster.nodes
+        good = second.file(HAPROXY_CFG).read_text()
+        outdated = re.sub(r":\d+ check", ":9 check", good).replace("listen ", "listen old-")
+        faults = {
+            "no servers": lambda: second.rules("output", f"ip daddr {{ {', '.join(SERVERS)} }} tcp flags syn drop"),
+            "closed ports": lambda: second.rules("input", "tcp dport { 6443, 8080 } drop"),
+            "an old file": lambda: second.write(HAPROXY_CFG, outdated),
+        }
+        for name, fault in faults.items():
+            on(second, "systemctl stop buoy")
+            cluster.await_owners(first)
+            fault()
+            with cluster.clients(f"return with {name}", UNNOTICED):
+                on(second, "systemctl start buoy")
+                await_status(first, "lb2 gets no new clients while it is impaired")
+                time.sleep(5)
+                assert cluster.owners() == [first]
+            second.run("nft", "delete table inet test", check=False)
+        on(first, "buoy apply --force")
+        cluster.check("the repair")
+        if cluster.is_routed:
+            shows(first, "buoy check", "ICMP redirects must be off")
+            second.rules("input", "udp dport 5416 drop")
+            await_status(first, r"(?s)\AWARNING: clients are served.*open UDP port 5416")
+            cluster.await_owners(first, second)
+            second.run("nft", "delete table inet test")
+            cluster.check("the open tunnel port")

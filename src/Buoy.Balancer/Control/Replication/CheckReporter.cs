@@ -17,6 +17,9 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
 
     /// <summary>Backends whose last check has failed, and when it began.</summary>
     private readonly Dictionary<ProxyRuntime, long> _failed = [];
+
+    /// <summary>Null before the first report.</summary>
+    private List<ServerRuntime>? _unchecked;
     private long _sentAt;
     private bool _isPlanned, _hasPassed;
 
@@ -69,14 +72,32 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
                 _sentAt - failed.Value);
         string addresses = isActive() ? "" : string.Join('\n', _failed.Keys.Select(static b =>
             $"{b.Config.Name} {string.Join(' ', b.Servers.Where(Counts).Select(static s => s.Address).Distinct())}"));
+        _unchecked ??= [.. plane.Servers];
+        _unchecked.RemoveAll(static s => !AwaitsCheck(s));
         send(new Frame(FrameKind.Checks, addresses, DescriptorBudget.IsExhausted() ? 1 : 0, CheckOutcome.Write(
-            _passed.Select(static b => new CheckOutcome(b.Config.Name, BackendHealth.Passed, 0)).Concat(failing))));
+        [
+            .. _unchecked.Select(static s => new CheckOutcome(s.Backend.Config.Name, BackendHealth.Unchecked, 0))
+                .Distinct(),
+            .. _passed.Select(static b => new CheckOutcome(b.Config.Name, BackendHealth.Passed, 0)),
+            .. failing,
+        ])));
         _passed.Clear();
         if (plane.State.Quic is { IsListening: true } or { Skipped.Count: > 0 })
         {
             send(new Frame(FrameKind.QuicBinds, plane.State.Quic.Skipped is [var why, ..] ? why : ""));
         }
     }
+
+    /// <summary>Its state is still the one that it began with, or that another node has reported.</summary>
+    private static bool AwaitsCheck(ServerRuntime s) =>
+        s is { Config.Check: true, CheckEnabled: true, Health.InMaintenance: false, Address: not null }
+        && s.CheckResult switch
+        {
+            CheckResult.Unknown => true,
+            CheckResult.Failed => TakesClients(s),
+            CheckResult.Passed => !s.Health.Usable && s.Agent is null,
+            _ => false,
+        };
 
     private static bool TakesClients(ServerRuntime s) =>
         s.Health is { Usable: true, State: not OperationalState.Stopping };

@@ -21,12 +21,7 @@ internal sealed class BarredNodes(XElement cib)
 
     private IEnumerable<XElement> Nodes => cib.Elements("configuration").Elements("nodes").Elements("node");
 
-    private string[] Resting => field ??= [.. Nodes.Concat(cib.Elements("status").Elements("node_state"))
-        .Where(static n => n.Elements("transient_attributes").Append(n).Elements("instance_attributes")
-            .Where(static set => set.Element("rule") is null).Elements("nvpair")
-            .Any(static p => (string?)p.Attribute("name") is "standby" or "maintenance"
-                && IsTrue((string?)p.Attribute("value"))))
-        .Select(NameOf)];
+    private string[] Resting => field ??= [.. With("standby"), .. With("maintenance")];
 
     private (string Resource, string Node)[] Bans => field ??= [.. cib.Elements("configuration")
         .Elements("constraints").Elements("rsc_location")
@@ -45,6 +40,14 @@ internal sealed class BarredNodes(XElement cib)
 
         bool Concerns(string id) => primitive.Element.AncestorsAndSelf().Any(e => (string?)e.Attribute("id") == id);
     }
+
+    public bool IsInStandby(string node) => With("standby").Contains(node);
+
+    private IEnumerable<string> With(string flag) => Nodes.Concat(cib.Elements("status").Elements("node_state"))
+        .Where(n => n.Elements("transient_attributes").Append(n).Elements("instance_attributes")
+            .Where(static set => set.Element("rule") is null).Elements("nvpair")
+            .Any(p => (string?)p.Attribute("name") == flag && IsTrue((string?)p.Attribute("value"))))
+        .Select(NameOf);
 
     private static bool IsInMaintenance(XElement cib) => IsTrue(ClusterProperties.Value(cib, "maintenance-mode"))
         && !ClusterProperties.DependsOnRule(cib, "maintenance-mode");

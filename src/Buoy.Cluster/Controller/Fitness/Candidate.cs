@@ -20,7 +20,8 @@ internal sealed class Candidate(XElement state, string balancer, List<NodeLack> 
     public bool CanServe => !lacks.Exists(l => l.Kind == NodeLack.Clients
         || (l.ServesNobody && (l.Resource.Split(':')[0], l.Kind) == (balancer, NodeLack.Start)));
 
-    /// <summary>Another node has proved to be healthier, now or a short while ago.</summary>
+    /// <summary>Another node has proved to be healthier, now or a short while ago, or it has just returned.
+    /// </summary>
     public bool IsRecovering => isRecovering;
 
     public bool IsImpaired =>

@@ -24,7 +24,7 @@ internal static class FittestNode
     public static IEnumerable<(string Address, XElement Node, int Score)> Scores(
         XElement cib, Func<string, uint?> serverOf)
     {
-        var lacks = NodeLack.Certain(cib).ToList();
+        var lacks = NodeLack.Certain(cib).Where(static l => l.Kind != NodeLack.Tunnel).ToList();
         var states = cib.Elements("status").Elements("node_state").ToDictionary(static s => s, NodeLack.AttributesOf);
         if (lacks.Count == 0 && !states.Values.Any(static a => a.Keys.Any(NodeLack.IsChecked)))
         {
@@ -33,6 +33,8 @@ internal static class FittestNode
 
         var resources = new CibResources(cib);
         var (ties, colocations) = (new ResourceTies(cib), new ResourceTies(cib, onOneNode: true));
+        var bars = new BarredNodes(cib);
+        var delayed = Preemption.Of(cib, resources).Select(static p => p.Address).ToList();
         var left = resources.Primitives.Where(static p => p is { IsBuiltInFloatingIp: true, IsSharedFloatingIp: false })
             .ToList();
         while (left is [var first, ..])
@@ -50,12 +52,23 @@ internal static class FittestNode
             HashSet<string> concerned = [.. addresses.Select(p => p.Id), .. isOn ? ["", balancer] : (string[])[]];
             var active = EarlyPolicy.HoldersOf(cib, first.Id).ToList() is [var one] ? one
                 : states.Keys.FirstOrDefault(s => (string?)s.Attribute("id") == $"{serverOf(first.Id)}");
+            var awaited = concerned.Where(r => isOn || delayed.Contains(r)).Select(NodeLack.FitterName).ToList();
+            var barred = bars.Of(first.Id);
+            List<string> exempt = active is null ? [] : [.. Preemption.Exempt(cib, resources, addresses, active)];
+            bool IsRecovering(XElement state) => awaited.Exists(states[state].ContainsKey)
+                && !barred.Contains((string?)state.Attribute("uname") ?? "")
+                && !exempt.Contains((string?)state.Attribute("id") ?? "");
             var nodes = states.Select(s => new Candidate(s.Key, balancer,
                 lacks.FindAll(l => l.Node == (string?)s.Key.Attribute("uname") && Counts(l)
                     && concerned.Contains(l.Resource.Split(':')[0])),
-                isOn && concerned.Any(r => s.Value.ContainsKey(NodeLack.FitterName(r))))).ToList();
+                IsRecovering(s.Key))).ToList();
             var owner = nodes.Find(n => n.State == active);
-            foreach (var node in nodes.Exists(static n => n.IsImpaired) ? nodes : [])
+
+            // In a cold start the constraints alone decide.
+            bool isColdStart = owner is null && lacks.Count == 0
+                && nodes.TrueForAll(static n => n.IsRecovering || !n.IsOnline);
+            bool needsScores = !isColdStart && nodes.Exists(static n => n.IsImpaired);
+            foreach (var node in needsScores ? nodes : [])
             {
                 bool isFitter = owner is null ? !nodes.Exists(n => n is { IsOnline: true, CanServe: true }
                     && n.ServesMoreThan(node)) : owner.YieldsTo(node);

@@ -19,6 +19,7 @@ internal sealed class LackPublisher
     private readonly HashSet<string> _unstartable = [];
     private Dictionary<string, string> _sent = [];
     private HashSet<string> _reasons = [];
+    private (CibVersion Version, bool IsIdle)? _seen;
 
     /// <param name="check">Runs the checks that concern the whole node.</param>
     public LackPublisher(
@@ -31,6 +32,8 @@ internal sealed class LackPublisher
 
     public Func<IEnumerable<(string Resource, string Text)>> ForeignListeners { get; init; } = static () => [];
 
+    public required ReturnWatch Returns { get; init; }
+
     /// <summary>Sets an attribute of this node; null removes it.</summary>
     public static ControlAsked Update(string name, string? value) => new(ClusterController.Nobody,
         new ControlRequest(AttributeCommand.Update, value is null ? new Dictionary<string, string> { ["name"] = name }
@@ -42,6 +45,36 @@ internal sealed class LackPublisher
         string name = resource.Split(':')[0];
         _ = problem is null ? _unstartable.Remove(name) : _unstartable.Add(name);
         Publish();
+    }
+
+    /// <summary>After each event of the controller. A wait must be known before the DC can move a floating IP.
+    /// </summary>
+    public void OnTurn()
+    {
+        if (_controller.Syncing)
+        {
+            _seen = null;
+        }
+        else if (_seen != (_controller.Version, _controller.Idle))
+        {
+            _seen = (_controller.Version, _controller.Idle);
+            UpdateReturns();
+        }
+    }
+
+    private void UpdateReturns()
+    {
+        if (_controller.Syncing || _node.Nodes.Count == 0)
+        {
+            return;
+        }
+
+        Returns.Update();
+        if (!_node.Fitness.Returning.SetEquals(Returns.Waiting))
+        {
+            _node.Fitness.Returning = Returns.Waiting.ToHashSet();
+            Publish();
+        }
     }
 
     private static string Ids(IEnumerable<uint> nodes) =>
@@ -60,6 +93,7 @@ internal sealed class LackPublisher
         {
             _sent = NodeLack.AttributesOf(own).Where(static a => NodeLack.IsChecked(a.Key)
                 || a.Key.StartsWith(ForeignListener.Prefix, StringComparison.Ordinal)).ToDictionary();
+            UpdateReturns();
             Publish();
         }
     }
@@ -102,6 +136,11 @@ internal sealed class LackPublisher
         foreach (var (resource, nodes) in _node.Fitness.Fitter())
         {
             wanted[NodeLack.FitterName(resource)] = Ids(nodes);
+        }
+
+        foreach (string resource in _node.Fitness.Returning)
+        {
+            wanted.TryAdd(NodeLack.FitterName(resource), NodeLack.Nobody);
         }
 
         foreach (var (resource, text) in ForeignListeners())

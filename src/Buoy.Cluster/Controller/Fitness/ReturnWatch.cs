@@ -1,0 +1,132 @@
+using System.Globalization;
+using System.Xml.Linq;
+using Buoy.Agents;
+using Buoy.Cib;
+using Buoy.Network.Floating;
+using Buoy.Service;
+
+namespace Buoy.Cluster.Controller.Fitness;
+
+/// <summary>
+/// Finds the resources for which this node is not yet ready to take clients from a node that serves. fitness.md,
+/// "A node that returns", has the rules. No I/O.
+/// </summary>
+/// <param name="isApplyPending">Whether this node has yet to install a balancer's applied files.</param>
+internal sealed class ReturnWatch(
+    ClusterController controller, AddressNode node, IAgentExecutor executor, Func<string, bool> isApplyPending)
+{
+    /// <summary>The other nodes report only closed ports, and take up to this long to find one.</summary>
+    private const int PortCheckMs = 4000;
+
+    /// <summary>The resources that wait, each with the time since when nothing else has kept it. Null: something does.
+    /// </summary>
+    private readonly Dictionary<string, long?> _waiting = [];
+    private List<Preemption> _preemptions = [];
+    private ILookup<string, string>? _addressesOf;
+    private CibVersion? _configured;
+    private bool _hasMetOthers;
+
+    /// <summary>The ids of balancers and floating IPs.</summary>
+    public IEnumerable<string> Waiting => _waiting.Keys;
+
+    /// <summary>After each change of the CIB, and once a second.</summary>
+    public void Update()
+    {
+        // The CIB from before the first meeting may be outdated, or empty on a new node.
+        bool isStart = !_hasMetOthers;
+        _hasMetOthers |= node.Nodes.Count > 1;
+        ReadConfiguration();
+        bool isInStandby = node.Plans.Values.Any(static p => p.IsBarred)
+            && new BarredNodes(controller.Cib).IsInStandby(controller.NodeName);
+
+        // A new attribute would abort the transition that moves the floating IPs away.
+        bool begins = isStart || (isInStandby && controller.Idle);
+        foreach (var addresses in _addressesOf!)
+        {
+            UpdateBalancer(addresses.Key, [.. addresses], begins, isInStandby);
+        }
+
+        foreach (var preemption in _preemptions)
+        {
+            UpdateAddress(preemption, begins, isInStandby);
+        }
+    }
+
+    private void ReadConfiguration()
+    {
+        var version = controller.Version with { NumUpdates = 0 };
+        if (version == _configured)
+        {
+            return;
+        }
+
+        _configured = version;
+        _preemptions = Preemption.Of(controller.Cib, new CibResources(controller.Cib));
+        _addressesOf = node.Plans.Where(static p => p.Value is { MovesToFittest: true, Balancer: not null })
+            .ToLookup(static p => p.Value.Balancer!, static p => p.Key);
+        var known = _addressesOf.Select(static a => a.Key).Concat(_preemptions.Select(static p => p.Address));
+        foreach (string deleted in _waiting.Keys.Except(known).ToList())
+        {
+            _waiting.Remove(deleted);
+        }
+    }
+
+    private void UpdateBalancer(string balancer, List<string> addresses, bool begins, bool isInStandby)
+    {
+        if (!begins && !_waiting.ContainsKey(balancer))
+        {
+            return;
+        }
+
+        bool isUnprepared = isInStandby || node.Nodes.Count < 2 || isApplyPending(balancer);
+        bool listens = node.Balancers?.Obstacle(balancer) is null;
+        long? since = isUnprepared ? null : _waiting.GetValueOrDefault(balancer) ?? (listens ? node.Clock.Now : null);
+        _waiting[balancer] = since;
+        var active = ActiveNodes(addresses);
+        bool isReady = listens && node.Clock.Now - since >= PortCheckMs
+            && node.Fitness.PassesChecks(balancer, addresses, active);
+        if (isReady || (!isInStandby && HasNoReasonToWait(addresses, active)))
+        {
+            _waiting.Remove(balancer);
+        }
+    }
+
+    private void UpdateAddress(Preemption preemption, bool begins, bool isInStandby)
+    {
+        string address = preemption.Address;
+
+        // A conversion makes the token as long as keepalived's wait for three advertisements.
+        long delayMs = Interval.Parse(preemption.Delay ?? "", 1000) ?? node.TokenMs;
+        bool isFaulty = preemption.IsFaulty(controller.Cib, controller.NodeName);
+        bool areScriptsDone = preemption.Scripts.All(id => executor.HasBeenPassive(id, delayMs));
+        if (!begins && !isFaulty && areScriptsDone && !_waiting.ContainsKey(address))
+        {
+            return;
+        }
+
+        bool isKeptOut = isInStandby || isFaulty;
+        long? since = isKeptOut || node.Nodes.Count < 2 ? null : _waiting.GetValueOrDefault(address) ?? node.Clock.Now;
+        _waiting[address] = since;
+        bool isReady = areScriptsDone && node.Clock.Now - since >= delayMs;
+
+        // While the cluster is busy, a floating IP that runs nowhere may be on its way to another node.
+        if (isReady || (!isKeptOut && controller.Idle && HasNoReasonToWait([address], ActiveNodes([address]))))
+        {
+            _waiting.Remove(address);
+        }
+    }
+
+    /// <summary>This node has got clients all the same, or it is a cold start.</summary>
+    private bool HasNoReasonToWait(List<string> addresses, List<uint> active) =>
+        addresses.Exists(a => node.Find(a) is { Answers: true, Machine.IsStarted: true })
+        || (active.Count == 0 && node is { Nodes.Count: > 1, Denied: null });
+
+    /// <summary>The other members that have one of these floating IPs, also by an early takeover.</summary>
+    private List<uint> ActiveNodes(List<string> addresses) =>
+    [
+        .. from state in controller.Cib.Elements("status").Elements("node_state")
+           join id in node.Nodes on (string?)state.Attribute("id") equals id.ToString(CultureInfo.InvariantCulture)
+           where id != node.Node && addresses.Exists(a => node.ServerOf(a) == id || LrmHistory.RanLast(state, a))
+           select id,
+    ];
+}

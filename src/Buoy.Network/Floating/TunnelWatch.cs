@@ -1,0 +1,41 @@
+using Buoy.Network.Fitness;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>
+/// Where all nodes are active, this sends the probe of a drain to each of them in quiet times too. So a closed tunnel
+/// port is reported before a connection depends on it. The result changes no forwarding.
+/// </summary>
+internal sealed class TunnelWatch(AddressHost host, AddressNode node)
+{
+    /// <summary>Between probes, as a rule and after a lost one; and how many may be lost in a row.</summary>
+    private const int CalmMs = 2000, UrgentMs = 200, MostMisses = 8;
+
+    private readonly Dictionary<AddressPeer, (int Misses, long DueAt)> _probes = [];
+
+    public void Look(AddressMachine machine, IAddressKernel kernel)
+    {
+        long now = node.Clock.Now;
+        foreach (var peer in host.Peers)
+        {
+            var (misses, dueAt) = _probes.GetValueOrDefault(peer);
+            bool areBothActive = machine is { IsShared: true, Role: AddressRole.Active }
+                && peer is { IsInView: true, Status.Role: AddressRole.Active };
+            if (!areBothActive || now < dueAt || node.Suspicious || ForwardPlan.IsProbed(machine, peer, now))
+            {
+                continue;
+            }
+
+            misses = kernel.ProbeForwarding(peer.Status.Mac, null) ? 0 : Math.Min(misses + 1, MostMisses);
+            _probes[peer] = (misses, now + (misses is 0 or MostMisses ? CalmMs : UrgentMs));
+
+            // No other node has this need, so none can prove to be healthier.
+            node.Fitness.Note(new("", Need.Tunnel, $"{host.Resource} {node.Node} {peer.Node}"),
+                misses < MostMisses ? null : $"packets of {host.Resource} that are forwarded to node {peer.Node} do "
+                    + "not come back, so a standby would end connections: open UDP port 5416 between the nodes");
+        }
+    }
+
+    /// <summary>The forwarder probes that node from now on. True: the last probe was one of this watch.</summary>
+    public bool HandOver(AddressPeer peer) => _probes.Remove(peer);
+}

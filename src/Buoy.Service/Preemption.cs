@@ -1,0 +1,60 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+
+namespace Buoy.Service;
+
+/// <summary>A floating IP that a node may take from an active one only after a time as a passive node.</summary>
+/// <param name="Delay">That time, as written. Null: it is not set, but there are notify scripts.</param>
+/// <param name="Scripts">The resources of ocf:buoy:Notify that follow the floating IP.</param>
+/// <param name="Checks">The checks whose failure begins that time again.</param>
+public sealed record Preemption(
+    string Address, string? Delay, IReadOnlyList<string> Scripts, IReadOnlyList<string> Checks)
+{
+    /// <summary>The floating IP's meta attribute for <see cref="Delay"/>.</summary>
+    public const string Attribute = "preempt-delay";
+
+    public static List<Preemption> Of(XElement cib, CibResources resources)
+    {
+        var scripts = (
+            from notify in resources.Primitives
+            where notify is { Provider: "buoy", Type: "Notify", IsDisabled: false }
+            from colocation in cib.Elements("configuration").Elements("constraints").Elements("rsc_colocation")
+            where notify.IsWithin((string?)colocation.Attribute("rsc"))
+            from address in ServiceChecks.AddressesIn(resources, (string?)colocation.Attribute("with-rsc")).Take(1)
+            select (Address: address, notify.Id)).ToLookup(static s => s.Address, static s => s.Id);
+        var checks = (
+            from check in resources.Primitives
+            where check is { IsCheck: true, IsDisabled: false }
+            let isOfService = CheckKinds.Declared(resources, check) == CheckKind.Service
+            from address in CheckRules.PenalisedBy(cib, resources, check, onlyBans: !isOfService)
+            select (Address: address, check.Id)).ToLookup(static c => c.Address, static c => c.Id);
+        return
+        [
+            .. from address in resources.Primitives
+               where address is { IsBuiltInFloatingIp: true, IsSharedFloatingIp: false }
+               let delay = address.Meta(Attribute)
+               where delay is not null || scripts.Contains(address)
+               select new Preemption(address.Id, delay, [.. scripts[address]], [.. checks[address]]),
+        ];
+    }
+
+    /// <summary>
+    /// The ids of the nodes that pass a check which fails on the active node. They need not wait, because that node
+    /// may serve nobody. A declared preference does not count.
+    /// </summary>
+    public static IEnumerable<string> Exempt(
+        XElement cib, CibResources resources, IReadOnlyList<CibPrimitive> addresses, XElement active) =>
+        from result in NodeLack.AttributesOf(active)
+        where result.Value == ServiceChecks.Failed
+        let check = resources.Find(result.Key)
+        where check is { IsCheck: true } && CheckKinds.Declared(resources, check) != CheckKind.Preference
+            && CheckRules.PenalisedBy(cib, resources, check).Intersect(addresses).Any()
+        from id in ServiceChecks.Passing(cib, result.Key)
+        select id;
+
+    /// <summary>Whether another node passes one of the checks, which has failed on this one.</summary>
+    public bool IsFaulty(XElement cib, string node) => Checks.Count > 0 && cib.Elements("status")
+        .Elements("node_state").Where(state => (string?)state.Attribute("uname") == node)
+        .SelectMany(NodeLack.AttributesOf).Any(result => result.Value == ServiceChecks.Failed
+            && Checks.Contains(result.Key) && ServiceChecks.Passing(cib, result.Key).Count > 0);
+}
