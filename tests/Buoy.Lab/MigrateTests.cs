@@ -52,7 +52,7 @@ public sealed class MigrateTests
     [Fact]
     public void Addresses_BecomeResourcesBesideTheBalancer() => Assert.Equal("""
         property stonith-enabled=no serve-alone=true
-        primitive VI_1 ocf:heartbeat:IPaddr2 params ip=192.0.2.20 cidr_netmask=24 nic=eth0 reset_delay=3s meta resource-stickiness=1 op monitor interval=20s timeout=20s
+        primitive VI_1 ocf:heartbeat:IPaddr2 params ip=192.0.2.20 cidr_netmask=24 nic=eth0 reset_delay=3s meta resource-stickiness=1 preempt-delay=3600ms op monitor interval=20s timeout=20s
         primitive VI_1-2 ocf:heartbeat:IPaddr2 params ip=192.0.2.21 cidr_netmask=32 nic=eth1 reset_delay=3s op monitor interval=20s timeout=20s
         group VI_1-addresses VI_1 VI_1-2
         location VI_1-addresses-on-node1 VI_1-addresses 10100: node1
@@ -180,6 +180,48 @@ public sealed class MigrateTests
         Of("global_defs {\nnotify_fifo /a\nsmtp_server a\n}\nvrrp_track_process p {\nprocess a\nquorum_max 2\n}\n"
             + Instance("smtp_alert\ntrack_process { p }\ntrack_script { missing }", "192.0.2.20 scope host")
             + "static_rules {\nfrom a\n}\n").Left.Select(static l => l.Text.Split(':')[0]));
+
+    [Theory]
+    [InlineData("state BACKUP", "9600ms")]
+    [InlineData("state MASTER", "3600ms")]
+    public void PreemptDelay_IsThatOfThePreferredNode(string state, string delay) => Assert.Contains(
+        $" preempt-delay={delay} ", Of(Instance("priority 90\npreempt_delay 60"),
+            Mirrored(Instance("preempt_delay 6")).Replace("nopreempt", state, StringComparison.Ordinal)).ClusterCrm);
+
+    [Theory]
+    [InlineData("follow b", "follow a", "params 3: rule #uname eq node2 on_passive=\"follow a\" op")]
+    [InlineData("notify_stop bye", "", "params 2: rule #uname ne node2 on_stop=bye op")]
+    [InlineData("ping b", "ping a", "params 3: rule #uname eq node2 script=\"ping a\" op")]
+    [InlineData("eth0", "ens3", "params 3: rule #uname eq node2 nic=ens3 meta")]
+    public void Line_ThatDiffersBetweenTheFiles_GetsARule(string first, string second, string rule)
+    {
+        string text = Script("script \"ping b\"")
+            + Instance("track_script { c }\nnotify_backup \"follow b\"\nnotify_stop bye");
+        var plan = Of(text, Mirrored(text).Replace(first, second, StringComparison.Ordinal));
+        Assert.Contains(rule, plan.ClusterCrm);
+        Assert.Empty(plan.Left);
+    }
+
+    [Theory]
+    [InlineData("pgrep gateway", true, 1, false)]
+    [InlineData("pgrep gateway", false, 1, true)]
+    [InlineData("pgrep redis", true, 0, true)]
+    [InlineData("pgrep nginx", false, 0, false)]
+    public void Service_ThatIsUnknown_IsAskedAbout(string check, bool answer, int questions, bool hasData)
+    {
+        string text = Script($"script \"{check}\"") + Instance("track_script { c }");
+        int asked = 0;
+        var plan = MigrateCommand.Plan([("0", text), ("1", Mirrored(text))], [], new() { AskStateless = Ask });
+        Assert.Equal(questions, asked);
+        Assert.Equal(hasData, plan.ClusterCrm.Contains("early_takeover=false", StringComparison.Ordinal));
+
+        bool Ask(string instance)
+        {
+            Assert.Equal("web", instance);
+            asked++;
+            return answer;
+        }
+    }
 
     [Fact]
     public void Lines_ThatChangeNothing_AreNoLoss() => Assert.Empty(Of(

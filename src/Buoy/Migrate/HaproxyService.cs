@@ -14,6 +14,9 @@ internal readonly record struct HaproxyService(bool HasListener, string? Config 
     /// <summary>The user says that no service behind the floating IPs has data.</summary>
     public bool IsStateless { get; init; }
 
+    /// <summary>Asks the user whether the service of an instance has no data. Null: there is no terminal.</summary>
+    public Func<string, bool>? AskStateless { get; init; }
+
     /// <summary>The kinds that the user has given to checks.</summary>
     public Dictionary<string, CheckKind>? Kinds { get; init; }
 

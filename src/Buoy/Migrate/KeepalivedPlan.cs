@@ -8,9 +8,12 @@ internal sealed class KeepalivedPlan : IMigrationPlan
 {
     /// <summary>Keywords whose values belong to one machine.</summary>
     private static readonly string[] PerMachine =
-        ["state", "priority", "nopreempt", "unicast_src_ip", "mcast_src_ip", "preempt", "unicast_peer"];
+    [
+        "state", "priority", "nopreempt", "unicast_src_ip", "mcast_src_ip", "preempt", "preempt_delay", "unicast_peer",
+    ];
 
     private readonly List<(int Line, string Text)> _left = [];
+    private readonly KeepalivedDifferences _differences;
 
     /// <param name="files">Names and contents. The first file is carried over.</param>
     /// <param name="given">The machines of --node.</param>
@@ -24,13 +27,14 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         string ring = KeepalivedNodes.CorosyncConf(nodes), directory = Path.GetDirectoryName(files[0].Name) ?? "";
         HaproxyCfg = KeepalivedServices.HaproxyCfg(file, nodes);
         var resources = new KeepalivedResources(file, nodes, HaproxyCfg.Length > 0, haproxy, directory);
-        (CorosyncConf, ClusterCrm) = (resources.Timers.WithToken(ring), resources.Text);
-        foreach (var script in file.All().Where(static s => s.IsTaken
-            && (s.Name == "script" || s.Name.StartsWith("notify", StringComparison.Ordinal))))
+        InspectScripts(file, directory);
+        _differences = new KeepalivedDifferences(resources.Text);
+        foreach (var (name, other) in files.Skip(1))
         {
-            KeepalivedScripts.Inspect(script, directory);
+            ConvertOther(name, other, nodes, haproxy with { Kinds = null, AskStateless = null });
         }
 
+        (CorosyncConf, ClusterCrm) = (resources.Timers.WithToken(ring), _differences.Text);
         var notes = from s in file.All()
                     let remark = s.Remark ?? KeepalivedSettings.Remark(s)
                     where remark is not null
@@ -76,7 +80,6 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         "static_routes" => "add a resource of ocf:heartbeat:Route for each",
         "use_vmac" or "vmac_xmit_base" => "the floating IP has the active node's MAC address; a switch that lets only "
             + "the virtual one pass must learn both nodes'",
-        "preempt_delay" => "the floating IP returns as soon as its node is ready, in a planned move",
         "vrrp_strict" or "no_accept" => "no firewall rule drops packets to the floating IP",
         "MISC_CHECK" or "SMTP_CHECK" or "DNS_CHECK" =>
             "the balancer has checks of its own (docs/reference/haproxy-keywords.md)",
@@ -84,13 +87,37 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         _ => "nothing here does that",
     };
 
+    private static void InspectScripts(KeepalivedStatement file, string directory)
+    {
+        foreach (var script in file.All().Where(static s => s.IsTaken
+            && (s.Name == "script" || s.Name.StartsWith("notify", StringComparison.Ordinal))))
+        {
+            KeepalivedScripts.Inspect(script, directory);
+        }
+    }
+
+    private void ConvertOther(string name, KeepalivedStatement file, List<KeepalivedNode> nodes, HaproxyService haproxy)
+    {
+        try
+        {
+            string directory = Path.GetDirectoryName(name) ?? "";
+            var resources = new KeepalivedResources(file, nodes, HaproxyCfg.Length > 0, haproxy, directory);
+            _differences.Add(nodes.First(n => n.File == file), resources.Text);
+            InspectScripts(file, directory);
+        }
+        catch (FormatException e)
+        {
+            _left.Add((0, $"{name}: {e.Message}"));
+        }
+    }
+
     private void Name(KeepalivedStatement s, string why) =>
         _left.Add(s.IncludedFile is null ? (s.Line, $"{s.Name}: {why}") : (0, $"{s.Place}: {s.Name}: {why}"));
 
     private void NameLeftovers(KeepalivedStatement parent, KeepalivedStatement file)
     {
         foreach (var s in parent.Inner.Where(s =>
-            s.Refusal is not null || !KeepalivedSettings.IsHarmless(s, parent, file)))
+            s.Refusal is not null || !KeepalivedSettings.IsHarmless(s, file)))
         {
             if ((s.Refusal ?? (s.IsTaken ? null : Reason(s.Name))) is { } why)
             {
@@ -116,17 +143,18 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         return all;
     }
 
-    /// <summary>A cluster has one configuration for all its nodes.</summary>
+    /// <summary>The lines that differ between the files, and that no rule can keep.</summary>
     private void NameDifferences(
         KeepalivedStatement first, KeepalivedStatement other, string name,
         (KeepalivedStatement First, KeepalivedStatement Other) files)
     {
         static string Key(KeepalivedStatement s) =>
             s.Name == "vrrp_instance" ? $"{KeepalivedResources.FirstAddress(s)}" : string.Join(' ', s.Words);
-        static bool Counts(KeepalivedStatement s, KeepalivedStatement parent, KeepalivedStatement file) =>
-            s.Name == "global_defs" ? s.Inner.Exists(i => Counts(i, s, file))
-                : !PerMachine.Contains(s.Name) && !KeepalivedSettings.IsHarmless(s, parent, file);
-        foreach (var s in first.Inner.Where(s => s.Name == "global_defs" || Counts(s, first, files.First)))
+        static bool Counts(KeepalivedStatement s, KeepalivedStatement file) =>
+            s.Name == "global_defs" ? s.Inner.Exists(i => Counts(i, file))
+                : !PerMachine.Contains(s.Name) && !KeepalivedSettings.IsHarmless(s, file);
+        bool IsKept(KeepalivedStatement s) => _differences.Keeps(files.Other, first.Name, s.Name);
+        foreach (var s in first.Inner.Where(s => s.Name == "global_defs" || Counts(s, files.First)))
         {
             if (other.Inner.FindAll(o => Key(o) == Key(s)) is [_, ..] twins)
             {
@@ -136,14 +164,15 @@ internal sealed class KeepalivedPlan : IMigrationPlan
                     NameDifferences(Joined(same), Joined(twins), name, files);
                 }
             }
-            else if (Counts(s, first, files.First))
+            else if (Counts(s, files.First) && !IsKept(s))
             {
                 Name(s, $"{name} does not have this line, but it now applies to every node");
             }
         }
 
         _left.AddRange(other.Inner
-            .Where(o => Counts(o, other, files.Other) && !first.Inner.Exists(s => Key(s) == Key(o)))
+            .Where(o => Counts(o, files.Other) && !first.Inner.Exists(s => Key(s) == Key(o)))
+            .Where(o => o.Refusal is not null || !IsKept(o))
             .Select(o => (0, $"{o.IncludedFile ?? name}:{o.Line}: {o.Name}: "
                 + (o.Refusal ?? "only the first file's settings are taken"))));
     }

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Buoy.Cib;
+using Buoy.Service;
 using Buoy.Service.Guessing;
 using Buoy.Shell.Cluster;
 
@@ -124,7 +125,7 @@ internal sealed class KeepalivedResources
         }
 
         var lead = addresses[0].Instance;
-        instances.ForEach(static i => i.TakeAll("state", "priority", "nopreempt", "preempt"));
+        instances.ForEach(static i => i.TakeAll("state", "priority", "nopreempt", "preempt", "preempt_delay"));
         List<KeepalivedStatement> trackers = group is null ? instances : [.. instances, group];
         List<string> nics = [.. instances.SelectMany(Interfaces).Distinct()];
 
@@ -141,12 +142,13 @@ internal sealed class KeepalivedResources
             .DistinctBy(static c => (c.Id, c.Weight, c.IsReversed)).ToList();
         var (priorities, preempts) = Priorities(lead, checks.Exists(static c => c.Weight != 0));
         string routes = KeepalivedRoutes.Parameters(instances);
-        string? noData = WhyNoData(_checks.Subjects[known..]);
+        string? noData = WhyNoData((group ?? lead).Value, _checks.Subjects[known..]);
+        string meta = !preempts ? $" meta resource-stickiness={NoPreemption}"
+            : $" meta resource-stickiness=1 {Preemption.Attribute}={PreemptDelay(instances, priorities)}";
         string timing = Timers.Parameters(lead, noData, routes.Length > 0 || trackers.Exists(static t =>
                 t.Find("notify", "notify_master", "notify_backup", "notify_fault", "notify_stop") is not null))
             + (noData is null || _balances || _checks.HaproxyChecks > before ? "" : Setup.OwnService.Drain);
-        List<string> ids = [.. addresses.Select((a, i) => Address(a.Instance, a.Entry,
-            timing + (i > 0 ? "" : $" meta resource-stickiness={(preempts ? 1 : NoPreemption)}")))];
+        List<string> ids = [.. addresses.Select((a, i) => Address(a.Instance, a.Entry, timing + (i > 0 ? "" : meta)))];
         string id = ids.Count == 1 ? ids[0] : _crm.Id($"{(group ?? lead).Value}-addresses");
         _tracking.AddRange(_checks.HaproxyChecks > before ? [id] : []);
         if (ids.Count > 1)
@@ -194,7 +196,7 @@ internal sealed class KeepalivedResources
     }
 
     /// <summary>How it is known that the service behind these checks has no data; null: it is not.</summary>
-    private string? WhyNoData(List<string> subjects)
+    private string? WhyNoData(string unit, List<string> subjects)
     {
         string text = string.Join('\n', subjects.Select(s => ScriptFiles.Text(s, _directory)));
         bool hasChecks = _file.All().Any(static s => s.Name is "track_script" or "track_process");
@@ -204,8 +206,25 @@ internal sealed class KeepalivedResources
         return _haproxy.IsStateless ? "its service has no data (--stateless)"
             : KnownServices.WithoutData(text) is { } name ? $"its service is {name}, which has no data"
             : _balances && subjects is [] ? "its service is the balancer, which has no data"
-            : _haproxy.HasListener && isOnlyService ? "its service is this machine's HAProxy, which has no data" : null;
+            : _haproxy.HasListener && isOnlyService ? "its service is this machine's HAProxy, which has no data"
+            : IsStatelessByAnswer() ? "its service has no data, as you have answered (--stateless)" : null;
+
+        bool IsStatelessByAnswer() => !KnownServices.IsNamedIn(text) && _haproxy.AskStateless?.Invoke(unit) == true;
     }
+
+    /// <summary>The longest wait of the nodes that have a higher priority than another.</summary>
+    private string PreemptDelay(List<KeepalivedStatement> instances, int[] priorities)
+    {
+        var preempting = from instance in instances
+                         from twin in Twins(instance).Zip(priorities)
+                         where twin.Second > priorities.Min() || twin.Second == priorities.Max()
+                         select twin.First ?? instance;
+        return KeepalivedChecks.Time(preempting.Max(Timers.PreemptMs));
+    }
+
+    /// <summary>The instance in each node's file; null where that is not given.</summary>
+    private List<KeepalivedStatement?> Twins(KeepalivedStatement instance) => [.. _nodes.Select(n => n.File == _file
+        ? instance : n.File?.Inner.Find(i => i.Name == instance.Name && FirstAddress(i) == FirstAddress(instance)))];
 
     private static string? Interface(KeepalivedStatement instance, KeepalivedStatement address) =>
         address.After("dev") ?? instance.Find("interface")?.Value;
@@ -267,8 +286,7 @@ internal sealed class KeepalivedResources
         static int Priority(KeepalivedStatement i) =>
             i.Inner.FindLast(static s => s.Name == "priority")?.Number(1, 255) ?? 100;
         static bool IsMaster(KeepalivedStatement i) => i.Find("state")?.Value == "MASTER";
-        var twins = _nodes.Select(n => n.File == _file ? instance
-            : n.File?.Inner.Find(i => i.Name == instance.Name && FirstAddress(i) == FirstAddress(instance))).ToList();
+        var twins = Twins(instance);
 
         // Without a machine's file: it is the backup where this one is the master, or has its highest of several.
         var all = _file.Inner.FindAll(i => i.Name == instance.Name);

@@ -65,7 +65,7 @@ internal static partial class KeepalivedScripts
 
         if (statement.Name == "notify" && lines.Find(static l => UsesPriority().IsMatch(l.Text)).Place is { } user)
         {
-            statement.Refuse($"{user} reads the priority, which is now the first file's on every node");
+            statement.Refuse($"{user} reads the priority, which is now the one in keepalived.conf, without weights");
         }
     }
 

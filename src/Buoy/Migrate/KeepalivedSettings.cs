@@ -20,12 +20,10 @@ internal static class KeepalivedSettings
         ["static_routes", "static_ipaddress", "static_rules", "virtual_routes", "virtual_rules", "track_file"];
 
     /// <summary>It changes nothing in this file, or the cluster does the same in its own way.</summary>
-    public static bool IsHarmless(KeepalivedStatement s, KeepalivedStatement parent, KeepalivedStatement file) =>
+    public static bool IsHarmless(KeepalivedStatement s, KeepalivedStatement file) =>
         Covered.Contains(s.Name) || Remark(s) is not null || (Lists.Contains(s.Name) && s.Inner.Count == 0)
         || (IsMail(s.Name) && !SendsMail(file))
-        || (s.Name.StartsWith("lvs_", StringComparison.Ordinal) && file.Find("virtual_server") is null)
-        || (s.Name == "preempt_delay" && (s.Value == "0" || parent.Find("nopreempt") is not null
-            || parent.Find("state")?.Value == "MASTER"));
+        || (s.Name.StartsWith("lvs_", StringComparison.Ordinal) && file.Find("virtual_server") is null);
 
     /// <summary>A difference that costs clients nothing.</summary>
     public static string? Remark(KeepalivedStatement s) => s.Name switch

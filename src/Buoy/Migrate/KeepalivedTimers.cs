@@ -31,6 +31,11 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
         return MayBeEarly(instance, noData) ? $" reset_delay={Time(WaitMs(instance))}" : " early_takeover=false";
     }
 
+    /// <summary>For how long a backup hears a lower priority before it preempts. One that begins as the master
+    /// ignores its preempt_delay.</summary>
+    public int PreemptMs(KeepalivedStatement instance) => WaitMs(instance) + SkewOf(instance)
+        + (instance.Find("state")?.Value == "MASTER" ? 0 : instance.Find("preempt_delay")?.Milliseconds() ?? 0);
+
     /// <summary>IPv6 has no other version.</summary>
     public static bool IsVersion3(KeepalivedStatement file, KeepalivedStatement instance) =>
         (instance.Find("version") ?? file.Find("global_defs")?.Find("vrrp_version"))?.Value == "3"

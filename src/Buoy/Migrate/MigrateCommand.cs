@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net;
 using Buoy.Cib;
 using Buoy.Service;
+using Microsoft.Win32.SafeHandles;
 
 namespace Buoy.Migrate;
 
@@ -92,6 +93,7 @@ internal static class MigrateCommand
                 {
                     IsKept = keepsService || Install.MachineSetup.HasOnlyCluster, IsStateless = isStateless,
                     Kinds = ParseKinds(kinds),
+                    AskStateless = Console.IsInputRedirected || Console.IsErrorRedirected ? null : AskStateless,
                 }), into)
                 : files.Length == 0 ? InstalledStack.Check(keepsHaproxy)
                 : texts.Max(static t => InstalledStack.Report(t.Name, InstalledStack.CibProblems(t.Text)));
@@ -101,6 +103,16 @@ internal static class MigrateCommand
             Console.Error.WriteLine($"buoy migrate: {(files.Length > 0 ? $"{files[0]}: " : "")}{e.Message}");
             return 1;
         }
+    }
+
+    private static bool AskStateless(string instance)
+    {
+        Console.Error.Write($"{instance}: is its service stateless, so that two nodes may serve for a moment? "
+            + "A proxy is, and a database is not. [y/N] ");
+
+        // Console.ReadLine would echo to the standard output, which may be the converted files.
+        using var input = new StreamReader(new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read));
+        return input.ReadLine()?.Trim().ToLowerInvariant() is "y" or "yes";
     }
 
     private static Dictionary<string, CheckKind> ParseKinds(string[] options)
