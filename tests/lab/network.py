@@ -102,7 +102,7 @@ class Switch(Host):
     def __init__(self, name: str = "switch") -> None:
         super().__init__(name)
         self.sysctl("ipv6/conf/default/disable_ipv6=1")
-        self.ip("link add lan up type bridge mcast_snooping 0")
+        self.ip("link add lan up type bridge")
         self._unplugged: list[str] = []
 
     def plug(self, host: Host, interface: str, *addresses: str, mac: str = "") -> None:

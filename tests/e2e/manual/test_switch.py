@@ -182,8 +182,8 @@ def test_switch_from_pacemaker(pair):
         on(first, "crm configure property maintenance-mode=true", "cibadmin --query >cib.xml")
         on(pair.both, "./buoy migrate --keep-haproxy", "systemctl stop pacemaker corosync", "apt install ./buoy_*.deb",
            "systemctl enable --now buoy")
-        on(first, "cibadmin --replace --xml-file cib.xml", "crm configure property maintenance-mode=false",
-           IDLE)
+        on(first, "cibadmin --replace --xml-file cib.xml", "crm_mon -1A",
+           "crm configure property maintenance-mode=false", IDLE)
     on(pair.both, "systemctl is-active corosync pacemaker")
     pair.cluster_fails_over()
     on(first, "crm configure primitive later ocf:pacemaker:Dummy")
@@ -201,6 +201,7 @@ def test_switch_from_pacemaker(pair):
 
 
 def test_switch_from_keepalived(pair):
+    """The way there is that of the manual up to 0.6.0, which scripts may still follow."""
     pair.start_keepalived()
     active, passive = pair.both
     active.write("/root/other.conf", on(passive, "cat /etc/keepalived/keepalived.conf"))

@@ -84,7 +84,8 @@ class Site(Cluster):
     def _add_router(self) -> None:
         s, self.router = self.situation, Host("router")
         self.router.forward()
-        self.router.sysctl("ipv4/conf/all/send_redirects=0", "ipv4/conf/default/send_redirects=0")
+        if s.network in ("bgp", "bgp2"):
+            self.router.sysctl("ipv4/conf/all/send_redirects=0", "ipv4/conf/default/send_redirects=0")
         for network, switch in self.segments.items():
             switch.plug(self.router, f"net{network}", self.own(network, ROUTER))
         if s.nat:

@@ -81,7 +81,7 @@ class Site:
     def _pod(self, node: Machine, v6: bool) -> Host:
         pod = Host(f"pod{node.number}")
         family, form, pods = ("ip6", "fd44:{}::{}", "fd44::/16") if v6 else ("ip", "10.244.{}.{}", "10.244.0.0/16")
-        node.ip("link add cni0 up type bridge mcast_snooping 0",
+        node.ip("link add cni0 up type bridge",
                 f"link add veth0 up master cni0 type veth peer name eth0 netns {pod.path}",
                 f"address add {form.format(node.number, 1)}/{self._length} dev cni0",
                 *(f"route add {form.format(other.number, 0)}/{self._length} via {self.address_of(other)}"

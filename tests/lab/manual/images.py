@@ -2,7 +2,7 @@
 import hashlib
 from pathlib import Path
 
-from ..container import DEBIAN_12, layer
+from ..container import DEBIAN_12, DEBIAN_13, layer
 from ..system import CACHE
 
 
@@ -44,6 +44,10 @@ def for_a_year(suite: str) -> Path:
     """apt can install the services and the programs that Buoy replaces, and reinstall libc6 and systemd."""
     return _offering("haproxy nginx keepalived corosync pacemaker pacemaker-cli-utils crmsh pcs bird2",
                      "psmisc openssl", "", suite, kept="libc6 systemd")
+
+
+def with_bird3() -> Path:
+    return _offering("bird3", "", "", DEBIAN_13)
 
 
 def socat(suite: str) -> Path:

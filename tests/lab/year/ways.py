@@ -112,12 +112,12 @@ def _debians_haproxy(pair: Pair, *more: str) -> None:
     pair.write(HAPROXY_CFG, SERVICES)
 
 
-def keepalived_with_haproxy(pair: Pair) -> None:
+def keepalived_with_haproxy(pair: Pair, conf: str = KEEPALIVED) -> None:
     first, second = pair.nodes
     _debians_haproxy(pair, "keepalived")
     for node in pair.nodes:
-        node.write("/etc/keepalived/keepalived.conf", KEEPALIVED.format(priority=102 - node.number))
-    first.write("/root/other.conf", KEEPALIVED.format(priority=100))
+        node.write("/etc/keepalived/keepalived.conf", conf.format(priority=102 - node.number))
+    first.write("/root/other.conf", conf.format(priority=100))
     on(pair.nodes, "systemctl restart haproxy keepalived")
     require(30, lambda: pair.owners() == [first] and pair.responds(), "keepalived serves")
     install, convert, passive, (*adopt, invitation), confirm = blocks("Step 1: replace keepalived")
@@ -155,11 +155,14 @@ def _leave_pacemaker(pair: Pair, package: str) -> None:
         on(first, "crm_attribute --name maintenance-mode --update true", IDLE, "cibadmin --query >cib.xml")
         on(pair.nodes, *["./buoy migrate --keep-haproxy"] * (package == "buoy"), "systemctl stop pacemaker corosync",
            f"apt install ./{package}_*.deb", "systemctl enable --now buoy")
-        on(first, "cibadmin --replace --xml-file cib.xml", "crm configure property maintenance-mode=false", IDLE)
+        on(first, "cibadmin --replace --xml-file cib.xml")
+        if "pingd" in first.file("/root/cib.xml").read_text():
+            require(60, lambda: on(first, "crm_mon -1A").count("pingd") == 2, "both nodes have the attribute")
+        on(first, "crm configure property maintenance-mode=false", IDLE)
     pair.deb = pair.built(package)
 
 
-def pacemaker_by_crmsh(pair: Pair) -> None:
+def pacemaker_by_crmsh(pair: Pair, more: str = "") -> None:
     first, key = pair.nodes[0], os.urandom(256)
     _debians_haproxy(pair, "corosync pacemaker crmsh")
     on(pair.nodes, "systemctl disable --now haproxy", "systemctl stop pacemaker corosync",
@@ -172,7 +175,7 @@ def pacemaker_by_crmsh(pair: Pair) -> None:
     first.shell("crm configure", text=f"""property stonith-enabled=false
         primitive address IPaddr2 params ip={FLOATING} cidr_netmask=27 op monitor interval=10
         primitive haproxy systemd:haproxy op monitor interval=2
-        group service address haproxy
+        group service address haproxy{more}
         commit\n""")
     _leave_pacemaker(pair, "buoy")
     pair.service = ""
