@@ -171,6 +171,11 @@ internal static class InitCommand
             UnfinishedInit.Begin(floating);
         }
 
+        if (bgp.Routers.Length > 0)
+        {
+            Console.WriteLine(Check.RouterRequirements.Text);
+        }
+
         if (existing.IsDebianPlaceholder)
         {
             File.Move(NodeFiles.Corosync, NodeFiles.Corosync + ".before-init", overwrite: true);

@@ -48,6 +48,8 @@ internal sealed class BarredNodes(XElement cib)
         bool Concerns(string id) => primitive.Element.AncestorsAndSelf().Any(e => (string?)e.Attribute("id") == id);
     }
 
+    public bool IsInStandby(string node) => With("standby").Contains(node);
+
     private static bool IsInMaintenance(XElement cib) => IsTrue(ClusterProperties.Value(cib, "maintenance-mode"))
         && !ClusterProperties.DependsOnRule(cib, "maintenance-mode");
 
