@@ -30,6 +30,7 @@ nav:
       - docs/changes.md
       - docs/pair.md
       - docs/maintenance.md
+      - docs/scale-out.md
       - docs/upgrade.md
       - docs/monitoring.md
       - docs/security.md
@@ -41,7 +42,6 @@ nav:
       - docs/protection.md
       - docs/split-brain.md
       - docs/routed.md
-      - docs/scale-out.md
       - docs/clouds.md
   - Balancer:
       - docs/reference/differences.md
@@ -56,6 +56,12 @@ nav:
       - docs/reference/haproxy-keywords.md
       - docs/reference/small-differences.md
       - docs/reference/limits.md
+      - docs/reference/failover.md
+      - docs/reference/protection.md
+      - docs/reference/runtime-state.md
+      - docs/reference/checks.md
+      - docs/reference/conversion.md
+      - docs/reference/defects.md
       - docs/reference/maturity.md
       - SECURITY.md
       - CHANGELOG.md

@@ -97,9 +97,10 @@ public sealed partial class ManualTests
     [Fact]
     public void Pages_ForOperators_AreShort()
     {
-        static int Words(string file) =>
-            File.ReadAllText(file).Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length;
-        Assert.InRange(Directory.GetFiles(Docs, "*.md").Sum(Words), 1, 35_000);
+        // Commands and sample output do not count.
+        static int Words(string file) => File.ReadLines(file).Where(static l => l is not [' ', ' ', ' ', ' ', ..])
+            .Sum(static l => l.Split(' ').Count(static word => word.Any(char.IsLetterOrDigit)));
+        Assert.InRange(Directory.GetFiles(Docs, "*.md").Sum(Words), 1, 30_000);
         Assert.InRange(Words(Path.Combine(SharedData.Repository, "README.md")), 1, 800);
     }
 

@@ -155,8 +155,8 @@ internal sealed class DailyTask : IDisposable
         }
     });
 
-    public void PrintDrains() =>
-        Look().Facts.Drains.ToList().ForEach(static d => Console.WriteLine(Shell.Status.DrainingSection.Line(d)));
+    public void PrintDrains() => Look().Facts.Drains.Where(static d => d.Connections > 0).ToList()
+        .ForEach(static d => Console.WriteLine(Shell.Status.DrainingSection.Line(d)));
 
     /// <summary>Prints the status's first line.</summary>
     /// <param name="settles">The task should leave no new problem, so one gets some seconds to pass.</param>

@@ -55,7 +55,7 @@ internal static class MoveCommand
         if (target != ip.Nodes[0])
         {
             target = Choose(o, ip, target, force);
-            using var constraint = new DrillConstraint(task.Daemon, ip.Resource, Lifetime);
+            using var constraint = new DrillConstraint(task.Daemon, ip.Resource, Lifetime) { Client = "buoy-move" };
             constraint.Prefer(target, o.Facts.Cib.Version);
             task.HasBegun = true;
             task.AwaitIdle();

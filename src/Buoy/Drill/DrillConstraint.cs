@@ -18,6 +18,9 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
     private static readonly CibOperation Delete = new(CibOperationKind.Delete, "constraints", Xml: Reference);
     private Process? _helper;
 
+    /// <summary>Who has changed the configuration, for the history.</summary>
+    public string Client { get; init; } = Id;
+
     /// <summary>Whether another drill's constraint is in force.</summary>
     public static bool IsIn(CibDocument cib) => cib.Root.Descendants("date_expression").Any(static e =>
         (string?)e.Attribute("id") == $"{Id}-end" && DateTimeOffset.TryParse(
@@ -55,7 +58,7 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
         ]) { RedirectStandardInput = true });
         try
         {
-            new LiveCibSource(daemon).Apply(operations, expected, Id);
+            new LiveCibSource(daemon).Apply(operations, expected, Client);
         }
         catch (CibException e) when (e.Status == Control.ControlStatus.OldData)
         {
@@ -73,7 +76,7 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
 
         try
         {
-            new LiveCibSource(daemon).Apply([Delete], null, Id);
+            new LiveCibSource(daemon).Apply([Delete], null, Client);
             Dismiss();
         }
         catch (CibException e)

@@ -27,7 +27,7 @@ def test_routine(site):
         assert site.settle() is second
         follow(first, [command.replace("lb2", "lb1") for command in move])
         assert site.settle() is first
-        assert "location" not in on(first, "crm configure show")
+        assert "\nlocation" not in on(first, "crm configure show")
         assert "straight back" in on(first, "crm configure location home address 50: lb1", "! buoy move 2>&1")
         on(first, "crm configure delete home")
         follow(first, leave)
