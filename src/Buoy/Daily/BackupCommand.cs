@@ -85,7 +85,8 @@ internal static class BackupCommand
         bool IsThere(BackupItem item) => item.Content is null ? Path.Exists(item.Path) : !Differs(item);
         if (!force && last.TrueForAll(IsThere) && File.Exists($"{ClusterCommand.StateDirectory}/cib/cib.xml"))
         {
-            Console.Error.WriteLine("WARNING: this machine is a node of that cluster already, so no file was changed");
+            Console.Error.WriteLine("WARNING: this machine is a node of that cluster already, so no file was changed. "
+                + "To replace its files: --force");
         }
         else
         {
@@ -141,6 +142,16 @@ internal static class BackupCommand
         }
 
         string aside = $"{ClusterCommand.StateDirectory}/before-restore-{DateTime.Now:yyyyMMdd-HHmmss}";
+        bool hasOwnVariables = UnitVariables.OfBalancer().Count > 0;
+        if (items.Find(static i => i.Path == NodeFiles.BalancerVariables) is { } variables && Differs(variables))
+        {
+            // They hold what differs between the nodes, such as a node's own address.
+            Console.Error.WriteLine($"WARNING: {variables.Path} " + (hasOwnVariables
+                ? "has this machine's own variables, and stays"
+                : "is that of the node that made the backup. Correct the values that differ here"));
+            items.RemoveAll(i => hasOwnVariables && i == variables);
+        }
+
         foreach (var item in items)
         {
             bool isPlainFile = new FileInfo(item.Path) is { Exists: true, LinkTarget: null };

@@ -44,10 +44,15 @@ internal sealed class CibDraft(ClusterOverview present) : ICibSource
             .Select(static s => s.Action).Where(static a => a.Kind == ActionKind.Resource)
             .ToLookup(static a => a.Task, static a => (a.Resource!.Id.Split(':')[0], a.Node!));
 
-    /// <summary>The floating IPs and resources of their service that run now, and would run nowhere.</summary>
-    public List<string> Lost()
+    /// <summary>
+    /// The floating IPs and resources of their service that run now, and would run nowhere. One that the daemon keeps
+    /// only because its check fails everywhere does not count, or its repair would be refused.
+    /// </summary>
+    public List<string> Lost() => [.. LostIn(_cib).Except(LostIn(present.Facts.Cib))];
+
+    private List<string> LostIn(CibDocument cib)
     {
-        var actions = ActionsFor(_cib);
+        var actions = ActionsFor(cib);
         var before = (from r in present.Resources from at in r.On where at.Node.Online select (r.Name, at.Node.Name))
             .ToList<(string Id, string Node)>();
         var after = before.Except(actions["stop"]).Concat(actions["start"]).Select(static place => place.Id);

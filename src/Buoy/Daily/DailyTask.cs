@@ -160,10 +160,17 @@ internal sealed class DailyTask : IDisposable
 
     /// <summary>Prints the status's first line.</summary>
     /// <param name="settles">The task should leave no new problem, so one gets some seconds to pass.</param>
-    public void Finish(bool settles)
+    /// <param name="mustServe">The task has failed if the status has become CRITICAL.</param>
+    public void Finish(bool settles, bool mustServe = false)
     {
-        var summary = StatusCommand.AskUntil(settles ? SettleSeconds : 0, s =>
-            s.State != ServiceState.Unknown && s.Problems.All(p => _earlierProblems?.Contains(p.Text) == true));
+        bool HasNothingNew(ServiceSummary s) => s.Problems.All(p => _earlierProblems?.Contains(p.Text) == true);
+        var summary = StatusCommand.AskUntil(
+            settles ? SettleSeconds : 0, s => s.State != ServiceState.Unknown && HasNothingNew(s));
+        if (mustServe && summary.State == ServiceState.Critical && !HasNothingNew(summary))
+        {
+            throw Refusal("there is a new problem; buoy status says what to do");
+        }
+
         Console.WriteLine(StatusCommand.Lines(summary).First());
     }
 

@@ -1,5 +1,6 @@
 using Buoy.Cluster.Sharing;
 using Buoy.Control;
+using Buoy.Setup;
 using Buoy.Shell.Cluster;
 using Buoy.Status;
 
@@ -41,11 +42,27 @@ internal static class NodeRequests
         if (!BootUnits.RunsAsDaemon)
         {
             _ = Linux.ProcessControl.Kill(Environment.ProcessId, Linux.ProcessControl.SigTerm);
-            return "systemd does not run its daemon, so keep that from starting again yourself\n";
+            return "systemd does not run its daemon, so keep that from starting again, and delete its authkey\n";
         }
 
+        Systemctl("disable");
+        if (File.Exists(NodeFiles.Key))
+        {
+            // With its key the machine would count as a member: it could start and serve alone, and not join again.
+            File.Move(NodeFiles.Key, $"{NodeFiles.Key}.removed", overwrite: true);
+        }
+
+        Systemctl("stop");
+        return "";
+    }
+
+    private static void Systemctl(string verb)
+    {
         var (code, output) = BlockingRun.Wait(Path.Combine(ControlPaths.RunFolder, "leave.out"), "/bin/systemctl",
-            ["disable", "--now", "--no-block", BootUnits.Daemon], []);
-        return code == 0 ? "" : throw new IOException($"systemctl disable --now buoy has failed: {output.Trim()}");
+            [verb, "--no-block", BootUnits.Daemon], []);
+        if (code != 0)
+        {
+            throw new IOException($"systemctl {verb} buoy has failed: {output.Trim()}");
+        }
     }
 }

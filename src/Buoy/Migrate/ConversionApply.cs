@@ -50,7 +50,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         }
 
         Console.WriteLine(isIdle ? "Nothing differs." : isDryRun ? "This was a dry run." : "The change is applied.");
-        task.Finish(settles: !isIdle && !isDryRun);
+        task.Finish(settles: !isIdle && !isDryRun, mustServe: true);
     }
 
     /// <summary>The options of the first conversion show in the cluster, so nobody has to remember them.</summary>
@@ -107,7 +107,8 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
 
     private void RefuseHarm(ClusterOverview o, CibDraft draft)
     {
-        var addresses = new CibResources(draft.Query().Root).Primitives.SelectMany(static r => r.Addresses).ToList();
+        var resources = new CibResources(draft.Query().Root).Primitives;
+        var addresses = resources.SelectMany(static r => r.Addresses).ToList();
         if (addresses.CountBy(static a => a).FirstOrDefault(static a => a.Value > 1).Key is { } twice)
         {
             throw Refusal($"two resources would have {twice}. Remove the one that no conversion has written, with crm "
@@ -115,10 +116,22 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         }
 
         var gone = o.Model.FloatingIps.Values.Select(static ip => ip.Address).OfType<string>().Except(addresses);
-        if (!force && gone.Concat(draft.Lost()).FirstOrDefault() is { } lost)
+        var stopped = draft.Lost().Intersect(resources.Select(static r => r.Id));
+        if (!force && gone.Concat(stopped).FirstOrDefault() is { } lost)
         {
             throw Refusal($"{lost} would run on no node afterwards. If you want that: --force");
         }
+
+        var interfaces = resources.Select(NicHere).Except(o.Model.Resources.Primitives.Select(NicHere));
+        using var stack = new Network.NetworkStack();
+        if (!force && interfaces.OfType<string>().FirstOrDefault(nic => stack.Link(nic) is null) is { } missing)
+        {
+            throw Refusal($"this node has no interface {missing}. If you want it all the same: --force");
+        }
+
+        // With a rule, the value may be meant for another node.
+        static string? NicHere(CibPrimitive r) =>
+            r.IsBuiltInFloatingIp && !r.Element.Descendants("rule").Any() ? r.Value("nic") : null;
     }
 
     /// <summary>haproxy.cfg with the new virtual servers in place of the old ones. Null: they are the same.</summary>

@@ -14,8 +14,28 @@ internal sealed class ConversionMerge
     /// <summary>The new conversion also wins where it has not changed.</summary>
     public bool Overrules { get; init; }
 
-    /// <param name="earlier">Null: the earlier conversion lacks this element.</param>
+    /// <param name="earlier">Null: the earlier conversion is unknown.</param>
     public void Merge(XElement? earlier, XElement next, XElement live)
+    {
+        // A second floating IP puts the first one into a group, and the operator's values must go with it.
+        var regrouped = (from resource in next.Descendants("primitive")
+                         let before = Resource(earlier, resource)
+                         let present = Resource(live, resource)
+                         where before is not null && present is not null && Id(before.Parent!) != Id(resource.Parent!)
+                         select (before, resource, new XElement(present))).ToList();
+        MergeElement(earlier, next, live);
+        foreach (var (before, resource, present) in regrouped)
+        {
+            MergeElement(before, resource, present);
+            Resource(live, resource)?.ReplaceWith(present);
+        }
+    }
+
+    private static XElement? Resource(XElement? configuration, XElement like) =>
+        configuration?.Descendants("primitive").FirstOrDefault(other => Id(other) == Id(like));
+
+    /// <param name="earlier">Null: the earlier conversion lacks this element.</param>
+    private void MergeElement(XElement? earlier, XElement next, XElement live)
     {
         MergeAttributes(earlier, next, live);
         foreach (var dropped in (earlier?.Elements() ?? []).Where(e => Twin(next, e) is null))
@@ -29,7 +49,7 @@ internal sealed class ConversionMerge
             var (before, present) = (Twin(earlier, child), Twin(live, child));
             if (present is not null)
             {
-                Merge(before, child, present);
+                MergeElement(before, child, present);
             }
             else if (XNode.DeepEquals(before, child) && !Overrules)
             {
@@ -62,7 +82,7 @@ internal sealed class ConversionMerge
         bool isContainer = Id(earlier) is null || earlier.Element("nvpair") is not null;
         if (live is not null && isContainer && earlier.Element("rule") is null)
         {
-            Merge(earlier, new XElement(earlier.Name, earlier.Attributes()), live);
+            MergeElement(earlier, new XElement(earlier.Name, earlier.Attributes()), live);
             live = live.HasElements ? null : live;
         }
 

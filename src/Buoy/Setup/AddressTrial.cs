@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Net;
 using Buoy.Linux;
 using Buoy.Network;
@@ -34,6 +35,11 @@ internal static class AddressTrial
             return $"{address} is in no subnet of this machine's interfaces";
         }
 
+        if (stack.View.Addresses(link.Index).Any(subnet => IsBroadcastOf(subnet, address)))
+        {
+            return $"{address} is the broadcast address of {link.Name}";
+        }
+
         if (stack.View.Find(address).Count > 0 && stack.OwnAddress(address, link.Index) is null)
         {
             return own;
@@ -43,6 +49,10 @@ internal static class AddressTrial
         return cluster.IsComplete && Holder(link, address) is { } mac && !ExistingCluster.Find().HasAddress(text)
             ? $"{address} is in use by {mac} on {link.Name}" : null;
     }
+
+    private static bool IsBroadcastOf(AddressInfo subnet, IPAddress address) =>
+        subnet is { IsIPv4: true, PrefixLength: < 31 } && subnet.Covers(address)
+        && ~BinaryPrimitives.ReadUInt32BigEndian(address.GetAddressBytes()) << subnet.PrefixLength == 0;
 
     private static string? Holder(LinkInfo link, IPAddress address)
     {

@@ -46,6 +46,18 @@ public sealed class ConfigurationChangeTests
         Assert.EndsWith("drain_limit", Assert.Single(merge.Kept));
     }
 
+    [Fact]
+    public void Address_ThatEntersOrLeavesAGroup_KeepsTheOperatorsValues()
+    {
+        var (live, alone, grouped) = (Cib($"{A} reset_delay=9s"), Cib(A), Cib(A, B, "group g a b"));
+        foreach (var (earlier, next, parent) in new[] { (alone, grouped, "group"), (grouped, alone, "resources") })
+        {
+            new ConversionMerge().Merge(earlier, next, live);
+            var address = Assert.Single(new CibResources(live).Primitives, static r => r.Id == "a");
+            Assert.Equal(("9s", parent), (address.Value("reset_delay"), address.Element.Parent!.Name.LocalName));
+        }
+    }
+
     private static XElement Cib(params string[] lines) =>
         OwnParsers.ReadCrm($"property stonith-enabled=no\n{string.Join('\n', lines)}\n").Root;
 }

@@ -50,6 +50,8 @@ def test_second_address(site):
     (load,), ((remove,), _) = blocks("Add a floating IP"), blocks("Change the floating IP")
     first, _ = open_shop(site)
     with site.load():
+        assert "broadcast" in on(first, "! buoy address add $(ip -4 r s table local | awk '/^broadcast 192/{a=$2} "
+                                 "END{print a}') 2>&1")
         assert f"for {SECOND}:6443" in on(first, load[0])
         follow(first, load)
         await_status(first, f"{FLOATING}, {SECOND} on lb1")
@@ -116,7 +118,10 @@ def test_add_and_remove(site):
     assert site.settle() is third and page(site) == "open"
     with site.load():
         follow(first, remove * 2)
-    on(third, "! systemctl is-enabled buoy")
+        on(third, "! systemctl is-enabled buoy")
+        invite(first, invitation, third)
+        await_status(first, "lb1, lb2, lb3 online")
+        follow(first, remove)
     site.nodes.remove(third)
     for node in site.nodes:
         assert re.search(r"Expected votes: +2\n", on(node, "corosync-quorumtool -s"))

@@ -141,6 +141,10 @@ def _convert_again(node: Machine) -> None:
                f"buoy migrate --apply {files}", "crm configure show")
     if not is_idle or "owner=ops" not in shown or "interval=2s" in shown:
         raise Failure(f"the second conversion has made this:\n{shown}")
+    refusal = on(node, *(f"sed 's/interface .*/interface eth9/' {file} >{i}.conf" for i, file in
+                         enumerate(files.split())), "! buoy migrate --apply 0.conf 1.conf 2>&1")
+    if "no interface eth9" not in refusal:
+        raise Failure(f"a missing interface was refused with: {refusal}")
 
 
 def keepalived_to_built_in(pair: Pair) -> None:
