@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes all files of a release in one new directory: for amd64 and arm64 the debs, the rpm, the archive, the symbols and
-# the image; their checksums; and NOTES.md from the changelog.
+# the image; their checksums; and release notes from the changelog.
 #   packaging/release.sh DIR [OPTION of package.sh…]
 set -euo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"

@@ -12,6 +12,7 @@ public sealed class CatalogTests
     {
         var address = new Noted { ["ip"] = "192.0.2.1" };
         Assert.True(IpAddressParameters.Read(address, out var failure) is not null, failure.Reason);
+        IpAddressParameters.CheckProtection(new ParameterReader(BuiltInAgents.IpAddress, address));
         Assert.Equal(Names(BuiltInAgents.IpAddress),
             address.Read.Except(["CRM_meta_clone_max"]).Order(StringComparer.Ordinal));
 

@@ -41,7 +41,12 @@ public sealed class StationTable
 
         bool news = !_nodes.TryGetValue(node, out var old) || old.Text != told.Text;
         _nodes[node] = told;
-        return news;
+
+        // Without a node list a new address means a new id. The former entry would send checks to the old address.
+        bool IsSameMachine(Node other) => other.Name == told.Name && other.Stations.Keys.Any(told.Stations.ContainsKey);
+        var formerIds = _nodes.Where(n => n.Key != node && IsSameMachine(n.Value)).Select(static n => n.Key).ToList();
+        formerIds.ForEach(id => _nodes.Remove(id));
+        return news || formerIds.Count > 0;
     }
 
     /// <summary>Whether a node has ever told its stations. The first release tells none.</summary>
@@ -93,10 +98,13 @@ public sealed class StationTable
         foreach (string part in text.Split("\n\n", StringSplitOptions.RemoveEmptyEntries))
         {
             int end = part.IndexOf('\n');
-            if (end <= 0 || !uint.TryParse(part[..end], out uint id) || Hear(id, part[(end + 1)..]) is null)
+            if (end <= 0 || !uint.TryParse(part[..end], out uint id) || Read(part[(end + 1)..]) is not { } node)
             {
                 bad.Add(part);
+                continue;
             }
+
+            _nodes[id] = node;
         }
 
         return bad;

@@ -135,9 +135,8 @@ public sealed class FileApply(ControlConnection daemon, TextWriter output, TextW
 
         bool IsNewFailure(FileResponse r)
         {
-            bool failedWithOldFiles =
-                staged.Exists(s => s.Node == r.Node && s is { StandbyError: not null, Difference.Length: > 0 });
-            return r.StandbyError is { } error && !IsForced && !failedWithOldFiles
+            bool failedBefore = staged.Exists(s => s.Node == r.Node && s.StandbyError is not null);
+            return r.StandbyError is { } error && !IsForced && !failedBefore
                 && !request.ExpectedAddresses!.Any(a => error.Contains($"requested address) for [{a}:")
                     || error.Contains($"requested address) for [[{a}]"));
         }

@@ -14,7 +14,7 @@ internal sealed record ListedNode(string Name, string State, IReadOnlyList<strin
 /// <summary><c>buoy node</c>: takes a node out of service, brings it back, or removes it.</summary>
 internal static class NodeCommand
 {
-    private const int RecoveryMs = 15_000;
+    private const int RecoveryMs = 15_000, ReloadSeconds = 5;
 
     public static Command Create()
     {
@@ -82,7 +82,9 @@ internal static class NodeCommand
 
     private static void Standby(DailyTask task, string? name, bool force)
     {
+        name = Find(task.Look(), name).Name;
         Vacate(task, name, force);
+        Console.WriteLine($"{name} is in standby, also after a reboot. To end that: buoy node online {name}");
         task.Finish(settles: false);
     }
 
@@ -104,7 +106,6 @@ internal static class NodeCommand
         }
 
         task.Commit(draft);
-        Console.WriteLine($"{node.Name} is in standby, also after a reboot. To end that: buoy node online {node.Name}");
         var moved = ServiceSummary.Of(task.Look(), []).FloatingIps
             .IntersectBy(moving.Select(static ip => ip.Resource), static ip => ip.Resource).ToList();
         moved.ForEach(AddressCommand.PrintPlace);
@@ -153,7 +154,7 @@ internal static class NodeCommand
 
         if (node is null && !o.Facts.UnknownVoters.Contains(name))
         {
-            Console.WriteLine($"nothing to remove: {Unknown("node", name!, [.. o.View.Nodes.Select(n => n.Name)])}");
+            Console.WriteLine($"nothing to remove: there is no node '{name}'");
             task.Finish(settles: false);
             return;
         }
@@ -168,12 +169,16 @@ internal static class NodeCommand
         }
 
         task.HasBegun = true;
-        if (Composition.Commands.RunNamed("crm", ["cluster", "remove", "-F", name!], []) != 0)
+        int status = Composition.Commands.RunNamed("crm", ["cluster", "remove", "-F", name!], []);
+        if (status != 0 && node is not null)
         {
             throw Refusal($"{name} is still configured");
         }
 
         task.AwaitIdle();
+        Await(() => !task.Look().Facts.UnknownVoters.Contains(name) ? null
+            : $"the vote of {name} to go. If corosync.conf differs between the nodes, run here: crm corosync push && "
+                + "crm corosync reload", ReloadSeconds);
         Console.WriteLine($"{name} is removed");
         task.Finish(settles: ring.Members.Count(m => m.Present && m.Name != name) > 1);
     }

@@ -159,8 +159,19 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         File.WriteAllText(CrmPath, plan.ClusterCrm);
         if (balancerFile is not null)
         {
+            byte[] before = File.ReadAllBytes(NodeFiles.Balancer);
             File.WriteAllText(NodeFiles.Balancer, balancerFile);
-            new FileApply(task.Daemon, TextWriter.Null, Console.Error).Run(null);
+            try
+            {
+                new FileApply(task.Daemon, TextWriter.Null, Console.Error).Run(null);
+            }
+            catch (CibException)
+            {
+                // The next reload or failover would load the refused lines.
+                File.WriteAllBytes(NodeFiles.Balancer, before);
+                throw;
+            }
+
             File.WriteAllText(CfgPath, plan.HaproxyCfg);
         }
     }

@@ -20,6 +20,15 @@ public sealed class StationTableTests
         Assert.Equal(new GuardMember("n1", false), table.Members([2])[Mac]);
     }
 
+    [Fact]
+    public void Machine_WithANewId_ReplacesItsFormerEntry()
+    {
+        var table = new StationTable();
+        _ = table.Hear(1, Text);
+        _ = table.Hear(4, $"n1\n{Mac} 192.0.2.4\n");
+        Assert.Equal([(4u, IPAddress.Parse("192.0.2.4"))], table.AddressesOfNodes());
+    }
+
     [Theory]
     [InlineData("")]
     [InlineData("n1\n02:00:00:00:00:01 192.0.2\n02:00 192.0.2.1")]

@@ -121,7 +121,10 @@ def test_add_and_remove(site):
         on(third, "! systemctl is-enabled buoy")
         invite(first, invitation, third)
         await_status(first, "lb1, lb2, lb3 online")
-        follow(first, remove)
+        on(site.nodes[1], "echo '# by hand' >>/etc/corosync/corosync.conf")
+        status, said = first.attempt(remove[0])
+        assert status == 2, said
+        follow(first, [re.findall("run here: (.*)", said)[0], *remove])
     site.nodes.remove(third)
     for node in site.nodes:
         assert re.search(r"Expected votes: +2\n", on(node, "corosync-quorumtool -s"))

@@ -21,6 +21,7 @@ def test_restore(site, maker):
     (back_up,), (restore, check) = blocks("Back up"), blocks("Restore both nodes")
     old = open_shop(site)
     configuration = on(old[1], "crm resource param address set drain_idle 7min", IDLE, SHOW)
+    on(old[1], "echo OWN=backup >>/etc/default/haproxy")
     follow(old[1], back_up if maker == "buoy" else WITH_TAR)
     assert old[1].file(BACKUP).stat().st_mode & 0o777 == 0o600
     for node in old:
@@ -29,7 +30,8 @@ def test_restore(site, maker):
 
     for node in [site.replace(node, node.number) for node in old]:
         shutil.copy(old[1].file(BACKUP), node.file(BACKUP))
-        follow(node, restore)
+        follow(node, [*restore[:-1], "[ $(hostname) = lb2 ] || echo OWN=lb1 >>/etc/default/haproxy", restore[-1]])
+        assert f"OWN={'lb1' if node.name == 'lb1' else 'backup'}" in on(node, "cat /etc/default/haproxy")
         require(30, lambda: page(site) == "open", "the page is served")
     for node in site.nodes:
         follow(node, [restore[-1], *check])

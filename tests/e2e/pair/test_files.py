@@ -292,6 +292,20 @@ def test_address_of_one_node(start):
     assert serves(a) == 2
 
 
+def test_renewal_beside_a_broken_standby(start):
+    """Automation writes a file on all nodes before it applies. An old fault must not take that back."""
+    pair = start(site())
+    a, b = pair.active, pair.passive
+    a.shell("ip link add only0 type bridge")
+    own = "listen more\n  bind :8099 interface only0\n"
+    edit(a, 1, own)
+    a.buoy("apply", "--force")
+    edit(b, 2, own)
+    edit(a, 2, own)
+    status, said = attempt(a, "apply")
+    assert (status, serves(a)) == (0, 2) and f"WARNING: the waiting balancer on {b.name}" in said
+
+
 def test_warnings_and_dry_run(start):
     pair = start(site())
     a, b = pair.active, pair.passive
