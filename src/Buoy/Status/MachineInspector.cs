@@ -36,7 +36,13 @@ internal sealed class MachineInspector(string? path, string? authkey)
         if (isDue)
         {
             _neighboursAt = Environment.TickCount64 + NeighboursMs;
-            InspectNeighbours();
+            InspectUnits();
+        }
+
+        // In a switch, the drill follows keepalived's stop within seconds.
+        if (isDue || _last.Keepalived is { Runs: true })
+        {
+            InspectKeepalived();
         }
 
         // The operator looks at the status right after the repair.
@@ -47,18 +53,22 @@ internal sealed class MachineInspector(string? path, string? authkey)
     private (DateTime, DateTime) WriteTimes(string file) =>
         (File.GetLastWriteTimeUtc(file), File.GetLastWriteTimeUtc(authkey ?? NodeFiles.Key));
 
-    private void InspectNeighbours()
+    private void InspectUnits()
     {
         List<string> disabled = [.. OwnService.Units.Where(BootUnits.IsDisabled)];
-        var (keepalived, known) = (KeepalivedSurvey.Find(), _last.Keepalived);
-        bool isKnown = keepalived?.Runs == known?.Runs
-            && keepalived?.Addresses.SequenceEqual(known!.Addresses) != false;
         _last = _last with
         {
             IsUnitDisabled = BootUnits.RunsAsDaemon && BootUnits.IsDisabled(BootUnits.Daemon),
             DisabledServices = disabled.SequenceEqual(_last.DisabledServices ?? []) ? _last.DisabledServices : disabled,
-            Keepalived = isKnown ? known : keepalived,
         };
+    }
+
+    private void InspectKeepalived()
+    {
+        var (keepalived, known) = (KeepalivedSurvey.Find(), _last.Keepalived);
+        bool isKnown = keepalived?.Runs == known?.Runs
+            && keepalived?.Addresses.SequenceEqual(known!.Addresses) != false;
+        _last = _last with { Keepalived = isKnown ? known : keepalived };
     }
 
     private (string? Digest, string? Error) ReadRing(string file)
