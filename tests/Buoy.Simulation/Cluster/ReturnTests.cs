@@ -65,7 +65,7 @@ public sealed class ReturnTests
     });
 
     [Fact]
-    public void Backend_ThatIsDownEverywhere_KeepsNoNodeOut() => Play(false, static (world, node) =>
+    public void Backend_ThatIsDownEverywhere_KeepsNoNodeOut() => Play(true, static (world, node) =>
     {
         RebootWithPendingApply(world, node);
         (world.Impairment, node.IsApplyPending) = (Impairment.Servers, false);

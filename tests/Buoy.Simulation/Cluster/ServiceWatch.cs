@@ -74,9 +74,16 @@ internal sealed class ServiceWatch(ClusterWorld world, List<string> violations)
         }
 
         _daemons[m] = m.Daemon;
+        if (!_returnedUnfit.Contains(m))
+        {
+            return;
+        }
+
+        // A node that was repaired a moment ago still reports that it serves nobody, and nothing waits for such a one.
         bool areOthersWell = world.Machines.Except([m]).All(other => other.WellSince < world.Now - LookMs
+            && !other.Daemon!.Context.Fitness.Lacks().Any()
             && IsFit(other) && world.Reaches(m.Id, other.Id) && world.Reaches(other.Id, m.Id));
-        bool mustStayOut = _returnedUnfit.Contains(m) && m.Daemon is not null && !IsFit(m) && areOthersWell
+        bool mustStayOut = m.Daemon is not null && !IsFit(m) && areOthersWell
             && world.Setup.MovesToFittest && !Operator.IsMovedTo(m);
         if (!mustStayOut)
         {

@@ -24,10 +24,12 @@ internal sealed class ReturnWatch(
     private List<Preemption> _preemptions = [];
     private ILookup<string, string>? _addressesOf;
     private CibVersion? _configured;
-    private bool _hasMetOthers;
+    private bool _hasMetOthers, _hasSeenActive;
 
     /// <summary>The ids of balancers and floating IPs.</summary>
     public IEnumerable<string> Waiting => _waiting.Keys;
+
+    private bool CanServeWithOthers => node is { Nodes.Count: > 1, Denied: null };
 
     /// <summary>After each change of the CIB, and once a second.</summary>
     public void Update()
@@ -83,9 +85,13 @@ internal sealed class ReturnWatch(
         long? since = isUnprepared ? null : _waiting.GetValueOrDefault(balancer) ?? (listens ? node.Clock.Now : null);
         _waiting[balancer] = since;
         var active = ActiveNodes(addresses);
+        _hasSeenActive |= active.Count > 0;
         bool isReady = listens && node.Clock.Now - since >= PortCheckMs
             && node.Fitness.PassesChecks(balancer, addresses, active);
-        if (isReady || (!isInStandby && HasNoReasonToWait(addresses, active)))
+
+        // A failover is no cold start: a third node may be ready, and a changed attribute would abort the transition.
+        bool isColdStart = !_hasSeenActive && CanServeWithOthers;
+        if (isReady || (!isInStandby && (isColdStart || addresses.Exists(IsActiveHere))))
         {
             _waiting.Remove(balancer);
         }
@@ -110,16 +116,15 @@ internal sealed class ReturnWatch(
         bool isReady = areScriptsDone && node.Clock.Now - since >= delayMs;
 
         // While the cluster is busy, a floating IP that runs nowhere may be on its way to another node.
-        if (isReady || (!isKeptOut && controller.Idle && HasNoReasonToWait([address], ActiveNodes([address]))))
+        bool hasNoRival = controller.Idle
+            && (IsActiveHere(address) || (CanServeWithOthers && ActiveNodes([address]).Count == 0));
+        if (isReady || (!isKeptOut && hasNoRival))
         {
             _waiting.Remove(address);
         }
     }
 
-    /// <summary>This node has got clients all the same, or it is a cold start.</summary>
-    private bool HasNoReasonToWait(List<string> addresses, List<uint> active) =>
-        addresses.Exists(a => node.Find(a) is { Answers: true, Machine.IsStarted: true })
-        || (active.Count == 0 && node is { Nodes.Count: > 1, Denied: null });
+    private bool IsActiveHere(string address) => node.Find(address) is { Answers: true, Machine.IsStarted: true };
 
     /// <summary>The other members that have one of these floating IPs, also by an early takeover.</summary>
     private List<uint> ActiveNodes(List<string> addresses) =>
