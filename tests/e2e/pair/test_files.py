@@ -302,8 +302,8 @@ def test_renewal_beside_a_broken_standby(start):
     a.buoy("apply", "--force")
     edit(b, 2, own)
     edit(a, 2, own)
-    status, said = attempt(a, "apply")
-    assert (status, serves(a)) == (0, 2) and f"WARNING: the waiting balancer on {b.name}" in said
+    has_succeeded, said = attempt(a, "apply")
+    assert has_succeeded and serves(a) == 2 and f"WARNING: the waiting balancer on {b.name}" in said
 
 
 def test_warnings_and_dry_run(start):
