@@ -181,6 +181,12 @@ public sealed class MigrateTests
             + Instance("smtp_alert\ntrack_process { p }\ntrack_script { missing }", "192.0.2.20 scope host")
             + "static_rules {\nfrom a\n}\n").Left.Select(static l => l.Text.Split(':')[0]));
 
+    [Fact]
+    public void PreemptDelay_ThatIsNoNumber_IsNamed() => Assert.Contains(
+        Of(Instance("preempt_delay 5m").Replace("nopreempt", "", StringComparison.Ordinal),
+            Mirrored(Instance("priority 90"))).Left,
+        static left => left.Text.Contains("number of seconds", StringComparison.Ordinal));
+
     [Theory]
     [InlineData("state BACKUP", "9600ms")]
     [InlineData("state MASTER", "3600ms")]

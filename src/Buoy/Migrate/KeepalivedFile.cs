@@ -70,9 +70,11 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
             : throw Wrong(text ?? Value, $"a number from {low} to {high}");
 
     /// <summary>Its value, which is in seconds and may have a fraction.</summary>
-    public int Milliseconds() =>
+    public int Milliseconds() => TryMilliseconds() ?? throw Wrong(Value, "seconds");
+
+    public int? TryMilliseconds() =>
         decimal.TryParse(Value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal seconds)
-        && seconds <= 86_400 ? (int)(seconds * 1000) : throw Wrong(Value, "seconds");
+        && seconds <= 86_400 ? (int)(seconds * 1000) : null;
 
     public IPAddress Address(string text) =>
         KeepalivedFile.ParseAddress(text) ?? throw new FormatException($"{Place}: '{text}' is no address"

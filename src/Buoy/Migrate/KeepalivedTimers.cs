@@ -33,8 +33,16 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
 
     /// <summary>For how long a backup hears a lower priority before it preempts. One that begins as the master
     /// ignores its preempt_delay.</summary>
-    public int PreemptMs(KeepalivedStatement instance) => WaitMs(instance) + SkewOf(instance)
-        + (instance.Find("state")?.Value == "MASTER" ? 0 : instance.Find("preempt_delay")?.Milliseconds() ?? 0);
+    public int PreemptMs(KeepalivedStatement instance)
+    {
+        var delay = instance.Find("state")?.Value == "MASTER" ? null : instance.Find("preempt_delay");
+        if (delay?.TryMilliseconds() is null)
+        {
+            delay?.Refuse("expected a number of seconds");
+        }
+
+        return WaitMs(instance) + SkewOf(instance) + (delay?.TryMilliseconds() ?? 0);
+    }
 
     /// <summary>IPv6 has no other version.</summary>
     public static bool IsVersion3(KeepalivedStatement file, KeepalivedStatement instance) =>

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Net;
+using System.Net.Sockets;
 using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.GuardHost;
@@ -51,7 +52,7 @@ internal static class AddressTrial
     }
 
     private static bool IsBroadcastOf(AddressInfo subnet, IPAddress address) =>
-        subnet is { IsIPv4: true, PrefixLength: < 31 } && subnet.Covers(address)
+        subnet is { Address.AddressFamily: AddressFamily.InterNetwork, PrefixLength: < 31 } && subnet.Covers(address)
         && ~BinaryPrimitives.ReadUInt32BigEndian(address.GetAddressBytes()) << subnet.PrefixLength == 0;
 
     private static string? Holder(LinkInfo link, IPAddress address)

@@ -1,4 +1,5 @@
 """A pair of databases whose notify scripts set the roles. No failback may lose a write, with either stack."""
+import re
 import time
 
 import pytest
@@ -90,7 +91,7 @@ class Databases(Pair):
                 f"{node.name} is a replica with {self.written} writes", 0.5)
 
 
-def fail_back_three_times(pair, edit=lambda crm: crm):
+def start(pair, edit=lambda crm: crm):
     first, second = pair.values()
     if pair.stack == "buoy":
         crm = pair.migrate([expand(pair.conf, 1), expand(pair.conf, 2)],
@@ -102,6 +103,11 @@ def fail_back_three_times(pair, edit=lambda crm: crm):
         pair.boot(first)
     pair.write(first)
     pair.boot(second)
+
+
+def fail_back_three_times(pair, edit=lambda crm: crm):
+    start(pair, edit)
+    first, second = pair.values()
     for fault in (lambda: first.shell("db stop")), first.shut_down, first.cut_power:
         pair.await_replica(second)
         fault()
@@ -130,3 +136,18 @@ def test_failback_of_a_stored_cluster_waits_for_a_slow_script():
 
     slow = REDIS.replace("follow) ", 'follow) redis-cli -h "$2" ping || exit; [ "$(hostname)" = n2 ] || sleep 6; ')
     fail_back_three_times(Databases("buoy", slow, 0), as_stored)
+
+
+def test_cluster_rests_while_no_node_passes_its_check():
+    def updates():
+        return int(re.search(r'num_updates="(\d+)"', pair.tool("cibadmin", "-Q"))[1])
+
+    pair = Databases("buoy", REDIS, 60)
+    start(pair)
+    first, second = pair.values()
+    pair.await_replica(second)
+    before = updates()
+    for node in second, first:
+        node.shell("db stop")
+    time.sleep(12)
+    assert updates() - before < 100

@@ -105,7 +105,8 @@ internal sealed class ReturnWatch(
         long delayMs = Interval.Parse(preemption.Delay ?? "", 1000) ?? node.TokenMs;
         bool isFaulty = preemption.IsFaulty(controller.Cib, controller.NodeName);
         bool areScriptsDone = preemption.Scripts.All(id => executor.HasBeenPassive(id, delayMs));
-        if (!begins && !isFaulty && areScriptsDone && !_waiting.ContainsKey(address))
+        bool wasWaiting = _waiting.ContainsKey(address);
+        if (!begins && !isFaulty && areScriptsDone && !wasWaiting)
         {
             return;
         }
@@ -115,8 +116,9 @@ internal sealed class ReturnWatch(
         _waiting[address] = since;
         bool isReady = areScriptsDone && node.Clock.Now - since >= delayMs;
 
-        // While the cluster is busy, a floating IP that runs nowhere may be on its way to another node.
-        bool hasNoRival = controller.Idle
+        // While the cluster is busy, a floating IP that runs nowhere may be on its way to another node. That only
+        // keeps a wait: the end of one makes the cluster busy too, and must not begin the next.
+        bool hasNoRival = (controller.Idle || !wasWaiting)
             && (IsActiveHere(address) || (CanServeWithOthers && ActiveNodes([address]).Count == 0));
         if (isReady || (!isKeptOut && hasNoRival))
         {
