@@ -65,7 +65,9 @@ public sealed class RoutedStoryTests
             }
 
             world.Router!.Rehash();
-            world.Run(300);
+
+            // Ten steps must outlast the checks of a node that leaves standby.
+            world.Run(700);
         }
 
         AssertUnnoticed(world);
