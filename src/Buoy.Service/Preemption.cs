@@ -4,7 +4,7 @@ using Buoy.Cib;
 namespace Buoy.Service;
 
 /// <summary>A floating IP that a node may take from an active one only after a time as a passive node.</summary>
-/// <param name="Delay">That time, as written. Null: it is not set, but there are notify scripts.</param>
+/// <param name="Delay">That time, as TIME[,NODE:TIME…]. Null: it is not set, but there are notify scripts.</param>
 /// <param name="Scripts">The resources of ocf:buoy:Notify that follow the floating IP.</param>
 /// <param name="Checks">The checks whose failure begins that time again.</param>
 public sealed record Preemption(
@@ -51,6 +51,13 @@ public sealed record Preemption(
             && CheckRules.PenalisedBy(cib, resources, check).Intersect(addresses).Any()
         from id in ServiceChecks.Passing(cib, result.Key)
         select id;
+
+    /// <summary>A node's own time, or else the general one. Empty: there is neither.</summary>
+    public string DelayOn(string node)
+    {
+        var entries = (Delay ?? "").Split(',').Select(static entry => entry.Split(':')).ToList();
+        return (entries.Find(e => e is [_, _] && e[0] == node) ?? entries.Find(static e => e is [_]))?[^1] ?? "";
+    }
 
     /// <summary>Whether another node passes one of the checks, which has failed on this one.</summary>
     public bool IsFaulty(XElement cib, string node) => Checks.Count > 0 && cib.Elements("status")

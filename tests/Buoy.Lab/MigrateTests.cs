@@ -190,9 +190,13 @@ public sealed class MigrateTests
     [Theory]
     [InlineData("state BACKUP", "9600ms")]
     [InlineData("state MASTER", "3600ms")]
-    public void PreemptDelay_IsThatOfThePreferredNode(string state, string delay) => Assert.Contains(
-        $" preempt-delay={delay} ", Of(Instance("priority 90\npreempt_delay 60"),
-            Mirrored(Instance("preempt_delay 6")).Replace("nopreempt", state, StringComparison.Ordinal)).ClusterCrm);
+    public void PreemptDelay_IsEachNodesOwn(string state, string delay)
+    {
+        var cib = OwnParsers.Read(Of(Instance("priority 90\npreempt_delay 60"),
+            Mirrored(Instance("preempt_delay 6")).Replace("nopreempt", state, StringComparison.Ordinal))).Root;
+        var preemption = Assert.Single(Buoy.Service.Preemption.Of(cib, new Buoy.Cib.CibResources(cib)));
+        Assert.Equal(("63600ms", delay), (preemption.DelayOn("node1"), preemption.DelayOn("node2")));
+    }
 
     [Theory]
     [InlineData("follow b", "follow a", "params 3: rule #uname eq node2 on_passive=\"follow a\" op")]

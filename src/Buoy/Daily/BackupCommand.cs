@@ -142,12 +142,12 @@ internal static class BackupCommand
         }
 
         string aside = $"{ClusterCommand.StateDirectory}/before-restore-{DateTime.Now:yyyyMMdd-HHmmss}";
-        bool hasOwnVariables = UnitVariables.OfBalancer().Count > 0;
+        bool hasOwnVariables = UnitVariables.Read([NodeFiles.BalancerVariables]).Count > 0;
         if (items.Find(static i => i.Path == NodeFiles.BalancerVariables) is { } variables && Differs(variables))
         {
             // They hold what differs between the nodes, such as a node's own address.
             Console.Error.WriteLine($"WARNING: {variables.Path} " + (hasOwnVariables
-                ? "has this machine's own variables, and stays"
+                ? "has this machine's own variables, and stays. For the backup's, delete it and use --force"
                 : "is that of the node that made the backup. Correct the values that differ here"));
             items.RemoveAll(i => hasOwnVariables && i == variables);
         }

@@ -163,7 +163,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
             File.WriteAllText(NodeFiles.Balancer, balancerFile);
             try
             {
-                new FileApply(task.Daemon, TextWriter.Null, Console.Error).Run(null);
+                new FileApply(task.Daemon, TextWriter.Null, TextWriter.Null) { IsDryRun = true }.Run(null);
             }
             catch (CibException)
             {
@@ -172,6 +172,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
                 throw;
             }
 
+            new FileApply(task.Daemon, TextWriter.Null, Console.Error).Run(null);
             File.WriteAllText(CfgPath, plan.HaproxyCfg);
         }
     }

@@ -144,7 +144,7 @@ internal sealed class KeepalivedResources
         string routes = KeepalivedRoutes.Parameters(instances);
         string? noData = WhyNoData((group ?? lead).Value, _checks.Subjects[known..]);
         string meta = !preempts ? $" meta resource-stickiness={NoPreemption}"
-            : $" meta resource-stickiness=1 {Preemption.Attribute}={PreemptDelay(instances, priorities)}";
+            : $" meta resource-stickiness=1 {Preemption.Attribute}={PreemptDelay(instances)}";
         string timing = Timers.Parameters(lead, noData, routes.Length > 0 || trackers.Exists(static t =>
                 t.Find("notify", "notify_master", "notify_backup", "notify_fault", "notify_stop") is not null))
             + (noData is null || _balances || _checks.HaproxyChecks > before ? "" : Setup.OwnService.Drain);
@@ -212,14 +212,14 @@ internal sealed class KeepalivedResources
         bool IsStatelessByAnswer() => !KnownServices.IsNamedIn(text) && _haproxy.AskStateless?.Invoke(unit) == true;
     }
 
-    /// <summary>The longest wait of the nodes that have a higher priority than another.</summary>
-    private string PreemptDelay(List<KeepalivedStatement> instances, int[] priorities)
+    /// <summary>Each node keeps its own wait. Often only the preferred node's file has a long one.</summary>
+    private string PreemptDelay(List<KeepalivedStatement> instances)
     {
-        var preempting = from instance in instances
-                         from twin in Twins(instance).Zip(priorities)
-                         where twin.Second > priorities.Min() || twin.Second == priorities.Max()
-                         select twin.First ?? instance;
-        return KeepalivedChecks.Time(preempting.Max(Timers.PreemptMs));
+        var waits = _nodes.Select((node, n) => (node.Name, Ms: instances.Max(i => Timers.PreemptMs(Twins(i)[n] ?? i))))
+            .ToList();
+        int shortest = waits.Min(static w => w.Ms);
+        return KeepalivedChecks.Time(shortest) + string.Concat(
+            waits.Where(w => w.Ms > shortest).Select(static w => $",{w.Name}:{KeepalivedChecks.Time(w.Ms)}"));
     }
 
     /// <summary>The instance in each node's file; null where that is not given.</summary>

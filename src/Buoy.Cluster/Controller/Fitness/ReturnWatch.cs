@@ -21,6 +21,10 @@ internal sealed class ReturnWatch(
     /// <summary>The resources that wait, each with the time since when nothing else has kept it. Null: something does.
     /// </summary>
     private readonly Dictionary<string, long?> _waiting = [];
+
+    /// <summary>The floating IPs whose wait has ended because no other node has them. That end makes the cluster
+    /// busy, which must not begin the next wait.</summary>
+    private readonly HashSet<string> _unrivalled = [];
     private List<Preemption> _preemptions = [];
     private ILookup<string, string>? _addressesOf;
     private CibVersion? _configured;
@@ -102,12 +106,12 @@ internal sealed class ReturnWatch(
         string address = preemption.Address;
 
         // A conversion makes the token as long as keepalived's wait for three advertisements.
-        long delayMs = Interval.Parse(preemption.Delay ?? "", 1000) ?? node.TokenMs;
+        long delayMs = Interval.Parse(preemption.DelayOn(controller.NodeName), 1000) ?? node.TokenMs;
         bool isFaulty = preemption.IsFaulty(controller.Cib, controller.NodeName);
         bool areScriptsDone = preemption.Scripts.All(id => executor.HasBeenPassive(id, delayMs));
-        bool wasWaiting = _waiting.ContainsKey(address);
-        if (!begins && !isFaulty && areScriptsDone && !wasWaiting)
+        if (!begins && !isFaulty && areScriptsDone && !_waiting.ContainsKey(address))
         {
+            _unrivalled.Remove(address);
             return;
         }
 
@@ -116,11 +120,15 @@ internal sealed class ReturnWatch(
         _waiting[address] = since;
         bool isReady = areScriptsDone && node.Clock.Now - since >= delayMs;
 
-        // While the cluster is busy, a floating IP that runs nowhere may be on its way to another node. That only
-        // keeps a wait: the end of one makes the cluster busy too, and must not begin the next.
-        bool hasNoRival = (controller.Idle || !wasWaiting)
-            && (IsActiveHere(address) || (CanServeWithOthers && ActiveNodes([address]).Count == 0));
-        if (isReady || (!isKeptOut && hasNoRival))
+        // While the cluster is busy, a floating IP that runs nowhere may be on its way to another node.
+        bool isSettled = _unrivalled.Remove(address) || controller.Idle;
+        bool hasNoRival = IsActiveHere(address) || (CanServeWithOthers && ActiveNodes([address]).Count == 0);
+        if (!isKeptOut && isSettled && hasNoRival)
+        {
+            _unrivalled.Add(address);
+        }
+
+        if (isReady || _unrivalled.Contains(address))
         {
             _waiting.Remove(address);
         }
