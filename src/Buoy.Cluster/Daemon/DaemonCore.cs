@@ -69,6 +69,7 @@ internal sealed class DaemonCore : IDisposable
             {
                 ForeignListeners = () => _executor.ForeignListeners,
                 Returns = new ReturnWatch(Controller, node, _executor, _host.IsApplyPending),
+                Inform = text => Log.Decision(log, text),
             };
             _executor.ReadinessChanged += _lacks.OnReadiness;
         }

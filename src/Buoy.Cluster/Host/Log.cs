@@ -53,7 +53,7 @@ internal static partial class Log
     private static partial void Configuration(ILogger log, string text);
 
     [LoggerMessage(102, LogLevel.Information, "{Text}")]
-    private static partial void Decision(ILogger log, string text);
+    public static partial void Decision(ILogger log, string text);
 
     [LoggerMessage(103, LogLevel.Information, "{Text}")]
     private static partial void Operation(ILogger log, string text);

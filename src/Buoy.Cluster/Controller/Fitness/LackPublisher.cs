@@ -34,6 +34,9 @@ internal sealed class LackPublisher
 
     public required ReturnWatch Returns { get; init; }
 
+    /// <summary>Logs what is no warning.</summary>
+    public required Action<string> Inform { get; init; }
+
     /// <summary>Sets an attribute of this node; null removes it.</summary>
     public static ControlAsked Update(string name, string? value) => new(ClusterController.Nobody,
         new ControlRequest(AttributeCommand.Update, value is null ? new Dictionary<string, string> { ["name"] = name }
@@ -73,6 +76,9 @@ internal sealed class LackPublisher
         if (!_node.Fitness.Returning.SetEquals(Returns.Waiting))
         {
             _node.Fitness.Returning = Returns.Waiting.ToHashSet();
+            Inform(_node.Fitness.Returning.Count == 0 ? "this node no longer waits before it takes clients"
+                : $"this node takes {string.Join(", ", Returns.Waiting)} from a healthy one only after a pending "
+                    + "apply, its checks, its script for BACKUP and its preempt-delay");
             Publish();
         }
     }
