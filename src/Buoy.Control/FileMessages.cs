@@ -82,6 +82,9 @@ public sealed record FileResponse(string Node, string? Error = null)
     /// <summary>For people; null: the node's balancer has loaded the node's files, or there is none.</summary>
     public string? Unloaded { get; init; }
 
+    /// <summary>After a stage: the node serves, and would load another haproxy.cfg, not only its other files.</summary>
+    public bool ChangesConfiguration { get; init; }
+
     /// <summary>Of what was packed.</summary>
     public FileTimes? Times { get; init; }
 

@@ -48,9 +48,12 @@ internal sealed class FileInstaller(
     /// <summary>Before the installation. A reload costs the runtime state, so none is made without a need.</summary>
     public bool NeedsReload => Replaced.Count > 0 || Unloaded.Count > 0;
 
+    /// <summary>The file or directory of each <c>-f</c>.</summary>
+    public static IEnumerable<string> ConfigurationOf(BalancerSetup setup) =>
+        setup.Arguments.Where((_, i) => i > 0 && setup.Arguments[i - 1] == "-f").Select(Path.GetFullPath);
+
     /// <summary>The directory of each <c>-f</c>. In one that the whole machine shares, only the file.</summary>
-    public static IEnumerable<string> DirectoriesOf(BalancerSetup setup) => setup.Arguments
-        .Where((_, i) => i > 0 && setup.Arguments[i - 1] == "-f").Select(Path.GetFullPath)
+    public static IEnumerable<string> DirectoriesOf(BalancerSetup setup) => ConfigurationOf(setup)
         .Select(static f => Directory.Exists(f) || Path.GetDirectoryName(f) is "/" or "/etc" ? f
             : Path.GetDirectoryName(f)!);
 

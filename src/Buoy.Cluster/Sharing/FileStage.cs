@@ -48,10 +48,14 @@ internal sealed class FileStage(FileRequest request, BalancerSetup setup, LocalF
             Version = present is null ? null : store.Save(present.ToBytes()),
             Use = new(Digest(installer.Present), loaded is null ? null : Digest(loaded), Served,
                 installer.NewerThan(_ => LastInstalledAt).FirstOrDefault()),
+            ChangesConfiguration = IsStarted && installer.Replaced.Concat(installer.Unloaded).Any(IsConfiguration),
             Time = DateTimeOffset.UtcNow,
             Warnings = warnings,
         };
     }
+
+    private bool IsConfiguration(string path) => FileInstaller.ConfigurationOf(setup)
+        .Any(given => given == path || (given == FilePaths.Parent(path) && Path.GetExtension(path) == ".cfg"));
 
     private string Digest(FileList files) => $"{files.Digest(path => !local.Contains(path)):x}";
 

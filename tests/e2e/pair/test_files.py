@@ -300,10 +300,10 @@ def test_renewal_beside_a_broken_standby(start):
     own = "listen more\n  bind :8099 interface only0\n"
     edit(a, 1, own)
     a.buoy("apply", "--force")
-    edit(b, 2, own)
-    edit(a, 2, own)
+    for node in b, a:
+        node.write("v.map", "k 1\n# renewed\n")
     has_succeeded, said = attempt(a, "apply")
-    assert has_succeeded and serves(a) == 2 and f"WARNING: the waiting balancer on {b.name}" in said
+    assert has_succeeded and "renewed" in a.read("v.map") and f"WARNING: the waiting balancer on {b.name}" in said
 
 
 def test_warnings_and_dry_run(start):
