@@ -178,8 +178,9 @@ internal static class NodeCommand
         task.AwaitIdle();
         var others = ring.Members.Where(m => m is { Present: true, Local: false } && m.Name != name);
         Await(() => !task.Look().Facts.UnknownVoters.Contains(name) ? null
-            : $"the vote of {name} to go. If corosync.conf differs between the nodes, run here: crm corosync push "
-                + $"{string.Join(' ', others.Select(static m => m.Name))} && crm corosync reload", ReloadSeconds);
+            : $"the vote of {name} to go. If corosync.conf differs between the nodes, run here: crm cluster copy "
+                + $"{Setup.NodeFiles.Corosync} {string.Join(' ', others.Select(static m => m.Name))} "
+                + "&& crm corosync reload", ReloadSeconds);
         Console.WriteLine($"{name} is removed");
         task.Finish(settles: ring.Members.Count(m => m.Present && m.Name != name) > 1);
     }
