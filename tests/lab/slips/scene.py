@@ -128,6 +128,8 @@ class Scene(Network):
             raise Failure(f"clients are not served before the slip:\n{self.statuses()[0].text}")
         active = require(30, lambda: self.statuses()[0].active, "a node is active", 1)[0]
         self.knowledge = Knowledge(active)
+        # Clients are served, so no command up to here has harmed them.
+        self.silent_command = None
         return sorted(self.nodes, key=lambda node: node.name != active)
 
     def await_ok(self) -> list[Machine]:
