@@ -179,6 +179,14 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
         }
 
         (lack.Reason, lack.Certainty, lack.SeenAt, lack.ServesSome) = (reason, certainty, Now, servesSome);
+        bool wasTotal = lack.WasTotal;
+        lack.WasTotal = IsTotal(new(need, lack));
+        if (need.Kind == Need.Servers && lack.WasTotal && !wasTotal && !_loadedThere.Keys.All(HasSameFiles))
+        {
+            // A node with other files has responded already, and that counts only from now on.
+            Flush(asks: true);
+        }
+
         foreach (var (node, proof) in lack.Proofs.Where(p => !lack.Fitter.Contains(p.Key)))
         {
             if (proof.PassedAt <= Now - ageMs)
@@ -392,6 +400,9 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
         public long SeenAt { get; set; }
 
         public bool ServesSome { get; set; }
+
+        /// <summary>At its last failure.</summary>
+        public bool WasTotal { get; set; }
 
         public Dictionary<uint, Proof> Proofs { get; } = [];
 
