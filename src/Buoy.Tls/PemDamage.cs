@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Text;
 using System.Formats.Asn1;
+using System.Runtime.InteropServices;
 using System.Text;
 
 namespace Buoy.Tls;
@@ -14,6 +15,9 @@ public sealed record PemDamage(int Line, string Cause)
     private static readonly SearchValues<byte> Base64Text =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/= \t\r\n"u8);
 
+    private static byte LastVisible =>
+        RuntimeInformation.ProcessArchitecture == Architecture.X64 ? (byte)0x7f : byte.MaxValue;
+
     private static ReadOnlySpan<byte> Begin => "-----BEGIN "u8;
 
     private static ReadOnlySpan<byte> End => "-----END "u8;
@@ -24,11 +28,13 @@ public sealed record PemDamage(int Line, string Cause)
     {
         Block? open = null;
         int number = 0;
-        bool isCommentedOut = false;
+        bool isCommentedOut = false, followsEnd = false;
         foreach (var range in pem.Split((byte)'\n'))
         {
             number++;
-            var line = pem[range].TrimStart(Encoding.UTF8.Preamble).TrimEnd(" \t\r\0\x1a"u8);
+            var line = WithoutInvisibleEnd(pem[range].TrimStart(Encoding.UTF8.Preamble));
+            bool repeatsEnd = followsEnd && line.IndexOf(Begin) < 0;
+            followsEnd = line.StartsWith(End) || (line.IsEmpty && followsEnd);
             if (open is not null && line.StartsWith(End))
             {
                 var damage = OfEndLine(open, line, number) ?? OfBody(open, pem[open.Body..range.Start], wasRejected)
@@ -54,7 +60,7 @@ public sealed record PemDamage(int Line, string Cause)
                 open = new(Encoding.ASCII.GetString(line[Begin.Length..^5]), number, range.Start, range.End);
                 isCommentedOut = false;
             }
-            else if (line.StartsWith(End) && !isCommentedOut)
+            else if (line.StartsWith(End) && !isCommentedOut && !repeatsEnd)
             {
                 return new(number, "this END line has no BEGIN line");
             }
@@ -68,6 +74,24 @@ public sealed record PemDamage(int Line, string Cause)
     }
 
     public string Describe(string file) => $"'{file}' is damaged at line {Line}: {Cause}";
+
+    /// <summary>
+    /// OpenSSL drops such bytes too, as a non-breaking space from a mail. It keeps those beyond ASCII where C's char is
+    /// unsigned.
+    /// </summary>
+    private static ReadOnlySpan<byte> WithoutInvisibleEnd(ReadOnlySpan<byte> line) =>
+        line[..(line.LastIndexOfAnyInRange((byte)'!', LastVisible) + 1)];
+
+    private static byte[] WithoutInvisibleEnds(ReadOnlySpan<byte> text)
+    {
+        byte[] blanked = text.ToArray();
+        foreach (var range in text.Split((byte)'\n'))
+        {
+            blanked.AsSpan(range)[WithoutInvisibleEnd(text[range]).Length..].Fill((byte)' ');
+        }
+
+        return blanked;
+    }
 
     private static PemDamage CutOff(Block block) => block.Damage("is cut off: it has no END line");
 
@@ -90,6 +114,11 @@ public sealed record PemDamage(int Line, string Cause)
         if (!block.HoldsDer || hasHeaders)
         {
             return null;
+        }
+
+        if (body.ContainsAnyExcept(Base64Text))
+        {
+            body = WithoutInvisibleEnds(body);
         }
 
         if (body.IndexOfAnyExcept(Base64Text) is >= 0 and var wrong)

@@ -22,6 +22,7 @@ rm cas/joined.pem; check 'crt site.pem verify required ca-file cas'
 check 'crt joined.pem\n  bind :8444 ssl crt locked.pem'
 # None of these is damage.
 { printf '\357\273\277'; sed 's/$/\r/' crt; sed 's/^/# /' crt; sed '1s/^/#/' crt; openssl x509 -in crt -text
+  sed 's/$/\f/' crt; tail -1 crt; [ "$(uname -m)" != x86_64 ] || sed 's/$/\xc2\xa0/' crt
   head -c -1 key; } >untidy.pem
 check 'crt untidy.pem verify required ca-file untidy.pem'
 #> exit 1
