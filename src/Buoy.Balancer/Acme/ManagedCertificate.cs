@@ -62,13 +62,13 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
 
     /// <summary>
     /// The schedule of Let's Encrypt's integration guide: 1, 10 and 100 minutes, then a day. A certificate that would
-    /// expire within a few such days gets more attempts.
+    /// expire within a few such days, or has just expired, gets more attempts.
     /// </summary>
-    /// <param name="left">Of the served certificate's lifetime.</param>
+    /// <param name="left">Of the served certificate's lifetime. Zero: none was issued yet.</param>
     public static TimeSpan PauseAfter(int failures, TimeSpan left)
     {
         const double Day = 24 * 60;
-        double longest = left > TimeSpan.Zero ? Math.Clamp(left.TotalMinutes / 4, 100, Day) : Day;
+        double longest = left == TimeSpan.Zero ? Day : Math.Clamp(Math.Abs(left.TotalMinutes) / 4, 100, Day);
         return TimeSpan.FromMinutes(failures switch { 1 => 1, 2 => 10, 3 => 100, _ => longest });
     }
 

@@ -26,7 +26,9 @@ public sealed class AcmeTests : IDisposable
     [InlineData(30, 1440)]
     [InlineData(2, 720)]
     [InlineData(0.1, 100)]
-    [InlineData(-1, 1440)]
+    [InlineData(0, 1440)]
+    [InlineData(-0.1, 100)]
+    [InlineData(-30, 1440)]
     public void FailingOrder_BacksOff(double daysLeft, double longest) => Assert.Equal([1, 10, 100, longest, longest],
         Enumerable.Range(1, 5).Select(n => ManagedCertificate.PauseAfter(n, TimeSpan.FromDays(daysLeft)).TotalMinutes));
 
