@@ -47,6 +47,13 @@ public sealed class BadInputTests : IDisposable
     }
 
     [Fact]
+    public void KeepalivedConf_WithLatin1InAnUnusedWord_IsConverted()
+    {
+        Write("f", "global_defs {\nrouter_id Köln\n}\n" + Instance + "10.99.0.50\n}\n}");
+        Assert.Contains("ip=10.99.0.50", Run("migrate f").Output);
+    }
+
+    [Fact]
     public void CrmFile_InLatin1_GetsAWarning()
     {
         Write("f", "# ö\nproperty cluster-name=Köln\n");

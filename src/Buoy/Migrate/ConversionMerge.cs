@@ -83,7 +83,10 @@ internal sealed class ConversionMerge
         if (live is not null && isContainer && earlier.Element("rule") is null)
         {
             MergeElement(earlier, new XElement(earlier.Name, earlier.Attributes()), live);
-            live = live.HasElements ? null : live;
+            if (live.HasElements)
+            {
+                return;
+            }
         }
 
         live?.Remove();

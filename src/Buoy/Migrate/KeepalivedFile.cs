@@ -155,11 +155,15 @@ internal static class KeepalivedFile
         IPAddress.TryParse(text, out var ip) && (text.Contains(':') || $"{ip}" == text) ? ip : null;
 
     /// <summary>The decoder has replaced such bytes, so a converted command or path would be another one.</summary>
-    public static void RequireUtf8(KeepalivedStatement file)
+    /// <param name="converted">Words that do not reach this text do no harm.</param>
+    /// <param name="prefix">Of the message.</param>
+    public static void RequireUtf8(KeepalivedStatement file, string converted, string prefix)
     {
-        if (file.All().FirstOrDefault(static s => s.Words.Any(static word => word.Contains('\ufffd'))) is { } wrong)
+        var wrong = file.All().FirstOrDefault(static s => s.Words.Any(static word => word.Contains('\ufffd')));
+        if (wrong is not null && converted.Contains('\ufffd'))
         {
-            throw new FormatException($"{wrong.Place}: expected UTF-8; convert the file, as with iconv -f latin1");
+            throw new FormatException(
+                $"{prefix}{wrong.Place}: expected UTF-8; convert the file, as with iconv -f latin1");
         }
     }
 

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Buoy.Cib;
 using Buoy.Service;
-using Microsoft.Win32.SafeHandles;
 
 namespace Buoy.Migrate;
 
@@ -116,7 +115,7 @@ internal static class MigrateCommand
                 {
                     IsKept = keepsService || Install.MachineSetup.HasOnlyCluster, IsStateless = isStateless,
                     Kinds = ParseKinds(kinds),
-                    AskStateless = Console.IsInputRedirected || Console.IsErrorRedirected ? null : AskStateless,
+                    AskStateless = new StatelessQuestion().Ask,
                 }), into)
                 : files.Length == 0 ? InstalledStack.Check(keepsHaproxy)
                 : texts.Max(static t => InstalledStack.Report(t.Name, InstalledStack.CibProblems(t.Text)));
@@ -126,16 +125,6 @@ internal static class MigrateCommand
             Console.Error.WriteLine($"buoy migrate: {(files.Length > 0 ? $"{files[0]}: " : "")}{e.Message}");
             return 1;
         }
-    }
-
-    private static bool AskStateless(string instance)
-    {
-        Console.Error.Write($"{instance}: is its service stateless, so that two nodes may serve for a moment? "
-            + "A proxy is, and a database is not. [y/N] ");
-
-        // Console.ReadLine would echo to the standard output, which may be the converted files.
-        using var input = new StreamReader(new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read));
-        return input.ReadLine()?.Trim().ToLowerInvariant() is "y" or "yes";
     }
 
     private static Dictionary<string, CheckKind> ParseKinds(string[] options)
@@ -251,8 +240,15 @@ internal static class MigrateCommand
                 : throw new FormatException($"--node is '{node}', expected NAME=ADDRESS, each of them once"))];
         if (!KubeVipManifest.IsOne(files[0].Text))
         {
-            return new KeepalivedPlan(
-                [.. files.Select((f, i) => (f.Name, Parse(f, i, files[0].Name)))], given, haproxy);
+            var parsed = files.Select((f, i) => (f.Name, Content: Parse(f, i, files[0].Name))).ToList();
+            var plan = new KeepalivedPlan([.. parsed], given, haproxy);
+            foreach (var (name, content) in parsed)
+            {
+                KeepalivedFile.RequireUtf8(
+                    content, plan.ClusterCrm + plan.HaproxyCfg, name == files[0].Name ? "" : $"{name}: ");
+            }
+
+            return plan;
         }
 
         return files.Count == 1 ? new KubeVipPlan(KubeVipManifest.Parse(files[0].Text), given)
@@ -266,7 +262,6 @@ internal static class MigrateCommand
         {
             var content = KeepalivedFile.Parse(file.Text);
             KeepalivedIncludes.Expand(content, file.Name, first);
-            KeepalivedFile.RequireUtf8(content);
             return content;
         }
         catch (FormatException e) when (position > 0)
