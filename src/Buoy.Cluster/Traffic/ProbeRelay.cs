@@ -27,6 +27,12 @@ internal sealed class ProbeRelay(
     {
         _open.Add(id);
         Send($"ask {r.Arguments.GetValueOrDefault("node")} {id} {r.Body}");
+        if (r.Arguments.GetValueOrDefault("wait") == "false")
+        {
+            End(id, new(ControlStatus.Ok, ""));
+            return;
+        }
+
         _ = loop.Schedule(PatienceMs, () => End(id, new(ControlStatus.Timeout, "", "that node does not respond")));
     }
 

@@ -193,17 +193,11 @@ internal static class NodeCommand
                 + "first, or use --force");
         }
 
+        NodeRequests.RefuseEarlierRelease(task.Daemon, member);
         Vacate(task, member.Name, force);
         Console.WriteLine($"stopping the daemon of {member.Name}");
-        try
-        {
-            Console.Write(NodeRequests.Ask(task.Daemon, member, NodeRequests.Leave));
-        }
-        catch (CibException e) when (e.Status == ControlStatus.Timeout)
-        {
-            // It may have left before its response was sent.
-        }
-
+        Console.Write(NodeRequests.Ask(task.Daemon, member, NodeRequests.Disable));
+        NodeRequests.Stop(task.Daemon, member);
         Await(() => Find(task.Look(), member.Name).Online ? $"{member.Name} to leave" : null);
     }
 }

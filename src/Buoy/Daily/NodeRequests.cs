@@ -9,7 +9,8 @@ namespace Buoy.Daily;
 /// <summary>What a tool asks of another node's daemon. It travels like the probes of a drill.</summary>
 internal static class NodeRequests
 {
-    public const string Servers = "servers", SetState = "set-state", Leave = "leave";
+    public const string Servers = "servers", SetState = "set-state", Disable = "disable";
+    private const string Leave = "leave";
 
     /// <summary>Begins a good response. Any other is the message of an exception.</summary>
     private const string Done = "done\n";
@@ -22,26 +23,37 @@ internal static class NodeRequests
             return response[Done.Length..];
         }
 
-        bool isOlder = daemon.Membership().Evidence?.Any(e => e.Node == node.Name) != true;
-        throw DailyTask.Refusal(isOlder ? $"{node.Name} runs an earlier release; upgrade all nodes first"
-            : $"{node.Name}: {response}");
+        RefuseEarlierRelease(daemon, node);
+        throw DailyTask.Refusal($"{node.Name}: {response}");
     }
+
+    public static void RefuseEarlierRelease(ControlConnection daemon, MemberReport node)
+    {
+        if (daemon.Membership().Evidence?.Any(e => e.Node == node.Name) != true)
+        {
+            throw DailyTask.Refusal($"{node.Name} runs an earlier release; upgrade all nodes first");
+        }
+    }
+
+    /// <summary>It expects no response, because the daemon can have left before it would send one.</summary>
+    public static void Stop(ControlConnection daemon, MemberReport node) =>
+        daemon.Call(ControlCommand.Probe, Leave, ("node", $"{node.NodeId}"), ("wait", "false"));
 
     /// <summary>In the daemon, on a thread of its own.</summary>
     public static string Serve(string request) => request.Split(' ') switch
     {
         [Servers, var names] => Done + LocalServers.List(names.Split(',', StringSplitOptions.RemoveEmptyEntries)),
         [SetState, var names, var state] => Done + LocalServers.SetState(names.Split(','), state),
-        [Leave] => Done + StopForGood(),
+        [Disable] => Done + DisableHere(),
+        [Leave] => StopHere(),
         _ => Drill.WireCheck.Serve(request),
     };
 
     /// <summary>Returns what the operator must still do on this node.</summary>
-    private static string StopForGood()
+    private static string DisableHere()
     {
         if (!BootUnits.RunsAsDaemon)
         {
-            _ = Linux.ProcessControl.Kill(Environment.ProcessId, Linux.ProcessControl.SigTerm);
             return "systemd does not run its daemon, so keep that from starting again, and delete its authkey\n";
         }
 
@@ -52,8 +64,21 @@ internal static class NodeRequests
             File.Move(NodeFiles.Key, $"{NodeFiles.Key}.removed", overwrite: true);
         }
 
-        Systemctl("stop");
         return "";
+    }
+
+    private static string StopHere()
+    {
+        if (BootUnits.RunsAsDaemon)
+        {
+            Systemctl("stop");
+        }
+        else
+        {
+            _ = Linux.ProcessControl.Kill(Environment.ProcessId, Linux.ProcessControl.SigTerm);
+        }
+
+        return Done;
     }
 
     private static void Systemctl(string verb)
