@@ -36,7 +36,8 @@ public sealed class BalancerContext
     public Func<string, BalancerRole> RoleOf { get; set; } = static _ => BalancerRole.None;
 
     /// <summary>Whether a resource's process listens here, and why its last start as a standby has failed.</summary>
-    public Func<string, (bool Listens, string? StandbyError)> StateOf { get; set; } = static _ => default;
+    public Func<string, (bool Listens, string? StandbyError, DateTimeOffset FailsSince)> StateOf { get; set; } =
+        static _ => default;
 
     /// <summary>The instances of a clone share one journal and one set of files.</summary>
     public static string NameOf(string resource) => resource.Split(':')[0];

@@ -84,6 +84,9 @@ internal sealed class BalancerSupervisor(
     /// <summary>Why the last start of a waiting balancer has failed, while the floating IPs still want one.</summary>
     public string? StandbyError => Started is null && Need.HasFlag(BalancerNeed.Standby) ? _problem : null;
 
+    /// <summary>Since when there has been a <see cref="StandbyError"/>, if there is one.</summary>
+    public DateTimeOffset FailsSince { get; private set; }
+
     private BalancerNeed Need => options.Addresses is not { } node ? BalancerNeed.None
         : node.NeedOf(resource) | (IsOnTrial(node) ? BalancerNeed.Standby : BalancerNeed.None);
 
@@ -436,6 +439,11 @@ internal sealed class BalancerSupervisor(
         if (problem is not null && problem != _problem)
         {
             options.Log(new AgentLogLine(resource, "standby", true, $"the standby balancer does not start: {problem}"));
+        }
+
+        if (_problem is null)
+        {
+            FailsSince = DateTimeOffset.UtcNow;
         }
 
         // Also after a success: one that dies again and again must not be started without a pause.

@@ -26,8 +26,11 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         Readiness = new HaproxyAgentReadiness(loop, (request, p, end) => Check(request, p, end, quiet: true));
         _options.Balancers?.Outdated = (resource, isOnlyTouched) => SupervisorOf(resource).Renew(isOnlyTouched);
         _options.Balancers?.Tune = (resource, tuning) => SupervisorOf(resource).Tune(tuning);
-        _options.Balancers?.StateOf =
-            resource => (SupervisorOf(resource).HasProcess, SupervisorOf(resource).StandbyError);
+        _options.Balancers?.StateOf = resource =>
+        {
+            var supervisor = SupervisorOf(resource);
+            return (supervisor.HasProcess, supervisor.StandbyError, supervisor.FailsSince);
+        };
         _options.Balancers?.RoleOf = resource => SupervisorOf(resource) switch
         {
             { Started: not null } => BalancerRole.Started,

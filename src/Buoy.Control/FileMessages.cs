@@ -85,6 +85,9 @@ public sealed record FileResponse(string Node, string? Error = null)
     /// <summary>After a stage: the node serves, and would load another haproxy.cfg, not only its other files.</summary>
     public bool ChangesConfiguration { get; init; }
 
+    /// <summary>After a stage: the waiting balancer's failure is older than its haproxy.cfg.</summary>
+    public bool HasFailedBeforeEdit { get; init; }
+
     /// <summary>Of what was packed.</summary>
     public FileTimes? Times { get; init; }
 

@@ -20,6 +20,9 @@ internal sealed class FileStage(FileRequest request, BalancerSetup setup, LocalF
 
     public required long LastInstalledAt { get; init; }
 
+    /// <summary>Null: the waiting balancer runs, or there is none.</summary>
+    public required long? StandbyFailsSince { get; init; }
+
     /// <inheritdoc cref="FileUse.Served"/>
     public required IReadOnlyList<string> Served { get; init; }
 
@@ -49,6 +52,8 @@ internal sealed class FileStage(FileRequest request, BalancerSetup setup, LocalF
             Use = new(Digest(installer.Present), loaded is null ? null : Digest(loaded), Served,
                 installer.NewerThan(_ => LastInstalledAt).FirstOrDefault()),
             ChangesConfiguration = IsStarted && installer.Replaced.Concat(installer.Unloaded).Any(IsConfiguration),
+            HasFailedBeforeEdit = StandbyFailsSince is { } since
+                && installer.Present.Paths.Where(IsConfiguration).Any(path => FilePaths.ChangedAt(path) > since),
             Time = DateTimeOffset.UtcNow,
             Warnings = warnings,
         };

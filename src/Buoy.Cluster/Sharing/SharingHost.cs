@@ -310,6 +310,8 @@ internal sealed class SharingHost : IDisposable
             IsAhead = request.Times is { Node: var source }
                 && _rollout.HasMissed(setup.Name, source) && !_rollout.HasMissed(setup.Name, _hub.Self),
             LastInstalledAt = _rollout.LastInstalledAt(setup.Name),
+            StandbyFailsSince = _context.StateOf(setup.Resource) is { StandbyError: not null } state
+                ? Journal.StampOf(state.FailsSince) : null,
             Served = _comparison.Served,
             WithKeys = _engine.IsEncrypted,
         };

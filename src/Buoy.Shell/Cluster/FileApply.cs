@@ -138,7 +138,7 @@ public sealed class FileApply(ControlConnection daemon, TextWriter output, TextW
             // A waiting balancer loads its node's files by itself, so its error may come from this very edit.
             bool keepsConfiguration = !staged.Exists(static s => s.ChangesConfiguration);
             bool failedBefore = staged.Find(s => s.Node == r.Node) is { StandbyError: not null } own
-                && (own.Difference.Length > 0 || keepsConfiguration);
+                && (own.Difference.Length > 0 || own.HasFailedBeforeEdit || keepsConfiguration);
             return r.StandbyError is { } error && !IsForced && !failedBefore
                 && !request.ExpectedAddresses!.Any(a => error.Contains($"requested address) for [{a}:")
                     || error.Contains($"requested address) for [[{a}]"));

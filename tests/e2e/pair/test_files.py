@@ -304,6 +304,10 @@ def test_renewal_beside_a_broken_standby(start):
         node.write("v.map", "k 1\n# renewed\n")
     has_succeeded, said = attempt(a, "apply")
     assert has_succeeded and "renewed" in a.read("v.map") and f"WARNING: the waiting balancer on {b.name}" in said
+    for node in b, a:
+        edit(node, 2, own)
+    has_succeeded, said = attempt(a, "apply")
+    assert has_succeeded and serves(a) == 2 and f"WARNING: the waiting balancer on {b.name}" in said
 
 
 def test_warnings_and_dry_run(start):
