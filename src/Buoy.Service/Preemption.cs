@@ -52,10 +52,14 @@ public sealed record Preemption(
         from id in ServiceChecks.Passing(cib, result.Key)
         select id;
 
+    /// <summary>Each is a time, or a node and its time.</summary>
+    public static List<string[]> Entries(string delay) =>
+        [.. delay.Split(',').Select(static entry => entry.Split(':', 2, StringSplitOptions.TrimEntries))];
+
     /// <summary>A node's own time, or else the general one. Empty: there is neither.</summary>
     public string DelayOn(string node)
     {
-        var entries = (Delay ?? "").Split(',').Select(static entry => entry.Split(':')).ToList();
+        var entries = Entries(Delay ?? "");
         return (entries.Find(e => e is [_, _] && e[0] == node) ?? entries.Find(static e => e is [_]))?[^1] ?? "";
     }
 

@@ -26,6 +26,22 @@ public sealed class ParameterTrialTests
     public void Change_IsRefusedOnlyForANewMistake(string before, string after, string? expected) =>
         Assert.Contains(expected ?? "accepted", Refusal(Address(before), Address(after)) ?? "accepted");
 
+    [Theory]
+    [InlineData("4s,lb1:5min", false)]
+    [InlineData("0", false)]
+    [InlineData("5mn", true)]
+    [InlineData("4s,lb1", true)]
+    [InlineData("4s;lb1:5:0", true)]
+    public void PreemptDelay_IsRefusedIfNewAndUnreadable(string delay, bool isRefused)
+    {
+        var delayed = Address("");
+        delayed.Add(Set("meta_attributes", $"preempt-delay={delay}"));
+        Assert.Equal(isRefused, Refusal(Address(""), delayed) is not null);
+        var renamed = new XElement(delayed);
+        renamed.SetAttributeValue("id", "other");
+        Assert.Null(Refusal(delayed, renamed));
+    }
+
     [Fact]
     public void StoredMistake_BlocksNoRename()
     {
@@ -37,10 +53,12 @@ public sealed class ParameterTrialTests
     [Theory]
     [InlineData("announce=probe", false)]
     [InlineData("announce=prob", true)]
-    public void StoppedResource_ChangesStepByStep(string change, bool isRefused)
+    [InlineData("announce=probe", false, "maintenance=true")]
+    [InlineData("announce=prob", true, "maintenance=true")]
+    public void StoppedResource_ChangesStepByStep(string change, bool isRefused, string meta = "target-role=Stopped")
     {
         var stopped = Address(change);
-        stopped.Add(Set("meta_attributes", "target-role=Stopped"));
+        stopped.Add(Set("meta_attributes", meta));
         Assert.Equal(isRefused, Refusal(Address(""), stopped) is not null);
     }
 

@@ -2,6 +2,8 @@ using System.Xml.Linq;
 using Buoy.Agents;
 using Buoy.Catalog;
 using Buoy.Cib;
+using Buoy.Cluster.Controller.Fitness;
+using Buoy.Service;
 
 namespace Buoy.Cluster.Controller.Containment;
 
@@ -41,7 +43,8 @@ internal static class ParameterTrial
                 // The repair of one mistake can bring another one to light.
                 bool wasHidden = stored.Count > 0
                     && former.Exists(p => p.Values(problem.Name).SequenceEqual(resource.Values(problem.Name)));
-                bool mayBeIncomplete = problem.IsCombination && resource.IsDisabled;
+                bool mayBeIncomplete = problem.IsCombination
+                    && (resource.IsDisabled || BarredNodes.IsUnmanaged(next, resource));
                 if (!wasHidden && !mayBeIncomplete)
                 {
                     return Describe(resource, problem);
@@ -49,8 +52,21 @@ internal static class ParameterTrial
             }
         }
 
+        if (UnreadableDelays(after).Except(UnreadableDelays(before)).FirstOrDefault() is { } delay)
+        {
+            return $"meta {Preemption.Attribute}=\"{delay}\": expected a time such as 4s, or 4s,NODE:5min";
+        }
+
         return ProtectionProblems(next).Except(ProtectionProblems(present)).FirstOrDefault();
     }
+
+    private static IEnumerable<string> UnreadableDelays(CibResources resources) =>
+        from address in resources.Primitives
+        where address.IsBuiltInFloatingIp
+        let delay = address.Meta(Preemption.Attribute)
+        where !string.IsNullOrEmpty(delay)
+            && Preemption.Entries(delay).Exists(static entry => Interval.Parse(entry[^1], 1000) is null)
+        select delay;
 
     private static string Describe(CibPrimitive resource, ParameterProblem problem) => $"{resource.Id}: {problem.Text}"
         + (problem.IsCombination ? $". To change several parameters at once: crm configure edit {resource.Id}" : "");

@@ -16,6 +16,9 @@ internal sealed class BarredNodes(XElement cib)
         || (new CibResources(cib).Primitives.Where(static p => p.IsBuiltInFloatingIp).ToList() is [_, ..] all
             && all.TrueForAll(IsUnmanaged));
 
+    /// <summary>The cluster neither starts nor stops this resource.</summary>
+    public static bool IsUnmanaged(XElement cib, CibPrimitive p) => IsInMaintenance(cib) || IsUnmanaged(p);
+
     /// <summary>The names of all configured nodes.</summary>
     public IEnumerable<string> All => Nodes.Select(NameOf);
 
@@ -42,7 +45,7 @@ internal sealed class BarredNodes(XElement cib)
             return [];
         }
 
-        return IsInMaintenance(cib) || IsUnmanaged(primitive) ? [.. All]
+        return IsUnmanaged(cib, primitive) ? [.. All]
             : [.. Resting, .. Bans.Where(b => Concerns(b.Resource)).Select(static b => b.Node)];
 
         bool Concerns(string id) => primitive.Element.AncestorsAndSelf().Any(e => (string?)e.Attribute("id") == id);
