@@ -133,7 +133,9 @@ public sealed class Crm : IDisposable
 
         try
         {
-            _connection.Call(ControlCommand.WaitIdle, null, ("timeout", "600"));
+            var warnings = ClusterWait.UntilSettled(_connection, 600);
+            warnings.AddRange(ClusterWait.StoppedServices(_connection));
+            warnings.ForEach(text => Messages.ErrorOutput.Write($"WARNING: {text}\n"));
             return true;
         }
         catch (CibException e)

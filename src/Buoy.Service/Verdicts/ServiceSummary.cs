@@ -32,6 +32,9 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
 
     public IReadOnlyList<string> Failover { get; init; } = [];
 
+    /// <inheritdoc cref="PendingFailbacks"/>
+    public IReadOnlyList<string> Failback { get; init; } = [];
+
     public IReadOnlyDictionary<string, string> Nodes { get; init; } = new Dictionary<string, string>();
 
     /// <summary>As this node's balancer sees them; null: it has none, or the caller may not ask it.</summary>
@@ -68,6 +71,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
                 p.Counts.Arrived, p.Counts.Accepted, p.Counts.Answered))],
             NotChecked = [.. Unchecked(o, verdict)],
             Failover = [.. o.Takeover.Select(static t => t.Health == Health.Good ? $"{t.Title} {t.Text}" : t.Title)],
+            Failback = PendingFailbacks.Of(o.Facts.Cib, o.Model, o.Facts.Readers, o.Now),
             Nodes = o.View.Nodes.DistinctBy(static n => n.Name).ToDictionary(static n => n.Name, static n =>
                 !n.Online ? "offline" : n.Standby ? "standby" : n.Maintenance ? "maintenance" : "online"),
             Servers = servers.Count > 0 ? servers.Count : null,

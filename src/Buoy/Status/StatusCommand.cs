@@ -60,6 +60,7 @@ internal static class StatusCommand
                 $"{c.At} {c.State}: {c.Arrived} arrived, {c.Accepted} accepted, {c.Answered} responses"
                 + (s.ActiveNodes.Count > 0 ? $" on {c.Node}" : ""))),
             ("Failover", s.Failover),
+            ("Failback", s.Failback),
             ("Nodes", [string.Join("; ", s.Nodes.GroupBy(static n => n.Value, static n => n.Key)
                 .Select(static g => $"{string.Join(", ", Few(g))} {g.Key}"))]),
             ("Servers", s.Servers is null ? [] : [$"{s.ServersUp} of {s.Servers} up, seen from this node"]),

@@ -52,3 +52,14 @@ def test_sharing_is_turned_off_and_on(start):
     assert [node.ask("get weight web/s") for node in (pair.active, pair.passive)] == [before, "1 (initial 1)"]
     set_parameter(pair, "share_runtime_state", "true")
     until("commands reach the active node", is_shared)
+
+
+def test_wait_includes_the_failback(start):
+    pair = start(FILES)
+    preferred = pair.active
+    preferred.buoy("crm", "configure", "location", "home", "haproxy", "1000:", preferred.name)
+    for words in ["crm", "--wait", "node", "online"], ["crm_resource", "--wait"]:
+        preferred.buoy("crm", "--wait", "node", "standby")
+        preferred.buoy("crm", "node", "online")
+        preferred.buoy(*words)
+        assert f"running on: {preferred.name}" in preferred.buoy("crm", "resource", "locate", "haproxy")

@@ -124,8 +124,6 @@ class Pair(Site):
     def await_ready(self, seconds: float = 60) -> None:
         """What the manual has an operator wait for before the next node's turn."""
         await_status(self.nodes[0], seconds=seconds)
-        # A failback comes some seconds after a node's return, and belongs to the same step.
-        require(seconds, lambda: "#fitter-" not in self.nodes[0].shell("cibadmin --query"), "no node recovers", 0.5)
         on(self.nodes[0], f"{IDLE} --timeout=60")
         for node in self.nodes:
             await_status(node)

@@ -115,7 +115,8 @@ internal sealed partial class CrmResource(ShellServices services)
             case "validate" when c.Options.Value("resource") is null:
                 return ValidateAgent(c);
             case "wait":
-                c.Connection.Call(ControlCommand.WaitIdle, null, ("timeout", Seconds(c) ?? "3600"));
+                long limitMs = Language.CrmTime.Milliseconds(c.Options.Value("timeout")) ?? 3_600_000;
+                ClusterWait.UntilSettled(c.Connection, limitMs / 1000).ForEach(text => c.Out.Error($"WARNING: {text}"));
                 return ExitCode.Ok;
             case "list":
                 return List(c);
