@@ -5,7 +5,7 @@ import sys
 import textwrap
 
 from lab.manual.pages import await_status
-from lab.manual.site import HEALTH, SERVERS, boot, on, shows
+from lab.manual.site import HEALTH, INSTALL, SERVERS, UNPACK, boot, on, shows
 from lab.stack import HAPROXY_CFG
 from lab.system import LOGS, REPOSITORY, WORK, require, sh
 
@@ -30,6 +30,14 @@ def watch_continues():
 
 
 def test_tutorial(site):
+    follow(site, INSTALL)
+
+
+def test_tutorial_from_the_archive(site):
+    follow(site, f"{UNPACK} && ./buoy install --prefix /usr/local")
+
+
+def follow(site, install):
     sh(f"""cd {WORK}; touch {PODS}; openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=kubernetes \
         -addext subjectAltName=DNS:kubernetes -keyout server.key -out server.crt""")
     site.servers.spawn(sys.executable, REPOSITORY / "tests/kubernetes/pods.py", WORK, *SERVERS)
@@ -39,7 +47,7 @@ def test_tutorial(site):
                       "cluster": {"server": f"https://{SERVERS[0]}:6443", "certificate-authority": "server.crt"}}],
         "contexts": [{"name": "c", "context": {"cluster": "c", "user": "c"}}]}))
 
-    assert_shown(2, 2, site.with_init(block(2, 1).strip()))
+    assert_shown(2, 2, site.with_init(block(2, 1).strip(), install))
     first, second = site.nodes
     assert_shown(2, 5, await_status(first).string)
     await_status(first, "3 of 3 up")

@@ -1,5 +1,6 @@
 """The example's network with machines that have Buoy's packages in /root, and the manual's two ways to a cluster."""
 import contextlib
+import os
 import re
 import shutil
 from collections.abc import Iterator, Sequence
@@ -55,6 +56,14 @@ def invite(member: Machine, command: str, newcomer: Machine) -> str:
     return output.read_text()
 
 
+def _downloads() -> list[Path]:
+    """BUOY_RELEASE names a directory of packaging/release.sh, which also has files for the other architecture."""
+    directory = Path(os.environ.get("BUOY_RELEASE") or packages())
+    foreign = "arm64|aarch64" if os.uname().machine == "x86_64" else "amd64|x86_64|x64"
+    files = [*directory.glob("*.deb"), *directory.glob("*.tar.gz")]
+    return [file for file in files if not re.search(foreign, file.name)]
+
+
 class Site(Network):
     def __init__(self, image: Path, interfaces: int = 1) -> None:
         super().__init__(interfaces)
@@ -75,7 +84,7 @@ class Site(Network):
         for node in added:
             with node.file("/etc/network/interfaces").open("a") as interfaces:
                 interfaces.write(f" gateway {GATEWAY}\n" * self.has_router)
-            for file in *packages().glob("*.deb"), *packages().glob("*.tar.gz"):
+            for file in _downloads():
                 shutil.copy(file, node.file("/root"))
         boot(*added * booted)
         return added
@@ -97,9 +106,9 @@ class Site(Network):
         on(self.nodes, "systemctl enable --now buoy")
         on(first, "crm configure < cluster.crm")
 
-    def with_init(self, command: str = f"buoy init --address {FLOATING}") -> str:
+    def with_init(self, command: str = f"buoy init --address {FLOATING}", install: str = INSTALL) -> str:
         """A pair without files. Returns what `buoy init` has printed."""
-        on(self.add(2), INSTALL)
+        on(self.add(2), install)
         return invite(self.nodes[0], command, self.nodes[1])
 
     def responds(self, target: str = FLOATING) -> bool:
