@@ -15,6 +15,9 @@ public static class BalancerArguments
     public static List<string> Files(string? conffile, string? extraconf)
     {
         string[] words = Extra(extraconf);
-        return [conffile ?? BuiltInAgents.BalancerFile, .. words.Skip(1).Where((_, i) => words[i] == "-f")];
+        IEnumerable<string> Values(string option) => words.Skip(1).Where((_, i) => words[i] == option);
+        string directory = Values("-C").LastOrDefault("");
+        return [.. Values("-f").Prepend(conffile ?? BuiltInAgents.BalancerFile)
+            .Select(file => Path.Combine(directory, file))];
     }
 }

@@ -43,6 +43,10 @@ public sealed class ParameterTrialTests
     }
 
     [Fact]
+    public void Extraconf_WithADirectory_HasItsRelativeFilesThere() =>
+        Assert.Equal(["/a.cfg", "/srv/b.cfg"], BalancerArguments.Files("/a.cfg", "-f b.cfg -C /srv"));
+
+    [Fact]
     public void StoredMistake_BlocksNoRename()
     {
         var renamed = Address("nodad=x");
