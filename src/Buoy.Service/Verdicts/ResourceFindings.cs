@@ -1,3 +1,4 @@
+using System.Xml.Linq;
 using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
@@ -70,6 +71,11 @@ internal sealed class ResourceFindings(ClusterOverview o)
             return outage with { DeniesFailover = true };
         }
 
+        if (isDisabled && tied.TrueForAll(ip => IsHelperOf(ip, id)))
+        {
+            return null;
+        }
+
         // Beside others that run, it may be a minor member of the group. Only real clients can tell.
         bool matters = together.Count > 0 || tied.Exists(ip => !isDisabled || HasNoService(ip));
         bool isInDoubt = matters && !tied.TrueForAll(ip => o.Clients.AreServedAt(ip.Id));
@@ -79,6 +85,10 @@ internal sealed class ResourceFindings(ClusterOverview o)
             Impact = isInDoubt ? Impact.Doubt : Impact.None, DeniesFailover = isInDoubt,
         };
     }
+
+    /// <summary>A balancer serves the floating IP, and the resource is not of its group.</summary>
+    private bool IsHelperOf(FloatingIp ip, string id) => ip.Service.Any(s => s.IsBalancer && !IsDown(s.Id))
+        && !ip.Resource.Element.Ancestors("group").Elements().Any(member => (string?)member.Attribute("id") == id);
 
     private bool HasNoService(FloatingIp ip) => ip.Service.All(s => IsDown(s.Id))
         && !o.Model.Checks.Any(c => c.Kind != CheckKind.Preference && c.Addresses.Contains(ip.Id));

@@ -63,3 +63,11 @@ def test_wait_includes_the_failback(start):
         preferred.buoy("crm", "node", "online")
         preferred.buoy(*words)
         assert f"running on: {preferred.name}" in preferred.buoy("crm", "resource", "locate", "haproxy")
+
+
+def test_helper_that_is_stopped_on_purpose_is_no_problem(start):
+    node = start(FILES).active
+    node.buoy("crm", "configure", "primitive", "helper", "Dummy", "meta", "target-role=Stopped")
+    node.buoy("crm", "--wait", "configure", "colocation", "beside", "inf:", "helper", "address")
+    status = node.attempt("buoy status")[1]
+    assert "clients are served" in status and "helper" not in status
