@@ -12,6 +12,7 @@ namespace Buoy.Shell;
 public sealed class Crm : IDisposable
 {
     private readonly ControlConnection _connection;
+    private bool _isFailbackLate;
     private readonly Stack<Level> _levels = new();
     private readonly TextReader _input;
     private PromptingReader? _terminal;
@@ -133,7 +134,8 @@ public sealed class Crm : IDisposable
 
         try
         {
-            var warnings = ClusterWait.UntilSettled(_connection, 600);
+            var warnings = ClusterWait.UntilSettled(_connection, 600, awaitsFailback: !_isFailbackLate);
+            _isFailbackLate |= warnings.Count > 0;
             warnings.AddRange(ClusterWait.StoppedServices(_connection));
             warnings.ForEach(text => Messages.ErrorOutput.Write($"WARNING: {text}\n"));
             return true;

@@ -263,7 +263,7 @@ public sealed class LiveTests
     {
         using var daemon = new FakeDaemon(Base);
         Assert.Equal(0, daemon.Run("crm", "-w", "resource", "stop", "vip").Status);
-        Assert.Equal("wait-idle", daemon.Commands[^1]);
+        Assert.Contains("wait-idle", daemon.Commands.SkipWhile(static command => command != "cib-apply"));
     }
 
     [Theory]

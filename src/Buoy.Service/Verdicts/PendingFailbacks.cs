@@ -17,13 +17,14 @@ public static class PendingFailbacks
         }
 
         // The scheduler alone knows nothing of that wait, so it plans what will happen afterwards.
+        var actions = Scheduler.Scheduler.Compute(cib.Root, now, readers.Patterns).Synapses
+            .Select(static s => s.Action).Where(static a => a.Kind == ActionKind.Resource).ToLookup(static a => a.Task);
         return
         [
-            .. from synapse in Scheduler.Scheduler.Compute(cib.Root, now, readers.Patterns).Synapses
-               let action = synapse.Action
-               where action is { Kind: ActionKind.Resource, Task: "start" } && waiting.Contains(action.Node!)
+            .. from action in actions["start"]
+               where waiting.Contains(action.Node!)
                let ip = model.FloatingIps.GetValueOrDefault(action.Resource!.Id.Split(':')[0])
-               where ip is not null
+               where ip is not null && (ip.IsCloned || actions["stop"].Any(stop => stop.Resource!.Id == ip.Id))
                group ip.Address ?? ip.Id by action.Node into node
                select $"{node.Key} gets {Finding.And(node)} after its checks, notify scripts and delay",
         ];

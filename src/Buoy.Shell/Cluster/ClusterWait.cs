@@ -13,27 +13,31 @@ internal static class ClusterWait
     private const int FailbackSeconds = 30, PollMs = 250;
 
     /// <summary>Returns when nothing moves any more, with a warning for each failback that still waits.</summary>
-    public static List<string> UntilSettled(ControlConnection daemon, double seconds)
+    public static List<string> UntilSettled(ControlConnection daemon, double seconds, bool awaitsFailback = true)
     {
         var clock = Stopwatch.StartNew();
         AwaitIdle();
         double limit = Math.Min(seconds, clock.Elapsed.TotalSeconds + FailbackSeconds);
-        var pending = Failbacks(daemon);
+        var pending = awaitsFailback ? Failbacks(daemon) : [];
         while (pending.Count > 0 && clock.Elapsed.TotalSeconds < limit)
         {
             Thread.Sleep(PollMs);
             pending = Failbacks(daemon);
         }
 
-        // The end of a node's wait begins the move.
-        AwaitIdle();
+        if (pending.Count == 0)
+        {
+            // The end of a node's wait begins the move.
+            AwaitIdle();
+        }
+
         return pending.ConvertAll(static text => $"a failback is still to come: {text}");
 
         void AwaitIdle() => daemon.Call(ControlCommand.WaitIdle, null,
             ("timeout", Math.Max(0, seconds - clock.Elapsed.TotalSeconds).ToString(CultureInfo.InvariantCulture)));
     }
 
-    /// <summary>A warning for each stopped resource without which a floating IP serves nobody.</summary>
+    /// <summary>A warning for each stopped resource that the status counts as an outage.</summary>
     public static List<string> StoppedServices(ControlConnection daemon) => IfReadable(daemon, () =>
     {
         var overview = new ClusterOverview(LocalFacts.Ask(daemon), DateTimeOffset.Now);
@@ -41,7 +45,7 @@ internal static class ClusterWait
         [
             .. from problem in overview.Model.FloatingIps.Count > 0 ? new Verdict(overview, []).Problems : []
                where problem is { Reason: Reason.ResourceStopped, Impact: Impact.Outage }
-               select $"clients are not served: {problem.Sentence}",
+               select problem.Sentence,
         ];
     });
 

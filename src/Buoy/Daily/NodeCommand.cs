@@ -198,6 +198,7 @@ internal static class NodeCommand
         Console.WriteLine($"stopping the daemon of {member.Name}");
         Console.Write(NodeRequests.Ask(task.Daemon, member, NodeRequests.Disable));
         NodeRequests.Stop(task.Daemon, member);
-        Await(() => Find(task.Look(), member.Name).Online ? $"{member.Name} to leave" : null);
+        Await(() => Find(task.Look(), member.Name).Online
+            ? $"{member.Name} to leave. If it stays, run there: systemctl stop buoy" : null);
     }
 }
