@@ -5,7 +5,7 @@ import shutil
 from lab.container import packages
 from lab.manual.site import EXAMPLE, FLOATING, HEALTH, INSTALL, UNPACK, on, shows, wait
 from lab.stack import COROSYNC_CONF, HAPROXY_CFG
-from lab.system import REPOSITORY
+from lab.system import REPOSITORY, certificate
 
 
 def test_archive(site):
@@ -38,6 +38,17 @@ def test_balancer(site):
         site.await_response(address, 10)
     on(node, "apt remove buoy-balancer")
     assert not site.responds(address)
+
+
+def test_unit_starts_with_a_damaged_chain_and_refuses_its_reload(site):
+    node, = site.add(1)
+    on(node, "apt install ./buoy-balancer_*.deb")
+    node.write("/etc/haproxy/site.pem", certificate("site") + "-----BEGIN CERTIFICATE-----\nMIIB\n")
+    node.write(HAPROXY_CFG, "frontend f\n mode http\n timeout client 5s\n bind :80\n"
+               " bind :443 ssl crt /etc/haproxy/site.pem\n http-request return status 200\n")
+    on(node, "systemctl enable --now buoy-balancer", "! systemctl reload buoy-balancer")
+    site.await_response("http://192.168.4.11/")
+    shows(node, "journalctl -u buoy-balancer", "is damaged at line")
 
 
 def test_pod(site):
