@@ -69,7 +69,8 @@ public sealed class SweepTests(ITestOutputHelper output)
     [MemberData(nameof(Mutations))]
     public void Sweep_OfABrokenVariant_IsCaught(string name)
     {
-        for (int seed = 1; seed <= 120; seed++)
+        // Seed 66 catches the rarest variant, which would otherwise take longer than all others together.
+        foreach (int seed in Enumerable.Range(1, 120).Prepend(66))
         {
             if (SeedRun.Run(seed, Broken[name]).Failure is { } failure)
             {
