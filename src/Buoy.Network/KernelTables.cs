@@ -12,10 +12,16 @@ internal sealed class KernelTables : IDisposable
     /// <summary>Under constant change all tries together have to do: what stays is missing in few.</summary>
     private const int DumpTries = 10;
 
+    /// <summary>The size of several addresses. The buffer has room for all tries of a view's first load.</summary>
+    private const int ReadSizeStep = 512;
+
     private readonly NetlinkSocket _socket = NetlinkSocket.Open();
     private readonly byte[] _buffer = new byte[32 * 1024];
     private readonly List<NetlinkMessage> _messages = [];
     private uint _sequence;
+
+    /// <summary>The kernel makes each part of a dump as long as the socket's longest read so far.</summary>
+    private int _readSize = 21 * 1024;
 
     public IEnumerable<LinkInfo> DumpLinks() => Dump(NetlinkCodec.DumpLinks, static m => m.Link, static l => l.Index);
 
@@ -53,7 +59,7 @@ internal sealed class KernelTables : IDisposable
     public int Run(Func<uint, byte[]> request, Action<NetlinkMessage>? each = null, bool isSingle = false)
     {
         _socket.Send(request(++_sequence));
-        for (int n; (n = _socket.Receive(_buffer)) > 0;)
+        for (int n; (n = _socket.Receive(_buffer.AsSpan(0, _readSize))) > 0;)
         {
             _messages.Clear();
             NetlinkCodec.Read(_buffer.AsSpan(0, n), _messages);
@@ -82,6 +88,8 @@ internal sealed class KernelTables : IDisposable
         Dictionary<object, T> all = [];
         for (int tries = 0, before = -1; tries < DumpTries && all.Count > before; tries++)
         {
+            // Entries are skipped between two parts. With parts of one size, each try could miss the same entry.
+            _readSize = Math.Min(_readSize + ReadSizeStep, _buffer.Length);
             before = all.Count;
             int errno = Run(request, m =>
             {
