@@ -86,7 +86,7 @@ public interface IAgentExecutor : IDisposable
     IEnumerable<(string Resource, string Text)> ForeignListeners => [];
 
     /// <summary>Whether a resource of ocf:buoy:Notify is active here, or its on_passive has ended so long ago.
-    /// </summary>
+    /// One that runs in the background counts as ended after a minute.</summary>
     bool HasBeenPassive(string resource, long ms) => true;
 
     /// <summary>

@@ -13,12 +13,15 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
     /// <summary>A background command gets so long before the next may begin, so quick ones keep their order.</summary>
     private const int HeadStartMs = 500;
 
+    /// <summary>keepalived waits for no script, so one for BACKUP may run for as long as the node is passive.</summary>
+    private const int PassiveWaitSeconds = 60;
+
     private const int KeepalivedLookMs = 1000;
 
     /// <summary>The role of each resource, as the parameter that holds its command.</summary>
     private readonly Dictionary<string, string> _roles = [];
 
-    /// <summary>Of each resource: how many of its on_passive run, and when its role or that number last changed.
+    /// <summary>Of each resource: how many on_passive are waited for, and when its role or that number last changed.
     /// </summary>
     private readonly Dictionary<string, (int Running, long ChangedAt)> _passive = [];
 
@@ -152,16 +155,31 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
             _ = loop.Schedule(HeadStartMs, End);
         }
 
+        bool isOverdue = false;
+        EventLoop.LoopTimer? limit = null;
         if (isBackground && role == Standby)
         {
             // A conversion joins the scripts of notify_backup and notify with "&", and both must have ended.
             command = $"trap wait EXIT; {command}";
+            limit = loop.Schedule(PassiveWaitSeconds * 1000, () =>
+            {
+                isOverdue = true;
+                NotePassive(request.ResourceId, role, -1);
+                options.Log(new AgentLogLine(request.ResourceId, request.Task, true,
+                    $"{role} still runs after {PassiveWaitSeconds} s, and a failback no longer waits for it. "
+                    + "If it must end first, raise the floating IP's preempt-delay"));
+            });
         }
 
         NotePassive(request.ResourceId, role, 1);
         _ = UserCommand.Run(loop, options, request, command, user, result =>
         {
-            NotePassive(request.ResourceId, role, -1);
+            if (!isOverdue)
+            {
+                limit?.Cancel();
+                NotePassive(request.ResourceId, role, -1);
+            }
+
             if (result.Rc != Ocf.Ok)
             {
                 options.Log(new AgentLogLine(request.ResourceId, request.Task, true, $"{role}: {result.Reason}"));

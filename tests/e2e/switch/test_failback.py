@@ -138,6 +138,21 @@ def test_failback_of_a_stored_cluster_waits_for_a_slow_script():
     fail_back_three_times(Databases("buoy", slow, 0), as_stored)
 
 
+def test_script_that_never_ends_only_delays_a_failback():
+    endless = REDIS.replace('"$2" 6379 ;;', '"$2" 6379; sleep infinity ;;')
+    pair = Databases("buoy", endless, 0)
+    start(pair)
+    first, second = pair.values()
+    pair.await_replica(second)
+    pair.tool("crm", "node", "standby", "n1")
+    pair.write(second)
+    waiting = f"n1 gets {FLOATING} after its checks"
+    assert waiting in first.shell("buoy crm --wait node online n1 2>&1", 60)
+    assert re.search(f"^Failback +{waiting}", first.attempt("buoy status")[1], re.MULTILINE)
+    pair.await_primary(first)
+    assert pair.has_all(first)
+
+
 def test_cluster_rests_while_no_node_passes_its_check():
     def updates():
         return int(re.search(r'num_updates="(\d+)"', pair.tool("cibadmin", "-Q"))[1])
