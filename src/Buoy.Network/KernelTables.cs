@@ -12,16 +12,19 @@ internal sealed class KernelTables : IDisposable
     /// <summary>Under constant change all tries together have to do: what stays is missing in few.</summary>
     private const int DumpTries = 10;
 
-    /// <summary>The size of several addresses. The buffer has room for all tries of a view's first load.</summary>
-    private const int ReadSizeStep = 512;
+    /// <summary>A table that does not change needs so many.</summary>
+    private const int QuietTries = 2;
+
+    /// <summary>A step is the size of several addresses.</summary>
+    private const int BufferSize = 32 * 1024, ReadSizeStep = 512;
 
     private readonly NetlinkSocket _socket = NetlinkSocket.Open();
-    private readonly byte[] _buffer = new byte[32 * 1024];
+    private readonly byte[] _buffer = new byte[BufferSize];
     private readonly List<NetlinkMessage> _messages = [];
     private uint _sequence;
 
     /// <summary>The kernel makes each part of a dump as long as the socket's longest read so far.</summary>
-    private int _readSize = 21 * 1024;
+    private int _readSize = BufferSize;
 
     public IEnumerable<LinkInfo> DumpLinks() => Dump(NetlinkCodec.DumpLinks, static m => m.Link, static l => l.Index);
 
@@ -78,6 +81,19 @@ internal sealed class KernelTables : IDisposable
 
     public void Dispose() => _socket.Dispose();
 
+    /// <summary>A new socket, because parts never shrink. Null: there is none, as without free descriptors.</summary>
+    private static KernelTables? WithParts(int size)
+    {
+        try
+        {
+            return new KernelTables { _readSize = size };
+        }
+        catch (LinuxException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>
     /// A dump skips entries when others go meanwhile, and the kernel does not always say so. So it is repeated until it
     /// finds nothing new. Entries that have gone are in the result, and their notices remove them.
@@ -89,9 +105,9 @@ internal sealed class KernelTables : IDisposable
         for (int tries = 0, before = -1; tries < DumpTries && all.Count > before; tries++)
         {
             // Entries are skipped between two parts. With parts of one size, each try could miss the same entry.
-            _readSize = Math.Min(_readSize + ReadSizeStep, _buffer.Length);
+            using var resized = tries < QuietTries ? null : WithParts(BufferSize - (tries * ReadSizeStep));
             before = all.Count;
-            int errno = Run(request, m =>
+            int errno = (resized ?? this).Run(request, m =>
             {
                 before = m.Interrupted ? -1 : before;
                 _ = entry(m) is { } found && all.TryAdd(key(found), found);
