@@ -165,9 +165,12 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
             {
                 isOverdue = true;
                 NotePassive(request.ResourceId, role, -1);
-                options.Log(new AgentLogLine(request.ResourceId, request.Task, true,
-                    $"{role} still runs after {PassiveWaitSeconds} s, and a failback no longer waits for it. "
-                    + "If it must end first, raise the floating IP's preempt-delay"));
+                if (_roles[request.ResourceId] == Standby)
+                {
+                    options.Log(new AgentLogLine(request.ResourceId, request.Task, true,
+                        $"{role} still runs after {PassiveWaitSeconds} s, and a failback no longer waits for it. "
+                        + "If it must end first, raise the floating IP's preempt-delay"));
+                }
             });
         }
 

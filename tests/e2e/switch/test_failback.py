@@ -139,7 +139,7 @@ def test_failback_of_a_stored_cluster_waits_for_a_slow_script():
 
 
 def test_script_that_never_ends_only_delays_a_failback():
-    endless = REDIS.replace('"$2" 6379 ;;', '"$2" 6379; sleep infinity ;;')
+    endless = REDIS.replace('"$2" 6379 ;;', '"$2" 6379; until [ -e /run/end ]; do sleep 1; done ;;')
     pair = Databases("buoy", endless, 0)
     start(pair)
     first, second = pair.values()
@@ -149,6 +149,15 @@ def test_script_that_never_ends_only_delays_a_failback():
     waiting = f"n1 gets {FLOATING} after its checks"
     assert waiting in first.shell("buoy crm --wait node online n1 2>&1", 60)
     assert re.search(f"^Failback +{waiting}", first.attempt("buoy status")[1], re.MULTILINE)
+    pair.await_primary(first)
+    assert pair.has_all(first)
+
+    # A script that ends after the limit must not disturb the next failback.
+    first.shell("touch /run/end")
+    pair.await_replica(second)
+    pair.tool("crm", "node", "standby", "n1")
+    pair.write(second)
+    pair.tool("crm", "node", "online", "n1")
     pair.await_primary(first)
     assert pair.has_all(first)
 
