@@ -58,10 +58,14 @@ class Host:
         with self.entered():
             return run(command, text, check)
 
-    def spawn(self, *command: str | Path) -> subprocess.Popen[str]:
-        """Likewise in the background, with pipes for its input and output."""
+    def spawn(self, *command: str | Path, own_cpu_share: bool = False) -> subprocess.Popen[str]:
+        """
+        Likewise in the background, with pipes for its input and output. With autogroups (sched(7)) each daemon of a
+        booted machine gets as much CPU time as all programs of the runner together, except those with `own_cpu_share`.
+        """
         with self.entered(), (LOGS / f"{self.name}.log").open("a") as log:
-            return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True)
+            return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True,
+                                    start_new_session=own_cpu_share)
 
     def ip(self, *lines: str, check: bool = True) -> None:
         self.run("ip", "-force", "-batch", "-", text="\n".join([*lines, ""]), check=check)

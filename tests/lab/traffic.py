@@ -384,7 +384,7 @@ class _Load:
 
 def serve(host: Host, *addresses: str, tcp: int = PORTS["tcp"], http: int = PORTS["http"]) -> None:
     """Without addresses it listens on all, but not for UDP."""
-    output = host.spawn(*COMMAND, "servers", str(tcp), str(http), *addresses).stdout
+    output = host.spawn(*COMMAND, "servers", str(tcp), str(http), *addresses, own_cpu_share=True).stdout
     if not output or output.readline() != "ready\n":
         raise Failure(f"the servers on {host.name} do not start")
 
@@ -393,7 +393,7 @@ class Remote:
     """A client's process, which responds to each line with JSON."""
 
     def __init__(self, host: Host, *command: str) -> None:
-        self._process, self._lock = host.spawn(*command), threading.Lock()
+        self._process, self._lock = host.spawn(*command, own_cpu_share=True), threading.Lock()
 
     def _ask(self, order: str) -> Any:
         with self._lock:
