@@ -99,3 +99,13 @@ def test_both_nodes_are_upgraded_at_once(scene):
 def test_networking_is_restarted(scene):
     for node in setups.booted(scene) * 3:
         node.shell("systemctl restart networking")
+
+
+@pytest.mark.logs("io_uring_setup")
+@slip
+def test_standby_is_refused_its_poller(scene):
+    """Its files are valid, so only the standby balancer's real start shows the fault."""
+    _, passive = setups.booted(scene)
+    passive.write("/etc/systemd/system/buoy.service.d/poller.conf",
+                  "[Service]\nEnvironment=BUOY_POLLER=io_uring\nSystemCallFilter=~io_uring_setup:ENOMEM\n")
+    passive.shell("systemctl daemon-reload; systemctl restart buoy")
