@@ -164,11 +164,12 @@ def test_go_back(site, revision):
         boot(fails_over(site))
         site.settle()
 
-    protect, leave, (drain,), install = blocks("Go back")
+    leave, (drain,), install = blocks("Go back")
     earlier = {"33c0b20d": "0.4.0", "f1068cb9": "0.5.0", "fd56a343": "0.6.0"}[revision]
     upgrade, = blocks("Upgrade without downtime")
     first, second = open_shop(site)
-    current = on(first, *protect, "buoy --version")
+    # The changelog asks for this before the way back to 0.4.0.
+    current = on(first, "crm resource param address set protection auto", "buoy --version")
     for node in site.nodes:
         copy_release(revision, node)
         # dpkg asks only about files that were edited.
