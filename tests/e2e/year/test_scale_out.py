@@ -65,7 +65,7 @@ def test_from_a_pair_to_three_and_back(form, pytestconfig):
                 await_status(first, r"\AOK: clients are served by lb\d, and a failover would work")
                 # Longer than the keepalives would need to end a connection.
                 time.sleep(8)
-        follow(first, [line.replace("address-2", "return-2") for line in delete] if cluster.is_routed else delete)
+        follow(first, [line.replace("192.168.4.25", "10.9.8.2") for line in delete] if cluster.is_routed else delete)
         del cluster.addresses[1:2]
         active, = cluster.owners()
         assert not json.loads(on(first, "buoy status --json"))["active_nodes"]
