@@ -63,6 +63,19 @@ class Http(H3Connection):
         super()._handle_control_frame(frame_type, frame_data)
 
 
+class Quic(QuicConnection):
+    def _handle_stop_sending_frame(self, context, frame_type, buf):
+        # A server repeats this frame until it is acknowledged (RFC 9000, 13.3). aioquic 1.2 fails on the second one.
+        start = buf.tell()
+        stream_id, code = buf.pull_uint_var(), buf.pull_uint_var()
+        stream = self._streams.get(stream_id)
+        if stream and stream.sender._reset_error_code is not None:
+            self._events.append(events.StopSendingReceived(error_code=code, stream_id=stream_id))
+        else:
+            buf.seek(start)
+            super()._handle_stop_sending_frame(context, frame_type, buf)
+
+
 class Connection:
     """It makes progress only in turn() and wait(). Its socket is connected, so a reply from another address is lost."""
     # The path drops longer datagrams from the server, without an ICMP error.
@@ -75,7 +88,7 @@ class Connection:
         if certificate:
             configuration.load_cert_chain(certificate, certificate)
         self.server, self.socket, self.end, self.is_open, self.pending = (host, port), None, "", False, {}
-        self.quic = QuicConnection(configuration=configuration)
+        self.quic = Quic(configuration=configuration)
         self.quic.connect(self.server, now())
         self.http, self.due = Http(self.quic), 0
         # The streams that got STOP_SENDING.

@@ -2,11 +2,13 @@
 import csv
 import pathlib
 import re
+import select
 import socket
 import subprocess
 
 import pylsqpack
 import pytest
+from aioquic.quic.events import StopSendingReceived
 
 from .balancer import PATTERN, PORT, Balancer, digest, frontend
 from .h3client import ORDERLY, Connection
@@ -99,6 +101,19 @@ def test_ends_and_trailers_are_passed_on(port):
 def test_refused_uploads_give_their_streams_and_credit_back():
     connection = Connection(IMPATIENT)
     assert {connection.get("/denied", bytes(20_000), end=False).headers[":status"] for _ in range(25)} == {"403"}
+
+
+def test_stop_sending_is_repeated_until_it_is_acknowledged():
+    connection = Connection(IMPATIENT)
+    connection.get("/denied")
+    upload = connection.ask("/denied", b"a", end=False)
+    connection.transmit()
+    # Like a client that gets no CPU time, it acknowledges nothing meanwhile.
+    while sum(isinstance(event, StopSendingReceived) for event in connection.quic._events) < 2:
+        assert select.select([connection.socket], [], [], 30)[0]
+        connection.receive()
+    assert finish(upload).headers[":status"] == "403" and connection.stopped == {upload.stream}
+    assert connection.get("/denied").headers[":status"] == "403"
 
 
 @pytest.mark.parametrize("port, path, status", [
