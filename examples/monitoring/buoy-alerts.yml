@@ -77,6 +77,20 @@ groups:
         annotations:
           summary: "Nobody answers for {{ $labels.resource }}"
           description: "crm status names the reason under Failed Resource Actions; buoy explain {{ $labels.resource }} tells more."
+      - alert: BuoyProbeFails
+        expr: max by (job, url, address) (buoy_probe_success) == 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "The probe {{ $labels.url }} fails on all nodes"
+          description: "buoy status says what it expected, what came, and since when."
+      - alert: BuoyProbeFailsOnNode
+        expr: max by (job, url, address, node) (buoy_probe_success) == 0 and on (job, url, address) buoy_probe_success == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The probe {{ $labels.url }} fails on {{ $labels.node }}"
+          description: "It passes on another node, but clients may fail. buoy status says what came."
       - alert: BuoyClientsFail
         expr: max by (job, address, port, step) (buoy_clients_failing) == 1
         for: 15s

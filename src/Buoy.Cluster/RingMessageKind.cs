@@ -54,6 +54,9 @@ internal enum RingMessageKind : byte
     /// <summary>What a node sees of its balancers and of its next boot.</summary>
     Evidence = 32,
 
+    /// <summary>The results of a node's probes.</summary>
+    ProbeResults = 33,
+
     /// <summary>The controller's messages, which are JSON objects.</summary>
     Controller = (byte)'{',
 }

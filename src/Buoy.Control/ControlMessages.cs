@@ -207,6 +207,9 @@ public sealed record MembershipReport
     /// <summary>Of all members but those with 0.6.0 or earlier.</summary>
     public IReadOnlyList<NodeEvidence>? Evidence { get; init; }
 
+    /// <summary>Of all members but those with 0.7.0 or earlier.</summary>
+    public IReadOnlyList<NodeProbes>? Probes { get; init; }
+
     /// <summary>Of the last few seconds. Null: the daemon is older.</summary>
     public IReadOnlyList<RefusedSender>? Refused { get; init; }
 }
@@ -342,6 +345,9 @@ public sealed record FailoverStep(string What, double Milliseconds, long? Outage
 [JsonSerializable(typeof(List<FaultReport>))]
 [JsonSerializable(typeof(List<TrafficReport>))]
 [JsonSerializable(typeof(NodeEvidence))]
+[JsonSerializable(typeof(NodeProbes))]
+[JsonSerializable(typeof(ProbeRequest))]
+[JsonSerializable(typeof(List<ProbeResult>))]
 [JsonSerializable(typeof(List<MapEntry>))]
 [JsonSerializable(typeof(List<GroupEntry>))]
 public sealed partial class ControlJson : JsonSerializerContext;

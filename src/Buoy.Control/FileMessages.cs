@@ -100,6 +100,9 @@ public sealed record FileResponse(string Node, string? Error = null)
     /// <summary>After a stage. Null from a node with 0.6.0 or earlier.</summary>
     public FileUse? Use { get; init; }
 
+    /// <summary>After a stage: a version of what the node serves. It is kept only while there are probes.</summary>
+    public string? Snapshot { get; init; }
+
     /// <summary>After a stage: the node's clock.</summary>
     public DateTimeOffset? Time { get; init; }
 

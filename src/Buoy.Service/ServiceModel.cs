@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using System.Xml.Linq;
 using Buoy.Catalog;
 using Buoy.Cib;
@@ -102,6 +103,10 @@ public sealed class ServiceModel
     /// <summary>The files and directories of a balancer's configuration.</summary>
     public static List<string> FilesOf(CibPrimitive balancer) =>
         BalancerArguments.Files(balancer.Value("conffile"), balancer.Value("extraconf"));
+
+    /// <summary>The floating IPs that have this address, however it is spelled.</summary>
+    public IEnumerable<CibPrimitive> WithAddress(string address) => Resources.Primitives.Where(p =>
+        p.Addresses.Any(text => IPAddress.TryParse(text, out var own) && own.Equals(IPAddress.Parse(address))));
 
     /// <summary>It lacks nothing any more, and must stay so for a while before it gets clients.</summary>
     public bool IsRecovering(string node) => _nodes.Where(n => n.Name == node).SelectMany(static n => n.Attributes.Keys)

@@ -77,7 +77,7 @@ public sealed class VerdictTests
     {
         var verdict = Judge(WithCheck(kind, node));
         Assert.Equal((state, served, ready), (verdict.State, verdict.Served, verdict.FailoverReady));
-        Assert.Equal(kind == "", verdict.Headline.EndsWith($"; the check well fails on {node}"));
+        Assert.Equal(kind == "", verdict.Headline.Contains($"; the check well fails on {node}; cause: "));
     }
 
     [Fact]

@@ -124,4 +124,6 @@ public sealed partial class ControlPlane
             }
         }));
     }
+
+    internal void CheckNow(ServerRuntime server) => _checker.CheckWithin(server, 0);
 }

@@ -618,6 +618,7 @@ public sealed partial class HealthChecker : IDisposable
         Mark(c, false);
         long duration = (EventLoop.NowMicros - c.Began) / 1000;
         var s = c.Server;
+        s.WasChecked |= !c.IsAgent;
         (c.IsAgent ? _answered : _checked)(s, report, duration);
         if ((c.IsAgent ? _agents : _checks).ContainsKey(s))
         {

@@ -82,6 +82,9 @@ public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPA
     /// <summary>A check is under way.</summary>
     public bool CheckRunning { get; set; }
 
+    /// <summary>This process has checked it. A result alone may come from a state file.</summary>
+    public bool WasChecked { get; set; }
+
     /// <summary>The last check's outcome.</summary>
     public CheckStatus CheckStatus { get; set; } = CheckStatus.Initializing;
 

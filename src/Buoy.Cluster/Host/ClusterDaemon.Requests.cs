@@ -43,7 +43,7 @@ public sealed partial class ClusterDaemon
                 _reload.Ask(id, r);
                 break;
             case ControlCommand.Probe:
-                _probes.Ask(id, r);
+                _relay.Ask(id, r);
                 break;
             case ControlCommand.Reload:
                 Answer(Reload());
@@ -69,6 +69,9 @@ public sealed partial class ClusterDaemon
             error is null ? new ControlResponse(ControlStatus.Ok) : new ControlResponse(ControlStatus.Error, "",
                 error));
     }
+
+    private Task<string> ServeRelayed(string text) => text.StartsWith(ProbeRequest.Prefix, StringComparison.Ordinal)
+        ? _probes.Serve(text[ProbeRequest.Prefix.Length..]) : Task.Run(() => _options.Probe(text));
 
     private ControlResponse Drain(ControlRequest r)
     {
@@ -142,6 +145,7 @@ public sealed partial class ClusterDaemon
             Traffic = _traffic?.Reports.ToList(),
             Sharing = Try(FaultReport.Files, () => _sharing?.Report()),
             Evidence = [.. _evidence.Reports],
+            Probes = [.. _probes.Reports],
             Faults = [.. _faults.Reports],
             Refused = [.. s.Refused.Select(static r => new RefusedSender(r.Address, r.IsKey))],
             Serving = _options.Addresses?.Hosts.Select(h => (h.Resource, Node: _options.Addresses.ServerOf(h.Resource)))

@@ -10,6 +10,7 @@ using Buoy.Cluster.Controller.Alerts;
 using Buoy.Cluster.Daemon;
 using Buoy.Cluster.Evidence;
 using Buoy.Cluster.Faults;
+using Buoy.Cluster.Probes;
 using Buoy.Cluster.Quic;
 using Buoy.Cluster.Sharing;
 using Buoy.Cluster.Traffic;
@@ -58,7 +59,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     private readonly SharingHost? _sharing;
     private readonly TrafficHost? _traffic;
     private readonly EvidenceHost _evidence;
-    private readonly ProbeRelay _probes;
+    private readonly ProbeRelay _relay;
+    private readonly ProbeHost _probes;
     private readonly CibWriter _writer;
     private readonly ParameterFiles _parameters;
     private readonly WatchdogKeeper? _watchdog;
@@ -142,11 +144,16 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _sharing = options.Balancers is null ? null
             : Try(FaultReport.Files,
                 () => new SharingHost(loop, engine, executor, _controller, options, id => NameOf(id, null)));
+        _probes = new ProbeHost(loop, engine.LocalNodeId, _controller, SendOptional, _log)
+        {
+            NodeAddresses = new NodeAddresses(engine, () => _guard?.NodeAddresses ?? []).All,
+        };
+        _probes.TargetsChanged += () => _sharing?.OnProbes(_probes.Targets.Count > 0);
         _traffic = options is not { Addresses: { } node, Balancers: { } balancers } ? null
             : new TrafficHost(loop, node, balancers, _controller, SendOptional, text => Log.Guard(_log, text));
         _evidence = new EvidenceHost(loop, engine, _controller, options, SendOptional);
         _splice?.Disconnects.Requested += clients => _traffic?.OnDisconnected(clients);
-        _probes = new ProbeRelay(loop, engine.LocalNodeId, options.Probe, SendOptional,
+        _relay = new ProbeRelay(loop, engine.LocalNodeId, ServeRelayed, SendOptional,
             (id, response) => _control.Answer(id, response));
         _folder = new RunFolderKeeper(loop, options.RunFolder, () => _control.IsReachable && _services.IsReachable,
             () =>
@@ -274,7 +281,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             RingMessageKind.Acme => FaultReport.Acme,
             RingMessageKind.Quic => FaultReport.Quic,
             RingMessageKind.Services or RingMessageKind.Reload or RingMessageKind.Replica or RingMessageKind.Traffic
-                or RingMessageKind.Probe or RingMessageKind.Faults or RingMessageKind.Evidence => "message",
+                or RingMessageKind.Probe or RingMessageKind.Faults or RingMessageKind.Evidence
+                or RingMessageKind.ProbeResults => "message",
             // With a half handled message of the controller or a floating IP, this node could become a second owner.
             _ => null,
         };
@@ -326,6 +334,10 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         }
         else if (ProbeRelay.Owns(payload))
         {
+            _relay.OnMessage(sender, payload);
+        }
+        else if (ProbeHost.Owns(payload))
+        {
             _probes.OnMessage(sender, payload);
         }
         else if (AcmeHost.Owns(payload))
@@ -366,6 +378,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _sharing?.Dispose();
         _traffic?.Dispose();
         _evidence.Dispose();
+        _probes.Dispose();
         _services.Dispose();
         _core.Dispose();
         _guard?.Dispose();
@@ -420,6 +433,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _loop.Contain(FaultReport.Files, () => _sharing?.OnView(view));
         _traffic?.OnView(view.Left);
         _evidence.OnView(view.Left);
+        _probes.OnView(view.Left);
+        _relay.OnView(view.Left);
         _splice?.OnView(view);
     }
 

@@ -106,6 +106,12 @@ internal static partial class Log
     [LoggerMessage(208, LogLevel.Warning, "address guard: {Text}")]
     public static partial void Guard(ILogger log, string text);
 
+    [LoggerMessage(240, LogLevel.Warning, "the probe {Url} of {Address} fails: it got {Got}")]
+    public static partial void ProbeFails(ILogger log, string url, string address, string got);
+
+    [LoggerMessage(241, LogLevel.Information, "the probe {Url} of {Address} passes again")]
+    public static partial void ProbePasses(ILogger log, string url, string address);
+
     [LoggerMessage(212, LogLevel.Warning, "fault in {Part}: {Text}")]
     public static partial void Fault(ILogger log, string part, string text);
 

@@ -28,6 +28,8 @@ internal sealed class FileStage(FileRequest request, BalancerSetup setup, LocalF
 
     public required bool WithKeys { get; init; }
 
+    public ServedSnapshot? Snapshot { get; init; }
+
     /// <summary>What the check has written. Null: a commit would not reload the balancer.</summary>
     public string[]? CheckBeforeReload { get; private set; }
 
@@ -54,6 +56,7 @@ internal sealed class FileStage(FileRequest request, BalancerSetup setup, LocalF
             ChangesConfiguration = IsStarted && installer.Replaced.Concat(installer.Unloaded).Any(IsConfiguration),
             HasFailedBeforeEdit = StandbyFailsSince is { } since
                 && installer.Present.Paths.Where(IsConfiguration).Any(path => FilePaths.ChangedAt(path) > since),
+            Snapshot = loaded is null ? null : Snapshot?.VersionOf(Digest(loaded)),
             Time = DateTimeOffset.UtcNow,
             Warnings = warnings,
         };

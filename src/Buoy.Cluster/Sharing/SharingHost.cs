@@ -33,8 +33,10 @@ internal sealed class SharingHost : IDisposable
     private readonly FileExchange _exchange;
     private readonly FileComparison _comparison;
     private readonly FileRollout _rollout;
+    private readonly Dictionary<string, ServedSnapshot> _snapshots = [];
     private IReadOnlyList<ViewMember> _members = [];
     private HashSet<string?> _named = [];
+    private bool _hasProbes;
 
     public SharingHost(
         EventLoop loop, IClusterEngine engine, IAgentExecutor executor, ClusterController controller,
@@ -58,6 +60,10 @@ internal sealed class SharingHost : IDisposable
         History = new SharedHistory(_journal, engine.LocalNodeId);
         _journal.Changed += kind =>
             _worker.Contain(() => (kind == ClusterJournal.Applied ? Setups : []).ForEach(_rollout.Follow));
+
+        // The status at the end of an apply must not show the files from before it.
+        _journal.Changed += kind => _worker.Contain(() =>
+            (kind == ClusterJournal.Result ? Setups : []).ForEach(s => _comparison.Look(s, LocalFilesOf(s))));
         Look();
         Prune();
     }
@@ -78,6 +84,13 @@ internal sealed class SharingHost : IDisposable
         _members = view.Members;
         _exchange.OnView();
     }
+
+    /// <summary>With probes, an apply may have to go back by itself.</summary>
+    public void OnProbes(bool hasProbes) => _worker.Contain(() =>
+    {
+        _hasProbes = hasProbes;
+        Setups.ForEach(KeepServedFiles);
+    });
 
     /// <summary>The last apply was meant for this node too, and has no result here yet.</summary>
     public bool IsApplyPending(string balancer) => _loop.Faults?.IsOff(FaultReport.Files) != true
@@ -313,6 +326,7 @@ internal sealed class SharingHost : IDisposable
             StandbyFailsSince = _context.StateOf(setup.Resource) is { StandbyError: not null } state
                 ? Journal.StampOf(state.FailsSince) : null,
             Served = _comparison.Served,
+            Snapshot = _snapshots.GetValueOrDefault(setup.Name),
             WithKeys = _engine.IsEncrypted,
         };
 
@@ -343,7 +357,21 @@ internal sealed class SharingHost : IDisposable
             _comparison.Look(setup, LocalFilesOf(setup));
             _rollout.Follow(setup);
             Tune(setup);
+            KeepServedFiles(setup);
         }
+    }
+
+    private void KeepServedFiles(BalancerSetup setup)
+    {
+        if (!_hasProbes || _context.RoleOf(setup.Resource) != BalancerRole.Started)
+        {
+            return;
+        }
+
+        _snapshots.TryAdd(setup.Name, new ServedSnapshot(_store));
+        var (snapshot, local, withKeys) = (_snapshots[setup.Name], LocalFilesOf(setup), _engine.IsEncrypted);
+        _worker.Run(() => snapshot.Follow(setup, local, withKeys), static _ => { },
+            error => Log.Sharing(_options.Logger, $"cannot keep the files that {setup.Name} serves: {error}"));
     }
 
     /// <summary>Only the scheduler evaluates rules, so a value with one waits for the node's next operation.</summary>
@@ -361,7 +389,8 @@ internal sealed class SharingHost : IDisposable
         _loop.ScheduleAligned(PruneMs, () => _worker.Contain(Prune));
         var named = _journal.All(ClusterJournal.Applied)
             .Select(static e => SharingJson.Read(e, SharingJson.Default.AppliedFiles))
-            .SelectMany(static a => (string?[])[a?.Version, a?.Previous]).ToHashSet();
+            .SelectMany(static a => (string?[])[a?.Version, a?.Previous])
+            .Concat(_snapshots.Values.Select(static snapshot => snapshot.Version)).ToHashSet();
 
         // An apply that fails names the versions from before it again.
         HashSet<string?> kept = [.. named, .. _named];

@@ -10,22 +10,23 @@ namespace Buoy.Cluster.Traffic;
 /// a message: "ask" or "result" | the node that it is for | the tool's request | the text
 /// </code>
 /// </summary>
-/// <param name="probe">Runs on another thread.</param>
+/// <param name="serve">Begins on the loop, and must not block it.</param>
 internal sealed class ProbeRelay(
-    EventLoop loop, uint self, Func<string, string> probe, Action<byte[]> send, Action<long, ControlResponse> answer)
+    EventLoop loop, uint self, Func<string, Task<string>> serve, Action<byte[]> send,
+    Action<long, ControlResponse> answer)
 {
     private const byte Mark = (byte)RingMessageKind.Probe;
     private const int PatienceMs = 15_000;
 
     /// <summary>The ring takes a message of 1 MiB.</summary>
     private const int MostBytes = 1_000_000;
-    private readonly HashSet<long> _open = [];
+    private readonly Dictionary<long, string?> _open = [];
 
     public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
 
     public void Ask(long id, ControlRequest r)
     {
-        _open.Add(id);
+        _open[id] = r.Arguments.GetValueOrDefault("node");
         Send($"ask {r.Arguments.GetValueOrDefault("node")} {id} {r.Body}");
         if (r.Arguments.GetValueOrDefault("wait") == "false")
         {
@@ -33,7 +34,17 @@ internal sealed class ProbeRelay(
             return;
         }
 
-        _ = loop.Schedule(PatienceMs, () => End(id, new(ControlStatus.Timeout, "", "that node does not respond")));
+        bool hasLimit = ushort.TryParse(r.Arguments.GetValueOrDefault("timeout"), out ushort seconds);
+        _ = loop.Schedule(hasLimit ? seconds * 1000 : PatienceMs,
+            () => End(id, new(ControlStatus.Timeout, "", "that node does not respond")));
+    }
+
+    public void OnView(IEnumerable<uint> left)
+    {
+        foreach (var (id, _) in _open.Where(request => left.Any(node => $"{node}" == request.Value)).ToList())
+        {
+            End(id, new(ControlStatus.Timeout, "", "that node does not respond"));
+        }
     }
 
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
@@ -46,7 +57,7 @@ internal sealed class ProbeRelay(
 
         if (kind == "ask")
         {
-            _ = Task.Run(() => probe(text)).ContinueWith(done => loop.Post(() => Send($"result {sender} {id} "
+            _ = serve(text).ContinueWith(done => loop.Post(() => Send($"result {sender} {id} "
                 + (done.Exception?.GetBaseException().Message ?? Bounded(done.Result)))), TaskScheduler.Default);
         }
         else

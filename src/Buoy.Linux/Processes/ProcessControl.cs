@@ -358,6 +358,9 @@ public static unsafe partial class ProcessControl
         }
     }
 
+    /// <summary>The calling thread gives up what it has inherited from <see cref="GoFirst"/>.</summary>
+    public static void MakeThreadOrdinary() => MakeOrdinary(0);
+
     /// <summary>A child that was just started is ordinary.</summary>
     internal static void MakeOrdinary(int pid)
     {

@@ -67,6 +67,8 @@ public sealed class ClusterOverview
 
     public ClientFindings Clients { get; }
 
+    public ProbeFindings Probes => field ??= new(this);
+
     /// <summary>What each node reports of each built-in balancer that is configured.</summary>
     public IReadOnlyList<(string Node, BalancerEvidence Balancer)> Balancers { get; }
 

@@ -19,6 +19,9 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
     /// <summary>Each port that has had clients, the worst first.</summary>
     public IReadOnlyList<ClientSummary> Clients { get; init; } = [];
 
+    /// <inheritdoc cref="ProbeFindings.Summaries"/>
+    public IReadOnlyList<ProbeSummary> Probes { get; init; } = [];
+
     /// <summary>What the answer does not rest on.</summary>
     public IReadOnlyList<string> NotChecked { get; init; } = [];
 
@@ -69,6 +72,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
             Clients = [.. o.Clients.Ports.Select(static p => new ClientSummary(ClientFindings.Name(p.At, p.Counts.Port),
                 p.At.Node, ClientFindings.Name(p.Counts.State),
                 p.Counts.Arrived, p.Counts.Accepted, p.Counts.Answered))],
+            Probes = o.Probes.Summaries,
             NotChecked = [.. Unchecked(o, verdict)],
             Failover = [.. o.Takeover.Select(static t => t.Health == Health.Good ? $"{t.Title} {t.Text}" : t.Title)],
             Failback = PendingFailbacks.Of(o.Facts.Cib, o.Model, o.Facts.Readers, o.Now),

@@ -50,7 +50,7 @@ public sealed class Verdict
     public IReadOnlyList<Finding> Problems { get; }
 
     /// <summary>Why nothing is known of real clients; null: something is.</summary>
-    public string? Unmeasured => _o.Clients.Unmeasured is { } why && _o.Model.Resources.Primitives.All(WatchesNothing)
+    public string? Unmeasured => _o.Clients.Unmeasured is { } why && IsUnwatched
         ? $"{why}, and no check watches the service, so Buoy cannot know whether it responds" : _o.Clients.Unmeasured;
 
     /// <summary>The first line of the status, after its first word.</summary>
@@ -63,9 +63,12 @@ public sealed class Verdict
             bool hasClients = _o.ActiveNames.Count > 0 && _o.Clients.AreServed && !_o.ActiveLacks.Any();
             bool mayBeCutOff = absent != "" && !hasClients && (Served == false || !_o.Facts.Membership.Quorate);
             return !HasAddresses ? "no floating IP is configured" : ServiceClaim(mayBeCutOff)
-                + CheckFindings.Undeclared(_o) + (mayBeCutOff ? $"; unknown here: whether they reach {absent}" : "");
+                + CheckFindings.Undeclared(_o) + (mayBeCutOff ? $"; unknown here: whether they reach {absent}" : "")
+                + MainCause();
         }
     }
+
+    private bool IsUnwatched => !_o.Probes.All.Any() && _o.Model.Resources.Primitives.All(WatchesNothing);
 
     private bool HasAddresses => _o.Resources.Any(ClusterOverview.IsAddress);
 
@@ -109,6 +112,7 @@ public sealed class Verdict
             .. new AddressFindings(_o).Problems(),
             .. CheckFindings.Of(_o),
             .. CertificateFindings.Of(_o),
+            .. _o.Probes.Problems,
         ];
         if (!HasAddresses)
         {
@@ -132,9 +136,26 @@ public sealed class Verdict
             return false;
         }
 
-        bool lacksEvidence = found.Exists(static f => f.DeniesFailover) || StandbysLack()
+        // A probe cannot tell whether its fault would follow the floating IP.
+        bool lacksEvidence = StandbysLack()
+            || found.Exists(static f => f.DeniesFailover || f.Reason is Reason.ProbeFails or Reason.ProbeUnusable)
             || _o.Takeover.Any(static t => t.Title is TakeoverForecast.Unproved or TakeoverForecast.FollowsRole);
         return lacksEvidence ? null : true;
+    }
+
+    /// <summary>It stands last, because scripts read the words before it.</summary>
+    private string MainCause()
+    {
+        bool ExplainsService(Finding f) => Served != true && (f.IsCause || f.Impact > Impact.None);
+        if (Problems.MaxBy(f => (f.Health, ExplainsService(f))) is not { } cause)
+        {
+            return "";
+        }
+
+        // A forecast's title only repeats the claim. Nagios takes what follows a bar for performance data.
+        bool isInText = cause.Text != "" && (cause.Title == "" || _o.Takeover.Contains(cause));
+        string text = isInText ? cause.Text.Split(". ")[0].TrimEnd('.') : cause.Title;
+        return $"; cause: {Finding.Plain(text).Replace('|', '/')}";
     }
 
     private string ServiceClaim(bool mayBeCutOff)
@@ -158,7 +179,7 @@ public sealed class Verdict
         var serving = _o.ActiveNames.Where(name => _o.Shared.Count == 0
             || _o.Active.Any(n => n.Name == name && n.Serves)).ToList();
         return $"clients are served by {Finding.And(serving.Count > 0 ? serving : _o.ActiveNames)}, {FailoverClaim()}"
-            + (Unmeasured is { } why ? $" (not checked: {why})" : "");
+            + (!_o.Probes.Pass && Unmeasured is { } why ? $" (not checked: {why})" : "");
     }
 
     private string FailoverClaim() => FailoverReady switch

@@ -12,13 +12,16 @@ public sealed class FileApply(ControlConnection daemon, TextWriter output, TextW
     private const int ClockToleranceSeconds = 5;
 
     private readonly SharedFiles _files = new(daemon, output);
+    private bool _hasKeptCopy;
 
     public bool IsUndo { get; init; }
 
-    /// <summary>Neither newer files nor a waiting balancer that fails stop it.</summary>
+    /// <summary>Neither newer files, nor a waiting balancer or a probe that fails, stop it.</summary>
     public bool IsForced { get; init; }
 
     public bool IsDryRun { get; init; }
+
+    public IApplyTrial? Trial { get; init; }
 
     public void Run(string? resource)
     {
@@ -120,12 +123,24 @@ public sealed class FileApply(ControlConnection daemon, TextWriter output, TextW
     private List<FileResponse> Load(FileRequest request, List<FileResponse> staged, bool isRepeated)
     {
         var (served, before) = (new ServedFiles(staged), _files.Call(FileCommand.Previous, request)[0]);
-        var loaded = Commit(request with { Previous = served.Latest ?? (isRepeated ? before.Version ?? "" : null) })
+        var wayBack = request with
+        {
+            Version = served.Current ?? before.InEffect ?? served.Snapshot, Previous = before.Version ?? "",
+        };
+        bool isIdle = staged.TrueForAll(static r => r.IsCurrent);
+        var trial = isIdle ? null : Trial;
+        trial?.Before(request.Resource!);
+        string? undone = served.Latest ?? (isRepeated ? before.Version ?? "" : null);
+        var loaded = Commit(request with { Previous = undone ?? (isIdle ? null : served.Snapshot) })
             .ConvertAll(r => IsNewFailure(r) ? r with { Error = r.Error ?? r.StandbyError } : r);
         if (loaded.Exists(static r => r.Error is not null))
         {
-            _ = Require(loaded,
-                Revert(request with { Version = served.Current ?? before.InEffect, Previous = before.Version ?? "" }));
+            _ = Require(loaded, Revert(wayBack));
+        }
+
+        if (trial is not null)
+        {
+            Judge(trial, request, wayBack);
         }
 
         Warn(from r in loaded
@@ -145,7 +160,34 @@ public sealed class FileApply(ControlConnection daemon, TextWriter output, TextW
         }
     }
 
-    /// <summary>A node could not load what it had found valid. What became of the cluster, for people.</summary>
+    private void Judge(IApplyTrial trial, FileRequest request, FileRequest wayBack)
+    {
+        string broken = trial.After();
+        if (broken == "" || IsForced)
+        {
+            Warn(broken.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(static line => $"{line}. To go back: buoy apply --undo").Concat(trial.Warnings));
+            return;
+        }
+
+        string? inEffect = _files.Call(FileCommand.Previous, request)[0].InEffect;
+        if (inEffect is not null && inEffect != request.Version)
+        {
+            throw new CibException(ControlStatus.Error, broken + "another apply has replaced this one");
+        }
+
+        string outcome = Revert(wayBack);
+        if (wayBack.Version is not null)
+        {
+            outcome += trial.AfterRevert() + (_hasKeptCopy && !IsUndo
+                ? "if the change is intended, copy the kept files back and run: buoy apply --force"
+                : "if the change is intended, this brings it back: buoy apply --undo --force");
+        }
+
+        throw new CibException(ControlStatus.Error, (broken + outcome).TrimEnd());
+    }
+
+    /// <summary>Returns what became of the cluster, for people.</summary>
     private string Revert(FileRequest previous)
     {
         if (previous.Version is null)
@@ -153,7 +195,9 @@ public sealed class FileApply(ControlConnection daemon, TextWriter output, TextW
             return "no node had the previous files any more, so the new ones stay; correct them and apply again\n";
         }
 
-        return Commit(previous).TrueForAll(static r => r.Error is null) ? "all nodes are back on the previous files\n"
+        var reverted = Commit(previous);
+        _hasKeptCopy = reverted.Exists(static r => r.Warnings?.Count > 0);
+        return reverted.TrueForAll(static r => r.Error is null) ? "all nodes are back on the previous files\n"
             : "the nodes run different files; crm status has the details\n";
     }
 

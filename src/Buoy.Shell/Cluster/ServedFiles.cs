@@ -13,6 +13,9 @@ internal sealed class ServedFiles(List<FileResponse> staged)
     /// <summary>That, or else a version that has served before.</summary>
     public string? Latest => Current ?? staged.Find(r => r.Version is not null && HasServed(r))?.Version;
 
+    /// <inheritdoc cref="FileResponse.Snapshot"/>
+    public string? Snapshot => staged.Find(static r => r.Snapshot is not null)?.Snapshot;
+
     /// <summary>A node with an edit that has never served.</summary>
     public FileResponse? Edited => staged.Find(r => r.Use?.Edited is not null && !HasServed(r));
 

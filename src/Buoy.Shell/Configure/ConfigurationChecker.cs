@@ -73,6 +73,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
                 "group" or "clone" or "master" => CheckMeta(e),
                 "rsc_location" or "rsc_colocation" or "rsc_order" or "rsc_ticket" => CheckConstraint(e),
                 "fencing-topology" => CheckTopology(e),
+                "cluster_property_set" when Service.ProbeSettings.IsProbe(e) => CheckProbe(e),
                 "cluster_property_set" => CheckOptions(e),
                 _ => true,
             };
@@ -291,6 +292,17 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
             {
                 messages.Warning($"{(string?)e.Attribute("id")}: unknown attribute '{name}'");
             }
+        }
+
+        return true;
+    }
+
+    private bool CheckProbe(XElement e)
+    {
+        string id = ConfigureSession.IdOf(e);
+        if (new Service.ProbeSettings(cib.Root).Errors.TryGetValue(id, out string? error))
+        {
+            messages.Warning($"{id}: {error}");
         }
 
         return true;

@@ -17,6 +17,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         Served = Gauge("buoy_served", "Whether the status says that clients are served."),
         FailoverReady = Gauge("buoy_failover_ready", "Whether the status says that another node could take over."),
         Problems = Gauge("buoy_problems", "The problems that the status names, by reason.", "reason"),
+        ProbePasses = Gauge("buoy_probe_success", "Whether a probe passes on a node.", "url", "address", "node"),
         Witness = Gauge("buoy_witness_reachable", "Whether a node reaches the witness.", "node"),
         CertificateEnd = Gauge("buoy_certificate_expiry_timestamp_seconds",
             "When a certificate of a balancer's listeners expires.", "resource", "node", "file"),
@@ -232,6 +233,14 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             foreach (var certificate in balancer.Certificates ?? [])
             {
                 to.Add(CertificateEnd, certificate.NotAfter, balancer.Resource, node, certificate.File);
+            }
+        }
+
+        foreach (var probe in overview.Probes.Summaries)
+        {
+            foreach (string node in probe.PassesOn.Concat(probe.FailsOn))
+            {
+                to.Add(ProbePasses, Number(probe.PassesOn.Contains(node)), probe.Url, probe.Address, node);
             }
         }
 

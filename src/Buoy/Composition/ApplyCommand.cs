@@ -1,7 +1,11 @@
 using System.CommandLine;
+using System.Diagnostics;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Probes;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
+using Buoy.Status;
 
 namespace Buoy.Composition;
 
@@ -17,21 +21,28 @@ internal static class ApplyCommand
         var undo = new Option<bool>("--undo") { Description = "return to the files before the last apply" };
         var force = new Option<bool>("--force")
         {
-            Description = "also replace newer files and edits, and accept files that only the active node can load",
+            Description = "keep a change that fails a probe, replace newer files and edits, and accept files that "
+                + "only the active node can load",
         };
         var dryRun = new Option<bool>("--dry-run") { Description = "show and validate, but change nothing" };
         var root = new Command("apply", "Makes this node's haproxy.cfg, and the files that it names, those of all "
             + "nodes. It shows the difference, validates on every node, and loads everywhere or nowhere. No "
-            + "request fails.")
+            + "request fails. If the change makes a probe fail, all nodes go back.")
         {
             resource, undo, force, dryRun,
         };
         root.SetAction(p => Run("apply", ControlStatus.Error, daemon =>
         {
+            using var trial = new ApplyTrial(daemon);
             new FileApply(daemon, Console.Out, Console.Error)
             {
-                IsUndo = p.GetValue(undo), IsForced = p.GetValue(force), IsDryRun = p.GetValue(dryRun),
+                IsUndo = p.GetValue(undo), IsForced = p.GetValue(force), IsDryRun = p.GetValue(dryRun), Trial = trial,
             }.Run(p.GetValue(resource));
+            if (!p.GetValue(dryRun))
+            {
+                PrintStatus(trial.HasLostBackend);
+            }
+
             return true;
         }));
         return root;
@@ -48,6 +59,31 @@ internal static class ApplyCommand
         root.SetAction(p => Run("diff", DiffFailed,
             daemon => new SharedFiles(daemon, Console.Out).Diff(new FileRequest(p.GetValue(resource)))));
         return root;
+    }
+
+    /// <summary>The nodes report their files, certificates and servers once a second, so the status can lag.</summary>
+    private static void PrintStatus(bool hasLostBackend)
+    {
+        const int LagSeconds = 2, PollMs = 50;
+        bool IsSettled(ServiceSummary summary)
+        {
+            if (hasLostBackend)
+            {
+                return summary.Problems.Any(static problem => problem.Reason == "backend_down");
+            }
+
+            return summary.Served == true && !summary.Problems.Any(static problem =>
+                problem.Reason is "files_differ" or "not_replicated" or "standby_fails" or "certificate_expiring");
+        }
+
+        var (clock, status) = (Stopwatch.StartNew(), StatusCommand.Ask());
+        while (!IsSettled(status) && clock.Elapsed.TotalSeconds < LagSeconds)
+        {
+            Thread.Sleep(PollMs);
+            status = StatusCommand.Ask();
+        }
+
+        Console.WriteLine(StatusCommand.Lines(status).First());
     }
 
     private static Argument<string?> Resource() => new("resource")

@@ -41,6 +41,8 @@ internal static class CommandTree
             Daily.NodeCommand.Create),
         new("move [NODE]", "move the floating IP to another node", Daily.MoveCommand.Create),
         new("address add | remove | list", "change the floating IPs", Daily.AddressCommand.Create),
+        new("probe add | remove | list", "name the requests that prove that clients are served",
+            Probes.ProbeCommand.Create),
         new("backup [FILE]", "write one archive from which all nodes can be restored", Daily.BackupCommand.Backup),
 
         new("top", "watch nodes, floating IPs, resources and servers", ViewCommands.Top)

@@ -31,7 +31,7 @@ internal static class AddressCommand
                 + "lack it.", new("ip") { Description = "a free address, as IP or IP/LENGTH" },
                 Force("take it without trying it first"), Add),
             Change("remove", "Removes a floating IP, which ends its connections.", known,
-                Force("also the last one, or one that a bind line still has"), Remove),
+                Force("also the last or the busiest one, or one with a probe or a bind line"), Remove),
         };
     }
 
@@ -148,20 +148,42 @@ internal static class AddressCommand
         List<string> places = [.. Binds(o).Where(b => IsIt($"{b.At.Address}")).Select(static b => b.Place)
             .Union(o.Balancers.SelectMany(static b => b.Balancer.Binds ?? []).Where(b => IsIt(b.Address))
                 .Select(static b => b.Place).Where(_ => o.Files?.Health == Health.Warning))];
-        string? harm = ip.Nodes.Count > 0 && All(o).Count(static other => other.Nodes.Count > 0) == 1
-            ? $"without {ip.Address} no floating IP is served"
-            : places.Count > 0 ? $"{ip.Address} is still bound at {string.Join(", ", places)}. Remove that, and "
-                + HowToLoad(o) : null;
-        if (harm is not null && !force)
+        var probes = o.Probes.All.Where(probe => IsIt(probe.Address)).ToList();
+        if (!force && HarmOfRemoval(o, ip, places, probes) is { } harm)
         {
             throw Refusal($"{harm}. To go on all the same: --force");
         }
 
+        draft.Edit(cib => ProbeSettings.Remove(cib, probes.Contains));
         task.Commit(draft);
+        probes.ForEach(static probe => Console.WriteLine($"the probe {probe.Url} of {probe.Address} is removed"));
         draft = new CibDraft(task.Look());
         draft.Edit(cib => new CibResources(cib).Find(ip.Resource)?.Element.Remove());
         task.Commit(draft);
         Console.WriteLine($"{ip.Address} is removed");
+    }
+
+    private static string? HarmOfRemoval(
+        ClusterOverview o, FloatingIpSummary ip, List<string> binds, List<Control.Probe> probes)
+    {
+        if (ip.Nodes.Count > 0 && All(o).Count(static other => other.Nodes.Count > 0) == 1)
+        {
+            return $"without {ip.Address} no floating IP is served";
+        }
+
+        if (binds.Count > 0)
+        {
+            return $"{ip.Address} is still bound at {string.Join(", ", binds)}. Remove that, and {HowToLoad(o)}";
+        }
+
+        if (probes.Count > 0)
+        {
+            return $"{ip.Address} has the probe {probes[0].Url}, so clients are meant to reach it";
+        }
+
+        var rates = (o.Facts.Membership.Traffic ?? []).ToLookup(t => t.Resource == ip.Resource, t => t.ClientRate ?? 0);
+        return rates[true].Sum() > rates[false].Sum()
+            ? $"in the last minute {ip.Address} had more new clients than the other floating IPs together" : null;
     }
 
     private static string HowToLoad(ClusterOverview o) =>

@@ -7,6 +7,7 @@ namespace Buoy.Daily;
 [JsonSerializable(typeof(List<ListedNode>))]
 [JsonSerializable(typeof(List<ListedServer>))]
 [JsonSerializable(typeof(List<Service.Verdicts.FloatingIpSummary>))]
+[JsonSerializable(typeof(List<Service.Verdicts.ProbeSummary>))]
 [JsonSerializable(typeof(List<Control.FailoverRecord>))]
 [JsonSerializable(typeof(Check.CheckReport))]
 [JsonSerializable(typeof(Drill.DrillReport))]

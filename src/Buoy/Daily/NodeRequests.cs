@@ -46,6 +46,7 @@ internal static class NodeRequests
         [SetState, var names, var state] => Done + LocalServers.SetState(names.Split(','), state),
         [Disable] => Done + DisableHere(),
         [Leave] => StopHere(),
+        [Probes.BackendCounts.Request, var resource] => Done + Probes.BackendCounts.Serve(resource),
         _ => Drill.WireCheck.Serve(request),
     };
 

@@ -73,6 +73,11 @@ internal static class DrillCommand
             var facts = seconds > 0 ? LocalFacts.Ask(daemon)
                 : throw DrillPlan.Refusal("--timeout is 0, expected at least 1");
             SayActiveNodes(facts);
+            if (Probes.ProbeRound.Confirm(daemon, Say) is { } failure)
+            {
+                throw DrillPlan.Refusal(failure);
+            }
+
             if (RouteDrill.Plan(facts, resource) is { } route)
             {
                 int away = givenStay ?? RouteDrill.StaySeconds;

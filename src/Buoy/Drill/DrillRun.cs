@@ -65,7 +65,7 @@ internal sealed class DrillRun(
                 && fresh.TrueForAll(static f => f.Count >= ProbesAtRest && f.Probe.Streak > 0);
             if ((node == plan.To ? ByCounters(node, isDone) : null) is var counted && (isDone || counted is not null))
             {
-                return counted;
+                return counted ?? ByStoredProbes(node);
             }
 
             if (clock.Elapsed > limit + (counts is null ? TimeSpan.Zero : leavesAt))
@@ -76,6 +76,9 @@ internal sealed class DrillRun(
 
         return "it was interrupted";
     }
+
+    private string? ByStoredProbes(string node) =>
+        Probes.ProbeRound.Confirm(daemon, say) is { } failure ? $"while {node} is active, {failure}" : null;
 
     /// <summary>The probes of the node with the floating IP use loopback, so the other node confirms them.</summary>
     private string ConfirmOverTheWire(string node)

@@ -3,8 +3,8 @@ using System.Net.NetworkInformation;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Buoy.Cluster.Probes;
 using Buoy.Network;
 
 namespace Buoy.Drill;
@@ -98,7 +98,8 @@ internal sealed record Frontend(
             await using Stream stream = IsTls ? new SslStream(plain) : plain;
             if (stream is SslStream tls)
             {
-                await tls.AuthenticateAsClientAsync(AnyCertificate(), limit.Token);
+                // It sends nothing secret, and knows no name that the certificate should have.
+                await tls.AuthenticateAsClientAsync(ProbeTls.Unverified(""), limit.Token);
             }
 
             return IsHttp ? await Request(stream, limit.Token) : await StayOpen(stream);
@@ -109,18 +110,6 @@ internal sealed record Frontend(
             return (reach, e is OperationCanceledException ? "timed out" : e.GetBaseException().Message);
         }
     }
-
-    /// <summary>A probe sends nothing secret, and knows no name that the certificate should have.</summary>
-    private static SslClientAuthenticationOptions AnyCertificate() => new()
-    {
-        TargetHost = "",
-        RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null,
-        CertificateChainPolicy = new()
-        {
-            DisableCertificateDownloads = true, RevocationMode = X509RevocationMode.NoCheck,
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-        },
-    };
 
     private static async Task<(Reach, string)> StayOpen(Stream stream)
     {

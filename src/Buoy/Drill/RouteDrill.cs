@@ -63,10 +63,15 @@ internal sealed class RouteDrill(ClusterFacts facts, FloatingIpSummary ip)
             {
                 return fault;
             }
+
+            if (Probes.ProbeRound.Confirm(daemon, say) is { } failure)
+            {
+                return $"while {Node} has withdrawn, {failure}";
+            }
         }
 
         return Await($"the router has sent {Node} no client again",
-            reports => reports.Exists(r => IsOwn(r) && r.IsServed), limit);
+            reports => reports.Exists(r => IsOwn(r) && r.IsServed), limit) ?? Probes.ProbeRound.Confirm(daemon, say);
 
         string? Await(string otherwise, Func<List<TrafficReport>, bool> isDone, TimeSpan patience)
         {

@@ -172,7 +172,8 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
                 throw;
             }
 
-            new FileApply(task.Daemon, TextWriter.Null, Console.Error).Run(null);
+            using var trial = new Probes.ApplyTrial(task.Daemon);
+            new FileApply(task.Daemon, TextWriter.Null, Console.Error) { Trial = trial }.Run(null);
             File.WriteAllText(CfgPath, plan.HaproxyCfg);
         }
     }

@@ -59,6 +59,7 @@ internal static class StatusCommand
             ("Clients", s.Clients.Select(c =>
                 $"{c.At} {c.State}: {c.Arrived} arrived, {c.Accepted} accepted, {c.Answered} responses"
                 + (s.ActiveNodes.Count > 0 ? $" on {c.Node}" : ""))),
+            ("Probes", ProbeLines(s)),
             ("Failover", s.Failover),
             ("Failback", s.Failback),
             ("Nodes", [string.Join("; ", s.Nodes.GroupBy(static n => n.Value, static n => n.Key)
@@ -92,6 +93,16 @@ internal static class StatusCommand
         }
     }
 
+    private static IEnumerable<string> ProbeLines(ServiceSummary s)
+    {
+        if (s.Probes.Count == 0 && s.FloatingIps.Count > 0)
+        {
+            return ["none; to have the nodes ask as a client does: buoy probe add URL"];
+        }
+
+        return s.Probes.Select(p => $"{p.Url}{(s.FloatingIps.Count > 1 ? $" at {p.Address}" : "")} {p.Describe()}");
+    }
+
     private static IEnumerable<string> Few(IEnumerable<string> values) => values.ToList() is var all
         && all.Count > MostRows ? [.. all.Take(MostRows - 1), $"and {all.Count - MostRows + 1} more"] : all;
 
@@ -99,7 +110,7 @@ internal static class StatusCommand
     private static bool IsOkAtRest(ServiceSummary summary)
     {
         using var daemon = Control.ControlClient.TryConnect(null, TimeSpan.FromSeconds(5));
-        return summary.State == ServiceState.Ok
+        return summary.State == ServiceState.Ok && summary.Probes.All(static probe => probe.WaitsOn.Count == 0)
             && daemon?.Call(Control.ControlCommand.WaitIdle, null, ("timeout", "1")).Status
                 != Control.ControlStatus.Timeout
             && Ask().State == ServiceState.Ok;

@@ -64,6 +64,8 @@ public static class CliCommands
             CliAcme.Status),
         Local("add ssl ca-file", "add ssl ca-file <cafile> <payload>", "add a certificate to a CA file", CliLevel.Admin,
             Authorities.Set),
+        Local("check backends", "check backends", "start first health checks now, and count the servers",
+            CliLevel.Admin, CliFirstChecks.Run),
         Reads("dump ssl cert", "dump ssl cert <certfile>", "print a certificate with its key", CliLevel.Admin,
             CliServedCertificates.Dump),
         Reads("dump stats-file", "dump stats-file", "print the counters for 'stats-file'",

@@ -1,0 +1,158 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Text;
+using Buoy.Control;
+using Buoy.Linux;
+
+namespace Buoy.Cluster.Probes;
+
+/// <summary>Sends a probe as a new client would: nothing is kept from one request to the next.</summary>
+internal static class ProbeClient
+{
+    private const int MaxBody = 1 << 20, ReadSize = 16 << 10, MaxMessage = 300;
+
+    /// <summary>Returns the first result that passes, or else the last. It never throws.</summary>
+    /// <param name="requests">So many are sent at once.</param>
+    /// <param name="connected">Gets this node's end of each connection, on another thread.</param>
+    public static async Task<ProbeResult> Send(Probe probe, int requests, Action<IPAddress> connected)
+    {
+        var results = Enumerable.Range(0, requests).Select(_ => SendOnOwnThread(probe, connected)).ToList();
+        await foreach (var done in Task.WhenEach(results))
+        {
+            if (await done is { Passed: true } passed)
+            {
+                return passed;
+            }
+        }
+
+        return await results[^1];
+    }
+
+    /// <summary>The pool's threads have the loop's priority and renew a witness's lease, so TLS avoids them.</summary>
+    private static async Task<ProbeResult> SendOnOwnThread(Probe probe, Action<IPAddress> connected)
+    {
+        try
+        {
+            var request = Task.Factory.StartNew(() =>
+            {
+                ProcessControl.MakeThreadOrdinary();
+                return SendOne(probe, connected);
+            }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+            // The probe's own limit cannot interrupt a disk that hangs.
+            return await request.WaitAsync(TimeSpan.FromSeconds(probe.Timeout + Probe.DefaultTimeout));
+        }
+        catch (Exception e)
+        {
+            return new(false, $"an error of its node ({Printable(e.Message)})") { IsOwnFault = true };
+        }
+    }
+
+    private static ProbeResult SendOne(Probe probe, Action<IPAddress> connected)
+    {
+        var url = new Uri(probe.Url);
+        using var tls = url.Scheme == "https" ? new ProbeTls(probe) : null;
+        using var socket = new Socket(probe.Target.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        socket.NoDelay = true;
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(probe.Timeout));
+        using var abort = limit.Token.Register(socket.Dispose);
+        string missing = "no connection";
+        try
+        {
+            socket.Connect(probe.Target);
+            connected(((IPEndPoint)socket.LocalEndPoint!).Address);
+            if (probe.OnlyConnects)
+            {
+                return new(true, "a connection");
+            }
+
+            missing = "no TLS handshake";
+            using var plain = new NetworkStream(socket);
+            using var encrypted = tls is null ? null : new SslStream(plain);
+            encrypted?.AuthenticateAsClient(tls!.Options(url.IdnHost));
+
+            missing = "no response";
+            using var client = ClientOn((Stream?)encrypted ?? plain);
+            using var request = Request(url);
+            using var response = client.Send(request, limit.Token);
+
+            missing = "no complete body";
+            var result = Judge(probe, response);
+            limit.Token.ThrowIfCancellationRequested();
+            return result;
+        }
+        catch (AuthenticationException) when (tls?.Refusal is { } refusal)
+        {
+            return new(false, Printable(refusal)) { IsCertificateFault = true };
+        }
+        catch (Exception) when (limit.IsCancellationRequested)
+        {
+            return new(false, $"{missing} within {probe.Timeout} s");
+        }
+        catch (Exception e) when (e is SocketException or IOException or AuthenticationException
+            or HttpRequestException)
+        {
+            return new(false, Printable($"{missing} ({e.GetBaseException().Message.TrimEnd('.')})"));
+        }
+    }
+
+    private static HttpMessageInvoker ClientOn(Stream connection)
+    {
+        int uses = 0;
+        return new(new SocketsHttpHandler
+        {
+            AllowAutoRedirect = false, UseProxy = false, UseCookies = false, MaxResponseDrainSize = 0,
+
+            // The handler repeats a GET whose connection closes without a response, and that would hide the fault.
+            ConnectCallback = (_, _) => uses++ == 0 ? new(connection) : throw new IOException("the connection closed"),
+        });
+    }
+
+    private static HttpRequestMessage Request(Uri url)
+    {
+        // Many sites deny a request without these, and every real client sends them.
+        var request = new HttpRequestMessage(HttpMethod.Get, url);
+        request.Headers.TryAddWithoutValidation("User-Agent", "buoy-probe");
+        request.Headers.TryAddWithoutValidation("Accept", "*/*");
+        return request;
+    }
+
+    private static ProbeResult Judge(Probe probe, HttpResponseMessage response)
+    {
+        int status = (int)response.StatusCode;
+        var failure = new ProbeResult(false, $"status {status}") { Status = status };
+        bool isExpected = probe.Status is null ? status < 400 : status == probe.Status;
+        if (!isExpected)
+        {
+            return failure;
+        }
+
+        using var body = response.Content.ReadAsStream();
+        return ReadAndFind(body, Encoding.UTF8.GetBytes(probe.Text ?? "")) ? failure with { Passed = true }
+            : failure with { Got = $"status {status} without that text" };
+    }
+
+    /// <summary>It reads on after the text, because a body that stalls or breaks off fails a client too.</summary>
+    private static bool ReadAndFind(Stream body, byte[] text)
+    {
+        byte[] buffer = new byte[text.Length + ReadSize];
+        bool isFound = text.Length == 0;
+        int total = 0, kept = 0;
+        while (total < MaxBody && body.Read(buffer, kept, Math.Min(ReadSize, MaxBody - total)) is > 0 and var count)
+        {
+            var window = buffer.AsSpan(0, kept + count);
+            isFound |= window.IndexOf(text) >= 0;
+            total += count;
+            kept = Math.Min(text.Length, window.Length);
+            window[^kept..].CopyTo(buffer);
+        }
+
+        return isFound;
+    }
+
+    /// <summary>A message can quote the server, and is shown on terminals.</summary>
+    private static string Printable(string text) =>
+        string.Concat(text.EnumerateRunes().Where(static rune => !Rune.IsControl(rune)).Take(MaxMessage)).TrimEnd('.');
+}

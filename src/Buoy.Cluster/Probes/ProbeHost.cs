@@ -1,0 +1,239 @@
+using System.Net;
+using System.Text.Json;
+using Buoy.Cib;
+using Buoy.Cluster.Controller;
+using Buoy.Cluster.Host;
+using Buoy.Control;
+using Buoy.Linux;
+using Buoy.Service;
+using Microsoft.Extensions.Logging;
+
+namespace Buoy.Cluster.Probes;
+
+/// <summary>
+/// Runs this node's probes, sends their results when they change, and keeps those of every member. Only the tools read
+/// them, so a probe moves nothing.
+/// </summary>
+internal sealed class ProbeHost(
+    EventLoop loop, uint self, ClusterController controller, Action<byte[]> send, ILogger log) : IDisposable
+{
+    private const byte Mark = (byte)RingMessageKind.ProbeResults;
+    private const string Part = "probes";
+    private const int TickMs = 1000, OptionalMs = 300, MaxSources = 64;
+
+    /// <summary>That spreads many probes over their interval.</summary>
+    private const int MaxStartsPerTick = 10;
+
+    private readonly SortedDictionary<uint, NodeProbes> _others = [];
+    private readonly Dictionary<Probe, ProbeWatch> _watches = [];
+    private readonly HashSet<string> _ownSources = [];
+    private readonly List<Probe> _trials = [];
+    private readonly Lock _posting = new();
+    private EventLoop.LoopTimer? _timer;
+    private CibVersion? _version;
+    private bool _isSent, _isDisposed;
+
+    public event Action? TargetsChanged;
+
+    public IEnumerable<NodeProbes> Reports => _others.Values.Append(Own);
+
+    /// <summary>The floating IP and port of each probe.</summary>
+    public IReadOnlySet<IPEndPoint> Targets { get; private set; } = new HashSet<IPEndPoint>();
+
+    /// <summary>The addresses from which any node's probes may come.</summary>
+    public IReadOnlySet<IPAddress> Sources { get; private set; } = new HashSet<IPAddress>();
+
+    /// <summary>These are known before a node's first probe.</summary>
+    public required Func<IEnumerable<IPAddress>> NodeAddresses { private get; init; }
+
+    private NodeProbes Own => new(controller.NodeName,
+        [.. _watches.Values.Select(static watch => watch.Report).OfType<ProbeReport>()], [.. _ownSources]);
+
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+
+    /// <param name="left">Also a node that is back already, with another daemon.</param>
+    public void OnView(IEnumerable<uint> left)
+    {
+        left.ToList().ForEach(id => _others.Remove(id));
+        _isSent = false;
+        _timer ??= loop.ScheduleAligned(TickMs, Tick);
+    }
+
+    public void OnMessage(uint sender, ReadOnlySpan<byte> message)
+    {
+        if (sender != self && JsonSerializer.Deserialize(message[1..], ControlJson.Default.NodeProbes) is { } report)
+        {
+            _others[sender] = report;
+            UpdateSources();
+        }
+    }
+
+    /// <summary>Serves a <see cref="ProbeRequest"/>. The results of stored probes also count for the status.</summary>
+    public async Task<string> Serve(string json)
+    {
+        var request = JsonSerializer.Deserialize(json, ControlJson.Default.ProbeRequest)!;
+        if (request.Requests == 0)
+        {
+            ExpectTrial(request.Probes);
+            return "[]";
+        }
+
+        Follow();
+        var results = await Task.WhenAll(request.Probes.Select(RunOrRecall).ToList());
+        return JsonSerializer.Serialize([.. results], ControlJson.Default.ListProbeResult);
+
+        async Task<ProbeResult> RunOrRecall(Probe probe)
+        {
+            var known = _watches.GetValueOrDefault(probe)?.Report?.Result;
+            var run = Run(probe, Math.Clamp(request.Requests, 1, ProbeRequest.Tries));
+            bool mayRecall = known is { Passed: false } && request.Optional?.Contains(probe) == true;
+            return mayRecall && await Task.WhenAny(run, Task.Delay(OptionalMs)) != run ? known! : await run;
+        }
+    }
+
+    public void Dispose()
+    {
+        _timer?.Cancel();
+        lock (_posting)
+        {
+            _isDisposed = true;
+        }
+    }
+
+    private void Tick()
+    {
+        _timer = loop.ScheduleAligned(TickMs, Tick);
+        loop.Contain(Part, () =>
+        {
+            Follow();
+            var due = _watches.Where(static entry => entry.Value.DueAt < EventLoop.Now + (TickMs / 2));
+            foreach (var (probe, _) in due.OrderBy(static entry => entry.Value.DueAt).Take(MaxStartsPerTick))
+            {
+                _ = Run(probe, requests: 1);
+            }
+
+            Publish();
+        });
+    }
+
+    private void ExpectTrial(IReadOnlyList<Probe> probes)
+    {
+        _trials.AddRange(probes);
+        _version = null;
+        Follow();
+        loop.Schedule((probes.Max(static probe => probe.Timeout) + Probe.DefaultTimeout) * 1000, () =>
+        {
+            probes.ToList().ForEach(probe => _trials.Remove(probe));
+            _version = null;
+        });
+    }
+
+    private void Follow()
+    {
+        var version = CibDocument.Over(controller.Cib).Version;
+        if (version == _version)
+        {
+            return;
+        }
+
+        _version = version;
+        var stored = new ProbeSettings(controller.Cib).Valid.Values.ToList();
+        var own = stored.Count == 0 ? [] : ForThisNode(stored);
+        foreach (var gone in _watches.Keys.Except(own).ToList())
+        {
+            _watches.Remove(gone);
+            _isSent = false;
+        }
+
+        foreach (var probe in own)
+        {
+            _watches.TryAdd(probe, new ProbeWatch(probe));
+            _watches[probe].OnClusterChanged();
+        }
+
+        var earlier = Targets;
+        Targets = stored.Concat(_trials).Select(static probe => probe.Target).ToHashSet();
+        UpdateSources();
+        if (!earlier.SetEquals(Targets))
+        {
+            TargetsChanged?.Invoke();
+        }
+    }
+
+    /// <summary>An address that is no floating IP any more may be another host's, and gets no request.</summary>
+    private List<Probe> ForThisNode(List<Probe> stored)
+    {
+        var model = new ServiceModel(controller.Cib, static _ => null);
+        var node = StatusWriter.FindNode(controller.Cib.Element("status")!, $"{self}");
+        bool IsHere(CibPrimitive ip) => node is not null && LrmHistory.RanLast(node, ip.Id);
+        return stored.FindAll(probe => model.WithAddress(probe.Address).Any(ip => !probe.IsLocal || IsHere(ip)));
+    }
+
+    private void UpdateSources() => Sources = Targets.Count == 0 ? new HashSet<IPAddress>() :
+    [
+        .. NodeAddresses(), .. Targets.Select(static target => target.Address),
+        .. Reports.SelectMany(static node => node.Sources).Select(IPAddress.Parse),
+    ];
+
+    /// <summary>It begins on the loop, and ends on another thread.</summary>
+    private async Task<ProbeResult> Run(Probe probe, int requests)
+    {
+        var (began, seconds) = (EventLoop.Now, DateTimeOffset.UtcNow.ToUnixTimeSeconds());
+        var watch = _watches.GetValueOrDefault(probe);
+        watch?.OnBegin();
+        var result = await ProbeClient.Send(probe, requests, source => Post(() => AddSource(source)));
+        Post(() =>
+        {
+            var before = watch?.Report;
+            watch?.OnResult(result, requests, began, seconds);
+            if (watch?.Report is { } report && report.Result.Passed != (before?.Result.Passed ?? true))
+            {
+                LogChange(report);
+            }
+
+            _isSent &= watch?.Report == before;
+            Publish();
+        });
+        return result;
+    }
+
+    private void LogChange(ProbeReport report)
+    {
+        if (report.Result.Passed)
+        {
+            Log.ProbePasses(log, report.Probe.Url, report.Probe.Address);
+            return;
+        }
+
+        Log.ProbeFails(log, report.Probe.Url, report.Probe.Address, report.Result.Got);
+    }
+
+    private void AddSource(IPAddress source)
+    {
+        if (_ownSources.Count < MaxSources && _ownSources.Add($"{source}"))
+        {
+            _isSent = false;
+            UpdateSources();
+        }
+    }
+
+    private void Post(Action action)
+    {
+        lock (_posting)
+        {
+            if (!_isDisposed)
+            {
+                loop.Post(() => loop.Contain(Part, action));
+            }
+        }
+    }
+
+    private void Publish()
+    {
+        if (!_isSent && controller.AllKnow)
+        {
+            _isSent = true;
+            send([Mark, .. JsonSerializer.SerializeToUtf8Bytes(Own, ControlJson.Default.NodeProbes)]);
+        }
+    }
+}

@@ -1,0 +1,163 @@
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Buoy.Control;
+
+namespace Buoy.Cluster.Probes;
+
+/// <summary>The TLS settings of one request. With .NET's defaults a probe would pass where curl fails.</summary>
+public sealed class ProbeTls : IDisposable
+{
+    private readonly bool _isInsecure;
+    private readonly X509Certificate2Collection? _authorities, _clientChain;
+    private readonly X509Certificate2? _client;
+
+    /// <summary>Reads the probe's files, so that a renewal needs no restart. Throws <see cref="IOException"/>.
+    /// </summary>
+    internal ProbeTls(Probe probe)
+    {
+        _isInsecure = probe.IsInsecure;
+        _authorities = Load(probe.Ca, "certificate", ReadAll);
+        _clientChain = Load(probe.Cert, "certificate", ReadAll);
+        _client = Load(probe.Cert, "key of its certificate", static path => X509Certificate2.CreateFromPemFile(path));
+    }
+
+    /// <summary>What was wrong with the server's certificate. Null: nothing, or none came.</summary>
+    internal string? Refusal { get; private set; }
+
+    /// <summary>Accepts any certificate, and reads no authority from the disk or the network.</summary>
+    public static SslClientAuthenticationOptions Unverified(string host) => new()
+    {
+        TargetHost = host,
+
+        // A resumed session would hide a new certificate.
+        AllowTlsResume = false,
+        RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null,
+        CertificateChainPolicy = new()
+        {
+            DisableCertificateDownloads = true, RevocationMode = X509RevocationMode.NoCheck,
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+        },
+    };
+
+    public void Dispose()
+    {
+        _client?.Dispose();
+        foreach (var certificate in (_authorities ?? []).Concat(_clientChain ?? []))
+        {
+            certificate.Dispose();
+        }
+    }
+
+    internal SslClientAuthenticationOptions Options(string host)
+    {
+        var options = Unverified(host);
+        options.ApplicationProtocols = [SslApplicationProtocol.Http11];
+        if (_client is not null)
+        {
+            options.ClientCertificateContext = SslStreamCertificateContext.Create(_client, _clientChain, offline: true);
+        }
+
+        if (_isInsecure)
+        {
+            return options;
+        }
+
+        var policy = options.CertificateChainPolicy!;
+        policy.TrustMode = _authorities is null ? X509ChainTrustMode.System : X509ChainTrustMode.CustomRootTrust;
+        policy.CustomTrustStore.AddRange(_authorities ?? []);
+        options.RemoteCertificateValidationCallback = (_, _, chain, errors) => (Refusal = Fault(chain, errors)) is null;
+        return options;
+    }
+
+    private static T? Load<T>(string? path, string what, Func<string, T> read)
+        where T : class
+    {
+        try
+        {
+            return path is null ? null : read(path);
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException)
+        {
+            throw new IOException($"{path} has no {what} in PEM", e);
+        }
+    }
+
+    private static X509Certificate2Collection ReadAll(string path)
+    {
+        X509Certificate2Collection all = [];
+        all.ImportFromPemFile(path);
+        return all.Count > 0 ? all : throw new CryptographicException();
+    }
+
+    /// <summary>The collection's own search compares only the issuer and the serial number.</summary>
+    private static bool Has(X509Certificate2Collection all, X509Certificate2 wanted) =>
+        all.Any(certificate => certificate.RawDataMemory.Span.SequenceEqual(wanted.RawDataMemory.Span));
+
+    private static string NamesOf(X509Certificate2 certificate) => string.Join(", ",
+        certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+            .SelectMany(static names => names.EnumerateDnsNames()
+                .Concat(names.EnumerateIPAddresses().Select(static address => $"{address}")))
+            .DefaultIfEmpty(certificate.Subject));
+
+    private static string Describe(X509Certificate2 certificate, X509ChainStatus status) => status.Status switch
+    {
+        X509ChainStatusFlags.NotTimeValid => $"a certificate that is not valid now ({certificate.Subject}, from "
+            + $"{certificate.NotBefore:yyyy-MM-dd HH:mm} to {certificate.NotAfter:yyyy-MM-dd HH:mm})",
+        X509ChainStatusFlags.PartialChain =>
+            $"a certificate whose issuer is neither trusted nor in its chain ({certificate.Issuer})",
+        X509ChainStatusFlags.UntrustedRoot => $"a certificate whose issuer is not trusted ({certificate.Issuer})",
+        _ => $"a certificate that is not valid ({certificate.Subject}: {status.StatusInformation.Trim()})",
+    };
+
+    private string? Fault(X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (chain is not { ChainElements.Count: > 0 })
+        {
+            return "no certificate";
+        }
+
+        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
+        {
+            return $"a certificate for another name ({NamesOf(chain.ChainElements[0].Certificate)})";
+        }
+
+        foreach (var (index, element) in chain.ChainElements.Index())
+        {
+            // Like curl, and unlike .NET, this trusts a listed certificate that is no root.
+            var certificate = element.Certificate;
+            bool isTrustedRoot = index == chain.ChainElements.Count - 1 && errors == SslPolicyErrors.None;
+            bool isAnchor = isTrustedRoot || IsListed(certificate);
+            var faults = element.ChainElementStatus.Where(status => !isAnchor
+                || status.Status is not (X509ChainStatusFlags.PartialChain or X509ChainStatusFlags.UntrustedRoot));
+            if (faults.ToList() is [var fault, ..])
+            {
+                return Describe(certificate, fault);
+            }
+
+            if (isAnchor)
+            {
+                return null;
+            }
+
+            // .NET also uses intermediates that any program of this user has once downloaded.
+            if (index > 0 && !Has(chain.ChainPolicy.ExtraStore, certificate))
+            {
+                return $"a chain that lacks its intermediate ({certificate.Subject})";
+            }
+        }
+
+        return "a certificate that is not trusted";
+    }
+
+    private bool IsListed(X509Certificate2 certificate)
+    {
+        if (_authorities is not null)
+        {
+            return Has(_authorities, certificate);
+        }
+
+        using var store = new X509Store(StoreName.CertificateAuthority, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
+        return Has(store.Certificates, certificate);
+    }
+}

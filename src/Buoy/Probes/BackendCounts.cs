@@ -1,0 +1,49 @@
+using System.Globalization;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Daily;
+using Buoy.Service.Verdicts;
+using Buoy.Shell.Cluster;
+using Buoy.Shell.Top;
+
+namespace Buoy.Probes;
+
+/// <summary>The servers of one backend on an active node.</summary>
+/// <param name="Pending">DNS or their checks have yet to decide.</param>
+internal sealed record BackendCounts(string Node, string Name, int Up, int Pending, int Down)
+{
+    public const string Request = "backends";
+    private const int LimitMs = 2000;
+
+    public bool IsUndecided => Up == 0 && Pending > 0;
+
+    /// <summary>In the daemon. It also brings the first checks forward.</summary>
+    public static string Serve(string resource) => BalancerState.Call(
+        Path.Combine(ControlPaths.RunFolder, $"balancer-{resource}.sock"), "check backends", LimitMs) ?? "";
+
+    /// <summary>A node that does not respond, or runs an earlier release, gives none.</summary>
+    public static List<BackendCounts> Ask(ControlConnection daemon, ClusterOverview o, string resource)
+    {
+        var active = ResourceQueries.NodesOf(o.View, resource).ToList();
+        return [.. o.Facts.Membership.Members.Where(node => node.Present && active.Contains(node.Name))
+            .SelectMany(node => Ask(daemon, node, resource))];
+    }
+
+    private static IEnumerable<BackendCounts> Ask(ControlConnection daemon, MemberReport node, string resource)
+    {
+        try
+        {
+            string table = NodeRequests.Ask(daemon, node, $"{Request} {resource}");
+            return from line in table.StartsWith('#') ? table.Split('\n').Skip(1) : []
+                   let cells = line.Split(' ')
+                   where cells is [_, _, _, not ""]
+                   select new BackendCounts(node.Name, cells[0], Number(cells[1]), Number(cells[2]), Number(cells[3]));
+        }
+        catch (CibException)
+        {
+            return [];
+        }
+
+        static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
+    }
+}

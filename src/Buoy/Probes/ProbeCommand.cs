@@ -1,0 +1,199 @@
+using System.CommandLine;
+using System.Net;
+using Buoy.Control;
+using Buoy.Daily;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
+using static Buoy.Daily.DailyTask;
+
+namespace Buoy.Probes;
+
+/// <summary><c>buoy probe</c>: the requests by which the status and an apply judge the service.</summary>
+internal static class ProbeCommand
+{
+    private const string Example = "https://www.example.com/health";
+
+    /// <summary>A node that has just joined says within a second that it runs probes.</summary>
+    private const int JoinSeconds = 3;
+
+    public static Command Create() => new("probe", "Says what 'served' means. Every node sends each probe to the "
+        + $"floating IP every 10 s. The status reports a failure, and an apply that causes one goes back. {ExitCodes}")
+    {
+        ListCommand(), AddCommand(), RemoveCommand(),
+    };
+
+    private static Command ListCommand()
+    {
+        var json = Json();
+        var command = Describe("list", "Lists the probes and their results.", "probe list");
+        command.Add(json);
+        command.SetAction(p => Run("probe list", task => Print([.. task.Look().Probes.Summaries],
+            p.GetValue(json) ? DailyJson.Default.ListProbeSummary : null, ["URL", "ADDRESS", "EXPECTS", "RESULT"],
+            static probe => [probe.Url, probe.Address, probe.Expected, probe.Describe()])));
+        return command;
+    }
+
+    private static Command AddCommand()
+    {
+        var url = new Argument<string>("url") { Description = "https://NAME/PATH, http://NAME/PATH or tcp://:PORT" };
+        var status = Option<int?>("--status", "CODE", "expect this status (default: the present one, if below 400)");
+        var text = Option<string?>("--text", "TEXT", "expect this text in the first MiB of the body");
+        var ca = Option<string?>("--ca", "FILE", "trust only this PEM file, which every node must have");
+        var insecure = Option<bool>("--insecure", null, "verify neither the chain nor the name");
+        var cert = Option<string?>("--cert", "FILE", "present the client certificate and key of this PEM file");
+        var timeout = Option<int>("--timeout", "SECONDS", "time limit of a request");
+        timeout.DefaultValueFactory = static _ => Probe.DefaultTimeout;
+        var address = Option<string?>("--address", "IP", "the floating IP to ask, if there are several");
+        var local = Option<bool>("--local", null, "run it only on the node that has the floating IP");
+        var command = Describe("add", "Tries a request on every node, and stores it with the status that it got. It "
+            + "replaces a probe with the same URL and address.", $"probe add {Example}");
+        command.Add(url);
+        Array.ForEach<Option>([status, text, ca, insecure, cert, timeout, address, local], command.Add);
+        command.SetAction(p => Run("probe add", task =>
+        {
+            task.AwaitIdle();
+            string target = ChooseAddress(task.Look(), p.GetValue(url)!, p.GetValue(address));
+            Add(task, ProbeSettings.Validate(new(p.GetValue(url)!, target, p.GetValue(timeout))
+            {
+                Status = p.GetValue(status), Text = p.GetValue(text), Ca = FullPath(p.GetValue(ca)),
+                Cert = FullPath(p.GetValue(cert)), IsInsecure = p.GetValue(insecure), IsLocal = p.GetValue(local),
+            }));
+        }));
+        return command;
+
+        static string? FullPath(string? path) => string.IsNullOrEmpty(path) ? path : Path.GetFullPath(path);
+    }
+
+    private static Command RemoveCommand()
+    {
+        var url = new Argument<string>("url") { Description = "as buoy probe list shows it", HelpName = "url" };
+        url.CompletionSources.Add(static _ => Offer(static task => task.Look().Probes.All.Select(p => p.Url)));
+        var address = Option<string?>("--address", "IP", "only the probe of this floating IP");
+        var command = Describe("remove", "Removes a probe.", $"probe remove {Example}");
+        command.Add(url);
+        command.Add(address);
+        command.SetAction(p => Run("probe remove", task => Remove(task, p.GetValue(url)!, p.GetValue(address))));
+        return command;
+    }
+
+    private static Option<T> Option<T>(string name, string? value, string description) =>
+        new(name) { Description = description, HelpName = value };
+
+    private static string ChooseAddress(ClusterOverview o, string url, string? named)
+    {
+        if (named is not null)
+        {
+            return AddressCommand.Find(o, named)?.Address ?? throw Refusal(AddressCommand.Unknown(o, named));
+        }
+
+        string host = ProbeSettings.ParseUrl(url, "unnamed").IdnHost;
+        if (IPAddress.IsValid(host))
+        {
+            return AddressCommand.Find(o, host)?.Address ?? throw Refusal($"{AddressCommand.Unknown(o, host)}. "
+                + "A probe always goes to a floating IP; to use this URL there, name one with --address");
+        }
+
+        var forClients = o.Model.FloatingIps.Values.Where(ip => !o.Model.IsReturnAddress(ip));
+        return forClients.Select(static ip => ip.Address).OfType<string>().ToList() switch
+        {
+            [] => throw Refusal("the cluster has no floating IP yet; buoy init --address makes the first"),
+            [var only] => only,
+            var all => throw Refusal($"name the floating IP with --address; the cluster has {string.Join(", ", all)}"),
+        };
+    }
+
+    private static void Add(DailyTask task, Probe probe)
+    {
+        var o = task.Look();
+        if (o.Probes.All.Count(other => (other.Url, other.Address) != (probe.Url, probe.Address))
+            >= ProbeSettings.MaxProbes)
+        {
+            throw Refusal($"a cluster has at most {ProbeSettings.MaxProbes} probes; remove one first");
+        }
+
+        List<string> Older() => [.. o.Probes.NodesFor(probe).Except(o.Probes.RunnersOf(probe))];
+        for (int waited = 0; Older().Count > 0 && waited < JoinSeconds; waited++)
+        {
+            Thread.Sleep(1000);
+            o = task.Look();
+        }
+
+        Older().ForEach(static node =>
+            Console.Error.WriteLine($"WARNING: {node} runs an earlier release, and no probe until it is upgraded"));
+        var outcomes = Try(o, probe);
+        probe = probe with { Status = outcomes[0].Result.Status };
+        var draft = new CibDraft(task.Look());
+        draft.Edit(cib => ProbeSettings.Put(cib, probe));
+        task.Commit(draft);
+        Console.WriteLine($"{probe.Url} passes on {ProbeRound.Nodes(outcomes)}, and from now on expects "
+            + $"{probe.Expectation} from {probe.Target}");
+        if (probe.Status is >= 300 and < 400)
+        {
+            Console.WriteLine("A probe follows no redirect, so add one for the page to which this leads.");
+        }
+
+        // That gives the status its first results.
+        _ = ProbeRound.Run(o, [probe], requests: 1);
+        task.Finish(settles: false);
+    }
+
+    private static List<ProbeOutcome> Try(ClusterOverview o, Probe probe)
+    {
+        _ = ProbeRound.Run(o, [probe], requests: 0);
+        var outcomes = ProbeRound.Run(o, [probe], requests: 1);
+        if (outcomes.Count == 0)
+        {
+            throw Refusal("no node can run it now, so it was not added");
+        }
+
+        if (ProbeRound.Failures(outcomes) is [_, ..] failures)
+        {
+            throw Refusal($"{string.Join('\n', failures)}\nIt was not added. {Hint(o, probe, outcomes)}".TrimEnd());
+        }
+
+        var results = outcomes.GroupBy(static outcome => outcome.Result.Got).ToList();
+        return results.Count == 1 ? outcomes : throw Refusal("the responses differ, so it was not added: "
+            + string.Join(", ", results.Select(static same => $"{same.Key} on {ProbeRound.Nodes(same)}")));
+    }
+
+    private static string Hint(ClusterOverview o, Probe probe, List<ProbeOutcome> outcomes)
+    {
+        var failed = outcomes.FindAll(static outcome => !outcome.Result.Passed);
+        if (failed.Exists(static outcome => outcome.Result.IsOwnFault))
+        {
+            return probe is { Ca: null, Cert: null } ? "" : "The files of --ca and --cert must be on every node.";
+        }
+
+        var active = o.Probes.NodesFor(probe with { IsLocal = true }).ToList();
+        if (active.Count > 0 && !failed.Exists(outcome => active.Contains(outcome.Node)))
+        {
+            return "If only the active node can reach the floating IP, use --local.";
+        }
+
+        return failed[0].Result switch
+        {
+            { Status: >= 400 and var code } when code != probe.Status => $"If that is intended, use --status {code}.",
+            { IsCertificateFault: true } => "--ca FILE names a private authority, and --insecure verifies nothing.",
+            _ => "",
+        };
+    }
+
+    private static void Remove(DailyTask task, string url, string? named)
+    {
+        var o = task.Look();
+        string? address = named is null ? null : AddressCommand.Find(o, named)?.Address ?? named;
+        bool IsMeant(Probe probe) => ProbeSettings.NormalUrl(url, probe.Address) == probe.Url
+            && (address is null || (IPAddress.TryParse(address, out var ip) && ip.Equals(probe.Target.Address)));
+        var meant = o.Probes.All.Where(IsMeant).ToList();
+        if (meant.Count == 0)
+        {
+            throw Refusal($"there is no probe '{url}'{(named is null ? "" : $" for {named}")}; see buoy probe list");
+        }
+
+        var draft = new CibDraft(o);
+        draft.Edit(cib => ProbeSettings.Remove(cib, meant.Contains));
+        task.Commit(draft);
+        meant.ForEach(static probe => Console.WriteLine($"the probe {probe.Url} of {probe.Address} is removed"));
+        task.Finish(settles: false);
+    }
+}

@@ -1,0 +1,84 @@
+using System.Text.Json;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Service.Verdicts;
+using Buoy.Shell.Cluster;
+
+namespace Buoy.Probes;
+
+internal sealed record ProbeOutcome(string Node, Probe Probe, ProbeResult Result);
+
+/// <summary>Has all nodes run probes now, for <c>buoy probe add</c>, an apply and a drill.</summary>
+internal static class ProbeRound
+{
+    /// <summary>For the ring, beyond the probes' own time limit.</summary>
+    private const int SpareSeconds = 10;
+
+    /// <param name="isOptional">By node and probe; see <see cref="ProbeRequest.Optional"/>.</param>
+    public static List<ProbeOutcome> Run(
+        ClusterOverview o, IEnumerable<Probe> probes, int requests, Func<string, Probe, bool>? isOptional = null)
+    {
+        var asked = from node in o.Facts.Membership.Members
+                    let own = probes.Where(probe => o.Probes.RunnersOf(probe).Contains(node.Name)).ToList()
+                    where node.Present && own.Count > 0
+                    let request = new ProbeRequest(own, requests)
+                    {
+                        Optional = own.FindAll(probe => isOptional?.Invoke(node.Name, probe) == true),
+                    }
+                    select Task.Factory.StartNew(() => Ask(node, request), TaskCreationOptions.LongRunning);
+        return [.. asked.ToList().SelectMany(static task => task.Result)];
+    }
+
+    /// <summary>Runs the stored probes, and describes those that fail. Null: none does.</summary>
+    public static string? Confirm(ControlConnection daemon, Action<string> say)
+    {
+        var o = new ClusterOverview(LocalFacts.Ask(daemon), DateTimeOffset.Now);
+        var outcomes = Run(o, o.Probes.All, ProbeRequest.Tries);
+        if (Failures(outcomes) is [_, ..] failures)
+        {
+            return string.Join("; ", failures);
+        }
+
+        foreach (var same in outcomes.GroupBy(static outcome => outcome.Probe.Url))
+        {
+            say($"the probe {same.Key} passes on {Nodes(same)}");
+        }
+
+        return null;
+    }
+
+    public static List<string> Failures(IEnumerable<ProbeOutcome> outcomes) =>
+    [
+        .. from outcome in outcomes
+           where !outcome.Result.Passed
+           group outcome by (outcome.Probe, outcome.Result.Got) into same
+           let probe = same.Key.Probe
+           select $"the probe {probe.Url} fails on {Nodes(same)}: it expected {probe.Expectation} from "
+               + $"{probe.Target}, and got {same.Key.Got}",
+    ];
+
+    public static string Nodes(IEnumerable<ProbeOutcome> outcomes) =>
+        string.Join(" and ", outcomes.Select(static outcome => outcome.Node).Distinct());
+
+    private static IEnumerable<ProbeOutcome> Ask(MemberReport node, ProbeRequest request)
+    {
+        int seconds = request.Probes.Max(static probe => probe.Timeout) + SpareSeconds;
+        using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(seconds + SpareSeconds));
+        List<ProbeResult> results;
+        try
+        {
+            string response = daemon.Call(ControlCommand.Probe,
+                ProbeRequest.Prefix + JsonSerializer.Serialize(request, ControlJson.Default.ProbeRequest),
+                ("node", $"{node.NodeId}"), ("timeout", $"{seconds}"));
+            results = response is ['[', ..] ? JsonSerializer.Deserialize(response, ControlJson.Default.ListProbeResult)!
+                : throw new CibException(ControlStatus.Error, response);
+        }
+        catch (CibException e)
+        {
+            var missing = new ProbeResult(false, $"no result ({e.Message})") { IsOwnFault = true };
+            results = [.. request.Probes.Select(_ => missing)];
+        }
+
+        return request.Probes.Zip(results, (probe, result) => new ProbeOutcome(node.Name, probe, result));
+    }
+}
