@@ -52,6 +52,7 @@ def follow(site, install):
     assert_shown(2, 5, await_status(first).string)
     await_status(first, "3 of 3 up")
     assert site.responds(HEALTH)
+    assert "not checked" not in on(first, block(2, 6).strip())
 
     on(first, f"sed -i s,/health$,/alive, {HAPROXY_CFG}", block(3, 1).strip())
     alive = HEALTH.replace("health", "alive")

@@ -15,6 +15,9 @@ ONLY_FLOATING = WEB.replace("bind :", f"bind {FLOATING}:")
 
 def idle(scene):
     setups.start_web(scene)
+    if scene.has_probes:
+        scene.nodes[0].shell("buoy status --wait", 90)
+        scene.add_probe(URL)
     scene.after_verdict = lambda: scene.clients.visit(URL)
 
 

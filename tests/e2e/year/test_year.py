@@ -48,6 +48,7 @@ def test_year(name, request, record_property):
         if pair.runner is Runner.CLUSTER:
             assert f"Nbthread: {way.threads}\n" in runtime(pair.roles()[0], "show info")
             assert way.poller != "epoll" or not uses_io_uring(pair.roles()[0])
+        pair.add_probe()
         steps.live(pair, first)
     except Failure as failure:
         pair.findings["stopped"] = str(failure)

@@ -49,6 +49,13 @@ class Clients:
         return [url for url, results in self._results.items()
                 if [result for began, result in results[-STREAK:] if began > since] == [wanted] * STREAK]
 
+    def urls(self) -> list[str]:
+        return list(self._results)
+
+    def failing_since(self, time: float) -> list[str]:
+        return [url for url, results in self._results.items() if url in self.failing() and results[0][0] < time
+                and not any(is_served for began, is_served in results if began > time)]
+
     def failing(self) -> list[str]:
         return self._with_result(False, 0)
 

@@ -4,6 +4,8 @@ import enum
 import time
 from collections.abc import Callable, Sequence
 
+import pytest
+
 from ..known import Broken
 from ..system import now, until
 from . import advice, alerts, rules
@@ -16,6 +18,8 @@ SETTLING = 12
 LOOKS, PAUSE = 3, 1.5
 # Only a situation that fails waits this long.
 PATIENCE = 30
+# With a probe, nothing may say OK after so many seconds of an outage.
+DETECTION = 30
 WATCHED_SECONDS, MOST_REPAIRS = 20, 4
 
 
@@ -57,7 +61,9 @@ class Trial:
         time.sleep(SETTLING)
         end, looks = now() + PATIENCE, list[tuple[object, Findings]]()
         while True:
+            overdue = self.scene.probed.intersection(self.scene.clients.failing_since(now() - DETECTION))
             statuses, failing = self.scene.statuses(), self.scene.clients.failing()
+            self._record(rules.late(statuses, overdue.intersection(failing)))
             wrong = rules.inconsistent(statuses) | rules.green(statuses, failing)
             if must_warn:
                 wrong |= rules.unwarned(statuses)
@@ -123,11 +129,19 @@ class Trial:
                              f"and clients are not served after a {event}"})
 
 
-def judge(situation: Callable[[Scene], None], kind: Kind, steps: list[str]) -> None:
+def build(situation: Callable[[Scene], None], scene: Scene) -> None:
+    situation(scene)
+    # A site that is broken from its start gets no probe, since Buoy refuses it.
+    if scene.has_probes and not scene.probed and scene.clients.urls() and scene.is_served_within(SETTLING):
+        scene.await_service()
+
+
+def judge(situation: Callable[[Scene], None], kind: Kind, steps: list[str], has_probes: bool = False) -> None:
     """`steps` gets what was seen and tried."""
     findings: Findings = {}
-    with contextlib.closing(Scene()) as scene:
-        situation(scene)
+    with contextlib.closing(Scene(has_probes)) as scene:
+        build(situation, scene)
+        findings |= rules.left_failing(scene.harmful_apply)
         trial = Trial(scene, findings, steps)
         statuses = trial.watch_health() if kind is Kind.HEALTHY else trial.settle(kind is Kind.LOOMING)
         findings |= rules.silent(scene.silent_command, scene.clients.failing())
@@ -139,9 +153,9 @@ def judge(situation: Callable[[Scene], None], kind: Kind, steps: list[str]) -> N
             trial.try_promises(scene.statuses())
     # The repair has removed the state in which the promise was made, so that state is built again.
     if has_advice and any(status.promises_failover or status.says_ok for status in statuses):
-        with contextlib.closing(Scene()) as scene:
+        with contextlib.closing(Scene(has_probes)) as scene:
             steps.append("without the repair")
-            situation(scene)
+            build(situation, scene)
             trial = Trial(scene, findings, steps)
             trial.try_promises(trial.settle(kind is Kind.LOOMING))
     if findings:
@@ -151,10 +165,11 @@ def judge(situation: Callable[[Scene], None], kind: Kind, steps: list[str]) -> N
 def judged(kind: Kind) -> Callable[[Callable[[Scene], None]], Callable[..., None]]:
     """Makes a pytest test of a function that only builds a situation."""
     def decorate(situation: Callable[[Scene], None]) -> Callable[..., None]:
-        def test(record_property: Callable[[str, str], None]) -> None:
+        @pytest.mark.parametrize("site", ["plain", "probed"])
+        def test(record_property: Callable[[str, str], None], site: str) -> None:
             steps: list[str] = []
             try:
-                judge(situation, kind, steps)
+                judge(situation, kind, steps, has_probes=site == "probed")
             finally:
                 record_property("figures", "; ".join(steps))
 

@@ -73,6 +73,15 @@ def green(statuses: Sequence[Status], failing: Collection[str]) -> Findings:
             for status in statuses if failing and (status.says_ok or status.says_served)}
 
 
+def late(statuses: Sequence[Status], overdue: Collection[str]) -> Findings:
+    """`overdue` are the URLs with a probe whose clients have all failed for 30 s."""
+    return {"late": what for what in green(statuses, overdue).values()}
+
+
+def left_failing(apply: str | None) -> Findings:
+    return {"left-failing": f"clients still fail after '{apply}', although they have a probe"} if apply else {}
+
+
 def silent(command: str | None, failing: Collection[str]) -> Findings:
     return {"silent": f"'{command}' gave no warning, and clients fail"} if command and failing else {}
 

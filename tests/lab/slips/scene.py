@@ -2,6 +2,7 @@
 import re
 import threading
 from collections.abc import Callable
+from urllib.parse import urlsplit
 
 from .. import traffic
 from ..booted.network import GATEWAY, Network
@@ -10,18 +11,23 @@ from ..machine import Machine
 from ..manual.site import SERVERS, boot
 from ..stack import HAPROXY_CFG, Stack
 from ..system import LOGS, Failure, each, now, require, until
+from . import authority
 from .advice import Knowledge
 from .clients import Clients
 from .rules import Status
 
-NIC = "enp0s3.41"
+NIC, CA = "enp0s3.41", "/etc/site-ca.pem"
 # buoy-metrics.service has no more rights than this.
 AS_READER = "setpriv --reuid=nobody --regid=nogroup --groups=buoy-read "
 
 
 class Scene(Network):
-    def __init__(self) -> None:
+    def __init__(self, has_probes: bool = False) -> None:
         super().__init__()
+        # The operator adds a probe for each URL as soon as it is served.
+        self.has_probes, self.probed = has_probes, set[str]()
+        # An apply that has left the clients of a probed site failing.
+        self.harmful_apply: str | None = None
         self.node_prefix, self.nodes, self.bystanders = "lb", list[Machine](), list[Machine]()
         self.clients, self.knowledge = Clients(self.client), Knowledge("lb1")
         self.status_command = "buoy status"
@@ -94,11 +100,28 @@ class Scene(Network):
 
     def attempt(self, node: Machine, command: str, seconds: float = 90) -> bool:
         """For the slip itself, which Buoy is free to refuse."""
+        is_guarded = command.startswith("buoy apply") and self.probed and self.clients.are_served()
         code, output = node.attempt(command, seconds)
+        if is_guarded and not self.is_served_within(10):
+            self.harmful_apply = command
         self.note(f"{node.name}# {command}\n{output}exit code {code}")
         is_silent = not code and not re.search("WARNING|no node serves", output)
         self.silent_command = command if is_silent and re.match("buoy |crm", command) else None
         return not code
+
+    def trust(self) -> None:
+        self.write(CA, authority.root().read_text())
+
+    def add_probe(self, url: str) -> None:
+        """For a URL of the clients."""
+        if not self.has_probes or url in self.probed:
+            return
+        self.trust()
+        target = urlsplit(url)
+        arguments = {"https": f"https://{authority.DOMAIN}:{target.port}/ --ca {CA}", "http": url}.get(
+            target.scheme, f"tcp://:{target.port}")
+        self.note(self.running()[0].shell(f"buoy probe add {arguments} --address {target.hostname}"))
+        self.probed.add(url)
 
     def write(self, path: str, text: str, mode: int = 0o644) -> None:
         for node in self.nodes:
@@ -128,6 +151,8 @@ class Scene(Network):
             raise Failure(f"clients are not served before the slip:\n{self.statuses()[0].text}")
         active = require(30, lambda: self.statuses()[0].active, "a node is active", 1)[0]
         self.knowledge = Knowledge(active)
+        for url in self.clients.urls():
+            self.add_probe(url)
         # Clients are served, so no command up to here has harmed them.
         self.silent_command = None
         return sorted(self.nodes, key=lambda node: node.name != active)

@@ -3,6 +3,7 @@ import contextlib
 import enum
 import re
 import shutil
+import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -16,6 +17,8 @@ from ..manual.site import FLOATING, IDLE, Site, on
 from ..system import WORK, Failure, certificate, now, require, sh, until
 
 INTERVAL, WATCHES = 0.05, 3
+# The three tries of a probe begin at least so many seconds apart, so a shorter outage must give no finding.
+PROBE_SPAN = 9
 
 
 class Runner(enum.Enum):
@@ -136,7 +139,7 @@ class Pair(Site):
         client.open(["watch"] * WATCHES)
         if promise.keeps == "protected" and self.protects:
             self.await_protection(WATCHES * len(self.addresses))
-        began = now()
+        began, time_of_day = now(), time.time()
         yield
         require(promise.outage + 10, lambda: client.unserved() < 0.5 and client.faultless() > 1, "clients are served")
         seen = client.end(10)
@@ -148,8 +151,19 @@ class Pair(Site):
                   "ended": {"all": f.ended, "protected": f.ended_protected, "none": 0}[promise.keeps],
                   # A client that only listens learns nothing of a node that has lost power with Debian's HAProxy.
                   "hanging": promise.keeps != "none" and any(c.why == "hangs" for c in seen.connections),
+                  "probe": f.outage < PROBE_SPAN and self.probe_failures(time_of_day),
                   "wrong-bytes": f.wrong_bytes}
         self.findings |= {f"{step}: {name}": figures for name, is_broken in broken.items() if is_broken}
+
+    def add_probe(self) -> None:
+        protocol = self.way.protocols[-1]
+        scheme = "--insecure https" if protocol in ("api", "h2") else "http"
+        on(self.nodes[0], f"buoy probe add {scheme}://{self.addresses[0]}:{traffic.PORTS[protocol]}/")
+
+    def probe_failures(self, since: float) -> list[str]:
+        """What the daemons have logged from that time of day on."""
+        logs = [node.attempt(f"journalctl -u buoy --since @{since:.0f}")[1] for node in self.nodes if node.is_on()]
+        return re.findall(".*the probe .* fails.*", "".join(logs))
 
     def await_protection(self, count: int) -> None:
         def protected() -> int:

@@ -1,0 +1,218 @@
+"""Probes, and the apply that goes back. Unlike the slips, these scenarios expect certain results."""
+import contextlib
+import functools
+import json
+import re
+import time
+
+import pytest
+
+from lab.manual.pages import await_status
+from lab.manual.site import FLOATING, SERVERS
+from lab.slips import setups
+from lab.slips.authority import DAY, DOMAIN, NEW_KEY, issue, root
+from lab.slips.scene import CA, Scene
+from lab.slips.setups import PEM, SECOND, WEB
+from lab.stack import HAPROXY_CFG, release
+from lab.system import LOGS, require, sh
+
+SITE, SERVER = f"https://{DOMAIN}/", f"  server first {SERVERS[0]}:8080 check\n"
+DENY, WITHOUT_PROBES = WEB + "  http-request deny\n", "d6e402c7"
+# Without help, the first check of the site's own backend would come after 50 s.
+LATE_CHECK = WEB.replace("backend servers\n", "".join(
+    f"backend other{n}\n{SERVER}" for n in range(5)) + "backend servers\n", 1).replace("check", "check inter 1m")
+WRONG_CHECK = LATE_CHECK.replace("frontend", "  option httpchk\n  http-check expect status 204\nfrontend")
+
+
+@pytest.fixture
+def scene():
+    with contextlib.closing(Scene(has_probes=True)) as made:
+        yield made
+
+
+def apply(node, text, path=HAPROXY_CFG, options=""):
+    node.write(path, text, 0o600)
+    return node.attempt(f"buoy apply {options}")
+
+
+def refusal(node, command):
+    code, output = node.attempt(command)
+    assert code == 1, output
+    return output
+
+
+def assert_no_finding():
+    logs = [log.read_text() for log in LOGS.glob("lb*") if log.exists()]
+    assert any("address" in text for text in logs)
+    assert not re.findall("the probe .* fails.*", "".join(logs))
+
+
+def test_harmful_applies_go_back(scene, record_property):
+    nodes = setups.web(scene)
+    edits = [(PEM, issue(name="other.test"), "a certificate for another name (other.test)"),
+             (PEM, issue(-DAY), "not valid now"),
+             (HAPROXY_CFG, DENY, "status 403"),
+             (HAPROXY_CFG, WEB + "  http-request redirect scheme https\n", "status 302"),
+             (HAPROXY_CFG, WEB.replace(SERVER, ""), "status 503"),
+             (HAPROXY_CFG, WEB.replace(":8080", ":8008"), "status 503"),
+             (HAPROXY_CFG, WEB.replace(":443", ":433"), "no connection"),
+             (HAPROXY_CFG, WRONG_CHECK, "status 503"),
+             (HAPROXY_CFG, WEB + "  http-request tarpit\n  timeout tarpit 20s\n", "no response within 5 s")]
+    for number, (path, text, got) in enumerate(edits):
+        node = nodes[number % 2]
+        before, began = node.file(path).read_text(), time.monotonic()
+        code, output = apply(node, text, path)
+        record_property("figures", f"{number}: {got}: the apply took {time.monotonic() - began:.1f} s")
+        assert code == 1 and got in output and f"{SITE} passes again" in output, output
+        assert node.file(re.search(rf"{node.name} kept the replaced file as (\S+)", output)[1]).read_text() == text
+        assert [each.file(path).read_text() for each in nodes] == [before] * 2
+        assert scene.is_served_within(10)
+    scene.await_ok()
+
+
+def test_apply_goes_back_although_no_disk_has_the_served_files(scene):
+    active, passive = setups.web(scene)
+    scene.write(HAPROXY_CFG, DENY)
+    assert "passes again" in refusal(passive, "buoy apply")
+    passive.shut_down()
+    active.write(HAPROXY_CFG, DENY)
+    assert "passes again" in refusal(active, "buoy apply")
+    assert active.file(HAPROXY_CFG).read_text() == WEB
+
+
+def test_neither_a_session_nor_a_cached_intermediate_hides_a_fault(scene):
+    """With its defaults, .NET's client passes after both edits."""
+    def openssl(arguments):
+        return sh(f"cd {root().parent}; openssl {arguments}")
+
+    openssl(f"req -x509 {NEW_KEY} -subj /CN=middle -CA root.pem -CAkey root.key -keyout middle.key -out middle.pem")
+    openssl("pkcs12 -export -nokeys -passout pass: -in middle.pem -out middle.pfx")
+    leaf = openssl(f"req -x509 {NEW_KEY} -subj /CN={DOMAIN} -addext subjectAltName=DNS:{DOMAIN} "
+                   "-CA middle.pem -CAkey middle.key -keyout -")
+    for node in scene.add():
+        node.write("/root/.dotnet/corefx/cryptography/x509stores/ca/middle.pfx",
+                   root().with_name("middle.pfx").read_bytes(), 0o600)
+        node.write("/etc/ssl/certs/lab.pem", root().read_text())
+    # With these keys, a session outlives a reload.
+    scene.write("/etc/haproxy/tickets", openssl("rand -base64 48") * 3)
+    scene.has_probes = False
+    active, _ = setups.web(scene, WEB.replace(PEM, f"{PEM} tls-ticket-keys /etc/haproxy/tickets"),
+                           leaf + openssl("x509 -in middle.pem"))
+    active.shell(f"buoy probe add {SITE}")
+    assert "got a certificate for another name" in apply(active, issue(name="other.test"), PEM)[1]
+    assert "got a chain that lacks its intermediate (CN=middle)" in apply(active, leaf, PEM)[1]
+
+
+def test_forced_apply_stays_and_its_repair_is_not_hindered(scene):
+    active, passive = setups.web(scene)
+    active.write(HAPROXY_CFG, DENY)
+    output = active.shell("buoy apply --force 2>&1")
+    assert "To go back: buoy apply --undo" in output and output.splitlines()[-1].startswith("CRITICAL"), output
+    assert re.search("expected status 200 from .*, and got status 403, since 20", passive.attempt("buoy status")[1])
+    assert apply(active, DENY.replace("30s", "31s"))[0] == 0
+    code, output = apply(active, WEB)
+    assert code == 0 and output.splitlines()[-1].startswith("OK"), output
+    assert "buoy apply --undo --force" in refusal(active, "buoy apply --undo")
+
+
+def test_apply_without_a_probe_only_warns(scene):
+    scene.has_probes = False
+    _, passive = setups.web(scene, LATE_CHECK)
+    assert "buoy probe add" in passive.shell("buoy status")
+    for text in WRONG_CHECK, WEB.replace(SERVER, ""), WEB.replace(SERVERS[0], "192.168.4.28"):
+        code, output = apply(passive, text)
+        assert code == 0 and re.search("WARNING: backend servers had a server up.*--undo", output), output
+        assert "WARNING: backend" not in passive.shell("buoy apply --undo 2>&1")
+        scene.await_ok()
+
+
+def test_good_apply_stays_beside_a_dead_server(scene):
+    """Each reload sends clients to the dead server until its first check."""
+    text = WEB.replace(SERVER, "  retries 0\n  timeout connect 200\n  server dead 192.168.4.28:8080 check\n"
+                       + SERVER.replace("check", "check backup"))
+    active, _ = setups.web(scene, text)
+    for seconds in range(31, 34):
+        code, output = apply(active, text.replace("30s", f"{seconds}s"))
+        assert code == 0 and "WARNING: backend" not in output, output
+
+
+def test_drill_reloads_and_failover_give_no_finding(scene):
+    scene.add(3)
+    active, passive, _ = setups.web(scene)
+    assert passive.shell("buoy drill --yes").count(f"the probe {SITE} passes on lb1 and lb2 and lb3") == 3
+    for seconds in range(31, 43):
+        code, output = apply(passive, WEB.replace("30s", f"{seconds}s"))
+        assert code == 0 and output.splitlines()[-1].startswith("OK"), output
+        active.shell("buoy reload")
+        time.sleep(1)
+    active.cut_power()
+    await_status(passive, f"{active.name} offline")
+    assert apply(passive, WEB)[0] == 0
+    time.sleep(15)
+    assert_no_finding()
+
+
+def test_probe_is_no_client_and_moves_nothing(scene):
+    setups.start_web(scene)
+    await_status(scene.nodes[0], r"\AOK.*not checked", 60)
+    scene.add_probe(setups.URL)
+    time.sleep(12)
+    after = scene.statuses()[0]
+    assert after.fields["clients"] == []
+    assert after.says_ok and "not checked" not in after.first_line
+    active = scene.node(after.active[0])
+    passive, = set(scene.nodes) - {active}
+    passive.rules("output", f"ip daddr {FLOATING} tcp dport 443 drop")
+    await_status(active, rf"\AWARNING: some clients may not be served.*cause: The probe {SITE} fails on {passive.name}")
+    assert "use --local" in refusal(active, f"buoy probe add {SITE} --ca {CA} --timeout 1")
+    assert active.shell(f"buoy probe add {SITE} --ca {CA} --local").splitlines()[-1].startswith("OK")
+    assert scene.statuses()[0].active == [active.name]
+    active.shell(f"buoy move {passive.name}")
+    await_status(active, rf"\ACRITICAL.*cause: The probe {SITE} fails on {passive.name}")
+
+
+def test_probes_are_added_and_removed(scene):
+    scene.has_probes = False
+    node, other = setups.web(scene, WEB + "  http-request deny if { path /admin }\n"
+                             "  http-request return content-type text/plain string fine if { path /health }\n")
+    node.write("/etc/haproxy/www.pem", issue(name="www.example.com"), 0o600)
+    scene.edit(node, PEM, f"{PEM} crt /etc/haproxy/www.pem")
+    node.shell("buoy apply")
+    assert "--ca FILE" in refusal(node, f"buoy probe add {SITE}")
+    assert "must be on every node" in refusal(node, f"buoy probe add {SITE} --ca {CA}")
+    assert "--status 403" in refusal(node, f"buoy probe add {SITE}admin --insecure")
+    assert "no floating IP" in refusal(node, f"buoy probe add http://{SERVERS[0]}:8080/")
+    assert "refused" in refusal(node, "buoy probe add tcp://:81")
+    assert json.loads(node.shell("buoy probe list --json")) == []
+
+    scene.trust()
+    node.shell(f"buoy probe add https://www.example.com/health --ca {CA} --text fine")
+    other.shell(f"buoy probe add {SITE}admin --insecure --status 403")
+    assert other.shell("buoy probe list").count("passes on lb1 and lb2") == 2
+    assert "probe" not in node.shell("crm configure verify 2>&1")
+    assert "has the probe" in refusal(node, f"buoy address add {SECOND} && buoy address remove {FLOATING}")
+    assert "--address" in refusal(node, "buoy probe add tcp://:443")
+    node.shell(f"buoy probe add tcp://:443 --address {SECOND} && buoy address remove {SECOND} --force")
+    node.shell("buoy probe remove https://www.example.com/health")
+    node.shell(f"buoy probe remove {SITE}admin")
+    assert json.loads(node.shell("buoy probe list --json")) == []
+    assert "more new clients" in refusal(node, f"buoy address add {SECOND} && buoy address remove {FLOATING}")
+
+
+@pytest.mark.prepare(call=functools.partial(release, WITHOUT_PROBES))
+def test_earlier_release_keeps_and_ignores_probes(scene):
+    def restart_with(node, program):
+        node.write("/usr/bin/buoy", program, 0o755)
+        node.shell("systemctl restart buoy")
+        scene.await_ok()
+
+    active, passive = setups.web(scene)
+    current, earlier = active.file("/usr/bin/buoy").read_bytes(), release(WITHOUT_PROBES).read_bytes()
+    for node in passive, active:
+        restart_with(node, earlier)
+    restart_with(active, current)
+    await_status(active, f"{SITE} passes on {active.name}\n")
+    assert "passes again" in apply(active, DENY)[1]
+    assert apply(active, WEB.replace("30s", "31s"))[0] == 0
+    restart_with(passive, current)
+    require(30, lambda: "passes on lb1 and lb2" in passive.shell("buoy probe list"), "both nodes run the probe")
