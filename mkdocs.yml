@@ -60,6 +60,7 @@ nav:
       - docs/reference/protection.md
       - docs/reference/runtime-state.md
       - docs/reference/checks.md
+      - docs/reference/probes.md
       - docs/reference/conversion.md
       - docs/reference/defects.md
       - docs/reference/maturity.md
