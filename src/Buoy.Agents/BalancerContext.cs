@@ -10,6 +10,12 @@ public sealed class BalancerContext
     private readonly SortedDictionary<string, BalancerSetup> _setups = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Roster> _rosters = [];
 
+    /// <summary><see cref="Probes"/> may have changed.</summary>
+    internal event Action? ProbesChanged;
+
+    /// <summary>The same object until they change. Null: not known yet, so a process keeps those that it has.</summary>
+    public Func<ProbeFlows?> Probes { get; set; } = static () => null;
+
     public ReplicaHub Hub { get; } = new(Random.Shared.Next());
 
     /// <summary>The resources of the built-in balancer that this node has been asked about.</summary>
@@ -53,6 +59,9 @@ public sealed class BalancerContext
             .. OneBalancer.ReloadWarnings.OfPorts(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output),
             .. OneBalancer.ReloadWarnings.OfState(Hub[NameOf(resource)]),
         ];
+
+    /// <summary>Sends <see cref="Probes"/> to each process that has others.</summary>
+    public void ShareProbes() => ProbesChanged?.Invoke();
 
     internal void Know(string resource, BalancerSetup? setup)
     {

@@ -29,6 +29,7 @@ internal sealed class BalancerLinks : IDisposable
         _hub.Received += OnReceived;
         _hub.Changed += OnHubChanged;
         _roster.Changed += OnRosterChanged;
+        _shared.ProbesChanged += OnProbesChanged;
     }
 
     /// <summary>The balancer was reloaded on another node.</summary>
@@ -124,6 +125,7 @@ internal sealed class BalancerLinks : IDisposable
         _hub.Received -= OnReceived;
         _hub.Changed -= OnHubChanged;
         _roster.Changed -= OnRosterChanged;
+        _shared.ProbesChanged -= OnProbesChanged;
         _comparison?.Cancel();
         _current?.Frames.Dispose();
         _next?.Frames.Dispose();
@@ -149,6 +151,7 @@ internal sealed class BalancerLinks : IDisposable
 
             Changed();
         };
+        SendProbes(link);
         var entries = _hub[_resource].Entries;
         foreach (var entry in link.Reload is { } reload ? entries.Where(e => e.Stamp > reload.Stamp).Prepend(reload)
             : entries)
@@ -175,6 +178,21 @@ internal sealed class BalancerLinks : IDisposable
             link.Roles = roles;
             link.Frames.Send(Roster.FrameOf(roles));
         }
+    }
+
+    private void SendProbes(Link? link)
+    {
+        if (link is { IsAwaited: false } && _shared.Probes() is { } probes && probes != link.Probes)
+        {
+            link.Probes = probes;
+            link.Frames.Send(probes.ToFrame());
+        }
+    }
+
+    private void OnProbesChanged()
+    {
+        SendProbes(_current);
+        SendProbes(_next);
     }
 
     private void OnRosterChanged()
@@ -294,5 +312,8 @@ internal sealed class BalancerLinks : IDisposable
 
         /// <summary>As last sent.</summary>
         public Roles? Roles { get; set; }
+
+        /// <summary>As last sent.</summary>
+        public ProbeFlows? Probes { get; set; }
     }
 }

@@ -51,6 +51,9 @@ public enum FrameKind : byte
 
     /// <summary>From a balancer: its <see cref="Replication.Inventory"/>.</summary>
     Inventory = 21,
+
+    /// <summary>To a balancer: the <see cref="ProbeFlows"/>.</summary>
+    Probes = 22,
 }
 
 /// <summary>The unit of replication, between a balancer and its daemon and between daemons.</summary>

@@ -20,6 +20,9 @@ internal sealed unsafe class ClientTallies
     /// <summary>A cluster daemon asks for them. Without one, no client's destination is looked up.</summary>
     public bool AreWanted { get; set; }
 
+    /// <summary>Null: the cluster has no probes. The control thread replaces it.</summary>
+    public ProbeFilter? Probes { get; set; }
+
     /// <summary>The first cell is the shard's, and the second what was reported last.</summary>
     public ConcurrentQueue<(IPEndPoint? At, ClientTally[] Cells)> All { get; } = new();
 

@@ -104,6 +104,9 @@ public enum Counter
     /// <summary>A listener of the frontend was paused because of the global maxconn.</summary>
     MaxConnReached,
 
+    /// <summary>Those of a backend's sessions that were the cluster's own probes.</summary>
+    ProbeSessions,
+
     /// <summary>Not a counter: all stand before it.</summary>
     End,
 

@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -9,6 +10,7 @@ using Buoy.Linux;
 using Buoy.Network.Fitness;
 using Buoy.Network.Floating;
 using Buoy.Network.GuardHost;
+using Buoy.Replication;
 using Buoy.Service;
 
 namespace Buoy.Cluster.Traffic;
@@ -39,6 +41,13 @@ internal sealed class TrafficHost(
     private HashSet<IPAddress> _sampled = [];
     private (string? States, long Numbers, long At) _sent = ("", 0, 0);
     private EventLoop.LoopTimer? _timer;
+    private ProbeFlows _probes = ProbeFlows.None;
+
+    /// <summary>The floating IP and port of each probe.</summary>
+    public Func<IReadOnlySet<IPEndPoint>> Probed { get; set; } = static () => ReadOnlySet<IPEndPoint>.Empty;
+
+    /// <summary>The source addresses of all nodes' probes. They are no clients of <see cref="Probed"/>.</summary>
+    public Func<IReadOnlySet<IPAddress>> ProbeSources { get; set; } = static () => ReadOnlySet<IPAddress>.Empty;
 
     public IEnumerable<TrafficReport> Reports => _reports.Values.SelectMany(static all => all)
         .Select(static r => r with
@@ -53,6 +62,7 @@ internal sealed class TrafficHost(
     {
         left.ToList().ForEach(id => _reports.Remove(id));
         _sent.States = _sent.States == "" ? "" : null;
+        balancers.Probes = CurrentProbes;
         _timer ??= loop.ScheduleAligned(LookMs, Look);
     }
 
@@ -116,8 +126,20 @@ internal sealed class TrafficHost(
         _verdicts.Clear();
     }
 
+    private ProbeFlows CurrentProbes()
+    {
+        var (targets, sources) = (Probed(), ProbeSources());
+        if (!_probes.Targets.SetEquals(targets) || !_probes.Sources.SetEquals(sources))
+        {
+            _probes = new(targets, sources);
+        }
+
+        return _probes;
+    }
+
     private void Count()
     {
+        balancers.ShareProbes();
         var own = node.Hosts.Where(static h => h.Machine?.Role == AddressRole.Active).ToList();
         var reports = Measure(own);
         var lacks = new Lazy<List<NodeLack>>(() => [.. NodeLack.Certain(controller.Cib)]);
@@ -188,8 +210,7 @@ internal sealed class TrafficHost(
     {
         try
         {
-            var arrived = _samples.SelectMany(static s => s.Read()).Where(s => _banned.Count == 0
-                || !IsBanned(s.Flow.Address(s.To.AddressFamily == AddressFamily.InterNetwork))).ToList();
+            var arrived = _samples.SelectMany(static s => s.Read()).Where(s => IsClient(s.To, s.Flow)).ToList();
             if (!_sampled.SetEquals(addresses))
             {
                 _samples.ForEach(static s => s.Dispose());
@@ -221,7 +242,16 @@ internal sealed class TrafficHost(
         }
     }
 
-    private bool IsBanned(IPAddress client) => _banned.Any(network => network.Contains(client));
+    private bool IsClient(IPAddress to, Network.Guard.FlowKey flow)
+    {
+        if (_banned.Count == 0 && _probes.Targets.Count == 0)
+        {
+            return true;
+        }
+
+        var source = flow.Address(to.AddressFamily == AddressFamily.InterNetwork);
+        return !_banned.Any(network => network.Contains(source)) && !_probes.Contains(source, new(to, flow.Port));
+    }
 
     private void Judge(string resource, MoveTrial trial, TrafficReport? here, List<NodeLack> lacks)
     {

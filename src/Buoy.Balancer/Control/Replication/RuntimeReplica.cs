@@ -305,6 +305,9 @@ internal sealed class RuntimeReplica : IDisposable
             case { Kind: FrameKind.Synced }:
                 EndSync(frame.Stamp);
                 break;
+            case { Kind: FrameKind.Probes }:
+                _plane.State.Tallies.Probes = State.ProbeFilter.For(ProbeFlows.Read(frame));
+                break;
             case { Kind: FrameKind.Role }:
                 SetRoles(Roster.RolesIn(frame));
                 break;

@@ -62,9 +62,11 @@ internal sealed class TrafficReporter
         }
     }
 
+    private long Sum(ProxyRuntime backend, Counter counter) =>
+        _plane.State.Counters.Sum(_plane.State.Counters.Backend(backend.Config.Index), counter);
+
     private IEnumerable<DownBackend> Down()
     {
-        var counters = _plane.State.Counters;
         foreach (var backend in _plane.Proxies.Where(static p => p.Servers.Count > 0 && !p.Config.Disabled))
         {
             if (backend.Servers.Any(static s => s.Counts))
@@ -80,7 +82,7 @@ internal sealed class TrafficReporter
             }
 
             var (before, asked, wasUp) = _demand.GetValueOrDefault(backend);
-            long sessions = counters.Sum(counters.Backend(backend.Config.Index), Counter.SessionsTotal);
+            long sessions = Sum(backend, Counter.SessionsTotal) - Sum(backend, Counter.ProbeSessions);
             asked = (asked << 1) | (sessions > before ? 1u : 0);
             _demand[backend] = (sessions, asked, wasUp);
 

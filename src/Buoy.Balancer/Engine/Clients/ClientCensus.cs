@@ -16,7 +16,7 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
     /// <summary>A client that leaves sooner has not waited for a response, as a port check does not.</summary>
     private const int WaitedMs = 900;
 
-    private readonly Dictionary<(int Bind, ushort Port, UInt128 Address), nint> _entrances = [];
+    private readonly Dictionary<(int Bind, ushort Port, UInt128 Address, bool IsProbe), nint> _entrances = [];
 
     /// <summary>For the clients that are not counted.</summary>
     public ClientTally* Uncounted { get; } = tallies.Add(null);
@@ -83,7 +83,9 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
             return;
         }
 
-        var key = (c->Bind, ((ushort*)&local)[1], address);
+        ushort port = BinaryPrimitives.ReadUInt16BigEndian(new((byte*)&local + 2, 2));
+        bool isProbe = tallies.Probes is { } probes && probes.Contains(AddressOf(&c->Address) ?? 0, address, port);
+        var key = (c->Bind, port, address, isProbe);
         if (!_entrances.TryGetValue(key, out nint entrance))
         {
             if (_entrances.Count == MostDestinations || Sockets.Read(&local) is not { } at)
@@ -93,8 +95,9 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
 
             _entrances[key] = entrance = (nint)NativeMemory.Alloc((nuint)sizeof(Entrance));
             *(Entrance*)entrance = *c->Entrance;
-            ((Entrance*)entrance)->Tally =
-                tallies.Add(at.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(at.Address.MapToIPv4(), at.Port) : at);
+            ((Entrance*)entrance)->IsForProbes = isProbe;
+            ((Entrance*)entrance)->Tally = isProbe ? Uncounted
+                : tallies.Add(at.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(at.Address.MapToIPv4(), at.Port) : at);
         }
 
         c->Entrance = (Entrance*)entrance;

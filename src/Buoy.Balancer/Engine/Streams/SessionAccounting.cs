@@ -150,6 +150,11 @@ internal sealed unsafe class SessionAccounting
         c->Backend = backend;
         c->BackendCounters = _counters.Block(_id, counts ? _counters.Backend(backend) : _counters.Nowhere);
         c->Flags |= StreamFlags.InBackend;
+        if (c->Entrance->IsForProbes)
+        {
+            c->BackendCounters[(int)Counter.ProbeSessions]++;
+        }
+
         Enter(c->BackendCounters);
         c->BackendCounters[(int)Counter.BytesIn] += withBytes ? c->BytesIn : 0;
     }

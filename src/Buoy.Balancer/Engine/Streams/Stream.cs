@@ -151,6 +151,9 @@ internal unsafe struct Entrance
 
     /// <summary>So many TCP clients are not asked for first bytes.</summary>
     public int Silent;
+
+    /// <summary>Its connections are the cluster's own probes.</summary>
+    public bool IsForProbes;
 }
 
 /// <summary>

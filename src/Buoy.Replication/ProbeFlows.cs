@@ -1,0 +1,26 @@
+using System.Net;
+
+namespace Buoy.Replication;
+
+/// <summary>The connections of the cluster's own probes, which are no real clients. It never changes.</summary>
+/// <param name="targets">The floating IP and port of each probe.</param>
+/// <param name="sources">The addresses from which the nodes connect.</param>
+public sealed class ProbeFlows(IEnumerable<IPEndPoint> targets, IEnumerable<IPAddress> sources)
+{
+    public static ProbeFlows None { get; } = new([], []);
+
+    public IReadOnlySet<IPEndPoint> Targets { get; } = targets.ToHashSet();
+
+    public IReadOnlySet<IPAddress> Sources { get; } = sources.ToHashSet();
+
+    public static ProbeFlows Read(Frame frame)
+    {
+        string[][] lines =
+            [.. frame.Key.Split('\n').Select(static l => l.Split(' ', StringSplitOptions.RemoveEmptyEntries))];
+        return new(lines[0].Select(IPEndPoint.Parse), lines[1].Select(IPAddress.Parse));
+    }
+
+    public Frame ToFrame() => new(FrameKind.Probes, $"{string.Join(' ', Targets)}\n{string.Join(' ', Sources)}");
+
+    public bool Contains(IPAddress source, IPEndPoint target) => Sources.Contains(source) && Targets.Contains(target);
+}
