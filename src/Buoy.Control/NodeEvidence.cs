@@ -38,7 +38,12 @@ public sealed record BindEvidence(string Address, string Place, bool IsMissing);
 public sealed record CertificateEvidence(
     string File, long NotBefore, long NotAfter, bool IsUsed, string? RenewalError = null)
 {
+    public const string Intermediate = "intermediate", ClientAuthority = "ca", RevocationList = "crl";
+
     private const long TwoWeeks = 14 * 86_400;
+
+    /// <summary>What in the file expires: one of the constants above. Null: the certificate itself.</summary>
+    public string? Part { get; init; }
 
     public bool IsValid(long now) => NotBefore <= now && now <= NotAfter;
 

@@ -10,7 +10,19 @@ public readonly record struct BoundAddress(IPAddress Address, string Place, bool
 /// <param name="IsUsed">Clients have got it from this process.</param>
 /// <param name="RenewalError">Why ACME's last order has failed; empty: it has not.</param>
 public readonly record struct LoadedCertificate(
-    string File, long NotBefore, long NotAfter, bool IsUsed, string RenewalError);
+    string File, long NotBefore, long NotAfter, bool IsUsed, string RenewalError)
+{
+    public ExpiringPart Part { get; init; }
+}
+
+/// <summary>What in a file expires. Released names and values never change.</summary>
+public enum ExpiringPart : byte
+{
+    Certificate,
+    Intermediate,
+    ClientAuthority,
+    RevocationList,
+}
 
 /// <summary>What a balancer offers to clients. It reports that at the start, and after a change.</summary>
 /// <param name="Paused">The frontends that a runtime command keeps from accepting clients.</param>
@@ -26,10 +38,17 @@ public sealed record Inventory(
     public static Inventory Read(ReadOnlyMemory<byte> body)
     {
         using var r = new BinaryReader(new MemoryStream(body.ToArray()));
-        return new(List(() => new BoundAddress(IPAddress.Parse(r.ReadString()), r.ReadString(), r.ReadBoolean())),
+        Inventory inventory = new(
+            List(() => new BoundAddress(IPAddress.Parse(r.ReadString()), r.ReadString(), r.ReadBoolean())),
             List(() =>
                 new LoadedCertificate(r.ReadString(), r.ReadInt64(), r.ReadInt64(), r.ReadBoolean(), r.ReadString())),
             List(r.ReadString)) { Ports = r.ReadString(), Damage = List(r.ReadString) };
+
+        // Balancers of 0.7.0 end here, and its daemons read no further.
+        return r.BaseStream.Position == body.Length ? inventory : inventory with
+        {
+            Certificates = [.. inventory.Certificates.Select(c => c with { Part = (ExpiringPart)r.ReadByte() })],
+        };
 
         List<T> List<T>(Func<T> read) => [.. Enumerable.Range(0, r.ReadInt32()).Select(_ => read())];
     }
@@ -61,6 +80,7 @@ public sealed record Inventory(
         w.Write(Ports);
         w.Write(Damage.Count);
         Damage.ToList().ForEach(w.Write);
+        w.Write(Certificates.Select(static c => (byte)c.Part).ToArray());
         return bytes.ToArray();
     }
 }

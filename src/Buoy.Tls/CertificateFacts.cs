@@ -106,6 +106,8 @@ public sealed class CertificateFacts
     /// </summary>
     public IEnumerable<string> HostNames => DnsNames.Concat(Subject.Where(p => p.Type == "CN").Select(p => p.Value));
 
+    public bool IsSelfIssued => Subject.SequenceEqual(Issuer);
+
     public byte[] Sha1 => SHA1.HashData(Der);
 
     /// <summary>A name on one line: <c>/C=NL/CN=user one</c>.</summary>

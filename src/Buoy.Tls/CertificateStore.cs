@@ -332,6 +332,9 @@ public sealed class CertificateStore
             _ => new TrustStore(Texts(authorities), Texts(untold), Texts(revocations)));
     }
 
+    /// <summary>Null: clients are not verified.</summary>
+    public TrustPeriods? PeriodsOf(TlsServerSettings settings) => TrustOf(settings)?.Periods;
+
     internal TrustStore? TrustOf(TlsServerSettings s) =>
         s.Verification == ClientVerification.None ? null : TrustOf(s.Authorities, s.UntoldAuthorities, s.Revocations);
 

@@ -6,7 +6,7 @@ namespace Buoy.Tls;
 /// <summary>What a list of revoked certificates says (RFC 5280, 5), read from its DER form.</summary>
 public sealed class RevocationFacts
 {
-    private RevocationFacts(byte[] der)
+    private RevocationFacts(byte[] der, bool withEntries)
     {
         var body = new AsnReader(der, AsnEncodingRules.BER).ReadSequence().ReadSequence();
         Version = body.PeekTag().HasSameClassAndValue(Asn1Tag.Integer) ? (int)body.ReadInteger() + 1 : 1;
@@ -18,7 +18,7 @@ public sealed class RevocationFacts
             (NextAt, _) = CertificateFacts.Time(body);
         }
 
-        if (!body.HasData || !body.PeekTag().HasSameClassAndValue(Asn1Tag.Sequence))
+        if (!withEntries || !body.HasData || !body.PeekTag().HasSameClassAndValue(Asn1Tag.Sequence))
         {
             return;
         }
@@ -47,11 +47,14 @@ public sealed class RevocationFacts
     public List<(byte[] Serial, DateTimeOffset At)> Revoked { get; } = [];
 
     /// <summary>Reads one; null = that is no such list.</summary>
-    public static RevocationFacts? Read(byte[] der)
+    public static RevocationFacts? Read(byte[] der) => Read(der, withEntries: true);
+
+    /// <param name="withEntries">False leaves <see cref="Revoked"/> empty. A list can have a million.</param>
+    internal static RevocationFacts? Read(byte[] der, bool withEntries)
     {
         try
         {
-            return new RevocationFacts(der);
+            return new RevocationFacts(der, withEntries);
         }
         catch (Exception e) when (e is AsnContentException or CryptographicException or OverflowException)
         {

@@ -62,6 +62,17 @@ public sealed unsafe class TlsCertificate : SafeHandle
     /// <summary>Its chain, from the one that signed it on.</summary>
     public IReadOnlyList<CertificateFacts> Chain { get; private set; } = [];
 
+    /// <summary>Its issuer's certificate in <see cref="Chain"/>, and of several the one that ends last.</summary>
+    public CertificateFacts? IssuerInChain =>
+        field ??= Chain.Where(c => c.Subject.SequenceEqual(Facts.Issuer)).MaxBy(static c => c.NotAfter);
+
+    /// <summary>
+    /// The earlier of its own end and its intermediate's. Certificates further up are left out: they can be
+    /// cross-signed roots, of which clients have their own copy.
+    /// </summary>
+    public DateTimeOffset End => IssuerInChain is { } issuer && issuer.NotAfter < Facts.NotAfter && !issuer.IsSelfIssued
+        ? issuer.NotAfter : Facts.NotAfter;
+
     /// <summary>What its issuer says of it; null = nothing that could be read.</summary>
     public CertificateStatus? Status { get; private set; }
 

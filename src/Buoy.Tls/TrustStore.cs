@@ -58,6 +58,8 @@ public sealed unsafe class TrustStore : SafeHandle
     /// <inheritdoc/>
     public override bool IsInvalid => handle == 0;
 
+    internal TrustPeriods Periods { get; } = new();
+
     /// <summary>Which file holds nothing of its kind.</summary>
     internal ServerProblem Problem { get; }
 
@@ -99,6 +101,7 @@ public sealed unsafe class TrustStore : SafeHandle
     private int AddCertificates(byte[] pem, bool isNamed) => Add(pem, OpenSsl.PEM_read_bio_X509_AUX, one =>
     {
         _ = OpenSsl.X509_STORE_add_cert(handle, one);
+        Periods.AddAuthority(one);
         if (isNamed)
         {
             _names.Add(X509_NAME_dup(X509_get_subject_name(one)));
@@ -110,6 +113,7 @@ public sealed unsafe class TrustStore : SafeHandle
     private int AddLists(byte[] pem) => Add(pem, OpenSsl.PEM_read_bio_X509_CRL, one =>
     {
         _ = OpenSsl.X509_STORE_add_crl(handle, one);
+        Periods.AddList(one);
         OpenSsl.X509_CRL_free(one);
     });
 

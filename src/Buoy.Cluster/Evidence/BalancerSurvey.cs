@@ -50,6 +50,14 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
         }
     }
 
+    private static string? NameOf(ExpiringPart part) => part switch
+    {
+        ExpiringPart.Intermediate => CertificateEvidence.Intermediate,
+        ExpiringPart.ClientAuthority => CertificateEvidence.ClientAuthority,
+        ExpiringPart.RevocationList => CertificateEvidence.RevocationList,
+        _ => null,
+    };
+
     private List<CertificateEvidence> Certificates(Inventory inventory, long now, int room)
     {
         _used.IntersectWith(inventory.Certificates.Select(static c => c.File));
@@ -59,7 +67,8 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
         var all = from c in inventory.Certificates
                   let error = c.RenewalError == "" ? null : string.Concat(c.RenewalError.Take(LongestError))
                   let found = new CertificateEvidence(c.File, c.NotBefore, c.NotAfter, false, error)
-                  select found with { IsUsed = _used.Contains(c.File) && found.NeedsAttention(now) };
+                  let isUsed = _used.Contains(c.File) && found.NeedsAttention(now)
+                  select found with { IsUsed = isUsed, Part = NameOf(c.Part) };
         return [.. all.OrderByDescending(static c => c.IsUsed || c.RenewalError is not null)
             .ThenBy(static c => c.NotAfter)
             .TakeWhile(c => (room -= BytesPerEntry + c.File.Length + (2 * c.RenewalError?.Length ?? 0)) > 0)];

@@ -33,6 +33,9 @@ internal static unsafe partial class OpenSslCertificates
     public static partial int i2d_X509(nint certificate, byte** into);
 
     [LibraryImport(OpenSsl.Crypto)]
+    public static partial int i2d_X509_CRL(nint list, byte** into);
+
+    [LibraryImport(OpenSsl.Crypto)]
     public static partial nint d2i_X509(nint into, byte** data, nint length);
 
     [LibraryImport(OpenSsl.Crypto)]

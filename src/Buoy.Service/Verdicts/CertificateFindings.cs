@@ -33,16 +33,27 @@ internal static class CertificateFindings
         return from b in o.Balancers
                where o.ActiveNames.Contains(b.Node)
                let all = b.Balancer.Certificates ?? []
-               let canDoWithout = o.Clients.Ports.Any() || all.Any(c => !c.NeedsAttention(now))
+               let hasClients = o.Clients.Ports.Any()
+               let hasGoodOne = all.Any(c => !VerifiesClients(c) && !c.NeedsAttention(now))
                from c in all
+               let canDoWithout = hasClients || (hasGoodOne && !VerifiesClients(c))
                where c.NeedsAttention(now) && (used.Contains(c.File) || !canDoWithout)
                select Describe(c, now);
     }
 
+    private static bool VerifiesClients(CertificateEvidence c) =>
+        c.Part is CertificateEvidence.ClientAuthority or CertificateEvidence.RevocationList;
+
     private static Finding Describe(CertificateEvidence c, long now)
     {
         const string Renew = "Renew it, or remove it if no site needs it. Then apply the files.";
-        string title = $"The certificate {c.File}";
+        string title = c.Part switch
+        {
+            CertificateEvidence.Intermediate when now >= c.NotBefore => $"The intermediate certificate in {c.File}",
+            CertificateEvidence.ClientAuthority => $"The last CA certificate in {c.File}",
+            CertificateEvidence.RevocationList => $"The revocation list {c.File}",
+            _ => $"The certificate {c.File}",
+        };
         if (c.IsValid(now))
         {
             return Warning(Reason.CertificateExpiring, $"{title} expires at {Time(c.NotAfter)}", "", Renew);
@@ -50,7 +61,9 @@ internal static class CertificateFindings
 
         var (state, advice) = now > c.NotAfter ? ($"expired at {Time(c.NotAfter)}", Renew)
             : ($"is not valid before {Time(c.NotBefore)}", "Check this node's clock, or go back to the previous one.");
-        return Doubt(Reason.CertificateInvalid, $"{title} {state}", "Clients that verify it fail.", advice)
+        string effect = VerifiesClients(c) ? "Clients with a certificate are rejected."
+            : "Clients that verify it fail.";
+        return Doubt(Reason.CertificateInvalid, $"{title} {state}", effect, advice)
             with { IsCause = true, DeniesFailover = true };
     }
 

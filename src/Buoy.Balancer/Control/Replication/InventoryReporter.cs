@@ -78,19 +78,31 @@ internal sealed class InventoryReporter(ControlPlane plane)
         foreach (var listener in Binds.Select(static b => b.Tls?.Entrance).OfType<Tls.TlsEntrance>().Distinct())
         {
             var files = listener.Entries.SelectMany(static e => e.Paths).Where(store.ContainsKey).Distinct().ToList();
-            bool hasAnother = files.Count > 1 && files.Exists(f => store[f].Facts.NotAfter > DateTimeOffset.UtcNow);
+            bool hasAnother = files.Count > 1 && files.Exists(f => store[f].End > DateTimeOffset.UtcNow);
             foreach (string file in files)
             {
                 var loaded = store[file];
 
                 // The default among several certificates is often one that only scanners get.
                 bool isUsed = loaded.WasRequested || (loaded.WasDefault && !hasAnother);
-                found[file] = new(file, loaded.Facts.NotBefore.ToUnixTimeSeconds(),
-                    loaded.Facts.NotAfter.ToUnixTimeSeconds(), isUsed || found.GetValueOrDefault(file).IsUsed,
-                    errors.GetValueOrDefault(file, ""));
+                Add(new(file, loaded.Facts.NotBefore.ToUnixTimeSeconds(), loaded.End.ToUnixTimeSeconds(), isUsed,
+                    errors.GetValueOrDefault(file, ""))
+                {
+                    Part = loaded.End < loaded.Facts.NotAfter ? ExpiringPart.Intermediate : ExpiringPart.Certificate,
+                });
             }
+
+            ClientTrust.Of(listener, Config.Certificates, DateTimeOffset.UtcNow).ToList().ForEach(Add);
         }
 
         return [.. found.Values];
+
+        // A file is the label of a metric, so it has one entry, with its first end.
+        void Add(LoadedCertificate next)
+        {
+            var known = found.GetValueOrDefault(next.File, next);
+            var first = next.NotAfter < known.NotAfter ? next : known;
+            found[next.File] = first with { IsUsed = known.IsUsed || next.IsUsed };
+        }
     }
 }
