@@ -57,6 +57,8 @@ public sealed class BalancerContext
         RoleOf(resource) != BalancerRole.Started ? [] :
         [
             .. OneBalancer.ReloadWarnings.OfPorts(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output),
+            .. OneBalancer.CertificateWarnings.Of(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output,
+                DateTimeOffset.UtcNow.ToUnixTimeSeconds()),
             .. OneBalancer.ReloadWarnings.OfState(Hub[NameOf(resource)]),
         ];
 

@@ -35,6 +35,9 @@ public sealed record Inventory(
     /// <summary>Describes the damaged PEM files that it has started with.</summary>
     public IReadOnlyList<string> Damage { get; init; } = [];
 
+    /// <summary>Its <see cref="TlsOffer"/>s, which only an apply reads. Empty: not reported, as by 0.7.0.</summary>
+    public byte[] Offers { get; init; } = [];
+
     public static Inventory Read(ReadOnlyMemory<byte> body)
     {
         using var r = new BinaryReader(new MemoryStream(body.ToArray()));
@@ -48,6 +51,7 @@ public sealed record Inventory(
         return r.BaseStream.Position == body.Length ? inventory : inventory with
         {
             Certificates = [.. inventory.Certificates.Select(c => c with { Part = (ExpiringPart)r.ReadByte() })],
+            Offers = r.ReadBytes(r.ReadInt32()),
         };
 
         List<T> List<T>(Func<T> read) => [.. Enumerable.Range(0, r.ReadInt32()).Select(_ => read())];
@@ -81,6 +85,8 @@ public sealed record Inventory(
         w.Write(Damage.Count);
         Damage.ToList().ForEach(w.Write);
         w.Write(Certificates.Select(static c => (byte)c.Part).ToArray());
+        w.Write(Offers.Length);
+        w.Write(Offers);
         return bytes.ToArray();
     }
 }

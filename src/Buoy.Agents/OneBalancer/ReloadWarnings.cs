@@ -64,7 +64,7 @@ public static class ReloadWarnings
         _ => string.Join(' ', words),
     };
 
-    private static List<string> Limited(int most, IEnumerable<string> lines, string more)
+    internal static List<string> Limited(int most, IEnumerable<string> lines, string more)
     {
         var all = lines.Distinct().ToList();
         return all.Count <= most ? all : [.. all[..most], $"{all.Count - most} {more}"];

@@ -210,6 +210,7 @@ public static class BalancerProgram
             if (StartCheck.Wanted)
             {
                 output.WriteLine(Control.Replication.InventoryReporter.PortsOf(config));
+                Control.Replication.TlsOffers.WriteIfAsked(config);
             }
 
             if (!line.Quiet)

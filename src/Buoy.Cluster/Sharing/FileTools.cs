@@ -1,5 +1,6 @@
 using Buoy.Agents;
 using Buoy.Linux;
+using Buoy.Replication;
 
 namespace Buoy.Cluster.Sharing;
 
@@ -37,9 +38,14 @@ internal sealed class FileTools(string runFolder)
     /// <param name="variables">Further ones for the check, as NAME=VALUE.</param>
     public string[] CheckStart(BalancerSetup setup, string staging, IEnumerable<string> variables)
     {
-        var (code, output) =
-            RunCheck(setup, [$"{NamedFiles.StagingVariable}={staging}", "BUOY_CHECK_START=1", .. variables]);
-        return code == 0 ? output.Split('\n') : throw new IOException(BalancerSetup.Reason(output));
+        string list = Path.Combine(runFolder, "certificates.list");
+        File.Delete(list);
+        var (code, output) = RunCheck(setup,
+            [$"{NamedFiles.StagingVariable}={staging}", "BUOY_CHECK_START=1", $"{TlsOffer.Variable}={list}",
+                .. variables]);
+        string[] offers = File.Exists(list) ? [TlsOffer.LineOf(File.ReadAllBytes(list))] : [];
+        File.Delete(list);
+        return code == 0 ? [.. output.Split('\n'), .. offers] : throw new IOException(BalancerSetup.Reason(output));
     }
 
     /// <summary>A unified diff; null: this machine has no diff(1).</summary>

@@ -53,7 +53,7 @@ internal sealed class InventoryReporter(ControlPlane plane)
         }
 
         _sent = present;
-        return new(FrameKind.Inventory, Body: present.Write());
+        return new(FrameKind.Inventory, Body: (present with { Offers = TlsOffers.Of(Config) }).Write());
     }
 
     private static bool IsPaused(ProxyRuntime proxy) =>

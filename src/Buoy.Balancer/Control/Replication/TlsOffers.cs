@@ -1,0 +1,68 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Replication;
+using Buoy.Tls;
+
+namespace Buoy.Balancer.Control.Replication;
+
+/// <summary>Lists the <see cref="TlsOffer"/>s of a configuration.</summary>
+internal static class TlsOffers
+{
+    public static void WriteIfAsked(BalancerConfig config)
+    {
+        if (Environment.GetEnvironmentVariable(TlsOffer.Variable) is not { Length: > 0 } path)
+        {
+            return;
+        }
+
+        try
+        {
+            File.WriteAllBytes(path, Of(config));
+        }
+        catch (IOException)
+        {
+            // A full /run costs the warnings, and must not block the apply.
+            File.Delete(path);
+        }
+    }
+
+    /// <summary>A listener that generates certificates has one for each name, and is left out.</summary>
+    public static byte[] Of(BalancerConfig config)
+    {
+        var managed = config.Acme.Select(static c => c.Name).ToHashSet();
+        return TlsOffer.Write(
+        [
+            .. from bind in config.Binds
+               where !config.Proxies[bind.Proxy].Disabled && bind.Tls?.Entrance is { Forge: null }
+               group (bind.EndPoint ?? bind.Quic?.EndPoint)?.Port ?? 0 by bind.Tls!.Entrance! into ports
+               select new TlsOffer([.. ports],
+                   [.. ports.Key.Served().Select(s => Describe(s.Path, s.Use, managed.Contains(s.Path)))]),
+        ]);
+    }
+
+    private static OfferedCertificate Describe(string file, CertificateUse use, bool isManaged)
+    {
+        var (certificate, facts) = (use.Certificate, use.Certificate.Facts);
+        var chain = certificate.IssuerInChain switch
+        {
+            _ when facts.IsSelfIssued => ChainKind.SelfSigned,
+            null => ChainKind.Missing,
+            { IsSelfIssued: true } => ChainKind.Root,
+            _ => ChainKind.Intermediate,
+        };
+        return new(file, [.. NamesOf(use)], facts.NotBefore.ToUnixTimeSeconds(), certificate.End.ToUnixTimeSeconds(),
+            CertificateFacts.OnOneLine(facts.Issuer), chain, isManaged);
+    }
+
+    private static IEnumerable<string> NamesOf(CertificateUse use)
+    {
+        // Clients ignore the common name beside alternative names, and it is often no host's name at all.
+        var facts = use.Certificate.Facts;
+        var valid = Lower(facts.DnsNames.Count > 0 ? facts.DnsNames
+            : facts.HostNames.Where(static n => n.Contains('.') && !n.Contains(' ')));
+        var selecting = Lower(use.Names ?? []);
+        return selecting.Contains("*") ? valid
+            : valid.Union(selecting).Where(n => TlsOffer.Covers(valid, n) && TlsOffer.Covers(selecting, n));
+
+        static HashSet<string> Lower(IEnumerable<string> names) => [.. names.Select(static n => n.ToLowerInvariant())];
+    }
+}

@@ -1,0 +1,77 @@
+namespace Buoy.Replication;
+
+/// <summary>What a certificate's file has of its issuer. Released values never change.</summary>
+public enum ChainKind : byte
+{
+    Missing,
+    SelfSigned,
+    Root,
+    Intermediate,
+}
+
+/// <summary>A certificate as the clients of one listener get it. Its times are seconds since 1970.</summary>
+/// <param name="Names">Those that select it and that it is valid for, in lower case.</param>
+/// <param name="IsManaged">ACME replaces it, so it may be a placeholder.</param>
+public sealed record OfferedCertificate(
+    string File, IReadOnlyList<string> Names, long NotBefore, long NotAfter, string Issuer, ChainKind Chain,
+    bool IsManaged);
+
+/// <summary>The certificates of one bind line. An apply compares the running ones with those of its files.</summary>
+/// <param name="Ports">0 stands for a socket without a port.</param>
+public sealed record TlsOffer(IReadOnlyList<int> Ports, IReadOnlyList<OfferedCertificate> Certificates)
+{
+    /// <summary>Names a file for the check of a start to list them in. Its output has no room for thousands.</summary>
+    public const string Variable = "BUOY_CERTIFICATE_LIST";
+
+    private const string Prefix = "certificates:";
+
+    /// <summary>That file as one more line of the check's result.</summary>
+    public static string LineOf(byte[] listed) => Prefix + Convert.ToBase64String(listed);
+
+    /// <summary>Null: the check has listed none.</summary>
+    public static byte[]? ListedIn(IEnumerable<string> lines) =>
+        lines.LastOrDefault(static l => l.StartsWith(Prefix, StringComparison.Ordinal)) is { } line
+        && System.Buffers.Text.Base64.IsValid(line.AsSpan(Prefix.Length))
+            ? Convert.FromBase64String(line[Prefix.Length..]) : null;
+
+    /// <summary>Whether a name is among some, itself or by a wildcard for one label.</summary>
+    public static bool Covers(IReadOnlySet<string> names, string name) =>
+        names.Contains(name) || (name.IndexOf('.') is > 0 and var dot && names.Contains($"*{name[dot..]}"));
+
+    public static List<TlsOffer> Read(byte[] bytes)
+    {
+        using var r = new BinaryReader(new MemoryStream(bytes));
+        return List(() => new TlsOffer(List(r.ReadInt32), List(() => new OfferedCertificate(r.ReadString(),
+            List(r.ReadString), r.ReadInt64(), r.ReadInt64(), r.ReadString(), (ChainKind)r.ReadByte(),
+            r.ReadBoolean()))));
+
+        List<T> List<T>(Func<T> read) => [.. Enumerable.Range(0, r.ReadInt32()).Select(_ => read())];
+    }
+
+    public static byte[] Write(IReadOnlyList<TlsOffer> offers)
+    {
+        using var bytes = new MemoryStream();
+        using var w = new BinaryWriter(bytes);
+        List(offers, offer =>
+        {
+            List(offer.Ports, w.Write);
+            List(offer.Certificates, certificate =>
+            {
+                w.Write(certificate.File);
+                List(certificate.Names, w.Write);
+                w.Write(certificate.NotBefore);
+                w.Write(certificate.NotAfter);
+                w.Write(certificate.Issuer);
+                w.Write((byte)certificate.Chain);
+                w.Write(certificate.IsManaged);
+            });
+        });
+        return bytes.ToArray();
+
+        void List<T>(IReadOnlyList<T> items, Action<T> write)
+        {
+            w.Write(items.Count);
+            items.ToList().ForEach(write);
+        }
+    }
+}
