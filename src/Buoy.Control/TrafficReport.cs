@@ -6,6 +6,9 @@ namespace Buoy.Control;
 [JsonConverter(typeof(JsonStringEnumConverter<PortState>))]
 public enum PortState
 {
+    /// <summary>Only in the verdict, and never sent: see <see cref="PortReport.Shown"/>.</summary>
+    NotChecked = -1,
+
     /// <summary>Nobody was served in the last ten seconds, and nothing shows that clients fail.</summary>
     Idle,
     Served,
@@ -23,6 +26,14 @@ public sealed record PortReport(int Port, PortState State, long Arrived, long Ac
 {
     [JsonIgnore]
     public bool IsFailing => State > PortState.Served;
+
+    /// <summary>Clients that reach a server show that the node works. Only a response shows that they are served.
+    /// </summary>
+    [JsonIgnore]
+    public PortState Shown => State == PortState.Served && Answered == 0 ? PortState.NotChecked : State;
+
+    /// <summary>Only between daemons: it has not responded here, but is known not to be one-way.</summary>
+    public bool? Responds { get; init; }
 
     /// <summary>Only between daemons: recent clients, so that the next active node tells them from scanners.</summary>
     public IReadOnlyList<uint>? Regulars { get; init; }

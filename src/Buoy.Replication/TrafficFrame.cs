@@ -21,14 +21,21 @@ public readonly record struct ClientCounts(
 public readonly record struct RejectionCounts(int Served, uint LastServed, int Failed, uint LastFailed);
 
 /// <summary>A backend without a server that is up.</summary>
-/// <param name="IsMissed">It had one, and clients keep asking for it.</param>
-public readonly record struct DownBackend(string Name, bool IsMissed);
+/// <param name="IsMissed">Clients keep asking for it.</param>
+public readonly record struct DownBackend(string Name, bool IsMissed)
+{
+    /// <summary>It has no servers at all, so another node would be no better.</summary>
+    public bool IsEmpty { get; init; }
+}
 
 /// <summary>What a balancer tells its daemon of its clients, once a second while there is news.</summary>
 /// <param name="Ports">Of its binds, in the first frame only.</param>
 public sealed record TrafficFrame(
     IReadOnlyList<int> Ports, IReadOnlyList<ClientCounts> Counts, IReadOnlyList<DownBackend> Down)
 {
+    /// <summary>Those of <see cref="Ports"/> that lead to Kubernetes API servers.</summary>
+    public IReadOnlyList<int> KubernetesPorts { get; init; } = [];
+
     public static TrafficFrame Read(ReadOnlyMemory<byte> body)
     {
         using var r = new BinaryReader(new MemoryStream(body.ToArray()));
@@ -38,10 +45,17 @@ public sealed record TrafficFrame(
             List(() => new DownBackend(r.ReadString(), r.ReadBoolean())));
 
         // Balancers up to 0.6.0 end here, and daemons up to 0.6.0 read no further.
-        return r.BaseStream.Position == body.Length ? frame : frame with
+        frame = r.BaseStream.Position == body.Length ? frame : frame with
         {
             Counts = [.. frame.Counts.Select(c =>
                 c with { Rejections = new(r.ReadInt32(), r.ReadUInt32(), r.ReadInt32(), r.ReadUInt32()) })],
+        };
+
+        // Likewise with 0.7.0.
+        return r.BaseStream.Position == body.Length ? frame : frame with
+        {
+            Down = [.. frame.Down.Select(d => d with { IsEmpty = r.ReadBoolean() })],
+            KubernetesPorts = List(r.ReadInt32),
         };
 
         List<T> List<T>(Func<T> read) => [.. Enumerable.Range(0, r.ReadInt32()).Select(_ => read())];
@@ -76,6 +90,9 @@ public sealed record TrafficFrame(
             w.Write(rejections.LastFailed);
         }
 
+        Down.ToList().ForEach(d => w.Write(d.IsEmpty));
+        w.Write(KubernetesPorts.Count);
+        KubernetesPorts.ToList().ForEach(w.Write);
         return bytes.ToArray();
     }
 }

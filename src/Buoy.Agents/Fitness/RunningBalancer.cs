@@ -11,6 +11,9 @@ public sealed class RunningBalancer
     /// <summary>The ports of its binds. Null: it does not count its clients.</summary>
     public IReadOnlySet<int>? Ports { get; set; }
 
+    /// <inheritdoc cref="TrafficFrame.KubernetesPorts"/>
+    public HashSet<int> KubernetesPorts { get; } = [];
+
     /// <summary>Null: it has not reported one, as no balancer up to 0.6.0 does.</summary>
     public Inventory? Inventory { get; set; }
 
@@ -23,6 +26,7 @@ public sealed class RunningBalancer
     internal void Note(TrafficFrame frame)
     {
         (Ports, Down) = (frame.Ports.Count > 0 ? frame.Ports.ToHashSet() : Ports, frame.Down);
+        KubernetesPorts.UnionWith(frame.KubernetesPorts);
         Counts.AddRange(frame.Counts);
     }
 }

@@ -210,6 +210,9 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     /// <summary>It has that and no <c>balance</c>: only rules and persistence lead to its other servers.</summary>
     public bool OnlyDispatches { get; init; }
 
+    /// <summary>The section itself, and not its defaults, has statistics, a service or a page for 503.</summary>
+    public bool HasOwnPage { get; init; }
+
     /// <summary>email-alert; null = none.</summary>
     internal Mailers.EmailAlertConfig? EmailAlert { get; init; }
 

@@ -56,6 +56,9 @@ internal sealed class ProxySettings : ICheckedSection
 
     /// <summary>The section has statistics settings of its own: of those that it inherits, none counts then.</summary>
     public bool OwnStats { get; set; }
+
+    /// <summary>The section itself, and not its defaults, has a page for 503 or a service.</summary>
+    public bool HasOwnPage { get; set; }
     public HttpConnectionMode HttpConnection { get; set; } = HttpConnectionMode.KeepAlive;
     public HttpReuse HttpReuse { get; set; } = HttpReuse.Safe;
     public ForwardForConfig? ForwardFor { get; set; }
@@ -96,7 +99,7 @@ internal sealed class ProxySettings : ICheckedSection
     {
         var copy = (ProxySettings)MemberwiseClone();
         copy.InheritedTcpRules = copy.InheritedHttpRules = true;
-        copy.OwnStats = false;
+        copy.OwnStats = copy.HasOwnPage = false;
         copy.Logs = [.. Logs];
         copy.Switches = new(Switches);
         copy.ErrorFiles = new(ErrorFiles);
@@ -184,6 +187,7 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
             AcceptsInvalidResponses = s.Switch("accept-invalid-http-response"),
             CheckCache = s.Switch("checkcache"), DynamicCookieKey = s.DynamicCookieKey,
             PersistRdpCookie = s.PersistRdpCookie,
+            HasOwnPage = s.HasOwnPage || s.OwnStats,
             DispatchServer = dispatch, OnlyDispatches = dispatch >= 0 && s.Balance is null, EmailAlert = s.EmailAlert,
             NoLinger = s.Switch("nolinger"), IgnoreProbes = s.Switch("http-ignore-probes"), SessionRate = s.SessionRate,
             Guid = s.Guid, IsForLogs = s.IsForLogs,

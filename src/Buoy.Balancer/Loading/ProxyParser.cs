@@ -637,6 +637,7 @@ internal sealed class ProxyParser(
 
         settings.Rules.ReplaceError(code);
         settings.ErrorFiles[code] = content;
+        settings.HasOwnPage |= code == 503;
     }
 
     private void Reuse(string a)

@@ -107,6 +107,9 @@ public enum Counter
     /// <summary>Those of a backend's sessions that were the cluster's own probes.</summary>
     ProbeSessions,
 
+    /// <summary>Real clients that have passed a backend's rules, and found no server.</summary>
+    FoundNoServer,
+
     /// <summary>Not a counter: all stand before it.</summary>
     End,
 

@@ -16,6 +16,9 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
     private readonly Queue<int> _accepted = [];
     private readonly SortedDictionary<int, PortTraffic> _ports = [];
     private readonly Dictionary<int, (PortReport? Report, long? ServedAt)> _known = [];
+
+    /// <summary>The ports that have responded on any node.</summary>
+    private readonly HashSet<int> _responding = [];
     private (uint Node, TrafficReport Report)? _previous;
     private bool _isHere;
     private string? _address;
@@ -36,6 +39,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
     {
         SetAddress(report.Address);
         _previous = (node, report);
+        NoteResponses(report.Ports ?? []);
         Refusals.Learn(report.Ports ?? [], now);
         foreach (var port in report.Ports ?? [])
         {
@@ -51,6 +55,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
         {
             _ports.Clear();
             _known.Clear();
+            _responding.Clear();
             Refusals = new();
         }
 
@@ -67,8 +72,9 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
 
     /// <summary>Once a second while the address is here.</summary>
     /// <param name="isReloaded">The last counts of a balancer are lost.</param>
+    /// <param name="mustRespond">Whether the configuration shows that a port is not one-way.</param>
     public List<PortReport> Look(Func<int, bool> listens, IEnumerable<(FlowKey Flow, bool IsReset)> syns,
-        IEnumerable<ClientCounts> counted, long now, bool isReloaded = false)
+        IEnumerable<ClientCounts> counted, long now, bool isReloaded = false, Func<int, bool>? mustRespond = null)
     {
         if (!_isHere && _previous is var (from, last) && isImpaired(from))
         {
@@ -79,6 +85,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
         (_isHere, _previous) = (true, null);
         var (arrived, counts) = (syns.ToLookup(static s => (int)s.Flow.Port), counted.ToLookup(static c => c.At.Port));
         _ports.Keys.Where(p => !listens(p) && !counts.Contains(p)).ToList().ForEach(p => _ports.Remove(p));
+        _responding.RemoveWhere(p => !listens(p));
         foreach (int port in counts.Select(static c => c.Key)
             .Union(_known.Keys.Union(arrived.Select(static a => a.Key)).Where(listens)).Except(_ports.Keys)
             .Take(MostPorts - _ports.Count).ToList())
@@ -95,9 +102,15 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
 
         foreach (var (port, traffic) in _ports)
         {
+            traffic.Responds |= _responding.Contains(port) || mustRespond?.Invoke(port) == true;
             traffic.Look(arrived[port], [.. counts[port]], now, isReloaded);
         }
 
-        return [.. _ports.Values.Where(static p => p.HasHadClients).Select(static p => p.Report)];
+        var reports = _ports.Values.Where(static p => p.HasHadClients).Select(static p => p.Report).ToList();
+        NoteResponses(reports);
+        return reports;
     }
+
+    private void NoteResponses(IEnumerable<PortReport> ports) =>
+        _responding.UnionWith(ports.Where(static p => p.Answered > 0 || p.Responds == true).Select(static p => p.Port));
 }

@@ -25,13 +25,16 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
     /// <summary>SYNs since the last accepted client, with the time of the look that found each.</summary>
     private readonly List<(FlowKey Flow, long At)> _waiting = [];
     private readonly List<long> _failures = [], _silences = [];
-    private long _lost, _accepted, _answered, _connected, _lookedAt;
+    private long _lost, _accepted, _answered, _lookedAt;
     private long? _servedAt;
 
     public PortState State { get; private set; }
 
     /// <summary>When a client was last accepted, also by the previous active node.</summary>
     public long? AcceptedAt { get; set; }
+
+    /// <summary>It is not one-way, so a client that gets no response has failed.</summary>
+    public bool Responds { get; set; }
 
     public bool HasHadClients => _regulars.Count > 0;
 
@@ -41,6 +44,7 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
     public PortReport Report => new(port, State, _accepted + _lost, _accepted, _answered)
     {
         Regulars = [.. _regulars], Usual = _share.Usual, Drop = State == PortState.Served ? _share.Drop : null,
+        Responds = Responds && _answered == 0 ? true : null,
     };
 
     /// <summary>Once a second.</summary>
@@ -58,15 +62,15 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
         _lookedAt = now;
         LookAtArrivals(arrived, counts, now);
         int answered = counts.Sum(static c => c.Answered), connected = counts.Sum(static c => c.Connected);
-        (_answered, _connected) = (_answered + answered, _connected + connected);
+        _answered += answered;
+        Responds |= answered > 0;
         _share.Look(connected, answered, counts.Sum(static c => c.Failed + c.Silent));
         Track(_failures, counts.Any(static c => c.Failed > 0), answered + connected > 0, now);
 
         // Silence is normal for a one-way protocol.
-        Track(_silences, counts.Any(static c => c.Silent > 0) && (_silences.Count > 0 || 2 * _answered > _connected),
-            answered > 0, now);
+        Track(_silences, Responds && counts.Any(static c => c.Silent > 0), answered > 0, now);
 
-        // The kernel of a server that hangs still accepts. That counts only where nothing more is ever seen.
+        // The kernel of a server that hangs still accepts. That shows only that this node reaches it.
         _servedAt = answered > 0 || (connected > 0 && _answered == 0) ? now : _servedAt;
         State = IsBlocked() ? PortState.NotAccepted
             : Math.Max(_failures.Count, _silences.Count) >= BadSeconds ? PortState.NotAnswered

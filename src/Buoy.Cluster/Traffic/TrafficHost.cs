@@ -52,7 +52,7 @@ internal sealed class TrafficHost(
     public IEnumerable<TrafficReport> Reports => _reports.Values.SelectMany(static all => all)
         .Select(static r => r with
         {
-            Ports = r.Ports?.Select(static p => p with { Regulars = null, Usual = null }).ToList(),
+            Ports = r.Ports?.Select(static p => p with { Regulars = null, Usual = null, Responds = null }).ToList(),
         });
 
     public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
@@ -181,8 +181,9 @@ internal sealed class TrafficHost(
             bool Listens(int port) => behind.Exists(p => p.Value.Ports!.Contains(Mapped(port)));
             IReadOnlyCollection<ushort>? open = null;
             bool IsOpen(int port) => (open ??= OpenPorts(host)).Contains((ushort)Mapped(port));
-            var ports = behind.Count == 0 ? null
-                : traffic.Look(Listens, syns[address], counts[address], EventLoop.Now, _changes.IsReloaded);
+            bool IsKubernetes(int port) => behind.Exists(p => p.Value.KubernetesPorts.Contains(Mapped(port)));
+            var ports = behind.Count == 0 ? null : traffic.Look(
+                Listens, syns[address], counts[address], EventLoop.Now, _changes.IsReloaded, IsKubernetes);
             var report = reports[host.Resource] = new(host.Resource, $"{address}", controller.NodeName, ports,
 
                 // The addresses of one balancer name its backends once.
@@ -198,7 +199,7 @@ internal sealed class TrafficHost(
             foreach (var (name, process) in behind)
             {
                 evidence[name] = new(report.IsServed || evidence.GetValueOrDefault(name) is { AreServed: true },
-                    [.. process.Down.Where(d => d.IsMissed || (!report.IsServed
+                    [.. process.Down.Where(static d => !d.IsEmpty).Where(d => d.IsMissed || (!report.IsServed
                         && report.Ports!.Any(static p => p.State == PortState.NotAnswered))).Select(d => d.Name)]);
             }
         }
@@ -275,8 +276,8 @@ internal sealed class TrafficHost(
     {
         string states = string.Concat(reports.Select(static r =>
             $"{r.Resource} {r.Address} {r.Stranger} {string.Concat(r.Down)} {string.Concat(r.Refusals ?? [])} "
-            + string.Concat(r.Ports?.Select(static p => $"{p.Port} {p.State} {p.Accepted > 0} {p.Drop is null},")
-                ?? ["-"])));
+            + string.Concat(r.Ports?.Select(static p =>
+                $"{p.Port} {p.State} {p.Accepted > 0} {p.Answered > 0} {p.Drop is null},") ?? ["-"])));
         long numbers = reports.SelectMany(static r => r.Ports ?? []).Sum(static p => p.Arrived + p.Answered)
             + (long)Math.Ceiling(reports.Sum(static r => r.ClientRate ?? 0));
         if (controller.AllKnow

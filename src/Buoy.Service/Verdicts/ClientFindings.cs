@@ -14,11 +14,14 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
 
     /// <summary>Why nothing is known of real clients; null: something is.</summary>
     public string? Unmeasured => !AreCounted ? "no balancer counts its clients"
-        : Ports.All(static p => p.Counts.State == PortState.Idle) ? "no new TCP response in the last 10 s" : null;
+        : Ports.All(static p => p.Counts.State <= PortState.Idle) ? "no new TCP response in the last 10 s" : null;
 
     /// <summary>The worst first.</summary>
     public IEnumerable<(TrafficReport At, PortReport Counts)> Ports =>
-        from at in reports from port in at.Ports ?? [] orderby port.State descending select (at, port);
+        from at in reports
+        from port in at.Ports ?? []
+        orderby port.State descending
+        select (at, port with { State = port.Shown });
 
     /// <summary>For the console.</summary>
     public Finding Card => Problems.FirstOrDefault(static p => p.Health == Health.Critical) is { } failing
@@ -56,6 +59,7 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
         PortState.Served => "served",
         PortState.NotAccepted => "not-accepted",
         PortState.NotAnswered => "not-answered",
+        PortState.NotChecked => "not-checked",
         _ => "idle",
     };
 

@@ -171,7 +171,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             foreach (var p in at.Ports ?? [])
             {
                 string port = p.Port.ToString(CultureInfo.InvariantCulture);
-                to.Add(PortServed, Number(p.State == PortState.Served), at.Address, port, at.Node);
+                to.Add(PortServed, Number(p.Shown == PortState.Served), at.Address, port, at.Node);
                 to.Add(PortClients, p.Arrived, at.Address, port, at.Node, "arrived");
                 to.Add(PortClients, p.Accepted, at.Address, port, at.Node, "accepted");
                 to.Add(PortClients, p.Answered, at.Address, port, at.Node, "answered");

@@ -1,4 +1,5 @@
 using System.Numerics;
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.State;
 using Buoy.Replication;
@@ -24,8 +25,11 @@ internal sealed class TrafficReporter
 
     /// <summary>The backends to which a frontend can lead; -1 stands for all.</summary>
     private HashSet<int> Routed => field ??= [.. _plane.State.Config.Proxies.Where(static p => p.HasFrontend)
-        .SelectMany(static p => (p.Rules?.Backends ?? []).Select(static r => r.Backend)
-            .Append(p.DefaultBackend ?? p.Index))];
+        .SelectMany(BackendsOf)];
+
+    /// <summary>The backends that are a frontend's only one.</summary>
+    private HashSet<int> Sole => field ??=
+        [.. _plane.State.Config.Proxies.Where(static p => p.HasFrontend && !p.SwitchesBackends).SelectMany(BackendsOf)];
 
     /// <summary>Another daemon listens, and knows nothing yet.</summary>
     public void Restart() => _down = null;
@@ -33,7 +37,7 @@ internal sealed class TrafficReporter
     /// <summary>Once a second. Null: there is no news.</summary>
     public Frame? Report()
     {
-        var (counts, down, config) = (Counts().ToList(), Down().ToList(), _plane.State.Config);
+        var (counts, down, config) = (Counts().ToList(), Down().Concat(Empty()).ToList(), _plane.State.Config);
         if (counts.Count == 0 && _down?.SequenceEqual(down) == true)
         {
             return null;
@@ -41,7 +45,24 @@ internal sealed class TrafficReporter
 
         List<int> ports = _down is not null ? [] : [.. config.Binds.Where(b => !config.Proxies[b.Proxy].Disabled)
             .Select(static b => b.EndPoint?.Port).OfType<int>()];
-        return new(FrameKind.Traffic, Body: new TrafficFrame(ports, counts, _down = down).Write());
+        TrafficFrame frame = new(ports, counts, down) { KubernetesPorts = _down is null ? KubernetesPorts() : [] };
+        _down = down;
+        return new(FrameKind.Traffic, Body: frame.Write());
+    }
+
+    private static IEnumerable<int> BackendsOf(ProxyConfig frontend) => (frontend.Rules?.Backends ?? [])
+        .Select(static r => r.Backend).Append(frontend.DefaultBackend ?? frontend.Index);
+
+    /// <summary>A maintenance page needs none, and neither does a <c>listen</c> that is used as a frontend.</summary>
+    private static bool NeedsServers(ProxyConfig proxy) => proxy.Rules?.MonitorUri is null
+        && proxy is { HasBackend: true, Disabled: false, HasOwnPage: false, SwitchesBackends: false };
+
+    private List<int> KubernetesPorts()
+    {
+        var config = _plane.State.Config;
+        return [.. config.Proxies.Where(static p => p is { HasFrontend: true, Disabled: false, Mode: ProxyMode.Tcp })
+            .Where(p => BackendsOf(p).Any(b => b >= 0 && AddressSensitivity.IsKubernetes(config, config.Proxies[b])))
+            .SelectMany(static p => p.Binds).Select(static b => b.EndPoint?.Port).OfType<int>()];
     }
 
     private IEnumerable<ClientCounts> Counts()
@@ -81,17 +102,37 @@ internal sealed class TrafficReporter
                 continue;
             }
 
-            var (before, asked, wasUp) = _demand.GetValueOrDefault(backend);
             long sessions = Sum(backend, Counter.SessionsTotal) - Sum(backend, Counter.ProbeSessions);
-            asked = (asked << 1) | (sessions > before ? 1u : 0);
-            _demand[backend] = (sessions, asked, wasUp);
+            bool isMissed = NoteDemand(backend, sessions, isEssential: false);
 
             // Some backends exist only for their checks, such as those that ask Redis Sentinel for the master.
             if (sessions > 0 || Routed.Overlaps([backend.Config.Index, -1]))
             {
-                yield return new(backend.Config.Name,
-                    BitOperations.PopCount(asked) >= (wasUp ? AskedSeconds : AskedSecondsIfNeverUp));
+                yield return new(backend.Config.Name, isMissed);
             }
         }
+    }
+
+    /// <summary>Many backends have no servers by design, so one is only named while clients miss it.</summary>
+    private IEnumerable<DownBackend> Empty()
+    {
+        foreach (var backend in _plane.Proxies.Where(static p => p.Servers.Count == 0 && NeedsServers(p.Config)))
+        {
+            bool isEssential = Sole.Contains(backend.Config.Index) && !backend.Config.HasRules;
+            if (NoteDemand(backend, Sum(backend, Counter.FoundNoServer), isEssential))
+            {
+                yield return new(backend.Config.Name, IsMissed: true) { IsEmpty = true };
+            }
+        }
+    }
+
+    /// <summary>Whether clients miss a backend.</summary>
+    /// <param name="isEssential">It cannot be down by design.</param>
+    private bool NoteDemand(ProxyRuntime backend, long sessions, bool isEssential)
+    {
+        var (before, asked, wasUp) = _demand.GetValueOrDefault(backend);
+        asked = (asked << 1) | (sessions > before ? 1u : 0);
+        _demand[backend] = (sessions, asked, wasUp);
+        return BitOperations.PopCount(asked) >= (wasUp || isEssential ? AskedSeconds : AskedSecondsIfNeverUp);
     }
 }

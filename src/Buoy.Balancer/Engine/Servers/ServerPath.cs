@@ -91,6 +91,7 @@ internal sealed unsafe class ServerPath<TPoller>(
             }
 
             c->BackendCounters[(int)Counter.ConnectErrors]++;
+            c->BackendCounters[(int)Counter.FoundNoServer] += c->Entrance->IsForProbes ? 0 : 1;
             return Outcome.Fail(503, 'S', 'C');
         }
 

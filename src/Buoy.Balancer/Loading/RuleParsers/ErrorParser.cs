@@ -44,6 +44,7 @@ internal sealed class ErrorParser(RuleSection section)
         section.Rules.ReplaceError(status);
         section.Rules.Errors[status] = Reply.Location(k == "errorloc303" ? 303 : 302, _context[2]);
         section.Settings.ErrorFiles.Remove(status);
+        section.Settings.HasOwnPage |= status == 503;
     }
 
     private void Group()
@@ -73,6 +74,7 @@ internal sealed class ErrorParser(RuleSection section)
     private void Later(string name, IReadOnlyList<int> codes)
     {
         section.Rules.ErrorGroups.Add(new ErrorGroupReference(name, codes, _context.Place));
+        section.Settings.HasOwnPage |= codes.Count == 0 || codes.Contains(503);
     }
 
     private void HttpError()
@@ -118,5 +120,6 @@ internal sealed class ErrorParser(RuleSection section)
         section.Rules.ReplaceError(status);
         section.Rules.Errors[status] = reply ?? StatusTexts.Page(status);
         section.Settings.ErrorFiles.Remove(status);
+        section.Settings.HasOwnPage |= status == 503;
     }
 }

@@ -229,6 +229,7 @@ internal sealed partial class RuleParser(RuleSection section)
             WarnOfOrder(RuleKind.HttpRequest);
         }
 
+        section.Settings.HasOwnPage |= name == "use-service";
         bool final = name is "allow" or "deny" or "tarpit" or "return" or "redirect" or "auth"
             && action is not Rules.Actions.RedirectAction { IgnoresEmpty: true };
         list.Add(new Rule(action, condition, _context.Place) { Final = final, Recorded = true });
