@@ -19,6 +19,7 @@ public sealed class ReleasedSharingTests
     [InlineData("33c0b20d", Fourth, 1798784574108053323)]
     [InlineData("f1068cb9", Fourth, 1798832086053325782, 4)]
     [InlineData("fd56a343", Fourth, 1798899153252161427, 4)]
+    [InlineData("d6e402c7", Fourth, 1799000402916998736, 4)]
     public void Journal_OpensWhole(string release, string version, long? packed, int events = 3)
     {
         using var loop = new EventLoop();
@@ -42,6 +43,7 @@ public sealed class ReleasedSharingTests
     [InlineData("33c0b20d", Fourth, true)]
     [InlineData("f1068cb9", Fourth, true)]
     [InlineData("fd56a343", Fourth, true)]
+    [InlineData("d6e402c7", Fourth, true)]
     public void Files_OpenWhole(string release, string version, bool hasLayout)
     {
         var set = FileSet.Read(File.ReadAllBytes(Stored(release, $"files/{version}")));

@@ -232,4 +232,16 @@ public abstract class RecordedStateTests : IDisposable
         public Task AcmeState_OfABalancerWithoutACluster_GivesItTheStoredCertificate() =>
             AssertCertificateIsTaken("acme-alone.cfg", "account.key.state", null);
     }
+
+    /// <summary>Its journal, files and run directory are opened in the cluster's tests.</summary>
+    public sealed class EighthRelease() : RecordedStateTests(
+        new("d6e402c7", ["vip", "lb"], 69, "/HCbafJt5EF0qm8EGHg9c6nAEhSTmey2g+SQ7PhSesA=", 1_799_000_401))
+    {
+        [Fact]
+        public void Clients_OpenWhole() => AssertClientIsKnown();
+
+        [Fact]
+        public Task AcmeState_OfABalancerWithoutACluster_GivesItTheStoredCertificate() =>
+            AssertCertificateIsTaken("acme-alone.cfg", "account.key.state", null);
+    }
 }

@@ -22,6 +22,7 @@ public sealed class ReleasedRunDirectoryTests : IDisposable
     [InlineData("44f5f870")]
     [InlineData("f1068cb9")]
     [InlineData("fd56a343")]
+    [InlineData("d6e402c7")]
     public void LoadedFiles_OpenWithTheirChecksums(string release)
     {
         string stored = $"{Run.Replace("44f5f870", release)}/balancer-lb.loaded";
