@@ -36,6 +36,26 @@ public sealed class VerdictTests
     }
 
     [Fact]
+    public void ExpiredRevocationList_CountsBesideAGoodCertificate()
+    {
+        CertificateEvidence list = new("/a.crl", -Day, -1, false) { Part = CertificateEvidence.RevocationList };
+        var verdict = Judge(Plain(), With(Healthy with { Certificates = [new("/a.pem", 0, 90 * Day, false), list] }));
+        Assert.StartsWith("The revocation list /a.crl expired", Assert.Single(verdict.Problems).Title);
+        Assert.Null(verdict.Served);
+    }
+
+    [Fact]
+    public void PortWithoutResponses_IsNotChecked()
+    {
+        TrafficReport logs = new("ip", "", "a", [new(514, PortState.Served, 9, 9, 0)], new Dictionary<string, bool>());
+        var ring = With(Healthy) with { Traffic = [logs] };
+        var summary = ServiceSummary.Of(Of(Plain(), ring), []);
+        Assert.Equal((ServiceState.Ok, "not-checked"), (summary.State, summary.Clients[0].State));
+        Assert.Contains("not checked", summary.Summary);
+        Assert.Matches("\nbuoy_clients_served.* 0\n", MetricsOf(Plain(), ring));
+    }
+
+    [Fact]
     public void DamagedPemFile_IsNamedOnce()
     {
         var damaged = Healthy with { Damage = ["'/a.pem' is damaged at line 7"] };

@@ -19,9 +19,10 @@ public sealed class ClientCounterTests
     [Theory]
     [InlineData("aaa", PortState.Served)]
     [InlineData("aaa_", PortState.Idle)]
-    [InlineData("ooo", PortState.Served)]
+    [InlineData("ooo", PortState.NotChecked)]
     [InlineData("aaa_ooo", PortState.Idle)]
-    [InlineData("ooossss", PortState.Served)]
+    [InlineData("ooossss", PortState.NotChecked)]
+    [InlineData("aoooosss", PortState.NotAnswered)]
     [InlineData("aaasss", PortState.NotAnswered)]
     [InlineData("aaassssssssss", PortState.NotAnswered)]
     [InlineData("fff", PortState.NotAnswered)]
@@ -56,7 +57,29 @@ public sealed class ClientCounterTests
                 (uint)flow.Client)], now);
         }
 
-        Assert.Equal(expected, port.State);
+        Assert.Equal(expected, port.Report.Shown);
+    }
+
+    /// <summary>The floating IP passes through a node where nobody gets a response, and comes to a third.</summary>
+    [Theory]
+    [InlineData(1, false, PortState.NotAnswered)]
+    [InlineData(0, true, PortState.NotAnswered)]
+    [InlineData(0, false, PortState.NotChecked)]
+    public void SilentPort_Fails_UnlessItMayBeOneWay(int earlierResponses, bool isKubernetes, PortState expected)
+    {
+        List<PortReport> ports = [new(80, PortState.Served, 1, 1, earlierResponses)];
+        for (uint node = 1; node <= 2; node++)
+        {
+            var traffic = new AddressTraffic(static _ => false);
+            traffic.Learn(node, new("vip", "", "", ports, new Dictionary<string, bool>()), 0);
+            for (int now = 1000; now <= 3000; now += 1000)
+            {
+                ports = traffic.Look(static _ => true, [], [new(new(IPAddress.Any, 80), 1, 1, 0, 0, 1, Regular)], now,
+                    mustRespond: _ => isKubernetes);
+            }
+
+            Assert.Equal(expected, Assert.Single(ports).Shown);
+        }
     }
 
     /// <summary>Each second has so many clients that are answered, that fail, and that only reach a server.</summary>

@@ -1,0 +1,41 @@
+"""Outages that no health check shows, and their healthy twins. The status and the apply have no probe here."""
+import contextlib
+
+from lab.manual.pages import blocks
+from lab.manual.site import FLOATING, SERVERS
+from lab.slips import setups
+from lab.slips.authority import DOMAIN, issue
+from lab.slips.scene import Scene
+from lab.slips.setups import PEM, WEB
+from lab.system import require, until
+
+
+def test_backend_without_servers_is_critical():
+    with contextlib.closing(Scene()) as scene:
+        active, _ = setups.web(scene)
+        scene.edit(active, f"  server first {SERVERS[0]}:8080 check\n", "")
+        active.shell("buoy apply")
+        require(30, lambda: all(s.code == 2 and "Backend servers has no server" in s.text for s in scene.statuses()),
+                "all nodes name the backend", 1)
+        assert scene.statuses()[0].active == [active.name]
+
+
+def test_apply_names_the_name_that_loses_its_certificate():
+    with contextlib.closing(Scene()) as scene:
+        active, _ = setups.web(scene)
+        active.write(PEM, issue(60), 0o600)
+        assert "certificate" not in active.attempt("buoy apply")[1]
+        active.write(PEM, issue(name="other.test"), 0o600)
+        code, output = active.attempt("buoy apply")
+        assert code == 0 and f"WARNING: {DOMAIN} loses its certificate" in output and "buoy apply --undo" in output
+
+
+def test_scan_for_challenges_raises_no_alarm():
+    def scan_raises_alarm():
+        assert scene.client.run("curl", "-sm9", "--noproxy", "*", "-w%{http_code}",
+                                f"http://{FLOATING}/.well-known/acme-challenge/a.php") == "404"
+        return not all(status.says_ok for status in scene.statuses())
+
+    with contextlib.closing(Scene()) as scene:
+        setups.web(scene, WEB + "\n".join([*blocks("With certbot")[0], ""]))
+        assert not until(12, scan_raises_alarm, 1)
