@@ -62,6 +62,9 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     /// <summary>The resources for which this node has returned, and is not yet ready to take clients.</summary>
     public IReadOnlySet<string> Returning { get; set; } = new HashSet<string>();
 
+    /// <summary>Whether another node has a floating IP of this balancer.</summary>
+    public Func<string, uint, bool> IsActive { private get; set; } = static (_, _) => false;
+
     /// <summary>By balancer, the backends whose first checks have not ended.</summary>
     public Dictionary<string, List<Need>> Unchecked { get; } = [];
 
@@ -179,11 +182,12 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
         }
 
         (lack.Reason, lack.Certainty, lack.SeenAt, lack.ServesSome) = (reason, certainty, Now, servesSome);
-        bool wasTotal = lack.WasTotal;
-        lack.WasTotal = IsTotal(new(need, lack));
-        if (need.Kind == Need.Servers && lack.WasTotal && !wasTotal && !_loadedThere.Keys.All(HasSameFiles))
+        var exceptions = _loadedThere.Keys.Where(node => !HasSameFiles(node) && IsComparable(need, node)).ToList();
+        if (need.Kind == Need.Servers && !exceptions.SequenceEqual(lack.ComparedWithOtherFiles))
         {
-            // A node with other files has responded already, and that counts only from now on.
+            // A node with other files has responded already, and that counts only from now on, or no longer.
+            lack.ComparedWithOtherFiles = exceptions;
+            lack.Proofs.Keys.Where(node => !IsComparable(need, node)).ToList().ForEach(lack.Forget);
             Flush(asks: true);
         }
 
@@ -310,10 +314,11 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
         !_loaded.TryGetValue(there.Resource, out string? own) || (own == there.Item && own.Length > 0));
 
     /// <summary>
-    /// In other files, a backend of the same name may have other servers. That is still better than serving nobody.
+    /// A move to a node with other files would put those into effect: last week's rules, or an edit that nobody has
+    /// applied. So such a node counts only if clients get its files already, and this one serves nobody.
     /// </summary>
-    private bool IsComparable(Need need, uint node) =>
-        need.Kind != Need.Servers || HasSameFiles(node) || IsTotal(new(need, _lacks[need]));
+    private bool IsComparable(Need need, uint node) => need.Kind != Need.Servers || HasSameFiles(node)
+        || (IsTotal(new(need, _lacks[need])) && IsActive(need.Resource, node));
 
     /// <summary>Other files may have other names, so a backend that passes stands in for all that do not fail here.
     /// </summary>
@@ -402,7 +407,7 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
         public bool ServesSome { get; set; }
 
         /// <summary>At its last failure.</summary>
-        public bool WasTotal { get; set; }
+        public List<uint> ComparedWithOtherFiles { get; set; } = [];
 
         public Dictionary<uint, Proof> Proofs { get; } = [];
 

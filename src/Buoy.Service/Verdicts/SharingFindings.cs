@@ -34,6 +34,23 @@ public static class SharingFindings
             : file.Digests[reference] == "" ? $"is on {node}, and missing or unused on {reference}"
             : $"on {node} differs from {reference}'s");
 
+    /// <summary>Why lost servers do not move the floating IP, as they would with the same files.</summary>
+    internal static IEnumerable<Finding> WithheldMove(ClusterOverview o)
+    {
+        bool filesDiffer = o.Facts.Membership.Sharing is { } sharing
+            && (sharing.Differences.Count > 0 || sharing.Problems.Any(static p => p.Kind is "unloaded" or "apply"));
+        bool lacksServers = o.ActiveLacks.Any(static lack => lack.Kind == "servers")
+            || o.Clients.Problems.Any(static p => p is { Reason: Reason.BackendDown, Impact: Impact.Outage });
+        bool hasStandby =
+            o.View.Nodes.Any(n => n is { Online: true, Standby: false } && !o.ActiveNames.Contains(n.Name));
+        if (filesDiffer && lacksServers && hasStandby && o.Active.Count == 0)
+        {
+            yield return Warning(Reason.FilesDiffer, "The floating IP does not move to a node with other files",
+                "Those would go into effect, and they may be outdated, or an edit that nobody has applied.",
+                "See how they differ with buoy diff. If clients shall get the other node's files: buoy move");
+        }
+    }
+
     internal static IEnumerable<Finding> Of(ClusterFacts facts, IStatusView view) =>
     [
         .. from conflict in facts.Membership.Conflicts ?? []

@@ -97,6 +97,7 @@ public sealed class Verdict
                 a with { Title = "", Text = char.IsLower(a.Text[0]) ? $"{a.Title} {a.Text}" : a.Text }),
             .. _o.Clients.Problems.Where(static p => p.Impact == Impact.Outage),
             .. resources.Outages(rows),
+            .. SharingFindings.WithheldMove(_o),
             .. _o.Takeover.Where(static t => t.Health > Health.Good),
         ];
         List<Finding> further =

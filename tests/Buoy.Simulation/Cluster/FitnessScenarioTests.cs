@@ -64,27 +64,38 @@ public sealed class FitnessScenarioTests
     });
 
     [Theory]
-    [InlineData("web", false)]
-    [InlineData("renamed", false)]
-    [InlineData("web", true)]
-    public void StandbyWithOtherFiles_CountsOnlyAgainstANodeThatServesNobody(string backend, bool servesSome) =>
+    [InlineData("web", "old", false)]
+    [InlineData("renamed", "old", false)]
+    [InlineData("web", "new", true)]
+    public void LostServers_MoveOnlyToAStandbyWithTheSameFiles(string backend, string files, bool moves) =>
         Play(2, world =>
         {
             var active = world.Machines.Single(static m => m.Kernel.Speaks);
             var standby = world.Machines.Single(m => m != active);
             var (ours, theirs) = (active.Daemon!.Context.Fitness, standby.Daemon!.Context.Fitness);
             ours.SetLoaded(ClusterSetup.Balancer, "new");
-            theirs.SetLoaded(ClusterSetup.Balancer, "old");
+            theirs.SetLoaded(ClusterSetup.Balancer, files);
             for (int i = 0; i < 8; i++)
             {
                 active.NoteTrouble();
-                ours.Fail(new(ClusterSetup.Balancer, Need.Servers, "web"), "web", Certainty.Relative, 0, servesSome);
+                ours.Fail(new(ClusterSetup.Balancer, Need.Servers, "web"), "web", Certainty.Relative);
                 theirs.Pass(new(ClusterSetup.Balancer, Need.Servers, backend));
                 world.Run(InterMs);
             }
 
-            Assert.Equal((!servesSome, !servesSome), (standby.Kernel.Speaks, Lacks(active).Any()));
+            Assert.Equal((moves, moves), (standby.Kernel.Speaks, Lacks(active).Any()));
         });
+
+    [Fact]
+    public void ActiveNode_CountsAlsoWithOtherFiles() => Play(2, world =>
+    {
+        var active = world.Machines.Single(static m => m.Kernel.Speaks);
+        world.Machines.ToList().ForEach(m =>
+            m.Daemon!.Context.Fitness.SetLoaded(ClusterSetup.Balancer, m == active ? "new" : "old"));
+        Check(world, "web", m => m == active);
+        world.Run(20_000);
+        Assert.Single(Assert.Single(Lacks(active)).Fitter);
+    });
 
     private static IEnumerable<NodeLack> Lacks(Machine at) => NodeLack.Certain(at.Daemon!.Controller.Cib);
 

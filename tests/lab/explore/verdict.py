@@ -100,10 +100,7 @@ class Run:
         # The client gives its connection up at a 503, which any balancer sends while it has no server.
         may_end |= s.protocol not in ("tcp", "tls") and s.has("servers_refuse", "servers_slow")
         ends = [c.ended for c in seen.connections if c.why not in ("", "hangs") and not may_end]
-        # A standby with other files has other servers, and those still respond.
-        may_move = s.has("old_file", "staged_file") and s.has("servers_refuse", "servers_slow", "servers_filter")
-        moves = [] if may_move else self.moves
-        return verdicts.needless(moves, ends, verdicts.calm_until(self.steps, self.has_majority))
+        return verdicts.needless(self.moves, ends, verdicts.calm_until(self.steps, self.has_majority))
 
     def status(self, node: Machine) -> set[str]:
         text = node.attempt("crm status", 3)[1] if self.is_judged else ""

@@ -27,6 +27,7 @@ internal sealed class LackPublisher
     {
         (_controller, _node, _feed, _log, _check) = (controller, node, feed, log, check);
         node.Fitness.Changed += Publish;
+        node.Fitness.IsActive = (balancer, member) => Returns!.IsActive(balancer, member);
         node.Clock.After(LookMs, Look);
     }
 
