@@ -9,6 +9,7 @@ namespace Buoy.Shell.Cluster;
 public sealed class FileApply(ControlConnection daemon, TextWriter output, TextWriter errors)
 {
     private const string Unchanged = "nothing was changed\n";
+    private const string TlsAdvice = "; to go back: buoy apply --undo";
     private const int ClockToleranceSeconds = 5;
 
     private readonly SharedFiles _files = new(daemon, output);
@@ -95,7 +96,10 @@ public sealed class FileApply(ControlConnection daemon, TextWriter output, TextW
         staged.ForEach(r => output.Write(r.Difference));
         bool lacksAddress = staged.Exists(static r => r.Error?.Contains("Cannot assign requested address") == true);
         _ = Require(staged, (lacksAddress ? "if a failover brings that address, use --force\n" : "") + Unchanged);
-        Warn(staged.SelectMany(static r => r.Warnings ?? []));
+
+        // After a dry run an undo would take the previous apply back, and after an undo it would repeat the mistake.
+        Warn(staged.SelectMany(static r => r.Warnings ?? [])
+            .Select(warning => IsUndo || IsDryRun ? warning.Replace(TlsAdvice, "") : warning));
         return staged;
     }
 
