@@ -169,7 +169,7 @@ public sealed class OverviewTests
         facts.Cib.Root.Descendants("lrm").Single().Remove();
         TrafficReport stale = new("ip", "192.0.2.9", "a", [new(80, PortState.Served, 1, 1, 1)],
             new Dictionary<string, bool>(), null);
-        Assert.EndsWith("unknown here: whether they reach b",
+        Assert.EndsWith("unknown here: whether they reach b; cause: No quorum",
             ServiceSummary.Of(Of(facts.Cib, facts.Membership with { Traffic = [stale] }), []).Summary);
     }
 
