@@ -129,6 +129,12 @@ internal static class ProbeClient
             return failure;
         }
 
+        var url = new Uri(probe.Url);
+        if (status is >= 300 and < 400 && Uri.TryCreate(url, response.Headers.Location, out var next) && next == url)
+        {
+            return failure with { Got = $"status {status}, which redirects to the same URL" };
+        }
+
         using var body = response.Content.ReadAsStream();
         return ReadAndFind(body, Encoding.UTF8.GetBytes(probe.Text ?? "")) ? failure with { Passed = true }
             : failure with { Got = $"status {status} without that text" };

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -8,6 +9,9 @@ namespace Buoy.Cluster.Probes;
 /// <summary>The TLS settings of one request. With .NET's defaults a probe would pass where curl fails.</summary>
 public sealed class ProbeTls : IDisposable
 {
+    private const X509KeyUsageFlags ServerUsages =
+        X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyEncipherment | X509KeyUsageFlags.KeyAgreement;
+
     private readonly bool _isInsecure;
     private readonly X509Certificate2Collection? _authorities, _clientChain;
     private readonly X509Certificate2? _client;
@@ -66,7 +70,8 @@ public sealed class ProbeTls : IDisposable
         var policy = options.CertificateChainPolicy!;
         policy.TrustMode = _authorities is null ? X509ChainTrustMode.System : X509ChainTrustMode.CustomRootTrust;
         policy.CustomTrustStore.AddRange(_authorities ?? []);
-        options.RemoteCertificateValidationCallback = (_, _, chain, errors) => (Refusal = Fault(chain, errors)) is null;
+        options.RemoteCertificateValidationCallback =
+            (_, _, chain, errors) => (Refusal = Fault(host, chain, errors)) is null;
         return options;
     }
 
@@ -94,11 +99,10 @@ public sealed class ProbeTls : IDisposable
     private static bool Has(X509Certificate2Collection all, X509Certificate2 wanted) =>
         all.Any(certificate => certificate.RawDataMemory.Span.SequenceEqual(wanted.RawDataMemory.Span));
 
-    private static string NamesOf(X509Certificate2 certificate) => string.Join(", ",
-        certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+    private static List<string> AlternativeNames(X509Certificate2 certificate) =>
+        [.. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
             .SelectMany(static names => names.EnumerateDnsNames()
-                .Concat(names.EnumerateIPAddresses().Select(static address => $"{address}")))
-            .DefaultIfEmpty(certificate.Subject));
+                .Concat(names.EnumerateIPAddresses().Select(static address => $"{address}")))];
 
     private static string Describe(X509Certificate2 certificate, X509ChainStatus status) => status.Status switch
     {
@@ -110,16 +114,25 @@ public sealed class ProbeTls : IDisposable
         _ => $"a certificate that is not valid ({certificate.Subject}: {status.StatusInformation.Trim()})",
     };
 
-    private string? Fault(X509Chain? chain, SslPolicyErrors errors)
+    private string? Fault(string host, X509Chain? chain, SslPolicyErrors errors)
     {
         if (chain is not { ChainElements.Count: > 0 })
         {
             return "no certificate";
         }
 
-        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
+        // Unlike curl, .NET falls back on the common name if all alternative names are of another kind than the host.
+        var leaf = chain.ChainElements[0].Certificate;
+        var names = AlternativeNames(leaf);
+        bool hasOnlyOtherKind = names.Count > 0 && !names.Exists(n => IPAddress.IsValid(n) == IPAddress.IsValid(host));
+        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) || hasOnlyOtherKind)
         {
-            return $"a certificate for another name ({NamesOf(chain.ChainElements[0].Certificate)})";
+            return $"a certificate for another name ({string.Join(", ", names.DefaultIfEmpty(leaf.Subject))})";
+        }
+
+        if (leaf.Extensions.OfType<X509KeyUsageExtension>().Any(static usage => (usage.KeyUsages & ServerUsages) == 0))
+        {
+            return "a certificate whose key usage does not fit a server";
         }
 
         foreach (var (index, element) in chain.ChainElements.Index())

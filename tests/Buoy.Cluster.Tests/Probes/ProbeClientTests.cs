@@ -43,6 +43,7 @@ public sealed class ProbeClientTests : IDisposable
     [Theory]
     [InlineData("HTTP/1.1 302 Found\r\nlocation: /\r\n\r\n", 302, true, "status 302")]
     [InlineData("HTTP/1.1 302 Found\r\nlocation: /\r\n\r\n", 200, false, "status 302")]
+    [InlineData("HTTP/1.1 302 Found\r\nlocation: /health?full\r\n\r\n", 302, false, "status 302, which redirects")]
     [InlineData("HTTP/1.1 400 Bad\r\n\r\n", null, false, "status 400")]
     [InlineData("HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nfine", 200, false, "no complete body")]
     [InlineData("", 200, false, "no response")]
@@ -85,6 +86,16 @@ public sealed class ProbeClientTests : IDisposable
     }
 
     [Fact]
+    public async Task Certificate_ThatOnlyDotNetAccepts_Fails()
+    {
+        var names = new SubjectAlternativeNameBuilder();
+        names.AddIpAddress(IPAddress.Loopback);
+        Assert.Contains("another name", (await Ask(Secure, Chain(Issue(Site, _intermediate, 1, names.Build())))).Got);
+        var usage = new X509KeyUsageExtension(X509KeyUsageFlags.CrlSign, critical: true);
+        Assert.False((await Ask(Secure, Chain(Issue(Site, _intermediate, 1, usage)))).Passed);
+    }
+
+    [Fact]
     public async Task Ca_MayBeAnyCertificateOfTheChain_ButNoOtherWithItsName()
     {
         var leaf = Issue(Site, _intermediate);
@@ -116,14 +127,15 @@ public sealed class ProbeClientTests : IDisposable
         Directory.Delete(_directory, recursive: true);
     }
 
-    private static X509Certificate2 Issue(string name, X509Certificate2? issuer, int days = 1)
+    private static X509Certificate2 Issue(
+        string name, X509Certificate2? issuer, int days = 1, X509Extension? only = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName(name);
-        request.CertificateExtensions.Add(
-            name.Contains('.') ? names.Build() : X509BasicConstraintsExtension.CreateForCertificateAuthority());
+        request.CertificateExtensions.Add(only
+            ?? (name.Contains('.') ? names.Build() : X509BasicConstraintsExtension.CreateForCertificateAuthority()));
         var signer = X509SignatureGenerator.CreateForECDsa(issuer?.GetECDsaPrivateKey() ?? key);
         return request.Create(issuer?.SubjectName ?? request.SubjectName, signer, DateTimeOffset.Now.AddDays(-2),
             DateTimeOffset.Now.AddDays(days), Encoding.ASCII.GetBytes(name)).CopyWithPrivateKey(key);
