@@ -66,6 +66,14 @@ internal sealed class EvidenceHost : IDisposable
         }
     }
 
+    public void Refresh()
+    {
+        if (!_isBusy)
+        {
+            _loop.Contain(Part, Look);
+        }
+    }
+
     public void Dispose()
     {
         _timer.Cancel();
@@ -75,10 +83,7 @@ internal sealed class EvidenceHost : IDisposable
     private void Tick()
     {
         _timer = _loop.ScheduleAligned(LookMs, Tick);
-        if (!_isBusy)
-        {
-            _loop.Contain(Part, Look);
-        }
+        Refresh();
     }
 
     private void Look()

@@ -70,8 +70,13 @@ public sealed partial class ClusterDaemon
                 error));
     }
 
-    private Task<string> ServeRelayed(string text) => text.StartsWith(ProbeRequest.Prefix, StringComparison.Ordinal)
-        ? _probes.Serve(text[ProbeRequest.Prefix.Length..]) : Task.Run(() => _options.Probe(text));
+    private Task<string> ServeRelayed(string text)
+    {
+        // The tools that ask end with the status, which after an apply must have the new certificates.
+        _evidence.Refresh();
+        return text.StartsWith(ProbeRequest.Prefix, StringComparison.Ordinal)
+            ? _probes.Serve(text[ProbeRequest.Prefix.Length..]) : Task.Run(() => _options.Probe(text));
+    }
 
     private ControlResponse Drain(ControlRequest r)
     {

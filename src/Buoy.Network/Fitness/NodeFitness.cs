@@ -406,7 +406,7 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
 
         public bool ServesSome { get; set; }
 
-        /// <summary>At its last failure.</summary>
+        /// <summary>The nodes that counted at its last failure although their files differ.</summary>
         public List<uint> ComparedWithOtherFiles { get; set; } = [];
 
         public Dictionary<uint, Proof> Proofs { get; } = [];

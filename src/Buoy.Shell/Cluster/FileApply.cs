@@ -217,7 +217,14 @@ public sealed class FileApply(ControlConnection daemon, TextWriter output, TextW
     {
         foreach (string warning in warnings.Distinct())
         {
-            errors.Write($"WARNING: {warning}\n");
+            try
+            {
+                errors.Write($"WARNING: {warning}\n");
+            }
+            catch (IOException)
+            {
+                // The terminal is gone, and a change that fails its probes must still go back.
+            }
         }
     }
 }

@@ -61,7 +61,7 @@ internal static class ApplyCommand
         return root;
     }
 
-    /// <summary>The nodes report their files, certificates and servers once a second, so the status can lag.</summary>
+    /// <summary>The nodes report their files and servers once a second, so the status can lag.</summary>
     private static void PrintStatus(bool hasLostBackend)
     {
         const int LagSeconds = 2, PollMs = 50;
@@ -73,7 +73,7 @@ internal static class ApplyCommand
             }
 
             return summary.Served == true && !summary.Problems.Any(static problem =>
-                problem.Reason is "files_differ" or "not_replicated" or "standby_fails" or "certificate_expiring");
+                problem.Reason is "files_differ" or "not_replicated" or "standby_fails");
         }
 
         var (clock, status) = (Stopwatch.StartNew(), StatusCommand.Ask());

@@ -37,8 +37,7 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
 
         AwaitChecks(static backend => backend.IsUndecided, FirstWaitMs);
         _earlier = _backends.ToDictionary(static b => (b.Node, b.Name));
-        _passed = ProbeRound.Run(_cluster, _cluster.Probes.All, requests: 1, static (_, _) => true)
-            .FindAll(static outcome => outcome.Result.Passed);
+        _passed = Passing(_cluster);
 
         // A lost terminal or a hasty Ctrl-C must not leave a change in effect that nobody has judged.
         _handlers = _passed.Count == 0 ? [] : Array.ConvertAll(Interruptions,
@@ -58,7 +57,7 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
         foreach (var lost in _backends.Where(b => b.Up == 0 && Earlier(b)?.Up > 0).DistinctBy(static b => b.Name))
         {
             HasLostBackend |= !lost.IsUndecided;
-            string now = lost.IsUndecided ? "none has passed its checks yet" : "now it has none";
+            string now = lost.IsUndecided ? "its first checks have not confirmed one yet" : "now it has none";
             _warnings.Add($"backend {lost.Name} had a server up, and {now}. To go back: buoy apply --undo");
         }
 
@@ -85,18 +84,55 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
     private static string Placement(ClusterOverview o) => $"{o.Facts.Membership.RingSeq} "
         + string.Join(' ', o.Owners.SelectMany(static ip => ip, static (ip, node) => $"{ip.Key}={node}"));
 
+    /// <summary>It begins with one request each, to spare the site's rate limits.</summary>
+    private static List<ProbeOutcome> Passing(ClusterOverview o)
+    {
+        var first = ProbeRound.Run(o, o.Probes.All, requests: 1, static (_, _) => true);
+        var unlucky = first.Where(static outcome => !outcome.Result.Passed).Select(static outcome => outcome.Probe);
+        var second = ProbeRound.Run(o, unlucky.Distinct(), ProbeRequest.Tries, static (_, _) => true);
+        return [.. first.Concat(second).Where(static outcome => outcome.Result.Passed)];
+    }
+
     private List<ProbeOutcome> Judge()
     {
         AwaitChecks(MayLoseAll, FirstWaitMs);
         var outcomes = RunProbes();
-        bool mayRecover = outcomes.Exists(IsBroken) && _backends.Exists(MayUseDeadServer);
-        if (mayRecover || _backends.Exists(MayLoseAll))
+
+        // Clients fail during this wait, so it is only for a failure that a server's first check can end.
+        var broken = outcomes.FindAll(IsBroken);
+        bool lacksServer = broken.Count > 0 && broken.TrueForAll(
+            static outcome => outcome.Result is { IsCertificateFault: false, Status: null or >= 500 });
+        if (lacksServer && _backends.Exists(MayRecover))
         {
-            AwaitChecks(backend => MayLoseAll(backend) || (mayRecover && MayUseDeadServer(backend)), CheckWaitMs);
+            AwaitChecks(MayRecover, CheckWaitMs);
             outcomes = RunProbes();
         }
 
+        if (!outcomes.Exists(IsBroken) && _backends.Exists(MayLoseAll))
+        {
+            outcomes = ProbeAsChecksEnd();
+        }
+
         return outcomes.Exists(static outcome => !outcome.Result.Passed) && AwaitFailover() ? RunProbes() : outcomes;
+    }
+
+    /// <summary>One backend's slow check must not delay the way back after another one has lost its servers.</summary>
+    private List<ProbeOutcome> ProbeAsChecksEnd()
+    {
+        var clock = Stopwatch.StartNew();
+        while (true)
+        {
+            var open = _backends.FindAll(MayLoseAll).ToDictionary(static b => (b.Node, b.Name));
+            bool HasLostServers(BackendCounts b) =>
+                !b.IsUndecided && b.Down > open.GetValueOrDefault((b.Node, b.Name))?.Down;
+            AwaitChecks(b => MayLoseAll(b) && !_backends.Exists(HasLostServers),
+                CheckWaitMs - clock.ElapsedMilliseconds);
+            var outcomes = RunProbes();
+            if (outcomes.Exists(IsBroken) || !_backends.Exists(MayLoseAll) || clock.ElapsedMilliseconds >= CheckWaitMs)
+            {
+                return outcomes;
+            }
+        }
     }
 
     private List<ProbeOutcome> RunProbes() =>
@@ -115,11 +151,13 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
     private bool MayLoseAll(BackendCounts backend) =>
         backend.IsUndecided && (Earlier(backend) is { } before ? before.Up > 0 : _passed.Count > 0);
 
+    private bool MayRecover(BackendCounts backend) => backend is { Up: 0, Starting: > 0 } || MayUseDeadServer(backend);
+
     /// <summary>Any reload takes a dead server for up until its first check, which is not the change's fault.</summary>
     private bool MayUseDeadServer(BackendCounts backend) =>
         backend.Pending > 0 && Earlier(backend) is { Up: > 0 } before && before.Down + before.Pending > backend.Down;
 
-    private void AwaitChecks(Predicate<BackendCounts> isAwaited, int limitMs)
+    private void AwaitChecks(Predicate<BackendCounts> isAwaited, long limitMs)
     {
         var clock = Stopwatch.StartNew();
         _backends = BackendCounts.Ask(daemon, _cluster!, _resource);

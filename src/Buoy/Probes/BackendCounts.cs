@@ -10,7 +10,8 @@ namespace Buoy.Probes;
 
 /// <summary>The servers of one backend on an active node.</summary>
 /// <param name="Pending">DNS or their checks have yet to decide.</param>
-internal sealed record BackendCounts(string Node, string Name, int Up, int Pending, int Down)
+/// <param name="Starting">Those of the pending ones that get no clients meanwhile.</param>
+internal sealed record BackendCounts(string Node, string Name, int Up, int Pending, int Down, int Starting)
 {
     public const string Request = "backends";
     private const int LimitMs = 2000;
@@ -36,8 +37,9 @@ internal sealed record BackendCounts(string Node, string Name, int Up, int Pendi
             string table = NodeRequests.Ask(daemon, node, $"{Request} {resource}");
             return from line in table.StartsWith('#') ? table.Split('\n').Skip(1) : []
                    let cells = line.Split(' ')
-                   where cells is [_, _, _, not ""]
-                   select new BackendCounts(node.Name, cells[0], Number(cells[1]), Number(cells[2]), Number(cells[3]));
+                   where cells is [_, _, _, _, not ""]
+                   select new BackendCounts(
+                       node.Name, cells[0], Number(cells[1]), Number(cells[2]), Number(cells[3]), Number(cells[4]));
         }
         catch (CibException)
         {

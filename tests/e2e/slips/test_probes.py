@@ -13,8 +13,8 @@ from lab.slips import setups
 from lab.slips.authority import DAY, DOMAIN, NEW_KEY, issue, root
 from lab.slips.scene import CA, Scene
 from lab.slips.setups import PEM, SECOND, WEB
-from lab.stack import HAPROXY_CFG, release
-from lab.system import LOGS, require, sh
+from lab.stack import HAPROXY_CFG, release, runtime
+from lab.system import LOGS, now, require, sh
 
 SITE, SERVER = f"https://{DOMAIN}/", f"  server first {SERVERS[0]}:8080 check\n"
 DENY, WITHOUT_PROBES = WEB + "  http-request deny\n", "d6e402c7"
@@ -60,13 +60,13 @@ def test_harmful_applies_go_back(scene, record_property):
              (HAPROXY_CFG, WEB + "  http-request tarpit\n  timeout tarpit 20s\n", "no response within 5 s")]
     for number, (path, text, got) in enumerate(edits):
         node = nodes[number % 2]
-        before, began = node.file(path).read_text(), time.monotonic()
+        before, began = node.file(path).read_text(), now()
         code, output = apply(node, text, path)
-        record_property("figures", f"{number}: {got}: the apply took {time.monotonic() - began:.1f} s")
         assert code == 1 and got in output and f"{SITE} passes again" in output, output
         assert node.file(re.search(rf"{node.name} kept the replaced file as (\S+)", output)[1]).read_text() == text
         assert [each.file(path).read_text() for each in nodes] == [before] * 2
         assert scene.is_served_within(10)
+        record_property("figures", f"{number}: {got}: clients failed for up to {scene.clients.outage(began):.1f} s")
     scene.await_ok()
 
 
@@ -124,6 +124,53 @@ def test_apply_without_a_probe_only_warns(scene):
         assert code == 0 and re.search("WARNING: backend servers had a server up.*--undo", output), output
         assert "WARNING: backend" not in passive.shell("buoy apply --undo 2>&1")
         scene.await_ok()
+
+
+def test_backup_server_does_not_hide_a_broken_check(scene):
+    text = WEB.replace(SERVER, SERVER + "  server sorry 127.0.0.1:81 backup\n") + "frontend sorry\n  bind :81\n"
+    active, _ = setups.web(scene, text)
+    assert "passes again" in apply(active, text.replace("check", "check addr 192.168.4.28"))[1]
+
+
+def test_one_unlucky_request_does_not_end_the_protection(scene):
+    active, passive = setups.web(scene)
+    passive.shut_down()
+    scene.clients.end()
+    first_fails = WEB + """  http-request set-var(txn.armed) var(proc.armed)
+  http-request unset-var(proc.armed)
+  http-request return status 500 if { var(txn.armed) -m found }
+"""
+    assert apply(active, first_fails)[0] == 0
+    assert not runtime(active, "experimental-mode on; set var proc.armed int(1)").strip()
+    assert "passes again" in apply(active, DENY)[1]
+
+
+def test_way_back_waits_for_no_unrelated_check(scene):
+    active, _ = setups.web(scene)
+    scene.servers.rules("input", "tcp dport 9 drop")
+    silent = f"backend new\n  server silent {SERVERS[0]}:9 check inter 1m\n"
+    for text in DENY, WRONG_CHECK:
+        began = now()
+        assert "passes again" in apply(active, text + silent)[1]
+        assert scene.clients.outage(began) < 6
+
+
+def test_apply_goes_back_without_its_terminal(scene):
+    active, passive = setups.web(scene)
+    # The warning about this edit comes between the commit and the probes.
+    scene.edit(passive, "30s", "31s")
+    active.write(HAPROXY_CFG, DENY)
+    assert active.attempt("buoy apply 2>/dev/full")[0]
+    assert active.file(HAPROXY_CFG).read_text() == WEB
+
+
+def test_last_line_knows_the_new_certificate(scene):
+    scene.has_probes = False
+    _, passive = setups.web(scene)
+    time.sleep(3)
+    for left, state in [(DAY, "WARNING"), (80 * DAY, "OK")] * 3:
+        passive.write(PEM, issue(80 * DAY, left), 0o600)
+        assert passive.shell("buoy apply").splitlines()[-1].startswith(state)
 
 
 def test_good_apply_stays_beside_a_dead_server(scene):

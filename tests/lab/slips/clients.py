@@ -52,6 +52,12 @@ class Clients:
     def urls(self) -> list[str]:
         return list(self._results)
 
+    def outage(self, since: float) -> float:
+        """The longest time between two served requests for one URL."""
+        served = [[since, *(began for began, is_served in results if is_served and began > since), now()]
+                  for results in self._results.values()]
+        return max(later - earlier for times in served for earlier, later in zip(times, times[1:]))
+
     def failing_since(self, time: float) -> list[str]:
         return [url for url, results in self._results.items() if url in self.failing() and results[0][0] < time
                 and not any(is_served for began, is_served in results if began > time)]

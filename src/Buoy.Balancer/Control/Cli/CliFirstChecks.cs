@@ -15,13 +15,17 @@ internal static class CliFirstChecks
 
     public static CliReply Run(CliContext context, string[] words)
     {
-        var text = new StringBuilder("# name up pending down\n");
+        var text = new StringBuilder("# name up pending down starting\n");
         List<(int Rank, ServerRuntime Server)> waiting = [];
         foreach (var backend in context.Plane.Proxies.Where(static proxy => proxy.Config.HasBackend))
         {
             var servers = backend.Servers.ToLookup(server => backend.Stopped ? false : IsUp(server));
-            int up = servers[true].Count();
-            text.Append($"{backend.Config.Name} {up} {servers[null].Count()} {servers[false].Count()}\n");
+
+            // A backup is often only a page of apology, so it settles nothing while the others may yet pass or fail.
+            bool awaitsPrimary = servers[null].Any(static server => !server.Config.Backup);
+            int up = servers[true].Count(server => !awaitsPrimary || !server.Config.Backup);
+            int starting = servers[null].Count(static server => !server.Health.Usable || AwaitsDns(server));
+            text.Append($"{backend.Config.Name} {up} {servers[null].Count()} {servers[false].Count()} {starting}\n");
             waiting.AddRange(servers[null].Select(static server => server.Root)
                 .Where(static server => server is { WasChecked: false, CheckRunning: false })
                 .Select((server, index) => (up > 0 ? int.MaxValue : index, server)));
@@ -35,11 +39,13 @@ internal static class CliFirstChecks
         return new(text.ToString());
     }
 
+    private static bool AwaitsDns(ServerRuntime server) =>
+        server.Address is null && (server.Resolution ?? server.ServiceResolution) is { Status: ResolutionStatus.None };
+
     /// <summary>Null: DNS or its checks have yet to decide.</summary>
     private static bool? IsUp(ServerRuntime server)
     {
-        bool awaitsDns = (server.Resolution ?? server.ServiceResolution) is { Status: ResolutionStatus.None };
-        if (server.Address is null && awaitsDns)
+        if (AwaitsDns(server))
         {
             return null;
         }
