@@ -27,12 +27,22 @@ public static class AtomicFile
         File.Delete(next);
         var create = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         create.UnixCreateMode = mode;
-        using (var file = new FileStream(next, create))
+        var file = new FileStream(next, create);
+        try
         {
-            fill(file);
-            file.Flush(flush);
-        }
+            using (file)
+            {
+                fill(file);
+                file.Flush(flush);
+            }
 
-        File.Move(next, path, overwrite: true);
+            File.Move(next, path, overwrite: true);
+        }
+        catch
+        {
+            // The part that was written would keep a full disk full.
+            File.Delete(next);
+            throw;
+        }
     }
 }
