@@ -38,6 +38,9 @@ public sealed record RingOptions
     /// <summary>Makes what speaks for the quorum device of corosync.conf; null: no device ever votes.</summary>
     public Func<RingEngine, Qnetd.QdeviceSettings, Quorum.IQuorumProvider>? Device { get; init; }
 
+    /// <summary>What this node tells a <see cref="RingInquiry"/>. It is called beside the loop.</summary>
+    public Func<byte[]>? Describe { get; init; }
+
     /// <summary>The host's addresses. They are asked for each second, so a daemon has them in a cache.</summary>
     public Func<IReadOnlyList<UdpInterface>> Interfaces { get; init; } = UdpInterfaces.List;
 

@@ -105,6 +105,9 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramS
         transport.SendOn(link, to, _sealed.AsSpan(0, length), whole: packet > 0);
     }
 
+    public void SendOnLink(int link, uint to, InquiryMessage message) =>
+        transport.SendOn(link, to, _sealed.AsSpan(0, seal.Seal(message.Encode(), _sealed)), whole: false);
+
     /// <summary>The first drop for a reason that an operator should know is logged.</summary>
     private void Drop(string reason, UdpEndpoint from)
     {

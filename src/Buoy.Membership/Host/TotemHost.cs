@@ -33,6 +33,7 @@ internal sealed class TotemHost : IDisposable
     private readonly RingSeqKeeper _seq;
     private readonly Queue<Effect> _effects = new();
     private readonly MessageHandler _deliver;
+    private readonly InquiryHost _inquiries;
     private readonly LinkHandler _feed;
     private EventLoop.LoopTimer? _timer;
     private long _timerDue = long.MaxValue;
@@ -45,6 +46,7 @@ internal sealed class TotemHost : IDisposable
         (_node, _wire, _seq, _sink) = (node, wire, new RingSeqKeeper(node, seqFile), sink);
         _deliver = (sender, kind, message) => sink.OnMessage(sender, (EngineChannel)kind, message);
         _feed = OnDatagram;
+        _inquiries = new InquiryHost(node, wire);
         Links = new LinkHost(node, wire, UpdateMtu);
         Packer = new MessagePacker(wire.MaxContents);
         Core = new TotemCore(node.Config.Totem, node.Id, incarnation, _seq.Load(), Packer,
@@ -207,6 +209,10 @@ internal sealed class TotemHost : IDisposable
         {
             Core.OnMessage(now, sender.Id, sender.Incarnation, message);
             Perform();
+        }
+        else if (InquiryMessage.Decode(plain) is { IsResponse: false } request)
+        {
+            _inquiries.OnRequest(link, sender.Id, sender.Incarnation, request.Offset);
         }
         else
         {

@@ -1,0 +1,170 @@
+using Buoy.Linux;
+using Buoy.Membership.Configuration;
+using Buoy.Membership.Links;
+using Buoy.Membership.Transport;
+
+namespace Buoy.Membership.Host;
+
+/// <param name="Description">Null: it has another key, or a release that gives none.</param>
+public sealed record RunningMember(string Name, byte[]? Description);
+
+/// <summary>
+/// Finds the members that run, from a node whose daemon does not. It uses that node's id and port, but sends no
+/// message of Totem, so the membership stays as it is.
+/// </summary>
+public sealed class RingInquiry
+{
+    /// <summary>Rounds are counted, not timed, because a stall of this process must not pass for silence.</summary>
+    private const int SilentRounds = 30, DescriptionRounds = 100, RepeatMs = 100;
+
+    private readonly RingTransport _transport;
+    private readonly DatagramSeal _seal;
+    private readonly uint _id;
+    private readonly byte[] _plain = new byte[65536];
+    private readonly Dictionary<uint, Peer> _peers = [];
+    private readonly HashSet<string> _withOtherKey = [];
+
+    private RingInquiry(RingTransport transport, DatagramSeal seal, uint id) =>
+        (_transport, _seal, _id) = (transport, seal, id);
+
+    /// <summary>Empty also if this machine has no address of a node.</summary>
+    /// <exception cref="IOException">Another program has the ring's port.</exception>
+    public static List<RunningMember> Ask(CorosyncConfig config, byte[] key)
+    {
+        using var loop = new EventLoop();
+        using var transport = new RingTransport(loop, config, static (_, _) => { }, static _ => false);
+        if (Open(loop, transport, config) is not { } id)
+        {
+            return transport.Refusal is { } refusal ? throw new IOException(refusal) : [];
+        }
+
+        ulong incarnation = (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() << 20;
+        using var seal = new DatagramSeal(config.Crypto, key, config.ClusterName, id, incarnation, config.Totem.Token);
+        var inquiry = new RingInquiry(transport, seal, id);
+        inquiry.Run(loop, config.Nodes.Count - 1);
+        return
+        [
+            .. inquiry._peers.Select(p => new RunningMember(
+                config.Nodes.FirstOrDefault(n => n.NodeId == p.Key)?.Label ?? p.Value.Address,
+                p.Value.IsComplete ? [.. p.Value.Description] : null)),
+            .. inquiry._withOtherKey.Select(static address => new RunningMember(address, null)),
+        ];
+    }
+
+    /// <summary>Returns this node's id. The node list may have names, which take a while.</summary>
+    private static uint? Open(EventLoop loop, RingTransport transport, CorosyncConfig config)
+    {
+        for (int round = 0; round < SilentRounds; round++, Pause(loop))
+        {
+            transport.Resolve();
+            if (transport.Identify(HostNames.Own) is not (not 0 and var id, var self))
+            {
+                continue;
+            }
+
+            transport.Use(config, self);
+            transport.Check();
+            if (transport.IsOpen)
+            {
+                return id;
+            }
+        }
+
+        return null;
+    }
+
+    private static void Pause(EventLoop loop)
+    {
+        Thread.Sleep(RepeatMs);
+        loop.RunOnce(0);
+    }
+
+    private void Run(EventLoop loop, int otherNodes)
+    {
+        _transport.Readable = () => _transport.Drain(OnDatagram);
+        int round = 0;
+        loop.Post(Repeat);
+        loop.Run();
+
+        void Repeat()
+        {
+            int complete = _peers.Values.Count(static p => p.IsComplete);
+            if (complete == otherNodes || ++round > (complete < _peers.Count ? DescriptionRounds : SilentRounds))
+            {
+                loop.Stop();
+                return;
+            }
+
+            PingAll();
+            _peers.Keys.ToList().ForEach(RequestPage);
+            loop.Schedule(RepeatMs, Repeat);
+        }
+    }
+
+    /// <summary>Every release responds to a ping.</summary>
+    private void PingAll()
+    {
+        foreach (var link in _transport.Links.Where(static l => l.IsOpen))
+        {
+            byte[] ping = new byte[LinkMessage.Size];
+            _ = new LinkMessage(false, link.Number, 0).Encode(ping);
+            byte[] datagram = Sealed(ping);
+            if (!link.Multicast(datagram, datagram.Length))
+            {
+                link.Peers.Keys.Except([_id]).ToList().ForEach(node => link.SendTo(node, datagram, datagram.Length));
+            }
+        }
+    }
+
+    private void RequestPage(uint node)
+    {
+        if (_peers[node] is { IsComplete: false } peer)
+        {
+            byte[] request = new InquiryMessage(false, peer.Description.Count, 0, []).Encode();
+            _transport.SendOn(peer.Link, node, Sealed(request), whole: false);
+        }
+    }
+
+    private byte[] Sealed(byte[] message)
+    {
+        byte[] datagram = new byte[message.Length + _seal.Overhead];
+        return datagram[.._seal.Seal(message, datagram)];
+    }
+
+    private void OnDatagram(int link, ReadOnlyMemory<byte> datagram, UdpEndpoint from)
+    {
+        string? drop = _seal.Open(EventLoop.Now, datagram.Span, _plain, out uint sender, out _, out int length);
+        if (drop is "drop.authentication" or "drop.other-crypto" && _transport.IsListed(link, from))
+        {
+            _withOtherKey.Add($"{from.Address}");
+        }
+
+        if (drop is not null)
+        {
+            return;
+        }
+
+        // A ping proves no daemon: the other nodes may be making their own inquiries. Totem's multicasts count,
+        // because a member sends its pongs to the replaced machine's MAC address until it gets a unicast from this one.
+        var plain = _plain.AsSpan(0, length);
+        if (LinkMessage.Decode(plain) is { IsPong: true } || Totem.MessageCodec.Decode(plain) is not null)
+        {
+            _transport.Learn(link, sender, from);
+            _peers.TryAdd(sender, new Peer(link, $"{from.Address}"));
+        }
+        else if (InquiryMessage.Decode(plain) is { IsResponse: true } page && _peers.TryGetValue(sender, out var peer)
+            && page.Offset == peer.Description.Count)
+        {
+            peer.Description.AddRange(page.Page);
+            peer.IsComplete = peer.Description.Count >= page.Total;
+            RequestPage(sender);
+        }
+    }
+
+    private sealed record Peer(int Link, string Address)
+    {
+        public List<byte> Description { get; } = [];
+
+        public bool IsComplete { get; set; }
+    }
+}
