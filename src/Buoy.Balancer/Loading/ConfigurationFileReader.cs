@@ -106,6 +106,7 @@ internal sealed class ConfigurationFileReader(LoadingContext context, SectionDis
 
         context.Words = words;
         context.EndAtEmptyWord();
+        context.OnLine?.Invoke(words, context.FilePath);
         sections.Dispatch(words[0]);
     }
 

@@ -28,6 +28,9 @@ public sealed record LoadOptions
     /// <summary>Told of each environment variable that the configuration sets or, with null, removes.</summary>
     public Action<string, string?>? Export { get; init; }
 
+    /// <summary>Gets the words of each line, and what makes a path of a word at that place.</summary>
+    public Action<IReadOnlyList<string>, Func<string, string>>? OnLine { get; init; }
+
     /// <summary>Names of all environment variables, for <c>resetenv</c>.</summary>
     public Func<IEnumerable<string>> VariableNames { get; init; } =
         static () => [.. System.Environment.GetEnvironmentVariables().Keys.Cast<string>()];

@@ -47,6 +47,9 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
     /// <inheritdoc cref="LoadOptions.QuicProblem"/>
     public Func<string?> QuicProblem { get; init; } = static () => Linux.Ngtcp2.Problem;
 
+    /// <inheritdoc cref="LoadOptions.OnLine"/>
+    public Action<IReadOnlyList<string>, Func<string, string>>? OnLine { get; init; }
+
     public ProviderParser Providers => field ??= new(this);
 
     /// <summary>log-profile sections.</summary>

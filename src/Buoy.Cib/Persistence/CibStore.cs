@@ -109,7 +109,8 @@ public sealed class CibStore
         Prune();
     }
 
-    private static string Digest(ReadOnlySpan<byte> content) => Convert.ToHexStringLower(SHA256.HashData(content));
+    /// <summary>What a digest file holds for this content.</summary>
+    public static string Digest(ReadOnlySpan<byte> content) => Convert.ToHexStringLower(SHA256.HashData(content));
 
     private static string? ReadDigest(string file)
     {

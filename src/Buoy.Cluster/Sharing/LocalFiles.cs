@@ -5,7 +5,7 @@ namespace Buoy.Cluster.Sharing;
 /// <summary>The files that are each node's own. They are not compared, sent, replaced or removed.</summary>
 /// <param name="Patterns">Files and directories, with * and ?, between blanks or commas.</param>
 /// <param name="Root">The directory in which relative ones begin.</param>
-internal sealed record LocalFiles(string Patterns, string Root)
+public sealed record LocalFiles(string Patterns, string Root)
 {
     /// <summary>A meta attribute, because a changed parameter would restart the balancer.</summary>
     public const string Attribute = "local-files";
@@ -20,7 +20,7 @@ internal sealed record LocalFiles(string Patterns, string Root)
         select FileSystemName.MatchesSimpleExpression(pattern + "/*", name + "/", ignoreCase: false)).Contains(true);
 
     /// <summary>Reads the other files.</summary>
-    public FileSet PackShared(IEnumerable<string> paths, bool withKeys)
+    internal FileSet PackShared(IEnumerable<string> paths, bool withKeys)
     {
         var set = FileSet.Pack([.. paths.Where(path => !Contains(path))], withKeys);
 

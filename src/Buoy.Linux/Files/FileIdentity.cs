@@ -49,6 +49,15 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
             : (long)ChangeTime(answer);
     }
 
+    /// <summary>Of a link's target. The class library takes a pipe, a socket and a device for files too.</summary>
+    public static bool IsRegular(string path)
+    {
+        const int ModeAt = 14, TypeBits = 0xf000, Regular = 0x8000;
+        ulong* answer = stackalloc ulong[Size];
+        return statx(WorkingFolder, path, 0, WantBasics, answer) == 0
+            && (((ushort*)answer)[ModeAt] & TypeBits) == Regular;
+    }
+
     /// <summary>stx_uid and stx_gid. Null: there is no such file.</summary>
     public static (uint User, uint Group)? OwnerOf(string path)
     {

@@ -155,6 +155,7 @@ internal static class ClusterCommand
                     StateFolder = State ?? "/var/lib/corosync",
                     Device = (ring, device) => new Witness.QdeviceHost(loop, ring, device, (warning, text) =>
                         RingLog.Line(logger, warning ? LogLevel.Warning : LogLevel.Information, text)),
+                    Describe = () => Encoding.UTF8.GetBytes(Backups.NodeDescription.OfThisNode(path)),
                     HeartbeatCommand = [OwnProgram.Path, "heartbeat"],
                     Log = (warning, text) =>
                         RingLog.Line(logger, warning ? LogLevel.Warning : LogLevel.Information, text),

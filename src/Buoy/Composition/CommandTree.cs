@@ -43,7 +43,7 @@ internal static class CommandTree
         new("address add | remove | list", "change the floating IPs", Daily.AddressCommand.Create),
         new("probe add | remove | list", "name the requests that prove that clients are served",
             Probes.ProbeCommand.Create),
-        new("backup [FILE]", "write one archive from which all nodes can be restored", Daily.BackupCommand.Backup),
+        new("backup [FILE]", "write one archive from which all nodes can be restored", Backups.BackupCommand.Create),
 
         new("top", "watch nodes, floating IPs, resources and servers", ViewCommands.Top)
         {
@@ -74,7 +74,7 @@ internal static class CommandTree
         },
         new("invite", "print a one-time code for one more node", InviteCommand.Create),
         new("join HOST CODE", "make this machine a node of an existing cluster", JoinCommand.Create),
-        new("restore FILE", "make a new machine a node again, from a backup", Daily.BackupCommand.Restore),
+        new("restore FILE", "make a new machine a node again, from a backup", Backups.RestoreCommand.Create),
         new("scale out [IP ...] | in", "make all nodes active, or only one again", Scale.ScaleCommand.Create),
         new("migrate FILE [--apply]", "convert a configuration of keepalived or kube-vip, or apply its changes",
             Migrate.MigrateCommand.Create),

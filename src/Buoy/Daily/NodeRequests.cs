@@ -9,7 +9,7 @@ namespace Buoy.Daily;
 /// <summary>What a tool asks of another node's daemon. It travels like the probes of a drill.</summary>
 internal static class NodeRequests
 {
-    public const string Servers = "servers", SetState = "set-state", Disable = "disable";
+    public const string Servers = "servers", SetState = "set-state", Disable = "disable", Describe = "describe";
     private const string Leave = "leave";
 
     /// <summary>Begins a good response. Any other is the message of an exception.</summary>
@@ -44,6 +44,7 @@ internal static class NodeRequests
     {
         [Servers, var names] => Done + LocalServers.List(names.Split(',', StringSplitOptions.RemoveEmptyEntries)),
         [SetState, var names, var state] => Done + LocalServers.SetState(names.Split(','), state),
+        [Describe] => Done + Backups.NodeDescription.OfThisNode(NodeFiles.Corosync),
         [Disable] => Done + DisableHere(),
         [Leave] => StopHere(),
         [Probes.BackendCounts.Request, var resource] => Done + Probes.BackendCounts.Serve(resource),

@@ -1,0 +1,68 @@
+using System.Text;
+using System.Xml.Linq;
+using Buoy.Cib.Persistence;
+using Buoy.Membership.Configuration;
+using Buoy.Membership.Transport;
+using Buoy.Setup;
+
+namespace Buoy.Backups;
+
+/// <summary>The content of an archive. Its methods throw <see cref="FormatException"/> for what is damaged.</summary>
+/// <param name="packages">By path, the packages whose files it relies on.</param>
+internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDictionary<string, string> packages)
+{
+    private readonly ILookup<string, BackupItem> _byPath = items.ToLookup(static i => i.Path);
+
+    public IReadOnlyCollection<BackupItem> Items => items;
+
+    public IReadOnlyDictionary<string, string> Packages => packages;
+
+    /// <summary>An operator may keep an export with the same name elsewhere.</summary>
+    public BackupItem CibFile => Find($"{Composition.ClusterCommand.StateDirectory}/cib/{CibStore.FileName}")
+        ?? items.LastOrDefault(static i => Path.GetFileName(i.Path) == CibStore.FileName)
+        ?? throw Lacks(CibStore.FileName);
+
+    /// <summary>Follows the archive's links.</summary>
+    public BackupItem? Find(string path) =>
+        _byPath[LinkPath.Steps(path, at => _byPath[at].LastOrDefault()?.Link).LastOrDefault("/")].LastOrDefault();
+
+    public CorosyncConfig Ring()
+    {
+        try
+        {
+            byte[] text = Find(NodeFiles.Corosync)?.Content ?? throw Lacks("corosync.conf");
+            return CorosyncConfig.Parse(Encoding.UTF8.GetString(text), NodeFiles.Corosync);
+        }
+        catch (CorosyncConfigException e)
+        {
+            throw new FormatException($"in the backup, {e.Message}");
+        }
+    }
+
+    public byte[] KeyOf(CorosyncConfig ring)
+    {
+        if (ring is { Key: not null, KeyFile: null } or { Crypto.Enabled: false })
+        {
+            return Membership.Host.Authkey.Read(ring, null);
+        }
+
+        string path = ring.KeyFile ?? NodeFiles.Key;
+        return Find(path)?.Content is { Length: >= DatagramSeal.MinKeySize } key ? key
+            : Membership.Host.Authkey.Read(ring, null);
+    }
+
+    /// <summary>As the daemon would load it. That passes over a file whose digest is wrong.</summary>
+    public XElement Cib()
+    {
+        string? stored = Path.GetDirectoryName(CibFile.Path);
+        var digests = items.Where(i => Path.GetDirectoryName(i.Path) == stored && i.Path.Contains(".sig"))
+            .Select(static i => Encoding.ASCII.GetString(i.Content ?? []).Trim());
+        byte[] content = CibFile.Content ?? [];
+        return digests.Contains(CibStore.Digest(content))
+            ? Buoy.Cib.CibDocument.Parse(Encoding.UTF8.GetString(content)).Root
+            : throw new FormatException($"{CibFile.Path} in the backup was edited or is damaged, so no daemon would "
+                + "load it. Leave that file as the daemon wrote it, and make changes with crm configure");
+    }
+
+    private static FormatException Lacks(string name) => new($"this is no backup of Buoy: it has no {name}");
+}

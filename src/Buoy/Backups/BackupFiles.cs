@@ -1,0 +1,162 @@
+using Buoy.Linux;
+
+namespace Buoy.Backups;
+
+/// <summary>Reads the files of a backup, and leaves out what a new machine gets in another way.</summary>
+internal sealed class BackupFiles
+{
+    private const string Alternatives = "/etc/alternatives";
+
+    /// <summary>A boot makes these.</summary>
+    private static readonly string[] Volatile = ["/dev", "/proc", "/sys", "/run"];
+
+    /// <summary>No package ships these, but each machine makes its own, and another's would harm it.</summary>
+    private static readonly string[] OfTheMachine =
+    [
+        "/etc/resolv.conf", "/etc/hosts", "/etc/hostname", "/etc/machine-id", "/etc/fstab", "/etc/passwd", "/etc/group",
+        "/etc/shadow", "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/ca-trust/extracted",
+    ];
+
+    private readonly SortedDictionary<string, BackupItem> _items = new(StringComparer.Ordinal);
+
+    public Func<IEnumerable<string>, Dictionary<string, PackageFile>> Owners { get; init; } = PackageDatabase.Find;
+
+    /// <summary>Each directory comes before its content.</summary>
+    public IReadOnlyCollection<BackupItem> Items => _items.Values;
+
+    /// <summary>By path, the packages whose files were left out.</summary>
+    public Dictionary<string, string> Packages { get; } = [];
+
+    /// <summary>By path, why other files were left out.</summary>
+    public SortedDictionary<string, string> LeftOut { get; } = new(StringComparer.Ordinal);
+
+    public static string[] Matching(string directory, string pattern) =>
+        Directory.Exists(directory) ? Directory.GetFileSystemEntries(directory, pattern) : [];
+
+    /// <summary>A file or directory that outlasts a boot. Buoy's own program comes with its installation.</summary>
+    public static bool IsLasting(string path)
+    {
+        if (!Path.IsPathRooted(path) || !Path.Exists(path))
+        {
+            return false;
+        }
+
+        string real = LinkPath.Resolve(path);
+        return (Directory.Exists(real) || FileIdentity.IsRegular(real)) && real != OwnProgram.Path
+            && !IsAmong(path, Volatile) && !IsAmong(real, Volatile);
+    }
+
+    /// <summary>The class library does not open a file that is locked, as the daemon's empty lock file is.</summary>
+    public static byte[] ContentOf(string path) => FileIdentity.SizeOf(path) == 0 ? [] : File.ReadAllBytes(path);
+
+    public bool Has(string path) => _items.ContainsKey(LinkPath.Resolve(path));
+
+    /// <summary>With all their content. Only what a link leads to outside them can be left to a package.</summary>
+    public void AddWhole(IReadOnlyList<string> tops)
+    {
+        var (paths, walked) = (tops.ToList(), new HashSet<string>());
+        for (int i = 0; i < paths.Count; i++)
+        {
+            bool isNew = IsLasting(paths[i]) && walked.Add(LinkPath.Resolve(paths[i]));
+            paths.AddRange(isNew ? Matching(paths[i], "*") : []);
+        }
+
+        Add(paths, BackupArchive.MostBytes, tops);
+    }
+
+    /// <summary>With the directories and links on their way. A directory comes without its content.</summary>
+    public void Add(IEnumerable<string> paths, long mostBytes, IReadOnlyList<string>? wholeDirectories = null)
+    {
+        bool IsInWhole(string path) => IsAmong(path, wholeDirectories ?? []);
+        var ways = paths.Distinct().Where(static path => Path.IsPathRooted(path) && Path.Exists(path))
+            .Select(static path => LinkPath.Steps(path).ToList()).Where(static way => way.Count > 0).ToList();
+        var owners = Owners(ways.SelectMany(static way => way).Distinct().Where(step =>
+            !Directory.Exists(step) && !_items.ContainsKey(step) && !IsInWhole(step)));
+        foreach (var way in ways)
+        {
+            if (IsLasting(way[^1]) && Accepts(way[^1], owners.GetValueOrDefault(way[^1]), mostBytes))
+            {
+                way.FindAll(IsKept).ForEach(Take);
+                continue;
+            }
+
+            // The operator's own link to such a file is still needed.
+            int link = way.FindLastIndex(step => !owners.ContainsKey(step) && IsOwnLink(step)
+                && (!Directory.Exists(step) || IsInWhole(step)));
+            way[..(link + 1)].FindAll(IsKept).ForEach(Take);
+        }
+    }
+
+    private static bool IsAmong(string path, IEnumerable<string> tops) => tops.Any(top => LinkPath.IsWithin(path, top));
+
+    private static bool IsKept(string step) => step != "/" && !IsAmong(step, [.. Volatile, .. OfTheMachine]);
+
+    private static bool IsOwnLink(string path) => new FileInfo(path).LinkTarget is { } target && IsKept(path)
+        && !LinkPath.IsWithin(path, Alternatives) && !LinkPath.IsWithin(target, Alternatives);
+
+    private static bool IsLocked(string path)
+    {
+        const int WouldBlock = 11;
+        try
+        {
+            File.OpenHandle(path).Dispose();
+            return false;
+        }
+        catch (IOException e) when (e.HResult == WouldBlock)
+        {
+            return FileIdentity.SizeOf(path) > 0;
+        }
+    }
+
+    /// <summary>Notes the reason if it does not.</summary>
+    private bool Accepts(string path, PackageFile? owner, long mostBytes)
+    {
+        if (Directory.Exists(path) || _items.ContainsKey(path))
+        {
+            return true;
+        }
+
+        if (IsAmong(path, OfTheMachine))
+        {
+            LeftOut[path] = "each machine has its own";
+            return false;
+        }
+
+        if (IsLocked(path))
+        {
+            LeftOut[path] = "another process has locked it";
+            return false;
+        }
+
+        if (owner?.IsUnchanged(path) == true)
+        {
+            Packages[path] = owner.Package;
+            return false;
+        }
+
+        if (BackupArchive.IsBackup(path))
+        {
+            return false;
+        }
+
+        if (new FileInfo(path).Length > mostBytes)
+        {
+            LeftOut[path] = $"it has more than {mostBytes >> 20} MiB";
+            return false;
+        }
+
+        return true;
+    }
+
+    private void Take(string path)
+    {
+        if (_items.ContainsKey(path))
+        {
+            return;
+        }
+
+        _items[path] = new FileInfo(path).LinkTarget is { } target
+            ? new(path, FilePermissions.Own(FilePermissions.AllBits), null, target)
+            : new(path, FilePermissions.Of(path), Directory.Exists(path) ? null : ContentOf(path));
+    }
+}

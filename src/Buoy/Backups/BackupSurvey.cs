@@ -1,0 +1,143 @@
+using System.Xml.Linq;
+using Buoy.Linux;
+using Buoy.Setup;
+using static Buoy.Backups.BackupFiles;
+
+namespace Buoy.Backups;
+
+/// <summary>Finds what a new machine needs to become a node of this cluster, and what the operator must know.</summary>
+internal sealed class BackupSurvey
+{
+    private const string Certbot = "/etc/letsencrypt";
+
+    /// <summary>A resource may name a database or a disk image.</summary>
+    private const long LargestNamedFile = 128 << 20;
+
+    private readonly List<string> _whole;
+
+    public BackupSurvey(string state, XElement cib)
+    {
+        _whole =
+        [
+            "/etc/haproxy", "/etc/corosync", NodeFiles.BalancerVariables, .. Matching("/etc/default", "buoy*"),
+            .. Matching("/etc/systemd/system", "buoy*.d"), "/etc/systemd/system/haproxy.service.d",
+            $"{state}/cib", $"{state}/acme", .. Matching("/var/lib/corosync", "ringid_*"),
+        ];
+        Files.AddWhole(_whole);
+        List<string> ofCib = [.. NamedPaths.OfCib(cib).Distinct().Where(IsLasting)];
+        List<string> named =
+        [
+            .. ofCib, .. NamedPaths.Balancers(cib).SelectMany(AddBalancer),
+            .. NamedPaths.InLines(File.ReadLines(NodeFiles.Corosync)),
+            .. OwnService.Units.SelectMany(NamedPaths.OfUnit),
+        ];
+        Files.Add(named, LargestNamedFile);
+        named.AddRange(AddCertbot());
+        AddScripts(named);
+        foreach (string directory in ofCib.Where(path => path != "/" && Directory.Exists(path) && !IsInWhole(path)))
+        {
+            Files.LeftOut[Path.Join(directory, "*")] = "the CIB names only the directory";
+        }
+
+        var loaded = NodeDescription.LoadedLists().Where(l => new Cib.CibResources(cib).Find(l.Resource) is not null);
+        Warnings.AddRange(loaded.SelectMany(static l => Unloaded(l.Files)).Distinct().Select(
+            static path => $"{path} has an edit that has never served on this node, and a restore would load it"));
+    }
+
+    public BackupFiles Files { get; } = new();
+
+    public List<string> Warnings { get; } = [];
+
+    public IEnumerable<string> Notes()
+    {
+        foreach (var item in Files.Items.Where(i => i.Content is not null && !IsInWhole(i.Path)))
+        {
+            yield return $"Also taken: {item.Path}";
+        }
+
+        if (_whole.Contains(Certbot))
+        {
+            yield return $"Also taken: {Certbot}. After a restore, install certbot on {HostName.Full} again";
+        }
+
+        foreach (var (path, why) in Files.LeftOut)
+        {
+            yield return $"Not taken: {path}, because {why}";
+        }
+
+        if (Files.Packages.Count > 0)
+        {
+            var packages = Files.Packages.Values.Distinct().Order(StringComparer.Ordinal);
+            yield return $"A new machine needs the packages: {string.Join(' ', packages)}";
+        }
+
+        yield return "A backup cannot know what a script or another service reads. Link such files into /etc/corosync";
+    }
+
+    private static List<string> Unloaded(FileList loaded)
+    {
+        var present = new FileList();
+        loaded.Paths.ToList().ForEach(present.Add);
+        return present.ChangedSince(loaded);
+    }
+
+    private bool IsInWhole(string path) => _whole.Exists(top => LinkPath.IsWithin(path, top));
+
+    /// <summary>Returns the paths that its loader has not read.</summary>
+    private List<string> AddBalancer(List<string> files)
+    {
+        var (read, words, isValid) = NamedPaths.OfBalancer(files);
+        if (!isValid && Path.Exists(files[0]))
+        {
+            Warnings.Add($"{files[0]} has an error, which a restore brings back. haproxy -c -f {files[0]} names it");
+        }
+
+        Files.Add(read.Paths, BackupArchive.MostBytes);
+        return [.. words.Except(read.Paths)];
+    }
+
+    /// <summary>A hook usually copies the certificate, so its content shows where it is from.</summary>
+    /// <returns>The paths in certbot's settings, such as hooks and credentials.</returns>
+    private List<string> AddCertbot()
+    {
+        var issued = Matching($"{Certbot}/archive", "*").SelectMany(static lineage => Matching(lineage, "cert*.pem"))
+            .Where(FileIdentity.IsRegular).Select(File.ReadAllBytes).Where(static pem => pem.Length > 0).ToList();
+        bool IsFromCertbot(BackupItem item) =>
+            LinkPath.IsWithin(item.Path, Certbot) || issued.Exists(pem => item.Content.AsSpan().IndexOf(pem) >= 0);
+        if (!Files.Items.Any(IsFromCertbot))
+        {
+            return [];
+        }
+
+        _whole.Add(Certbot);
+        Files.AddWhole([Certbot]);
+        var settings = Matching($"{Certbot}/renewal", "*.conf").SelectMany(File.ReadLines);
+        List<string> named = [.. NamedPaths.InLines(settings)];
+        Files.Add(named, LargestNamedFile);
+        return named;
+    }
+
+    /// <summary>Takes the scripts that scripts run. Their other files may be logs, or one node's flags.</summary>
+    private void AddScripts(List<string> named)
+    {
+        var lines = named.Distinct().Where(path => IsLasting(path) && File.Exists(path) && Files.Has(path))
+            .SelectMany(NamedPaths.ScriptLines).ToLookup(static l => l.File, static l => l.Text);
+        Files.Add(lines.Select(static script => script.Key), LargestNamedFile);
+        var used = (from script in lines
+                    where Files.Has(script.Key)
+                    from path in NamedPaths.InLines(script)
+                    where IsLasting(path) && File.Exists(path) && !Files.Has(path)
+                    select (Script: script.Key, Path: LinkPath.Resolve(path))).DistinctBy(static u => u.Path).ToList();
+        var owners = PackageDatabase.Find(used.Select(static u => u.Path));
+        foreach (var (script, path) in used)
+        {
+            if (owners.TryGetValue(path, out var owner) && owner.IsUnchanged(path))
+            {
+                Files.Packages[path] = owner.Package;
+                continue;
+            }
+
+            Files.LeftOut.TryAdd(path, $"only the script {script} names it");
+        }
+    }
+}

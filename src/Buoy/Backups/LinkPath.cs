@@ -1,0 +1,37 @@
+namespace Buoy.Backups;
+
+/// <summary>Follows the symbolic links in an absolute path, on the disk or in an archive.</summary>
+internal static class LinkPath
+{
+    private const int MostLinks = 40;
+
+    public static string Resolve(string path) => Steps(path).LastOrDefault("/");
+
+    /// <summary>Each directory and link on the way, and last where it leads.</summary>
+    /// <param name="targetOf">Gives null for what is no link. By default it asks the disk.</param>
+    public static IEnumerable<string> Steps(string path, Func<string, string?>? targetOf = null)
+    {
+        targetOf ??= static at => new FileInfo(at).LinkTarget;
+        var (names, directory, links) = (new Stack<string>(NamesFromLast(path)), "/", 0);
+        while (links <= MostLinks && names.TryPop(out string? name))
+        {
+            string at = Path.GetFullPath(name, directory);
+            yield return at;
+            if (targetOf(at) is not { } target)
+            {
+                directory = at;
+                continue;
+            }
+
+            links++;
+            directory = Path.IsPathRooted(target) ? "/" : directory;
+            NamesFromLast(target).ForEach(names.Push);
+        }
+    }
+
+    public static bool IsWithin(string path, string directory) =>
+        $"{path}/".StartsWith($"{directory}/", StringComparison.Ordinal);
+
+    private static List<string> NamesFromLast(string path) =>
+        [.. Enumerable.Reverse(path.Split('/', StringSplitOptions.RemoveEmptyEntries))];
+}

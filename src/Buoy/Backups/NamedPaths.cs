@@ -1,0 +1,97 @@
+using System.Text.RegularExpressions;
+using System.Xml.Linq;
+using Buoy.Balancer.Loading;
+using Buoy.Cib;
+using Buoy.Install;
+using Buoy.Lab;
+using Buoy.Linux;
+using Buoy.Service;
+using Buoy.Setup;
+using Buoy.Shell.Cluster;
+
+namespace Buoy.Backups;
+
+/// <summary>The paths that stand in the configuration. Many are no files, such as those of URLs.</summary>
+internal static partial class NamedPaths
+{
+    private static readonly string[] ProgramDirectories =
+        ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
+
+    /// <summary>What stands behind <c>-f</c> for each balancer, also where systemd runs HAProxy.</summary>
+    public static IEnumerable<List<string>> Balancers(XElement cib) => new CibResources(cib).Primitives
+        .Where(static r => r.IsBalancer).Select(ServiceModel.FilesOf)
+        .DefaultIfEmpty(Migrate.InstalledStack.BalancerFiles());
+
+    /// <returns>What the loader has read, and the paths among the words that it has seen.</returns>
+    public static (FileList Read, List<string> Words, bool IsValid) OfBalancer(List<string> files)
+    {
+        var read = new FileList();
+        List<string> paths = [], programs = [], roots = [];
+        var options = Balancer.Loading.LoadOptions.OfThisNode() with { OnLine = Note };
+        var loaded = NamedFiles.Record(read, null, () => ConfigurationLoader.Load(files, options));
+        paths.AddRange(from root in roots.Distinct() from program in programs select Path.Join(root, program));
+        return (read, [.. paths.Distinct()], loaded.Config is not null);
+
+        void Note(IReadOnlyList<string> words, Func<string, string> pathOf)
+        {
+            switch (words)
+            {
+                // Patterns are no files, and what the balancer writes would be stale after a restore.
+                case ["acl" or "pidfile" or "server-state-file" or "server-state-file-name" or "backing-file", ..]:
+                    return;
+                case ["chroot", _] or ["external-check", "path", _]:
+                    roots.AddRange(words[^1].Split(':'));
+                    break;
+                case ["external-check", "command", var program]:
+                    programs.Add(program);
+                    break;
+            }
+
+            paths.AddRange(words.Skip(1).TakeWhile(static w => w is not ("if" or "unless")).Select(pathOf)
+                .Where(Path.IsPathRooted));
+        }
+    }
+
+    /// <summary>Of a file with comment lines, such as corosync.conf or a script. The daemon's log is none.</summary>
+    public static IEnumerable<string> InLines(IEnumerable<string> lines) => lines.Select(static line => line.Trim())
+        .Where(static line => !line.StartsWith('#') && !line.StartsWith("logfile:", StringComparison.Ordinal))
+        .SelectMany(InText);
+
+    public static IEnumerable<string> OfCib(XElement cib) => cib.Elements("configuration").Descendants().Attributes()
+        .Where(static a => a.Name.LocalName is "value" or "path").SelectMany(static a => InText(a.Value))
+        .Concat(new CibResources(cib).Primitives.SelectMany(Implied));
+
+    /// <summary>The lines of a script and of the scripts that it runs, each with its file.</summary>
+    public static IEnumerable<(string File, string Text)> ScriptLines(string path) =>
+        from line in ScriptFiles.Lines($"sh {path}", "", null, [])
+            .Concat(IsExecutable(path) ? ScriptFiles.Lines(path, "", null, []) : [])
+        where line.Place is { Length: > 0 }
+        select (line.Place![..line.Place!.LastIndexOf(':')], line.Text);
+
+    public static string[] OfUnit(string unit) => !MachineSetup.HasSystemd ? []
+        : LabProcess.Run(["systemctl", "show", "--value", "-p", "FragmentPath,DropInPaths", "--", unit]).Output.Split();
+
+    private static bool IsExecutable(string path) => File.GetUnixFileMode(path).HasFlag(UnixFileMode.UserExecute);
+
+    /// <summary>A value may be one path with blanks, or a command line.</summary>
+    private static IEnumerable<string> InText(string text) =>
+        text.Split('"', '\'').Concat(Paths().Matches(text).Select(static m => m.Value)).Where(Path.IsPathRooted);
+
+    /// <summary>What a resource needs without having its path.</summary>
+    private static IEnumerable<string> Implied(CibPrimitive resource) => resource switch
+    {
+        { IsBuiltInFloatingIp: true } => resource.Value("announce") == "route" ? [BirdFile.Path, BirdFile.Program] : [],
+        { IsBalancer: true } => [],
+        { Provider: "buoy" } => resource.Values("script").SelectMany(static s => Program(s.Value.Split(' ')[0])),
+        { Class: "ocf" } => [$"/usr/lib/ocf/resource.d/{resource.Provider}/{resource.Type}"],
+        { Class: "stonith" } => Program(resource.Type),
+        { Class: "systemd" } => OfUnit(resource.Type),
+        _ => [$"/etc/init.d/{resource.Type}", .. OfUnit(resource.Type)],
+    };
+
+    private static IEnumerable<string> Program(string name) =>
+        ProgramDirectories.Select(directory => Path.Combine(directory, name)).Where(File.Exists).Take(1);
+
+    [GeneratedRegex("""(?<![\w.$}/])(/[^\s/"'`;:,|&<>(){}]+)+""")]
+    private static partial Regex Paths();
+}

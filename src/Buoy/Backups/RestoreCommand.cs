@@ -1,0 +1,161 @@
+using System.CommandLine;
+using System.Text;
+using System.Xml.Linq;
+using Buoy.Cluster.Evidence;
+using Buoy.Composition;
+using Buoy.Control;
+using Buoy.Daily;
+using Buoy.Install;
+using Buoy.Linux;
+using Buoy.Setup;
+using static Buoy.Daily.DailyTask;
+
+namespace Buoy.Backups;
+
+/// <summary><c>buoy restore</c>.</summary>
+internal static class RestoreCommand
+{
+    public static Command Create()
+    {
+        var file = new Argument<string>("file") { Description = "an archive of buoy backup, or - for standard input" };
+        var force = Force("also on a machine that is a node already, has another address, or lacks a package");
+        var command = Describe("restore", "Makes a new machine a node again, and starts it. Run it on each node after "
+            + $"all were lost. If one still runs, use buoy invite there. {ExitCodes}", "restore buoy-backup.tar.gz");
+        command.Add(file);
+        command.Add(force);
+        var print = new Option<bool>("--print-cib") { Description = "only print the backup's CIB" };
+        command.Add(print);
+        command.SetAction(p => p.GetValue(print) ? Run("restore", _ => PrintCib(p.GetValue(file)!))
+            : Run("restore", task => Restore(task, p.GetValue(file)!, p.GetValue(force))));
+        return command;
+    }
+
+    private static Backup Read(string path)
+    {
+        if (path == "" || Directory.Exists(path))
+        {
+            throw Refusal($"'{path}' is no file, expected an archive of buoy backup");
+        }
+
+        using var file = path == BackupCommand.StandardStream ? Console.OpenStandardInput() : File.OpenRead(path);
+        return BackupArchive.Read(file);
+    }
+
+    private static void PrintCib(string path) =>
+        Console.Write(Encoding.UTF8.GetString(Read(path).CibFile.Content ?? []));
+
+    private static void Warn(string text) => Console.Error.WriteLine($"WARNING: {text}");
+
+    private static void Restore(DailyTask task, string path, bool force)
+    {
+        if (ControlPaths.IsPod && ControlClient.Absence() is null)
+        {
+            throw Refusal("a pod's files come from its manifest. For the backup's resources, pass the output of buoy "
+                + "restore --print-cib to: buoy cibadmin --replace --scope configuration --xml-pipe");
+        }
+
+        var backup = ProcessControl.EffectiveUser == 0 ? Read(path) : throw Refusal("only root can write /etc");
+        var (cib, guards) = (backup.Cib(), new RestoreGuards(backup, path, task.Daemon));
+
+        // The key and corosync.conf come last, so a machine that has both has all, and a second run can tell.
+        var last = new[] { NodeFiles.Key, NodeFiles.Corosync }.Select(backup.Find).OfType<BackupItem>().ToList();
+        var plan = new RestorePlan(backup.Items.Except(last).Concat(last)
+            .Where(static i => i.Path != NodeFiles.BalancerVariables || !HasOwnVariables()));
+        if (!force && last.TrueForAll(RestorePlan.IsThere) && NodeDescription.StoredCib() is { } stored)
+        {
+            List<string> changes = NodeDescription.Digest(stored) == NodeDescription.Digest(cib) ? [] : ["the CIB"];
+            changes.AddRange(plan.Changes.Where(IsSameAfterRestore));
+            if (changes.Count > 0)
+            {
+                throw Refusal("this machine is a node of that cluster already, and differs from the backup in "
+                    + $"{RestoreGuards.Few(changes)}. Nothing was changed.\n{guards.HowToUndo}");
+            }
+
+            Warn("this machine is a node of that cluster already, so no file was changed. "
+                + "To replace its files: --force");
+        }
+        else
+        {
+            string? doubt = force ? null : guards.Doubt();
+            if ((doubt is null ? guards.Obstacle() : $"{doubt}. To go on all the same: --force") is { } obstacle)
+            {
+                throw Refusal(obstacle);
+            }
+
+            task.HasBegun = true;
+            Unpack(backup, plan, cib);
+            AdaptToThisMachine(backup);
+        }
+
+        task.HasBegun = true;
+        if (!ClusterStart.Service("restore"))
+        {
+            throw Refusal("the daemon does not start; journalctl -u buoy says why");
+        }
+
+        task.Finish(settles: MachineSetup.HasSystemd);
+    }
+
+    /// <summary>They hold what differs between the nodes, such as a node's own address.</summary>
+    private static bool HasOwnVariables() => UnitVariables.Read([NodeFiles.BalancerVariables]).Count > 0;
+
+    /// <summary>State and logs change as soon as the node runs, and BIRD's file is made for each node.</summary>
+    private static bool IsSameAfterRestore(string path) => path != BirdFile.Path && !LinkPath.IsWithin(path, "/var")
+        && !LinkPath.IsWithin(path, LinkPath.Resolve(ClusterCommand.StateDirectory));
+
+    private static void Unpack(Backup backup, RestorePlan plan, XElement cib)
+    {
+        bool wasNode = NodeDescription.StoredCib() is not null;
+        if (FormerCluster.SetAside("restore") is { } left)
+        {
+            throw Refusal(left);
+        }
+
+        if (backup.Find(NodeFiles.BalancerVariables) is { } variables && !RestorePlan.IsThere(variables))
+        {
+            Warn($"{variables.Path} " + (HasOwnVariables()
+                ? "has this machine's own variables, and stays. For the backup's, delete it and use --force"
+                : "is that of the node that made the backup. Correct the values that differ here"));
+        }
+
+        string aside = $"{ClusterCommand.StateDirectory}/before-restore-{DateTime.Now:yyyyMMdd-HHmmss}";
+        plan.Run(aside, Warn);
+        foreach (string later in wasNode ? LaterFiles(backup, cib) : [])
+        {
+            NodeFiles.Write(aside + later, File.ReadAllBytes(later), NodeFiles.Secret);
+            File.Delete(later);
+            Warn($"the balancer would load {later}, which the backup lacks. It is now in {aside}");
+        }
+
+        Console.WriteLine($"restored {backup.Items.Count(static i => i.Content is not null)} files"
+            + (Path.Exists(aside) ? $", and kept those that they replace in {aside}" : ""));
+        if (wasNode)
+        {
+            Console.WriteLine("Restore each other node before its daemon starts, or it brings the later changes back");
+        }
+    }
+
+    /// <summary>Those in a directory of /etc/haproxy that the balancer reads whole.</summary>
+    private static List<string> LaterFiles(Backup backup, XElement cib)
+    {
+        var read = NamedPaths.Balancers(cib).SelectMany(static f => NamedPaths.OfBalancer(f).Read.Paths).ToHashSet();
+        var later = read.Where(path => read.Contains(Path.GetDirectoryName(path) ?? "") && FileIdentity.IsRegular(path)
+            && LinkPath.IsWithin(LinkPath.Resolve(path), "/etc/haproxy") && backup.Find(path) is null).ToList();
+        return [.. later.Except(PackageDatabase.Find(later).Keys)];
+    }
+
+    private static void AdaptToThisMachine(Backup backup)
+    {
+        var own = ExistingCluster.Find().NodeAddresses.FirstOrDefault(static a => !LocalAddress.IsMissing(a));
+        if (own is not null && backup.Find(BirdFile.Path) is not null && BirdFile.For(own) is { } bird)
+        {
+            File.Delete(BirdFile.Path);
+            _ = BirdFile.Install("restore", bird);
+        }
+
+        if (OwnService.Units is [_, ..] units)
+        {
+            _ = OwnService.Install("restore", units);
+        }
+    }
+}

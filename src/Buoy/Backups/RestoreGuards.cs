@@ -1,0 +1,98 @@
+using System.Text;
+using Buoy.Cib;
+using Buoy.Cluster.Evidence;
+using Buoy.Control;
+using Buoy.Daily;
+using Buoy.Install;
+using Buoy.Membership.Host;
+using Buoy.Setup;
+using Buoy.Shell.Cluster;
+
+namespace Buoy.Backups;
+
+/// <summary>Why a restore would not bring its backup into effect. Nothing here changes the machine.</summary>
+internal sealed class RestoreGuards(Backup backup, string path, ControlConnection daemon)
+{
+    private const int MostNamed = 3;
+
+    private readonly bool _daemonRuns = ControlClient.Absence() is null;
+
+    public string HowToUndo => $"""
+        To undo a mistake on the running cluster, run these on a node that serves:
+            buoy restore --print-cib {path} >earlier.xml
+            cibadmin --replace --scope configuration --xml-file earlier.xml
+            tar -xzf {path} -C / etc/haproxy && buoy apply
+        To return to the whole backup, stop the daemons of all nodes, and then restore each with --force.
+        """;
+
+    public static string Few(IReadOnlyList<string> parts) => string.Join(", ", parts.Take(MostNamed))
+        + (parts.Count > MostNamed ? $" and {parts.Count - MostNamed} more" : "");
+
+    /// <summary>What <c>--force</c> overrides.</summary>
+    public string? Doubt()
+    {
+        bool hasOtherKey = File.Exists(NodeFiles.Key)
+            && (backup.Find(NodeFiles.Key) is not { } key || !RestorePlan.IsThere(key));
+        if (hasOtherKey || _daemonRuns)
+        {
+            return "this machine belongs to a cluster, and a restore would stop its daemon";
+        }
+
+        var listed = backup.Ring().Nodes.Select(static n => n.Addresses[0]).ToList();
+        if (listed.Count > 0 && listed.SelectMany(ExistingCluster.Resolve).All(LocalAddress.IsMissing))
+        {
+            return $"this machine has none of the nodes' addresses, which are {string.Join(", ", listed)}";
+        }
+
+        var missing = backup.Packages.GroupBy(static p => p.Value, static p => p.Key)
+            .Where(static files => !files.Any(Path.Exists)).Select(static files => $"{files.Key} for {files.First()}");
+        return string.Join(", ", missing) is [_, ..] names ? $"install these packages first: {names}" : null;
+    }
+
+    /// <summary>What no option overrides.</summary>
+    public string? Obstacle()
+    {
+        if (Members().Select(Conflict).OfType<string>().FirstOrDefault() is { } conflict)
+        {
+            return $"{conflict}, so the backup would not come into effect. Nothing was changed.\n"
+                + "To add this machine to that cluster, run buoy invite there, or restore a new backup of it.\n"
+                + HowToUndo;
+        }
+
+        return _daemonRuns && !MachineSetup.HasSystemd ? "the daemon runs, and not under systemd. Stop it first" : null;
+    }
+
+    private string? Conflict(RunningMember member)
+    {
+        if (member.Description is null)
+        {
+            return $"{member.Name} runs with another key, or with an earlier release that cannot be compared";
+        }
+
+        var differences = NodeDescription.Differences(Encoding.UTF8.GetString(member.Description), backup);
+        return differences is [] ? null : $"{member.Name} runs, and differs from the backup in {Few(differences)}";
+    }
+
+    private List<RunningMember> Members()
+    {
+        if (_daemonRuns)
+        {
+            return [.. daemon.Membership().Members.Where(static m => m is { Present: true, Local: false }).Select(Ask)];
+        }
+
+        var ring = backup.Ring();
+        return RingInquiry.Ask(ring, backup.KeyOf(ring));
+    }
+
+    private RunningMember Ask(MemberReport member)
+    {
+        try
+        {
+            return new(member.Name, Encoding.UTF8.GetBytes(NodeRequests.Ask(daemon, member, NodeRequests.Describe)));
+        }
+        catch (CibException e) when (e.Status == ControlStatus.Error)
+        {
+            return new(member.Name, null);
+        }
+    }
+}

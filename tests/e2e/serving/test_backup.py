@@ -1,0 +1,142 @@
+"""What a backup takes, and when a restore refuses. The machines have no systemd, so the test starts the daemons."""
+import functools
+import re
+
+import pytest
+
+from lab.daily import ADDRESS, BACKUP, PAGE, Site
+from lab.stack import AUTHKEY, COROSYNC_CONF, HAPROXY_CFG, Stack, release
+from lab.system import certificate, require
+
+SCRIPT, RESTORE, FIRST_WITH_BACKUPS = "#!/bin/sh\n", f"buoy restore {BACKUP}", "d6e402c7"
+
+
+def refusal(node, command):
+    """It must leave the machine's files alone."""
+    listing = "find /etc/haproxy /etc/corosync /var/lib/buoy/cib -printf '%p %C@\\n'; ls -d /var/lib/buoy/before*"
+    before = node.attempt(listing)
+    status, said = node.attempt(command)
+    assert status == 1 and "xception" not in said and node.attempt(listing) == before, said
+    return said
+
+
+def test_backup_takes_named_files():
+    site = Site()
+    first = site.nodes[0]
+    own = ["/usr/bin/check_site", "/usr/sbin/alert", "/usr/lib/ocf/resource.d/heartbeat/Own", "/opt/a b/ca.pem",
+           "/usr/sbin/external", "/usr/bin/inner.sh"]
+    for node in site.nodes:
+        for path in own:
+            node.write(path, SCRIPT + "exit 7\n" * ("ocf" in path), 0o755)
+        node.write("/usr/bin/check_site", SCRIPT + "[ ! -e /opt/vars ] || . /opt/vars; /usr/bin/inner.sh\n", 0o755)
+    first.shell("cp /bin/true /usr/local/bin/compiled; echo >>/usr/bin/tac; echo A=1 >/opt/vars; mkfifo /etc/haproxy/f")
+    first.shell("touch /run/secret; ln -s /run/secret /etc/haproxy; echo 1 >/opt/pid")
+    first.shell("crm -F configure", text="""alert note /usr/sbin/alert
+        primitive alive ocf:buoy:Check params script="/bin/check_site && /bin/grep -q . /etc/hosts"
+        primitive own ocf:heartbeat:Own meta target-role=Stopped a="/opt/a b/ca.pem" b=/usr/bin/tac \
+            c=/usr/local/bin/compiled d=/opt/pid""")
+    first.write("/etc/haproxy/site.pem", pem := certificate("site"))
+    first.write("/etc/letsencrypt/archive/site/cert1.pem", pem[pem.index("-----BEGIN CERT"):])
+    first.write(HAPROXY_CFG, PAGE + "backend b\n  external-check command /usr/sbin/external\n  acl a path /opt/vars\n")
+    first.shell("buoy backup /etc/haproxy/earlier")
+    print(said := first.shell(f"flock /opt/pid buoy backup - >{BACKUP}"))
+    taken = {f"/{name}" for name in first.shell(f"tar -tzf {BACKUP}").splitlines()}
+    assert {*own, "/usr/bin/tac", "/usr/local/bin/compiled"} <= taken & set(re.findall("Also taken: (.*)", said))
+    assert {"/etc/letsencrypt/archive/site/cert1.pem", "/etc/haproxy/secret"} <= taken and "/run/secret" not in taken
+    assert not taken & {"/usr/bin/grep", "/etc/hosts", "/etc/haproxy/earlier", "/etc/haproxy/f", "/opt/vars"}
+    assert re.search("packages:.* grep", said) and "Not taken: /opt/vars" in said and "never served" in said
+    require(20, lambda: "cfg differs between the nodes" in site.nodes[1].shell("buoy backup b"), "lb2 warns too")
+
+    first.shell(f"tar -czf other.tar.gz /opt/vars; buoy backup {BACKUP}")
+    assert "exists" in refusal(first, "buoy backup other.tar.gz")
+    first.shell(f"mkdir full; mount -t tmpfs -o size=1m t full; cp {BACKUP} full/b; ! cp /dev/zero full/z")
+    assert "No space" in refusal(first, "buoy backup full/b")
+    first.shell(f"cmp {BACKUP} full/b && test ! -e full/b.new")
+
+    new, _ = site.replace(*site.nodes, backup_of=first)
+    for path in "''", "/root", "/etc/hosts":
+        assert "denied" not in refusal(new, f"buoy restore {path}")
+    new.shell("mv /usr/bin/grep .")
+    assert "grep for /usr/bin/grep" in refusal(new, RESTORE)
+    assert "/usr/bin/tac belongs to the package coreutils" in new.shell(f"mv grep /usr/bin; {RESTORE}")
+    assert new.file("/usr/bin/tac").read_bytes() != first.file("/usr/bin/tac").read_bytes()
+    new.shell("check_site")
+
+
+def test_restore_beside_a_member():
+    site = Site()
+    first, second = site.nodes
+    # The member's description needs several datagrams.
+    first.shell(f"""for i in $(seq 60); do echo /$i >/etc/haproxy/$i.list; echo " acl a path -f /etc/haproxy/$i.list"
+        done >>{HAPROXY_CFG}; buoy apply && buoy backup {BACKUP}""")
+    first.shell(f"sed -i s/former/mistake/ {HAPROXY_CFG}; buoy apply && crm configure location l haproxy 5: lb1")
+    assert "differs from the backup" in refusal(first, RESTORE)
+    assert "lb2 runs" in refusal(first, f"{RESTORE} --force")
+    second, = site.replace(second, backup_of=first)
+    said = refusal(second, f"{RESTORE} --force")
+    assert f"lb1 runs, and differs from the backup in the CIB, {HAPROXY_CFG}" in said
+    for command in re.findall("(?m)^    (.*)", said):
+        first.shell(command)
+    site.await_page("former")
+    second.shell(RESTORE)
+    site.start(second)
+    assert "no file was changed" in second.shell(RESTORE)
+
+    second, = site.replace(second, backup_of=first)
+    first.write(AUTHKEY, bytes(256), 0o400)
+    first.shell("systemctl restart buoy")
+    Stack().await_members([first])
+    assert "another key" in refusal(second, RESTORE)
+
+
+def test_restore_over_stopped_nodes():
+    site = Site()
+    first, second = site.nodes
+    first.write("/etc/haproxy/certs/a.pem", certificate("a"))
+    first.write(HAPROXY_CFG, PAGE + "  bind :443 ssl crt /etc/haproxy/certs\n")
+    first.shell(f"""set -e; buoy apply; buoy backup {BACKUP}; d=$(mktemp -d); tar -xzf {BACKUP} -C $d
+        chmod 700 $d/etc/haproxy; tar -czf {BACKUP} -C $d .
+        echo >>$d/var/lib/buoy/cib/cib.xml; tar -czf edited -C $d .""")
+    assert "was edited" in refusal(first, "buoy restore --force edited")
+    second.write(BACKUP, first.file(BACKUP).read_bytes())
+    first.write("/etc/haproxy/certs/0.pem", certificate("mistake"))
+    first.shell(f"sed -i s/former/mistake/ {HAPROXY_CFG}; buoy apply && buoy address remove --force {ADDRESS}")
+    for node in site.nodes:
+        node.shell("systemctl stop buoy")
+    for node in site.nodes:
+        node.shell(f"buoy restore --force - <{BACKUP} && systemctl start buoy")
+        site.await_page("former")
+        assert node.shell(f"stat -c %a / /etc/haproxy {HAPROXY_CFG}; ls /etc/haproxy/certs").split() == [
+            "755", "755", "640", "a.pem"]
+    site.await_ok()
+
+
+@pytest.mark.prepare(call=functools.partial(release, FIRST_WITH_BACKUPS))
+def test_backup_of_a_release_restores():
+    site = Site(Stack(release(FIRST_WITH_BACKUPS)))
+    first, second = site.nodes
+    first.shell(f"buoy backup {BACKUP}")
+    second, = site.replace(second, backup_of=first)
+    assert "earlier release" in refusal(second, RESTORE)
+    site.await_page("former")
+    for node in site.replace(first, second, backup_of=first):
+        node.shell(RESTORE)
+        Stack().enable(node)
+        site.await_page("former")
+    site.await_ok()
+    site.nodes[0].cut_power()
+    site.await_page("former")
+
+
+def test_restore_finds_a_member_by_multicast():
+    site = Site()
+    first, second = site.nodes
+    second.cut_power()
+    first.write(COROSYNC_CONF, "totem {\nversion: 2\ncluster_name: lab\ntransport: udp\ninterface {\nringnumber: 0\n"
+                "bindnetaddr: 10.7.0.0\nmcastaddr: 239.255.1.1\nmcastport: 5405\n}\n}\n"
+                "quorum {\nprovider: corosync_votequorum\nexpected_votes: 1\n}\n")
+    first.shell("systemctl restart buoy")
+    Stack().await_members([first])
+    first.shell(f"buoy backup {BACKUP} && crm configure location l haproxy 5: lb1")
+    second, = site.replace(second, backup_of=first)
+    assert "10.7.0.11 runs, and differs from the backup in the CIB" in refusal(second, RESTORE)
