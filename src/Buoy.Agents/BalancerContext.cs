@@ -59,7 +59,7 @@ public sealed class BalancerContext
             .. OneBalancer.ReloadWarnings.OfPorts(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output),
             .. OneBalancer.CertificateWarnings.Of(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output,
                 DateTimeOffset.UtcNow.ToUnixTimeSeconds()),
-            .. OneBalancer.ReloadWarnings.OfState(Hub[NameOf(resource)]),
+            .. OneBalancer.ReloadWarnings.OfState(Hub[NameOf(resource)], HeldServer.OutIn(Hub)),
         ];
 
     /// <summary>Sends <see cref="Probes"/> to each process that has others.</summary>

@@ -159,6 +159,11 @@ internal sealed class BalancerLinks : IDisposable
             link.Frames.Send(entry);
         }
 
+        foreach (var held in HeldServer.EntriesIn(_hub))
+        {
+            link.Frames.Send(held with { Kind = FrameKind.Held });
+        }
+
         // A starting process needs the roster to catch up. An adopted one must not lose its roles meanwhile.
         SendRoles(link == _current ? null : link);
         Sync(link, isReload: link.Reload is not null);
@@ -262,7 +267,11 @@ internal sealed class BalancerLinks : IDisposable
 
     private void OnReceived(uint node, Frame frame)
     {
-        if (frame.Scope != _resource)
+        if (HeldServer.IsEntry(frame))
+        {
+            frame = frame with { Kind = FrameKind.Held };
+        }
+        else if (frame.Scope != _resource)
         {
             return;
         }

@@ -110,6 +110,9 @@ public static class ControlCommand
     /// <summary>Argument <c>clients</c>: a network whose connections all members close. Output: a line each.</summary>
     public const string Disconnect = "disconnect";
 
+    /// <summary>Keeps servers in the argument <c>state</c>. The body has one BACKEND/SERVER per line.</summary>
+    public const string HoldServers = "hold-servers";
+
     /// <summary>Orderly stop: resources are stopped or moved, the node leaves, the daemon exits.</summary>
     public const string Shutdown = "shutdown";
 }

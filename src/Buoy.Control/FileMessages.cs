@@ -121,7 +121,11 @@ public sealed record FileResponse(string Node, string? Error = null)
 /// <param name="Files">How many files this node's configurations name.</param>
 public sealed record SharingReport(
     IReadOnlyList<string> Nodes, int Files, IReadOnlyList<FileDifference> Differences,
-    IReadOnlyList<SharingProblem> Problems);
+    IReadOnlyList<SharingProblem> Problems)
+{
+    /// <summary>The states of the servers that <c>buoy server</c> keeps out. Null: a daemon up to 0.7.0.</summary>
+    public IReadOnlyDictionary<string, string>? HeldServers { get; init; }
+}
 
 /// <summary>A file that is not the same on all nodes.</summary>
 /// <param name="Digests">By node; empty where the node has no such file, or its configuration does not name it.</param>

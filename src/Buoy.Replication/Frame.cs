@@ -54,6 +54,9 @@ public enum FrameKind : byte
 
     /// <summary>To a balancer: the <see cref="ProbeFlows"/>.</summary>
     Probes = 22,
+
+    /// <summary>To a balancer: a <see cref="HeldServer"/>.</summary>
+    Held = 30,
 }
 
 /// <summary>The unit of replication, between a balancer and its daemon and between daemons.</summary>

@@ -41,14 +41,15 @@ public static class ReloadWarnings
             select $"port {port.Port} {loss}", "more ports change");
     }
 
-    public static List<string> OfState(Journal journal)
+    public static List<string> OfState(Journal journal, params IEnumerable<HeldServer> held)
     {
+        var lasting = held.Select(static s => $"set server {s.Name} state {s.State}");
         var commands = from entry in Entries(Settings)
                        where JournalCommand.IsTyped(entry.Body.Span)
                        select Describe(JournalCommand.Read(entry.Body).Words);
         var objects = from entry in Entries(Contents)
                       select $"the changes of {entry.Key.Split(Journal.Separator, 3)[1]}";
-        var all = Limited(MostNamed, commands.OfType<string>().Concat(objects), "more");
+        var all = Limited(MostNamed, commands.OfType<string>().Except(lasting).Concat(objects), "more");
         return all is [] ? []
             : [$"a reload forgets this runtime state, unless the files have it too: {string.Join("; ", all)}"];
 

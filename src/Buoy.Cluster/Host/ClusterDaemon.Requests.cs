@@ -33,6 +33,10 @@ public sealed partial class ClusterDaemon
             case ControlCommand.History when Try(FaultReport.History, () => _sharing?.History.Json) is { } history:
                 _control.Answer(id, new ControlResponse(ControlStatus.Ok, history));
                 break;
+            case ControlCommand.HoldServers when _sharing is not null && r.Body is [_, ..] servers
+                && r.Arguments.GetValueOrDefault("state") is ("ready" or "drain" or "maint") and var state:
+                _sharing.HoldServers(servers.Split('\n'), state, () => Answer(null));
+                break;
             case ControlCommand.Drain:
                 _control.Answer(id, Drain(r));
                 break;

@@ -112,7 +112,21 @@ internal sealed class SharingHost : IDisposable
                 IsOutside = !writable.Exists(w =>
                     (Path.GetFullPath(d.File) + '/').StartsWith(w.TrimEnd('/') + '/', StringComparison.Ordinal)),
             })],
-            [.. compared.SelectMany(c => Problems(c.Name, c.Files?.Differences.Count > 0))]);
+            [.. compared.SelectMany(c => Problems(c.Name, c.Files?.Differences.Count > 0))])
+        {
+            HeldServers = HeldServer.OutIn(_hub).ToDictionary(static s => s.Name, static s => s.State),
+        };
+    }
+
+    /// <summary>Calls back when the other nodes have it.</summary>
+    public void HoldServers(string[] servers, string state, Action done)
+    {
+        foreach (string server in servers)
+        {
+            _journal.Put(System.Text.Encoding.UTF8.GetBytes(state), HeldServer.KeyPart, server);
+        }
+
+        _hub.Confirm(done);
     }
 
     /// <summary>False: it is no request about files.</summary>

@@ -9,6 +9,9 @@ public sealed record ServerRow(string Proxy, string Name, string State, int Sess
     /// <summary>A server's IP address and port; empty where the balancer does not report them.</summary>
     public string Address { get; init; } = "";
 
+    /// <summary>The BACKEND/SERVER whose state it follows, or empty.</summary>
+    public string Tracked { get; init; } = "";
+
     /// <summary>False for a frontend, a backend and a listening socket.</summary>
     public bool IsServer { get; init; } = true;
 }

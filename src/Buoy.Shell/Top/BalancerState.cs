@@ -112,6 +112,7 @@ public static class BalancerState
             {
                 Rate = int.TryParse(Field(f, "rate"), out int rate) ? rate : 0,
                 Address = Field(f, "addr"),
+                Tracked = Field(f, "tracked"),
                 IsServer = Field(f, "svname") is not ("FRONTEND" or "BACKEND") && Field(f, "type") != "3",
             })];
 

@@ -9,10 +9,18 @@ namespace Buoy.Daily;
 /// <param name="Connections">Those that carry a request or a TCP stream.</param>
 internal sealed record ListedServer(string Name, string Address, string State, int Connections, string Check)
 {
+    /// <inheritdoc cref="ServerRow.Tracked"/>
+    internal string Tracked { get; init; } = "";
+
+    internal string Backend => Name.Split('/')[0];
+
     public static ListedServer Read(string line)
     {
         string[] cells = line.Split('\t');
-        return new(cells[0], cells[1], cells[2], int.Parse(cells[3], CultureInfo.InvariantCulture), cells[4]);
+        return new(cells[0], cells[1], cells[2], int.Parse(cells[3], CultureInfo.InvariantCulture), cells[4])
+        {
+            Tracked = cells.ElementAtOrDefault(5) ?? "",
+        };
     }
 
     public string[] Cells() => [Name, Address, State, $"{Connections}", Check];
@@ -31,7 +39,7 @@ internal static class LocalServers
         from row in Rows(socket, names)
         let connections = row.Sessions + older.GetValueOrDefault(row.Address)
         let server = new ListedServer($"{row.Proxy}/{row.Name}", row.Address, row.State, connections, row.Check)
-        select string.Join('\t', server.Cells()) + "\n");
+        select string.Join('\t', server.Cells()) + $"\t{row.Tracked}\n");
 
     /// <summary>Throws <see cref="IOException"/>, or returns no text.</summary>
     public static string SetState(string[] names, string state)

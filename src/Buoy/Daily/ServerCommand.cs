@@ -1,4 +1,6 @@
 using System.CommandLine;
+using Buoy.Cib;
+using Buoy.Control;
 using static Buoy.Daily.DailyTask;
 
 namespace Buoy.Daily;
@@ -33,6 +35,7 @@ internal static class ServerCommand
         names.CompletionSources.Add(static _ => Offer(static task => Ask(task, []).Select(static s => s.Name)));
         var wait = new Option<bool>("--wait") { Description = "return when it has no connections" };
         var force = Force("also if its backend has no other server up");
+        var only = new Option<bool>("--only") { Description = "leave out other lines with the same address and port" };
         var timeout = new Option<ushort>("--timeout")
         {
             Description = "time limit of the wait", HelpName = "SECONDS",
@@ -41,62 +44,98 @@ internal static class ServerCommand
         var command = Describe(state, text, $"server {state} web/web1{example}");
         command.Add(names);
         command.Add(timeout);
+        command.Add(only);
         if (state != "ready")
         {
             command.Add(wait);
             command.Add(force);
         }
 
-        command.SetAction(p => Run($"server {state}", task =>
-            Set(task, p.GetValue(names)!, state, p.GetValue(wait), p.GetValue(force), p.GetValue(timeout))));
+        command.SetAction(p => Run($"server {state}", task => Set(task, new(
+            p.GetValue(names)!, state, p.GetValue(only), p.GetValue(wait), p.GetValue(force), p.GetValue(timeout)))));
         return command;
     }
 
     private static bool IsUp(ListedServer server) => server.State is ['U', 'P', ..] or "no check";
 
-    private static string BackendOf(ListedServer server) => server.Name.Split('/')[0];
-
-    private static void Set(DailyTask task, string[] names, string state, bool waits, bool force, int seconds)
+    private static void Set(DailyTask task, Order order)
     {
-        static bool IsNamed(ListedServer s, string name) => s.Name == name || s.Name.Split('/')[1] == name;
         var all = Ask(task, []);
-        if (Array.Find(names, name => !all.Exists(s => IsNamed(s, name))) is { } unknown)
+        var stored = task.Daemon.Membership().Sharing?.HeldServers;
+        string[] held = [.. stored?.Keys ?? []];
+
+        // A server may have left haproxy.cfg while it was out.
+        List<string> known = [.. all.Select(static s => s.Name).Union(order.IsReady ? held : [])];
+        if (Array.Find(order.Names, name => !known.Exists(line => ServerLines.IsNamed(line, name))) is { } unknown)
         {
-            throw Refusal(Unknown("server", unknown, all.ConvertAll(static s => s.Name)));
+            throw Refusal(Unknown("server", unknown, known));
         }
 
-        var up = all.Where(IsUp).ToLookup(s => Array.Exists(names, name => IsNamed(s, name)), BackendOf);
-        if (state != "ready" && !force && up[true].Except(up[false]).FirstOrDefault() is { } empty)
+        var named = all.FindAll(s => order.Has(s.Name));
+        var lines = order.IsExact ? named : ServerLines.LeadingTo(named, all);
+        var up = all.Where(IsUp).ToLookup(lines.Contains, static s => s.Backend);
+        if (!order.IsReady && !order.IsForced && up[true].Except(up[false]).FirstOrDefault() is { } empty)
         {
-            throw Refusal($"the backend {empty} would have no server for new clients. If you want that: --force");
+            throw Refusal($"the backend {empty} would have no server for new clients. If you want that: --force"
+                + (named.Exists(s => s.Backend == empty) ? "" : ". To leave the server in that backend: --only"));
+        }
+
+        // A line that was not named stays out if haproxy.cfg or the socket has taken it out.
+        bool Changes(ListedServer s) =>
+            order.Has(s.Name) || held.Contains(s.Name) || (!order.IsReady && s.State != "MAINT");
+        string[] changed = [.. lines.Where(Changes).Select(static s => s.Name).Union(held.Where(order.Has))];
+        task.HasBegun = true;
+        SetEverywhere(task, changed, order.State, canHold: stored is not null);
+        string[] watched = [.. lines.Select(static s => s.Name)];
+        if (watched.Length > 0)
+        {
+            Await(() => Pending(order, lines = Ask(task, watched)), order.Seconds);
+        }
+
+        lines.ForEach(static s => Console.WriteLine($"{s.Name}: {s.State}, {s.Connections} connections"));
+        task.Finish(settles: false);
+    }
+
+    private static void SetEverywhere(DailyTask task, string[] lines, string state, bool canHold)
+    {
+        if (canHold)
+        {
+            task.Daemon.Call(ControlCommand.HoldServers, string.Join('\n', lines), ("state", state));
         }
 
         // Each node gets it, because a server on loopback, or one without shared state, is each node's own.
-        task.HasBegun = true;
         foreach (var node in task.Daemon.Membership().Members.Where(static m => m.Present))
         {
-            _ = NodeRequests.Ask(task.Daemon, node, $"{NodeRequests.SetState} {string.Join(',', names)} {state}");
+            _ = NodeRequests.Ask(task.Daemon, node, $"{NodeRequests.SetState} {string.Join(',', lines)} {state}");
+        }
+    }
+
+    private static string? Pending(Order order, List<ListedServer> lines)
+    {
+        if (order.IsReady)
+        {
+            var late = lines.Find(s => order.Has(s.Name) && !ServerLines.IsBack(s, lines));
+            return late is null ? null : $"{late.Name} to be up; it is {late.State}";
         }
 
-        List<ListedServer> servers = [];
-        Await(() => (servers = Ask(task, names)).Select(Pending).OfType<string>().FirstOrDefault(), seconds);
-        servers.ForEach(static s => Console.WriteLine($"{s.Name}: {s.State}, {s.Connections} connections"));
-        task.Finish(settles: false);
-
-        string? Pending(ListedServer s)
+        if (order.Waits && lines.Find(IsUp) is { } up)
         {
-            if (state == "ready")
-            {
-                // A server leaves maintenance as "UP 1/3", before its first check.
-                return s.State is "UP" or "no check" ? null : $"{s.Name} to be up; it is {s.State}";
-            }
+            throw Refusal($"{up.Name} gets clients again, after a reload or another command");
+        }
 
-            if (waits && IsUp(s))
-            {
-                throw Refusal($"{s.Name} gets clients again, after a reload or another command");
-            }
+        var busy = lines.Find(s => order.Waits && s.Connections > 0);
+        return busy is null ? null : $"{busy.Connections} connections of {busy.Name} to end";
+    }
 
-            return waits && s.Connections > 0 ? $"{s.Connections} connections of {s.Name} to end" : null;
+    private static string ListOf(DailyTask task, MemberReport node, string request)
+    {
+        try
+        {
+            return NodeRequests.Ask(task.Daemon, node, request);
+        }
+        catch (CibException e) when (e.Status == ControlStatus.NoPermission)
+        {
+            throw Refusal("run this as root, because it uses the balancers' sockets on all nodes");
         }
     }
 
@@ -112,7 +151,7 @@ internal static class ServerCommand
         string request = $"{NodeRequests.Servers} {string.Join(',', names)}";
         var lists = ring.Members.Where(static m => m.Present)
             .Select(m => (m.Name, IsActive: ring.Traffic?.Any(t => t.Node == m.Name && t.Ports is not null) == true,
-                Text: NodeRequests.Ask(task.Daemon, m, request))).ToList();
+                Text: ListOf(task, m, request))).ToList();
         if (names.Length > 0 && lists.Find(static l => l is { IsActive: true, Text: "" }).Name is { } silent)
         {
             throw Refusal($"the balancer on {silent} does not report {names[0]}");
@@ -125,5 +164,12 @@ internal static class ServerCommand
                group server by server.Name into same
                select same.First() with { Connections = same.Sum(static s => s.Connections) },
         ];
+    }
+
+    private sealed record Order(string[] Names, string State, bool IsExact, bool Waits, bool IsForced, int Seconds)
+    {
+        public bool IsReady => State == "ready";
+
+        public bool Has(string line) => Array.Exists(Names, name => ServerLines.IsNamed(line, name));
     }
 }

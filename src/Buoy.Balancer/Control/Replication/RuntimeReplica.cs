@@ -41,6 +41,7 @@ internal sealed class RuntimeReplica : IDisposable
     private readonly InventoryReporter _inventory;
     private readonly RuntimeDigests _digests;
     private readonly NewerFiles _files;
+    private readonly ServerHolds _holds;
     private readonly long _startedAt = Journal.StampOf(DateTimeOffset.UtcNow);
     private FrameLink? _link;
     private Action? _caughtUp;
@@ -63,12 +64,13 @@ internal sealed class RuntimeReplica : IDisposable
         _tls = new TlsChanges(plane.State.Config);
         _twins = new Twins(_journal, _lists);
         _checks = new CheckReporter(loop, plane, () => _leads, frame => _link?.Send(frame));
-        _traffic = new TrafficReporter(plane);
         _inventory = new InventoryReporter(plane);
         Totals = new SharedTotals(plane);
         Tables = new SharedTables(loop, plane.State.Tables, plane.Options.SumsCounters, SendEvent, Sync);
         _digests = new RuntimeDigests(plane, IsOwn);
         _files = new NewerFiles(plane.State.Config, _journal, _digests, Mark);
+        _holds = new ServerHolds(plane, _journal, _digests);
+        _traffic = new TrafficReporter(plane) { IsHeld = _holds.Has };
         _hasOwnState = plane.State.Config.SavedServers.Count > 0;
         loop.Post(Tick);
     }
@@ -308,6 +310,9 @@ internal sealed class RuntimeReplica : IDisposable
             case { Kind: FrameKind.Probes }:
                 _plane.State.Tallies.Probes = State.ProbeFilter.For(ProbeFlows.Read(frame));
                 break;
+            case { Kind: FrameKind.Held }:
+                _holds.Take(HeldServer.Read(frame));
+                break;
             case { Kind: FrameKind.Role }:
                 SetRoles(Roster.RolesIn(frame));
                 break;
@@ -475,6 +480,7 @@ internal sealed class RuntimeReplica : IDisposable
         {
             _plane.Operations.DiscardRestored(EventLoop.Now);
             _journal.Below(Journal.KeyOf("server")).OrderBy(static e => e.Stamp).ToList().ForEach(Replay);
+            _holds.ApplyAgain();
             _plane.Flush();
             (_hasOwnState, _hasReported) = (false, false);
             ReportAll();

@@ -23,6 +23,9 @@ internal sealed class TrafficReporter
 
     public TrafficReporter(ControlPlane plane) => (_plane, plane.State.Tallies.AreWanted) = (plane, true);
 
+    /// <summary>Whether <c>buoy server</c> has taken a server out.</summary>
+    public Predicate<ServerRuntime> IsHeld { get; init; } = static _ => false;
+
     /// <summary>The backends to which a frontend can lead; -1 stands for all.</summary>
     private HashSet<int> Routed => field ??= [.. _plane.State.Config.Proxies.Where(static p => p.HasFrontend)
         .SelectMany(BackendsOf)];
@@ -104,6 +107,10 @@ internal sealed class TrafficReporter
 
             long sessions = Sum(backend, Counter.SessionsTotal) - Sum(backend, Counter.ProbeSessions);
             bool isMissed = NoteDemand(backend, sessions, isEssential: false);
+            if (!isMissed && backend.Servers.TrueForAll(IsHeld))
+            {
+                continue;
+            }
 
             // Some backends exist only for their checks, such as those that ask Redis Sentinel for the master.
             if (sessions > 0 || Routed.Overlaps([backend.Config.Index, -1]))
