@@ -5,6 +5,7 @@ using Buoy.Control;
 using Buoy.Install;
 using Buoy.Service.Verdicts;
 using Buoy.Setup;
+using Buoy.Shell.Language;
 
 namespace Buoy.Composition;
 
@@ -118,13 +119,51 @@ internal static class CommandTree
             : [.. parsed.Errors.Select(static e => e.Message)];
         if (problems.Count == 0)
         {
-            return parsed.Invoke(new InvocationConfiguration { Output = output, Error = error });
+            return Invoke(parsed, args, output, error);
+        }
+
+        if (MistypedCommand(parsed) is { } mistyped)
+        {
+            problems = [mistyped];
         }
 
         string path = string.Join(' ', parsed.Tokens.Where(static t => t.Type == TokenType.Command));
         problems.ForEach(problem => error.WriteLine($"buoy {path}: {problem}"));
         error.WriteLine($"'buoy help {path}' lists its arguments and options.");
         return All.First(e => e.Name == args[0]).UsageStatus;
+    }
+
+    private static int Invoke(ParseResult parsed, string[] args, TextWriter output, TextWriter error)
+    {
+        bool isHelp = parsed.Action != parsed.CommandResult.Command.Action;
+        if (!isHelp && Kubernetes.Pod.RefusalOf(args[0]) is { } refusal)
+        {
+            error.WriteLine($"buoy {args[0]}: {refusal}");
+            return 1;
+        }
+
+        try
+        {
+            return parsed.Invoke(new() { Output = output, Error = error, EnableDefaultExceptionHandler = false });
+        }
+        catch (Exception e) when (CommandFailure.Describe(e, args) is { } problem)
+        {
+            error.WriteLine($"buoy {args[0]}: {problem}");
+            return All.First(entry => entry.Name == args[0]).UsageStatus;
+        }
+        catch (Exception e)
+        {
+            // A bug keeps its stack trace, for the report.
+            error.WriteLine($"Unhandled exception: {e}");
+            return 1;
+        }
+    }
+
+    private static string? MistypedCommand(ParseResult parsed)
+    {
+        string[] known = [.. parsed.CommandResult.Command.Subcommands.Where(static c => !c.Hidden).Select(c => c.Name)];
+        return known is [] || parsed.UnmatchedTokens is not [not ['-', ..] and var word, ..] ? null
+            : $"unknown command '{word}'; {Nearest.Question(word, known) ?? $"expected {string.Join(", ", known)}"}";
     }
 
     /// <summary>The library takes an unknown option for an argument, if the command has room for one.</summary>

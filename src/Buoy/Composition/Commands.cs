@@ -72,6 +72,8 @@ internal static class Commands
                 return Agents.DrainKeeper.Run(args);
             case DrainScope.Word:
                 return DrainScope.Run();
+            case Drill.DrillConstraint.CleanerWord:
+                return Drill.DrillConstraint.Clean();
             case "complete":
                 return CompleteCommand.Run(args);
             case "lab":

@@ -13,7 +13,7 @@ namespace Buoy.Drill;
 /// </summary>
 internal sealed class DrillConstraint(ControlConnection daemon, string resource, TimeSpan lifetime) : IDisposable
 {
-    public const string Id = "buoy-drill";
+    public const string Id = "buoy-drill", CleanerWord = "drill-cleaner";
     private const string Reference = $"<rsc_location id=\"{Id}\"/>";
     private static readonly CibOperation Delete = new(CibOperationKind.Delete, "constraints", Xml: Reference);
     private Process? _helper;
@@ -40,6 +40,15 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
         return [Delete, new(CibOperationKind.Create, "constraints", Xml: CibText.Compact(location))];
     }
 
+    /// <summary>The second process. A line on its standard input says that the constraint is gone already.</summary>
+    public static int Clean()
+    {
+        Array.ForEach([ProcessControl.SigInt, ProcessControl.SigQuit, ProcessControl.SigHup, ProcessControl.SigTerm],
+            ProcessControl.Ignore);
+        return Console.In.ReadLine() is not null ? 0 : Composition.Commands.RunNamed(
+            "cibadmin", ["--delete", "--scope", "constraints", "--xml-text", Reference], []);
+    }
+
     /// <param name="expected">Fails if the configuration is no longer this one, so two drills cannot begin.</param>
     public void Prefer(string node, CibVersion? expected = null) =>
         Apply(Preferring(resource, node, lifetime), expected);
@@ -51,11 +60,8 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
     private void Apply(CibOperation[] operations, CibVersion? expected)
     {
         // Its standard input closes when this process exits, however that happens.
-        _helper ??= Process.Start(new ProcessStartInfo("/bin/sh",
-        [
-            "-c", "trap '' INT QUIT HUP TERM; read -r done || exec \"$@\"", "sh",
-            OwnProgram.Path, "cibadmin", "--delete", "--scope", "constraints", "--xml-text", Reference,
-        ]) { RedirectStandardInput = true });
+        _helper ??= Process.Start(
+            new ProcessStartInfo(OwnProgram.Path, [CleanerWord]) { RedirectStandardInput = true });
         try
         {
             new LiveCibSource(daemon).Apply(operations, expected, Client);

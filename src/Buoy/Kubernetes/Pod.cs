@@ -20,6 +20,21 @@ internal static class Pod
     private static string s_differing = "";
     private static bool s_isNew;
 
+    /// <summary>The image also runs with an operator's own files.</summary>
+    private static bool IsThisContainer => ControlPaths.IsPod && File.Exists(NodeFiles.Corosync)
+        && File.ReadAllText(NodeFiles.Corosync).StartsWith(ControlPlane.Notice, StringComparison.Ordinal);
+
+    /// <summary>What to do in place of a command that sets a machine up. Null: it can run here.</summary>
+    public static string? RefusalOf(string command) => command switch
+    {
+        "init" or "invite" or "join" when IsThisContainer =>
+            "a pod's nodes come from its manifest. Make one with all nodes: buoy kubernetes manifest",
+        "install" or "uninstall" when IsThisContainer =>
+            "a pod's program comes from its image. Change or remove the pod's manifest",
+        "demo" when IsThisContainer => "the image lacks the demo's tools. Run it on a machine, outside the pod",
+        _ => null,
+    };
+
     /// <summary>Returns the daemon's exit status.</summary>
     public static int Run(ControlPlane plane, string secretPath, IPEndPoint? metrics)
     {
