@@ -39,6 +39,15 @@ internal sealed class DailyTask : IDisposable
 
     public static CibException Refusal(string why) => new(ControlStatus.Error, why);
 
+    /// <summary>The daemon lets the group haclient change the CIB, but a task's other steps would fail.</summary>
+    public static void RequireRoot(string because)
+    {
+        if (Linux.ProcessControl.EffectiveUser != 0)
+        {
+            throw Refusal($"run this as root, because it {because}");
+        }
+    }
+
     public static string Unknown(string kind, string name, IReadOnlyList<string> known) =>
         $"there is no {kind} '{name}'; " + (Nearest.Question(name, known)
             ?? $"the cluster has {string.Join(", ", known.Take(10).DefaultIfEmpty("none"))}");

@@ -154,11 +154,12 @@ internal static class NodeCommand
 
         if (node is null && !o.Facts.UnknownVoters.Contains(name))
         {
-            Console.WriteLine($"nothing to remove: there is no node '{name}'");
+            Console.WriteLine($"nothing to remove: {Unknown("node", name!, [.. o.View.Nodes.Select(n => n.Name)])}");
             task.Finish(settles: false);
             return;
         }
 
+        RequireRoot("stops a daemon and changes corosync.conf");
         if (ring.Members.FirstOrDefault(m => m.Present && m.Name == name) is { } member)
         {
             Stop(task, member, ring, force);

@@ -41,6 +41,11 @@ internal static class AddressTrial
             return $"{address} is the broadcast address of {link.Name}";
         }
 
+        if (SubnetProblem(address, text, stack.View.Addresses(link.Index)) is { } problem)
+        {
+            return $"{problem} of {link.Name}";
+        }
+
         if (stack.View.Find(address).Count > 0 && stack.OwnAddress(address, link.Index) is null)
         {
             return own;
@@ -49,6 +54,19 @@ internal static class AddressTrial
         // Automation runs the same command on all nodes at once, so a partner may just have taken the address.
         return cluster.IsComplete && Holder(link, address) is { } mac && !ExistingCluster.Find().HasAddress(text)
             ? $"{address} is in use by {mac} on {link.Name}" : null;
+    }
+
+    private static string? SubnetProblem(IPAddress address, string text, IEnumerable<AddressInfo> subnets)
+    {
+        var subnet = subnets.Where(s => s.Covers(address)).Select(static s => (int?)s.PrefixLength).Min();
+        if (int.TryParse(text.Split('/').ElementAtOrDefault(1), out int length) && length < subnet)
+        {
+            return $"{text} would route more than the /{subnet}";
+        }
+
+        bool isNetwork = address.AddressFamily == AddressFamily.InterNetwork && subnet < 31
+            && BinaryPrimitives.ReadUInt32BigEndian(address.GetAddressBytes()) << subnet == 0;
+        return isNetwork ? $"{address} is the network address" : null;
     }
 
     private static bool IsBroadcastOf(AddressInfo subnet, IPAddress address) =>
