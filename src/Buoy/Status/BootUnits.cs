@@ -15,12 +15,16 @@ internal static class BootUnits
     public static bool RunsAsDaemon =>
         File.Exists(OwnGroups) && File.ReadLines(OwnGroups).Any(static line => line.Split('/').Contains(Daemon));
 
-    public static bool HasLink(string unit) => Directory.Exists(Links)
+    public static bool HasLink(string unit) => Directory.Exists(Links) && !IsMasked(unit)
         && Directory.EnumerateDirectories(Links).Any(wanter => File.Exists(Path.Combine(wanter, unit)));
 
     /// <summary>A socket or another unit may start one that is not enabled itself.</summary>
-    public static bool IsDisabled(string unit) => !HasLink(unit)
-        && Show(unit, "UnitFileState,WantedBy,RequiredBy,TriggeredBy") is "disabled" or "masked";
+    public static bool IsDisabled(string unit) => IsMasked(unit) || (!HasLink(unit)
+        && Show(unit, "UnitFileState,WantedBy,RequiredBy,TriggeredBy") is var state
+        && (state is "disabled" or "masked" || state.Split().Contains("enabled-runtime")));
+
+    /// <summary>Masking leaves the link that has enabled the unit.</summary>
+    private static bool IsMasked(string unit) => new FileInfo(Path.Combine(Links, unit)).LinkTarget == "/dev/null";
 
     public static bool IsEnabled(string unit) => HasLink(unit) && Show(unit, "UnitFileState") == "enabled";
 

@@ -186,3 +186,13 @@ def test_go_back(site, revision):
             follow(node, [f"rm buoy_{earlier}*.deb", *upgrade])
             await_status(node)
     check(current)
+
+
+def test_unit_would_not_start(site):
+    site.with_init()
+    node = site.nodes[1]
+    for slip in "systemctl mask buoy", "systemctl disable buoy && systemctl enable --runtime buoy":
+        on(node, slip)
+        await_status(node, "The unit buoy is not enabled on lb2")
+        on(node, "systemctl unmask buoy && systemctl enable buoy")
+        await_status(node)
