@@ -57,7 +57,8 @@ internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traff
             <section id="protection"><h2>Protected connections</h2><table>{rows}</table>
             {(ring.ProtectionDetails?.Lacks ?? []).Select(static l => Note(true, ProtectionSection.Line(l) + "."))}
             {Note(true, ring.Protection is null ? "Protection is off: connections end with their node."
-                : ring.Protection.Count == 0 ? "No connection is open." : "These go on if their node fails.")}</section>
+                : ring.Protection.Count == 0 ? "No connection is open."
+                : "The protected ones go on if their node fails.")}</section>
             """);
     }
 
