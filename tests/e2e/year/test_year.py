@@ -12,6 +12,7 @@ from lab.system import Failure
 from lab.year import steps
 from lab.year.active import ActiveCluster
 from lab.year.pair import Pair, Runner
+from lab.year.restore import restore_both
 from lab.year.ways import WAYS
 
 
@@ -50,6 +51,7 @@ def test_year(name, request, record_property):
             assert way.poller != "epoll" or not uses_io_uring(pair.roles()[0])
         pair.add_probe()
         steps.live(pair, first)
+        restore_both(pair)
     except Failure as failure:
         pair.findings["stopped"] = str(failure)
     if pair.findings or request.config.option.logs:

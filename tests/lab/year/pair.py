@@ -48,6 +48,8 @@ class Way:
     interfaces: int = 1
     # All nodes are active: "segment" or "bgp".
     form: str = ""
+    # Before its backup, the site gets files outside the usual directories, and a witness.
+    has_belongings: bool = False
 
 
 class Pair(Site):

@@ -233,7 +233,7 @@ BOTH = ("tcp", "http")
 WAYS = {
     "tutorial": Way(tutorial, protocols=("api",), protects=True, suite=DEBIAN_12, threads=2),
     "example": Way(example, protects=True, interfaces=2),
-    "web-site": Way(web_site, protocols=("http", "h2")),
+    "web-site": Way(web_site, protocols=("http", "h2"), has_belongings=True),
     "nginx": Way(own_nginx, Runner.SYSTEMD, ("http",)),
     "keepalived-haproxy": Way(keepalived_with_haproxy, Runner.SYSTEMD, BOTH),
     "keepalived-built-in": Way(keepalived_to_built_in, Runner.SYSTEMD, BOTH, poller="io_uring"),
