@@ -45,6 +45,9 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
 
     public int? Servers { get; init; }
 
+    /// <summary>The states of the servers that stay out until <c>buoy server ready</c>.</summary>
+    public IReadOnlyDictionary<string, string> HeldServers { get; init; } = new Dictionary<string, string>();
+
     public int DrainingConnections { get; init; }
 
     public string? LastEvent { get; init; }
@@ -80,6 +83,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
                 !n.Online ? "offline" : n.Standby ? "standby" : n.Maintenance ? "maintenance" : "online"),
             Servers = servers.Count > 0 ? servers.Count : null,
             ServersUp = servers.Count > 0 ? servers.Count(static isUp => isUp) : null,
+            HeldServers = o.Facts.Membership.Sharing?.HeldServers ?? new Dictionary<string, string>(),
             DrainingConnections = o.Facts.Drains.Sum(static d => d.Connections),
             LastEvent = o.Facts.Failovers is [.., var last]
                 ? Finding.Plain($"{o.LastEvent.Title}: {last.Cause}") : null,

@@ -68,6 +68,7 @@ internal static class AddressCommand
                 throw Refusal("a pod's floating IPs come from its manifest");
             }
 
+            RequireRoot("tries the address and reads the balancer's files");
             work(task, p.GetValue(ip)!, p.GetValue(force));
             task.Finish(settles: true);
         }));

@@ -63,6 +63,15 @@ internal static class DrillCommand
         return root;
     }
 
+    /// <summary>The daemon would refuse that only after the floating IP has moved.</summary>
+    private static void RequireRightToProbe()
+    {
+        if (Environment.UserName != "hacluster")
+        {
+            Daily.DailyTask.RequireRoot("has the daemons send probes");
+        }
+    }
+
     private static DrillReport Run(
         string? resource, bool isConfirmed, ushort[] ports, ushort[] skipped, int seconds, int? givenStay)
     {
@@ -72,6 +81,11 @@ internal static class DrillCommand
         {
             var facts = seconds > 0 ? LocalFacts.Ask(daemon)
                 : throw DrillPlan.Refusal("--timeout is 0, expected at least 1");
+            if (new ClusterOverview(facts, DateTimeOffset.Now).Probes.All.Any())
+            {
+                RequireRightToProbe();
+            }
+
             SayActiveNodes(facts);
             if (Probes.ProbeRound.Confirm(daemon, Say) is { } failure)
             {
@@ -95,6 +109,11 @@ internal static class DrillCommand
             }
 
             var plan = DrillPlan.Make(facts, resource);
+            if (plan.To == facts.Membership.NodeName)
+            {
+                RequireRightToProbe();
+            }
+
             Say($"The drill moves {plan.Ip.Address} from {plan.From} to {plan.To} and back.");
             Say($"Resources that move or restart: {string.Join(", ", plan.Stopped)}");
             if (plan.Promoted.Count > 0)

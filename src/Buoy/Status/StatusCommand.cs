@@ -31,7 +31,7 @@ internal static class StatusCommand
         };
         root.SetAction(p =>
         {
-            var summary = p.GetValue(wait) ? AskUntil(p.GetValue(timeout), IsOkAtRest) : Ask();
+            var summary = p.GetValue(wait) ? AskUntil(p.GetValue(timeout), s => IsDenied(s) || IsOkAtRest(s)) : Ask();
             Console.WriteLine(p.GetValue(json) ? JsonSerializer.Serialize(summary, SummaryJson.Default.ServiceSummary)
                 : string.Join('\n', Lines(summary)));
             return (int)summary.State;
@@ -65,6 +65,7 @@ internal static class StatusCommand
             ("Nodes", [string.Join("; ", s.Nodes.GroupBy(static n => n.Value, static n => n.Key)
                 .Select(static g => $"{string.Join(", ", Few(g))} {g.Key}"))]),
             ("Servers", s.Servers is null ? [] : [$"{s.ServersUp} of {s.Servers} up, seen from this node"]),
+            ("Taken out", s.HeldServers.Select(static h => $"{h.Key} ({h.Value}), until buoy server ready")),
             ("Draining", s.DrainingConnections == 0 ? [] : [$"{s.DrainingConnections} open; buoy drain lists them"]),
             ("Last event", s.LastEvent is null ? [] : [s.LastEvent]),
             ("Faults", s.Faults),
@@ -105,6 +106,9 @@ internal static class StatusCommand
 
     private static IEnumerable<string> Few(IEnumerable<string> values) => values.ToList() is var all
         && all.Count > MostRows ? [.. all.Take(MostRows - 1), $"and {all.Count - MostRows + 1} more"] : all;
+
+    private static bool IsDenied(ServiceSummary summary) =>
+        summary.State == ServiceState.Unknown && Control.ControlClient.IsDenied();
 
     /// <summary>Right after a change the status is still OK, because nothing has moved yet.</summary>
     private static bool IsOkAtRest(ServiceSummary summary)

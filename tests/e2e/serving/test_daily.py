@@ -1,0 +1,93 @@
+"""`buoy server`, and what the everyday commands refuse."""
+import functools
+import time
+
+import pytest
+
+from lab.daily import CLIENT, Site
+from lab.stack import HAPROXY_CFG, Stack, release, runtime, statistics
+from lab.system import PROGRAM, require
+
+LAST_WITHOUT_HOLDS = "d6e402c7"
+SERVERS = f"""listen web
+  bind :81
+  server a {CLIENT}:8081
+  server b {CLIENT}:8082
+  server spare {CLIENT}:8081 disabled
+listen admin
+  bind :82
+  server same {CLIENT}:8081
+"""
+
+
+def states(node):
+    rows = statistics(node)
+    return [rows[line]["status"] for line in (("web", "a"), ("admin", "same"), ("web", "spare"))]
+
+
+def await_states(site, *expected):
+    site.await_ok()
+    require(10, lambda: all(states(node) == [*expected, "MAINT"] for node in site.nodes), f"all have {expected}")
+
+
+def test_server_stays_out():
+    site = Site(more=SERVERS)
+    first, second = site.nodes
+    assert "--only" in second.shell("! buoy server drain web/a")
+    second.shell("buoy server maint web/a --only")
+    await_states(site, "MAINT", "no check")
+    second.shell("buoy server drain web/a --force")
+    for change in f"sed -i 's/server a .*/& weight 2/' {HAPROXY_CFG}; buoy apply", "buoy reload", "buoy move lb2":
+        assert "forgets" not in first.shell(change)
+        assert states(first)[0] == "DRAIN"
+        await_states(site, "DRAIN", "DRAIN")
+    assert "web/a (drain)" in first.shell("buoy status")
+
+    runtime(second, "set server web/a state ready")
+    first.shell("systemctl restart buoy")
+    await_states(site, "no check", "DRAIN")
+    for node in site.nodes:
+        node.cut_power()
+    for node in site.nodes:
+        node.power_on()
+    await_states(site, "DRAIN", "DRAIN")
+
+    second.shut_down()
+    first.shell("buoy server ready web/a && buoy reload")
+    second.power_on()
+    await_states(site, "no check", "no check")
+    first.shell(f"buoy server maint b && sed -i '/server b/d' {HAPROXY_CFG} && buoy apply && buoy server ready b")
+    assert "Taken out" not in second.shell("buoy status --wait")
+
+
+@pytest.mark.prepare(call=functools.partial(release, LAST_WITHOUT_HOLDS))
+def test_server_beside_a_release():
+    site = Site(Stack(release(LAST_WITHOUT_HOLDS)), SERVERS)
+    first, second = site.nodes
+
+    def upgrade(node):
+        node.write("/usr/bin/buoy", PROGRAM.read_bytes(), 0o755)
+        node.shell("systemctl restart buoy")
+        site.await_ok()
+
+    upgrade(second)
+    second.shell("buoy server drain web/a --only")
+    assert "DRAIN" in first.shell("buoy server list")
+    upgrade(first)
+    first.shell("buoy reload")
+    time.sleep(3)
+    await_states(site, "DRAIN", "no check")
+
+
+def test_refusals_come_first():
+    site = Site(more=SERVERS)
+    first, second = site.nodes
+    before = first.shell("buoy address add 10.7.0.25 >/dev/null; cibadmin -Q | grep -o ' epoch=[^ ]*'")
+    user = "cd /; setpriv --reuid nobody --clear-groups --regid"
+    for command in "address add 10.7.0.1", "address remove 10.7.0.25", "node remove lb1", "server drain b", "drill -y":
+        assert "run this as root" in second.shell(f"{user} haclient buoy {command}; [ $? != 0 ]")
+    assert second.attempt(f"{user} nogroup buoy status --wait", 20)[0] == 3
+    assert "network address" in first.shell("! buoy address add 10.7.0.0")
+    assert "more than the /24" in first.shell("! buoy address add 10.7.0.26/2")
+    assert "did you mean" in first.shell("! buoy server dran a")
+    assert first.shell("cibadmin -Q | grep -o ' epoch=[^ ]*'") == before
