@@ -34,8 +34,10 @@ def add_belongings(pair: Pair) -> None:
     first.shell("crm configure", text=CHECK_AND_ALERT)
     on(first, IDLE, "crm configure location needs-site address rule -inf: not_defined site or site eq 0", "buoy apply")
     pair.add(1)
-    said = on(pair.nodes.pop(), INSTALL, "systemctl enable --now buoy-witness", "buoy witness")
-    code, = re.findall(r"witness add .* (\S+)", said)
+    witness = pair.nodes.pop()
+    on(witness, INSTALL, "systemctl enable --now buoy-witness")
+    wait(witness, "ss -uln | grep :5403 && buoy witness >code")
+    code, = re.findall(r"witness add .* (\S+)", on(witness, "cat code"))
     on(first, f"crm cluster witness add 192.168.4.13 {code}")
     pair.await_ready()
 
