@@ -12,6 +12,9 @@ public sealed class AccountTests
         var readers = Directory.EnumerateFiles(src, "*.cs", SearchOption.AllDirectories)
             .Where(
                 f => !f.Contains("/obj/", StringComparison.Ordinal) && !f.Contains("/Lab/", StringComparison.Ordinal))
+
+            // A backup names these files only to leave them out.
+            .Where(static f => Path.GetFileName(f) != "BackupFiles.cs")
             .Where(f => File.ReadAllText(f) is var text
                 && (text.Contains("\"/etc/passwd", StringComparison.Ordinal)
                     || text.Contains("\"/etc/group", StringComparison.Ordinal)));
