@@ -12,6 +12,9 @@ internal sealed record ListedServer(string Name, string Address, string State, i
     /// <inheritdoc cref="ServerRow.Tracked"/>
     internal string Tracked { get; init; } = "";
 
+    /// <summary>It is one of several lines among which DNS deals out the addresses of a name.</summary>
+    internal bool IsDnsSlot { get; init; }
+
     internal string Backend => Name.Split('/')[0];
 
     public static ListedServer Read(string line)
@@ -19,7 +22,7 @@ internal sealed record ListedServer(string Name, string Address, string State, i
         string[] cells = line.Split('\t');
         return new(cells[0], cells[1], cells[2], int.Parse(cells[3], CultureInfo.InvariantCulture), cells[4])
         {
-            Tracked = cells.ElementAtOrDefault(5) ?? "",
+            Tracked = cells.ElementAtOrDefault(5) ?? "", IsDnsSlot = cells.ElementAtOrDefault(6) == bool.TrueString,
         };
     }
 
@@ -36,10 +39,11 @@ internal static class LocalServers
     public static string List(string[] names) => string.Concat(
         from socket in Sockets()
         let older = OlderConnections(socket)
+        let slots = DnsSlots(socket)
         from row in Rows(socket, names)
         let connections = row.Sessions + older.GetValueOrDefault(row.Address)
         let server = new ListedServer($"{row.Proxy}/{row.Name}", row.Address, row.State, connections, row.Check)
-        select string.Join('\t', server.Cells()) + $"\t{row.Tracked}\n");
+        select string.Join('\t', server.Cells()) + $"\t{row.Tracked}\t{slots.Contains(server.Name)}\n");
 
     /// <summary>Throws <see cref="IOException"/>, or returns no text.</summary>
     public static string SetState(string[] names, string state)
@@ -64,6 +68,21 @@ internal static class LocalServers
     private static IEnumerable<ServerRow> Rows(string socket, string[] names) =>
         BalancerState.Rows(BalancerState.Call(socket, "show stat", LimitMs) ?? "")
             .Where(row => names is [] || names.Contains(row.Name) || names.Contains($"{row.Proxy}/{row.Name}"));
+
+    private static HashSet<string> DnsSlots(string socket)
+    {
+        const int Backend = 1, Server = 3, Address = 4, HostName = 17, Port = 18, SrvRecord = 19;
+        var slots = from line in (BalancerState.Call(socket, "show servers state", LimitMs) ?? "").Split('\n')
+                    let cells = line.Split(' ')
+                    where cells.Length > SrvRecord && cells[0] != "#"
+                    group cells by (cells[Backend], Host: cells[HostName], cells[Port]) into same
+                    let isOneServer = same.Count() == 1 || same.Select(static c => c[Address]).Distinct().ToList()
+                        is [not ("-" or "0.0.0.0")]
+                    from cells in same
+                    where cells[SrvRecord] != "-" || (same.Key.Host != "-" && !isOneServer)
+                    select $"{cells[Backend]}/{cells[Server]}";
+        return [.. slots];
+    }
 
     /// <summary>By address. The processes from before a reload keep connections that no statistics show.</summary>
     private static Dictionary<string, int> OlderConnections(string socket)

@@ -73,19 +73,21 @@ internal static class ServerCommand
 
         var named = all.FindAll(s => order.Has(s.Name));
         var lines = order.IsExact ? named : ServerLines.LeadingTo(named, all);
-        var up = all.Where(IsUp).ToLookup(lines.Contains, static s => s.Backend);
-        if (!order.IsReady && !order.IsForced && up[true].Except(up[false]).FirstOrDefault() is { } empty)
+        if (!order.IsReady && !order.IsForced)
         {
-            throw Refusal($"the backend {empty} would have no server for new clients. If you want that: --force"
-                + (named.Exists(s => s.Backend == empty) ? "" : ". To leave the server in that backend: --only"));
+            lines = WithoutLastServers(lines, named, all);
         }
 
-        // A line that was not named stays out if haproxy.cfg or the socket has taken it out.
-        bool Changes(ListedServer s) =>
-            order.Has(s.Name) || held.Contains(s.Name) || (!order.IsReady && s.State != "MAINT");
+        // A line that was not named follows only if nothing else has taken it out: haproxy.cfg, the socket or a person.
+        bool Follows(ListedServer line) => stored?.GetValueOrDefault(line.Name) is { } state
+            ? named.Exists(n => stored.GetValueOrDefault(n.Name) == state)
+            : !order.IsReady && line.State != "MAINT";
+        bool Changes(ListedServer line) => order.Has(line.Name) || Follows(line)
+            || (line.IsDnsSlot && named.Exists(n => n.State == line.State));
         string[] changed = [.. lines.Where(Changes).Select(static s => s.Name).Union(held.Where(order.Has))];
         task.HasBegun = true;
-        SetEverywhere(task, changed, order.State, canHold: stored is not null);
+        Hold(task, order, changed, [.. lines.Where(static s => s.IsDnsSlot).Select(static s => s.Name)]);
+        SetEverywhere(task, changed, order.State);
         string[] watched = [.. lines.Select(static s => s.Name)];
         if (watched.Length > 0)
         {
@@ -93,16 +95,59 @@ internal static class ServerCommand
         }
 
         lines.ForEach(static s => Console.WriteLine($"{s.Name}: {s.State}, {s.Connections} connections"));
+        foreach (string other in order.IsReady ? held.Except(changed) : [])
+        {
+            Console.WriteLine($"{other} is still taken out");
+        }
+
         task.Finish(settles: false);
     }
 
-    private static void SetEverywhere(DailyTask task, string[] lines, string state, bool canHold)
+    private static void Warn(string text) => Console.Error.WriteLine($"WARNING: {text}");
+
+    /// <summary>It refuses to empty a named line's backend. Another backend keeps its last server.</summary>
+    private static List<ListedServer> WithoutLastServers(
+        List<ListedServer> lines, List<ListedServer> named, List<ListedServer> all)
     {
-        if (canHold)
+        var up = all.Where(IsUp).ToLookup(lines.Contains, static s => s.Backend);
+        var emptied = up[true].Except(up[false]).ToList();
+        if (named.Find(s => emptied.Contains(s.Backend)) is { } last)
         {
-            task.Daemon.Call(ControlCommand.HoldServers, string.Join('\n', lines), ("state", state));
+            throw Refusal(
+                $"the backend {last.Backend} would have no server for new clients. If you want that: --force");
         }
 
+        var kept = lines.FindAll(s => emptied.Contains(s.Backend) && !named.Exists(n => n.Name == s.Tracked));
+        kept.ForEach(static s => Warn($"{s.Name} is the same server, and is left as it is, because its backend has no "
+            + "other. To take it out too: --force"));
+        return [.. lines.Except(kept)];
+    }
+
+    /// <param name="slots">After a reload DNS may give them other servers, so their state must not outlast it.</param>
+    private static void Hold(DailyTask task, Order order, string[] lines, string[] slots)
+    {
+        var ring = task.Daemon.Membership();
+        string[] lasting = order.IsReady ? lines : [.. lines.Except(slots)];
+        if (ring.Sharing?.HeldServers is not null && lasting.Length > 0)
+        {
+            task.Daemon.Call(ControlCommand.HoldServers, string.Join('\n', lasting), ("state", order.State));
+        }
+
+        foreach (string slot in lines.Except(lasting))
+        {
+            Warn($"DNS decides which server {slot} is, so the next reload or apply ends this state");
+        }
+
+        // Probes came with the same release as lasting states.
+        var older = ring.Members.Where(m => m.Present && ring.Probes?.Any(p => p.Node == m.Name) != true);
+        foreach (var node in order.IsReady ? [] : older)
+        {
+            Warn($"{node.Name} runs an earlier release, so a reload there ends this state. End it on this node");
+        }
+    }
+
+    private static void SetEverywhere(DailyTask task, string[] lines, string state)
+    {
         // Each node gets it, because a server on loopback, or one without shared state, is each node's own.
         foreach (var node in task.Daemon.Membership().Members.Where(static m => m.Present))
         {

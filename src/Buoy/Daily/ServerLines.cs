@@ -28,7 +28,10 @@ internal static class ServerLines
     public static bool IsBack(ListedServer line, List<ListedServer> all) => line.State is "UP" or "no check"
         || all.Exists(other => other.State == "UP" && other.Backend == line.Backend && HaveSameAddress(line, other));
 
-    /// <summary>Free slots and unresolved names share a placeholder, and are not one server.</summary>
+    /// <summary>
+    /// Free slots and unresolved names share a placeholder, and lines without a port take their client's.
+    /// </summary>
     private static bool HaveSameAddress(ListedServer one, ListedServer other) => one.Address == other.Address
-        && IPEndPoint.TryParse(one.Address, out var at) && at.Address.GetAddressBytes().Any(static b => b != 0);
+        && IPEndPoint.TryParse(one.Address, out var at) && at.Port != 0
+        && at.Address.GetAddressBytes().Any(static b => b != 0);
 }

@@ -1,5 +1,6 @@
 """`buoy server`, and what the everyday commands refuse."""
 import functools
+import json
 import time
 
 import pytest
@@ -33,7 +34,7 @@ def await_states(site, *expected):
 def test_server_stays_out():
     site = Site(more=SERVERS)
     first, second = site.nodes
-    assert "--only" in second.shell("! buoy server drain web/a")
+    assert "WARNING: admin/same is the same server" in second.shell("buoy server drain web/a --wait")
     second.shell("buoy server maint web/a --only")
     await_states(site, "MAINT", "no check")
     second.shell("buoy server drain web/a --force")
@@ -60,6 +61,19 @@ def test_server_stays_out():
     assert "Taken out" not in second.shell("buoy status --wait")
 
 
+def test_server_leaves_other_lines_alone():
+    site = Site(more=SERVERS + "".join(f"backend {name}\n  server s {CLIENT}\n" for name in ("mail", "db"))
+                + "backend slots\n  server-template s 2 app.test:80 init-addr none\n")
+    first, _ = site.nodes
+    first.shell("buoy server maint admin/same --only --force && buoy server drain web/a")
+    assert "admin/same is still taken out" in first.shell("buoy server ready web/a")
+    await_states(site, "no check", "MAINT")
+    first.shell("buoy server drain mail/s --force")
+    assert statistics(first)["db", "s"]["status"] == "no check"
+    assert "DNS decides" in first.shell("buoy server maint slots/s1 --force")
+    assert set(json.loads(first.attempt("buoy status --json")[1])["held_servers"]) == {"admin/same", "mail/s"}
+
+
 @pytest.mark.prepare(call=functools.partial(release, LAST_WITHOUT_HOLDS))
 def test_server_beside_a_release():
     site = Site(Stack(release(LAST_WITHOUT_HOLDS)), SERVERS)
@@ -71,7 +85,7 @@ def test_server_beside_a_release():
         site.await_ok()
 
     upgrade(second)
-    second.shell("buoy server drain web/a --only")
+    assert "lb1 runs an earlier release" in second.shell("buoy server drain web/a --only")
     assert "DRAIN" in first.shell("buoy server list")
     upgrade(first)
     first.shell("buoy reload")
