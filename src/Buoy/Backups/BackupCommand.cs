@@ -98,7 +98,10 @@ internal static class BackupCommand
         BackupArchive.Write(bytes, backup);
         bytes.Position = 0;
         _ = BackupArchive.Read(bytes).Cib();
-        using var output = Console.OpenStandardOutput();
+
+        // The console's own stream hides a broken pipe.
+        using var descriptor = new Microsoft.Win32.SafeHandles.SafeFileHandle(OutputDescriptor, ownsHandle: false);
+        using var output = new FileStream(descriptor, FileAccess.Write, bufferSize: 0);
         bytes.WriteTo(output);
     }
 

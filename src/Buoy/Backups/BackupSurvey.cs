@@ -39,6 +39,10 @@ internal sealed class BackupSurvey
             Files.LeftOut[Path.Join(directory, "*")] = "the CIB names only the directory";
         }
 
+        Warnings.AddRange(
+            from path in ofCib
+            where FileIdentity.IsRegular(path) && FileIdentity.SizeOf(path) == 0
+            select $"a restore puts the empty file {path} on every node. If it is a flag, back up without it");
         var loaded = NodeDescription.LoadedLists().Where(l => new Cib.CibResources(cib).Find(l.Resource) is not null);
         Warnings.AddRange(loaded.SelectMany(static l => Unloaded(l.Files)).Distinct().Select(
             static path => $"{path} has an edit that has never served on this node, and a restore would load it"));

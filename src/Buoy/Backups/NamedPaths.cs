@@ -37,8 +37,17 @@ internal static partial class NamedPaths
             switch (words)
             {
                 // Patterns are no files, and what the balancer writes would be stale after a restore.
-                case ["acl" or "pidfile" or "server-state-file" or "server-state-file-name" or "backing-file", ..]:
+                case ["acl", ..]:
                     return;
+                case ["pidfile" or "server-state-file" or "server-state-file-name" or "backing-file", ..]:
+                    paths.AddRange(words.Skip(1).SelectMany(DirectoriesOf));
+                    return;
+                case ["stats", "socket", var socket, ..]:
+                    paths.AddRange(DirectoriesOf(socket));
+                    break;
+                case ["bind", var addresses, ..]:
+                    paths.AddRange(DirectoriesOf(addresses));
+                    break;
                 case ["chroot", _] or ["external-check", "path", _]:
                     roots.AddRange(words[^1].Split(':'));
                     break;
@@ -70,6 +79,11 @@ internal static partial class NamedPaths
 
     public static string[] OfUnit(string unit) => !MachineSetup.HasSystemd ? []
         : LabProcess.Run(["systemctl", "show", "--value", "-p", "FragmentPath,DropInPaths", "--", unit]).Output.Split();
+
+    /// <summary>The balancer makes a socket or a pid file itself, but not its directory.</summary>
+    private static IEnumerable<string> DirectoriesOf(string addresses) => addresses.Split(',')
+        .Select(static address => address[(address.StartsWith('/') ? 0 : address.IndexOf('@') + 1)..])
+        .Where(Path.IsPathRooted).Select(Path.GetDirectoryName).OfType<string>();
 
     private static bool IsExecutable(string path) => File.GetUnixFileMode(path).HasFlag(UnixFileMode.UserExecute);
 

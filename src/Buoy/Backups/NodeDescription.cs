@@ -41,14 +41,16 @@ internal static class NodeDescription
         var files = from balancer in new CibResources(cib).Primitives
                     where balancer.IsBalancer
                     let named = ServiceModel.FilesOf(balancer)
-                    let directory = Path.GetDirectoryName(Path.GetFullPath(named[0])) ?? "/"
-                    let local = new LocalFiles(balancer.Meta(LocalFiles.Attribute) ?? "", directory)
+                    let local = LocalFilesOf(balancer)
                     from path in named.Union(loaded[balancer.Id].SelectMany(static l => l.Paths))
                     where !local.Contains(path) && FileIdentity.IsRegular(path)
                     select $"{Digest(File.ReadAllBytes(path))} {path}";
         return string.Join('\n',
             [$"{Digest(cib)} {CibPart}", $"{Digest(CorosyncConfig.Load(ringFile))} {NodesPart}", .. files]);
     }
+
+    public static LocalFiles LocalFilesOf(CibPrimitive balancer) => new(balancer.Meta(LocalFiles.Attribute) ?? "",
+        Path.GetDirectoryName(Path.GetFullPath(ServiceModel.FilesOf(balancer)[0])) ?? "/");
 
     /// <summary>The parts of a description that this machine would not have after a restore.</summary>
     public static List<string> Differences(string description, Backup backup)

@@ -68,7 +68,7 @@ internal static class RestoreCommand
             if (changes.Count > 0)
             {
                 throw Refusal("this machine is a node of that cluster already, and differs from the backup in "
-                    + $"{RestoreGuards.Few(changes)}. Nothing was changed.\n{guards.HowToUndo}");
+                    + $"{RestoreGuards.Few(changes)}. Nothing was changed.\n{UndoAdvice.For(backup, path, changes)}");
             }
 
             Warn("this machine is a node of that cluster already, so no file was changed. "

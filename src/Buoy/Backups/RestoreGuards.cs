@@ -17,14 +17,6 @@ internal sealed class RestoreGuards(Backup backup, string path, ControlConnectio
 
     private readonly bool _daemonRuns = ControlClient.Absence() is null;
 
-    public string HowToUndo => $"""
-        To undo a mistake on the running cluster, run these on a node that serves:
-            buoy restore --print-cib {path} >earlier.xml
-            cibadmin --replace --scope configuration --xml-file earlier.xml
-            tar -xzf {path} -C / etc/haproxy && buoy apply
-        To return to the whole backup, stop the daemons of all nodes, and then restore each with --force.
-        """;
-
     public static string Few(IReadOnlyList<string> parts) => string.Join(", ", parts.Take(MostNamed))
         + (parts.Count > MostNamed ? $" and {parts.Count - MostNamed} more" : "");
 
@@ -52,15 +44,19 @@ internal sealed class RestoreGuards(Backup backup, string path, ControlConnectio
     /// <summary>What no option overrides.</summary>
     public string? Obstacle()
     {
-        if (Members().Select(Conflict).OfType<string>().FirstOrDefault() is { } conflict)
+        var members = Members();
+        if (members.Select(Conflict).OfType<string>().FirstOrDefault() is { } conflict)
         {
             return $"{conflict}, so the backup would not come into effect. Nothing was changed.\n"
                 + "To add this machine to that cluster, run buoy invite there, or restore a new backup of it.\n"
-                + HowToUndo;
+                + UndoAdvice.For(backup, path, members.SelectMany(Differences));
         }
 
         return _daemonRuns && !MachineSetup.HasSystemd ? "the daemon runs, and not under systemd. Stop it first" : null;
     }
+
+    private List<string> Differences(RunningMember member) => member.Description is null ? []
+        : NodeDescription.Differences(Encoding.UTF8.GetString(member.Description), backup);
 
     private string? Conflict(RunningMember member)
     {
@@ -69,7 +65,7 @@ internal sealed class RestoreGuards(Backup backup, string path, ControlConnectio
             return $"{member.Name} runs with another key, or with an earlier release that cannot be compared";
         }
 
-        var differences = NodeDescription.Differences(Encoding.UTF8.GetString(member.Description), backup);
+        var differences = Differences(member);
         return differences is [] ? null : $"{member.Name} runs, and differs from the backup in {Few(differences)}";
     }
 

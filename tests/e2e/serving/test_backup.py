@@ -89,6 +89,32 @@ def test_restore_beside_a_member():
     assert "another key" in refusal(second, RESTORE)
 
 
+def test_undo_covers_outside_files_and_spares_local_ones():
+    site = Site()
+    first, second = site.nodes
+    for node in site.nodes:
+        node.write("/srv/a page", "former")
+        node.write("/etc/haproxy/own.list", node.name)
+        node.shell("mkdir /var/lib/sockets; touch /opt/flag")
+    first.write(HAPROXY_CFG, PAGE.replace("string former", "file '/srv/a page'") + "  bind unix@/var/lib/sockets/s\n")
+    first.shell("crm resource meta haproxy set local-files own.list; crm resource meta address set a /opt/flag")
+    first.shell("buoy apply")
+    assert "the empty file /opt/flag" in second.shell(f"buoy backup {BACKUP}")
+    assert "var/lib/sockets" in second.shell(f"tar -tzf {BACKUP}")
+    assert "Broken pipe" in second.shell("(sleep 1; buoy backup -) | true")
+    second.shell(f"d=$(mktemp -d); tar -xzf {BACKUP} -C $d; tar -czf {BACKUP} -C $d .")
+    first.write(BACKUP, second.file(BACKUP).read_bytes())
+    for node in site.nodes:
+        node.write("/srv/a page", "mistake")
+    first.shell("buoy apply")
+    site.await_page("mistake")
+    everywhere, *once = re.findall("(?m)^    (.*)", refusal(first, f"{RESTORE} --force"))
+    second.shell(everywhere)
+    first.shell(" && ".join([everywhere, *once]))
+    site.await_page("former")
+    assert first.file("/etc/haproxy/own.list").read_text() == "lb1"
+
+
 def test_restore_over_stopped_nodes():
     site = Site()
     first, second = site.nodes

@@ -1,0 +1,43 @@
+using Buoy.Cib;
+
+namespace Buoy.Backups;
+
+/// <summary>The commands that bring a backup's configuration back on a cluster that keeps running.</summary>
+internal static class UndoAdvice
+{
+    private const string BalancerDirectory = "/etc/haproxy";
+
+    /// <param name="differences">The paths among them that an apply does not carry get a line of their own.</param>
+    public static string For(Backup backup, string path, IEnumerable<string> differences)
+    {
+        var patterns = new CibResources(backup.Cib()).Primitives.Where(static resource => resource.IsBalancer)
+            .Select(NodeDescription.LocalFilesOf).ToList();
+        var local = backup.Items.Select(static item => item.Path).Where(file => patterns.Exists(p => p.Contains(file)))
+            .ToList();
+
+        // The ring's files need a restart, and so the whole backup.
+        var outside = differences.Where(Path.IsPathRooted).Except(local).Select(backup.Find)
+            .Where(static item => item?.Content is not null).Select(static item => item!.Path)
+            .Where(static file => !LinkPath.IsWithin(file, BalancerDirectory))
+            .Where(static file => !LinkPath.IsWithin(file, "/etc/corosync")).Select(Member).ToList();
+
+        // In an archive that was packed again, the names begin with "./".
+        string archive = path == BackupCommand.StandardStream ? "FILE" : Quote(path);
+        string unpack = $"tar -xzf {archive} -C / --no-anchored --no-overwrite-dir";
+        string first = outside is [] ? "" : $" run this on every node:\n    {unpack} {string.Join(' ', outside)}\nThen";
+        string excluded = string.Concat(local.Select(static file => $" --exclude {Member(file)}"));
+        return $"""
+            To undo a mistake on the running cluster,{first} run these on a node that serves:
+                buoy restore --print-cib {archive} >earlier.xml
+                cibadmin --replace --scope configuration --xml-file earlier.xml
+                {unpack}{excluded} {Member(BalancerDirectory)} && buoy apply
+            To return to the whole backup, stop the daemons of all nodes, and then restore each with --force.
+            If the nodes' files differ on purpose, keep the other daemons stopped during each restore.
+            """;
+    }
+
+    private static string Member(string path) => Quote(path.TrimStart('/'));
+
+    private static string Quote(string word) => word.All(static c => char.IsAsciiLetterOrDigit(c) || "/._-".Contains(c))
+        ? word : $"'{word.Replace("'", @"'\''")}'";
+}
