@@ -99,9 +99,10 @@ internal static class BackupCommand
         bytes.Position = 0;
         _ = BackupArchive.Read(bytes).Cib();
 
-        // The console's own stream hides a broken pipe.
+        // The console's own stream hides a broken pipe, and a FileStream would not move a file's shared offset.
         using var descriptor = new Microsoft.Win32.SafeHandles.SafeFileHandle(OutputDescriptor, ownsHandle: false);
-        using var output = new FileStream(descriptor, FileAccess.Write, bufferSize: 0);
+        using var direct = new FileStream(descriptor, FileAccess.Write, bufferSize: 0);
+        using var output = direct.CanSeek ? Console.OpenStandardOutput() : direct;
         bytes.WriteTo(output);
     }
 
