@@ -78,12 +78,15 @@ internal static class ServerCommand
             lines = WithoutLastServers(lines, named, all);
         }
 
-        // A line that was not named follows only if nothing else has taken it out: haproxy.cfg, the socket or a person.
-        bool Follows(ListedServer line) => stored?.GetValueOrDefault(line.Name) is { } state
-            ? named.Exists(n => stored.GetValueOrDefault(n.Name) == state)
-            : !order.IsReady && line.State != "MAINT";
-        bool Changes(ListedServer line) => order.Has(line.Name) || Follows(line)
-            || (line.IsDnsSlot && named.Exists(n => n.State == line.State));
+        bool isInMaintenance = named.Exists(s => s.State == "MAINT" || stored?.GetValueOrDefault(s.Name) == "maint");
+        bool Changes(ListedServer line)
+        {
+            // A line that was not named keeps a maintenance of its own, from haproxy.cfg, the socket or a person.
+            bool mayBeOurs = held.Contains(line.Name) || line.IsDnsSlot;
+            bool hasOwnMaintenance = line.State == "MAINT" && !(mayBeOurs && isInMaintenance);
+            return order.Has(line.Name) || (!hasOwnMaintenance && (mayBeOurs || !order.IsReady));
+        }
+
         string[] changed = [.. lines.Where(Changes).Select(static s => s.Name).Union(held.Where(order.Has))];
         task.HasBegun = true;
         Hold(task, order, changed, [.. lines.Where(static s => s.IsDnsSlot).Select(static s => s.Name)]);
@@ -117,7 +120,10 @@ internal static class ServerCommand
                 $"the backend {last.Backend} would have no server for new clients. If you want that: --force");
         }
 
-        var kept = lines.FindAll(s => emptied.Contains(s.Backend) && !named.Exists(n => n.Name == s.Tracked));
+        var areLast = lines.ToLookup(s => emptied.Contains(s.Backend));
+        var tracking = areLast[true].Where(s => areLast[false].Any(other => other.Name == s.Tracked)).ToList();
+        tracking.ForEach(static s => Warn($"{s.Name} tracks {s.Tracked}, so its backend has no server meanwhile"));
+        var kept = areLast[true].Except(tracking).ToList();
         kept.ForEach(static s => Warn($"{s.Name} is the same server, and is left as it is, because its backend has no "
             + "other. To take it out too: --force"));
         return [.. lines.Except(kept)];

@@ -63,8 +63,13 @@ def test_server_stays_out():
 
 def test_server_leaves_other_lines_alone():
     site = Site(more=SERVERS + "".join(f"backend {name}\n  server s {CLIENT}\n" for name in ("mail", "db"))
+                + "backend leader\n  server l 127.0.0.1:80 check\n  server m 127.0.0.2:80\n"
+                + "backend follower\n  server t 127.0.0.3:80 track leader/l\n"
                 + "backend slots\n  server-template s 2 app.test:80 init-addr none\n")
     first, _ = site.nodes
+    first.shell("buoy server drain web/a --force && buoy server ready web/a --only && buoy server ready web/a")
+    await_states(site, "no check", "no check")
+    assert "follower/t tracks leader/l" in first.shell("buoy server drain leader/l && buoy server ready leader/l")
     first.shell("buoy server maint admin/same --only --force && buoy server drain web/a")
     assert "admin/same is still taken out" in first.shell("buoy server ready web/a")
     await_states(site, "no check", "MAINT")
