@@ -15,6 +15,7 @@ internal static class Program
         + "         --routed: behind a router or a cloud provider; --impaired: with half-broken nodes;\n"
         + "         --all-active: those behind a router that sends to all of them;\n"
         + "         --changes: with many changes of the configuration, on up to five nodes;\n"
+        + "         --forecast: the successor that the status names, against the one that serves;\n"
         + "         --timing N: the faults of --seed with other delays)\n"
         + "       sim --cases [--rewrite]";
 
@@ -74,14 +75,14 @@ internal static class Program
         for (int i = 0; i < args.Length; i++)
         {
             if (args[i] is "--trace" or "--story" or "--brief" or "--cluster" or "--witness" or "--broken"
-                or "--routed" or "--impaired" or "--changes" or "--all-active")
+                or "--routed" or "--impaired" or "--changes" or "--all-active" or "--forecast")
             {
                 trace |= args[i] is "--trace" or "--story";
                 brief |= args[i] == "--brief";
                 cluster |= args[i] == "--cluster";
                 broken |= args[i] == "--broken";
                 kind = args[i] is "--witness" or "--routed" or "--impaired" or "--changes" or "--all-active"
-                    ? args[i] : kind;
+                    or "--forecast" ? args[i] : kind;
                 continue;
             }
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Buoy.Cluster.Controller;
+using Buoy.Cluster.Daemon;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Network.Floating;
@@ -116,54 +117,21 @@ public sealed partial class ClusterDaemon
 
     private MembershipReport Membership()
     {
-        var s = _engine.Status;
-        bool quorate = _core.Witness.IsQuorate ?? s.Quorate;
-        return new MembershipReport
+        var ring = RingReport.Of(_engine, _core, _options.Addresses, NameOf);
+        return ring with
         {
-            NodeId = _engine.LocalNodeId,
-            NodeName = _engine.LocalNodeName,
-            ClusterName = _engine.ClusterName,
-            Transport = s.Transport,
-            RingSeq = s.RingId.Seq,
-            RingRep = s.RingId.Rep,
-            State = s.State,
-            Quorate = quorate,
-            QuorumProvider = "corosync_votequorum",
-            ExpectedVotes = s.ExpectedVotes,
-            HighestExpected = s.HighestExpected,
-            TotalVotes = s.TotalVotes,
-            Quorum = s.Quorum,
-            Flags = quorate == s.Quorate ? s.Flags
-                : [.. s.Flags.Where(static f => f != "Quorate"), .. quorate ? (string[])["Quorate"] : []],
-            Members = [.. s.Nodes.Select(n =>
-                new MemberReport(n.NodeId, NameOf(n.NodeId, n.Name), n.Votes, n.Present,
-                    n.NodeId == _engine.LocalNodeId, n.Addresses))],
-            Links = [.. s.Links.Select(l => new LinkReport(
-                l.LinkId, l.LinkId == s.SpareLink ? "udp (spare)" : s.Transport == "knet" ? "udp" : s.Transport,
-                    l.Address,
-                [.. l.Peers.Select(p => new LinkPeerReport(
-                    p.NodeId, p.State, s.LinkMtus.GetValueOrDefault((l.LinkId, p.NodeId))))]))],
-            Counters = s.Counters.Concat(_controller.Counters).Concat(_options.Addresses?.Counters ?? [])
+            Counters = ring.Counters.Concat(_controller.Counters).Concat(_options.Addresses?.Counters ?? [])
                 .Concat(_splice?.Counters ?? []).Append(new("loop.longest-turn-ms", _loop.LongestTurnMs))
                 .ToDictionary(static c => c.Key, static c => c.Value),
             Protection = _splice?.Protection(id => NameOf(id, null)),
             ProtectionDetails = _splice?.Details(id => NameOf(id, null)),
-            Takeovers = _options.Addresses is not { } floating ? null : [.. floating.Outlooks().Select(o =>
-                new TakeoverReport(o.Resource, NameOf(o.Node, null), o.Outlook.Ms, o.Outlook.Obstacle,
-                    floating.Plans.GetValueOrDefault(o.Resource).NoEarly is not null))],
             Traffic = _traffic?.Reports.ToList(),
             Sharing = Try(FaultReport.Files, () => _sharing?.Report()),
             Evidence = [.. _evidence.Reports],
             Probes = [.. _probes.Reports],
             Faults = [.. _faults.Reports],
-            Refused = [.. s.Refused.Select(static r => new RefusedSender(r.Address, r.IsKey))],
-            Serving = _options.Addresses?.Hosts.Select(h => (h.Resource, Node: _options.Addresses.ServerOf(h.Resource)))
-                .Where(static a => a.Node is not null)
-                .ToDictionary(static a => a.Resource, a => NameOf(a.Node!.Value, null)),
-            Device = s.Device is var (brief, full) ? new DeviceReport(brief, full) : null,
             Conflicts = [.. _controller.Conflicts.Select(static c =>
                 new ConflictReport(c.Id, c.Subject, c.Xml == "", c.Change.Node, c.Change.User, c.Change.At))],
-            Witness = _core.Witness.Report(id => NameOf(id, null)),
         };
     }
 }

@@ -59,7 +59,7 @@ internal static class ClusterCommand
     private static Func<int, ClusterSetup> Choose(string? kind) => kind switch
     {
         "--routed" => Routed, "--witness" => Witnessed, "--impaired" => Impaired, "--changes" => Changing,
-        "--all-active" => AllActive, _ => Setup,
+        "--all-active" => AllActive, "--forecast" => ForecastJudge.Setup, _ => Setup,
     };
 
     /// <summary>The command that replays a failure needs the option too.</summary>

@@ -36,8 +36,11 @@ internal sealed record ClusterSetup
     /// <summary>The ring also runs over the address's segment, when its own network fails.</summary>
     public bool HasSpareLink { get; init; }
 
-    /// <summary>no-quorum-policy.</summary>
+    /// <summary>no-quorum-policy, or serve-alone for that option.</summary>
     public string WithoutQuorum { get; init; } = "ignore";
+
+    /// <summary>XML for the CIB's sections.</summary>
+    public (string Resources, string Constraints) More { get; init; } = ("", "");
 
     /// <summary>The ring's token. Above 300 ms, and above 700 with a witness, a standby takes over before it.</summary>
     public int TokenMs { get; init; } = 300;
@@ -57,6 +60,9 @@ internal sealed record ClusterSetup
 
     /// <summary>A drawn scenario has <see cref="ImpairingFaults"/>.</summary>
     public bool IsImpaired { get; init; }
+
+    /// <summary>A drawn scenario is one of <see cref="ForecastJudge"/>.</summary>
+    public bool JudgesForecasts { get; init; }
 
     /// <summary>Operators change the same options on all nodes, all the time.</summary>
     public bool HasManyChanges { get; init; }
@@ -84,7 +90,7 @@ internal sealed record ClusterSetup
         <configuration>
           <crm_config><cluster_property_set id="cib-bootstrap-options">
             <nvpair name="stonith-enabled" value="no" id="cib-bootstrap-options-stonith-enabled"/>
-            <nvpair name="no-quorum-policy" value="{WithoutQuorum}" id="cib-bootstrap-options-no-quorum-policy"/>
+            {QuorumOption}
             {WitnessOptions}
           </cluster_property_set></crm_config>
           <nodes/>
@@ -103,8 +109,8 @@ internal sealed record ClusterSetup
                 <op name="start" interval="0" timeout="10" id="lb-start-0"/>
               </operations>
             </primitive>{EndOfClone}
-          </resources>
-          <constraints>
+          {More.Resources}</resources>
+          <constraints>{More.Constraints}
             <rsc_colocation id="loc" score="INFINITY" rsc="{Address1}{Plural}" with-rsc="{Balancer}{Plural}"/>
             <rsc_order id="ord" kind="{Order}" first="{Address1}{Plural}" then="{Balancer}{Plural}"/>
             {(PrefersFirstNode ? $"<rsc_location id='home' rsc='{Address1}' node='n1' score='10000'/>" : "")}
@@ -114,6 +120,10 @@ internal sealed record ClusterSetup
           </meta_attributes></rsc_defaults>
         </configuration><status/></cib>
         """;
+
+    private string QuorumOption => WithoutQuorum == "serve-alone"
+        ? "<nvpair name='serve-alone' value='true' id='alone'/>"
+        : $"<nvpair name='no-quorum-policy' value='{WithoutQuorum}' id='cib-bootstrap-options-no-quorum-policy'/>";
 
     private string Plural => IsShared ? "s" : "";
 

@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 
 namespace Buoy.Simulation.Cluster;
 
@@ -17,6 +19,9 @@ internal sealed class ClusterTotals
 
     public long LongestOutage { get; set; }
 
+    /// <summary>Of all that the nodes have logged and done. A refactoring must leave it as it is.</summary>
+    public ulong Digest { get; set; }
+
     public SortedDictionary<string, long> Faults { get; } = new(StringComparer.Ordinal);
 
     public void Add(ClusterTotals other)
@@ -26,6 +31,7 @@ internal sealed class ClusterTotals
         RingEvents += other.RingEvents;
         ControllerEvents += other.ControllerEvents;
         Takeovers += other.Takeovers;
+        Digest ^= other.Digest;
         LongestOutage = Math.Max(LongestOutage, other.LongestOutage);
         foreach (var (fault, count) in other.Faults)
         {
@@ -36,7 +42,8 @@ internal sealed class ClusterTotals
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
         $"{Seeds} stories, {Ms / 3_600_000.0:F1} hours of cluster life, {RingEvents} events of the ring, "
         + $"{ControllerEvents} of controllers, {Takeovers} times an address was taken, longest outage with a node that "
-        + $"was well {LongestOutage} ms; {string.Join(", ", Faults.Select(f => $"{f.Value} × {f.Key}"))}");
+        + $"was well {LongestOutage} ms; {string.Join(", ", Faults.Select(f => $"{f.Value} × {f.Key}"))}; "
+        + $"digest {Digest:x16}");
 }
 
 /// <summary>One seed: random faults on a whole cluster, then peace.</summary>
@@ -87,7 +94,14 @@ internal sealed class ClusterStory
         string? failure = null;
         try
         {
-            story.Play();
+            if (setup.JudgesForecasts)
+            {
+                new ForecastJudge(story._world, seed, story.Count).Play();
+            }
+            else
+            {
+                story.Play();
+            }
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -367,6 +381,7 @@ internal sealed class ClusterStory
         (_totals.Ms, _totals.RingEvents, _totals.ControllerEvents) = (_world.Now, _world.Ring.Events, _world.Events);
         _world.Operator.Fates.ToList().ForEach(f => _totals.Faults[f.Key] = f.Value);
         _totals.Takeovers = _world.Watch.Takeovers;
+        _totals.Digest = BitConverter.ToUInt64(SHA256.HashData(Encoding.UTF8.GetBytes(string.Concat(_world.Story))));
         _totals.LongestOutage = Math.Max(_world.Watch.LongestOutage, _world.Watch.Service.LongestOutage);
         return _totals;
     }

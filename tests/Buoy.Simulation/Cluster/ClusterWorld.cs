@@ -83,6 +83,9 @@ internal sealed class ClusterWorld
 
     public long Now => Ring.Now;
 
+    /// <summary>Nodes in corosync.conf whose daemons have never run.</summary>
+    public int AbsentVotes { get; set; }
+
     /// <summary>A firewall has begun to drop the heartbeats.</summary>
     public bool DropsHeartbeats { get; set; }
 
@@ -116,7 +119,12 @@ internal sealed class ClusterWorld
                 action();
             }
 
-            Watch.Look();
+            // The other invariants know nothing of bans, or of the lacks that ForecastJudge makes up.
+            if (!Setup.JudgesForecasts)
+            {
+                Watch.Look();
+            }
+
             if (next == end)
             {
                 return;

@@ -61,6 +61,8 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartb
 
     public Control.WitnessReport? WitnessReport => _core.Witness.Report(static id => $"n{id}");
 
+    public Control.MembershipReport Membership => RingReport.Of(_engine, _core, Context, static (id, _) => $"n{id}");
+
     /// <summary>Gets the witness's responses.</summary>
     public Action<WitnessAnswer> OnWitness { get; private set; } = static _ => { };
 

@@ -11,8 +11,8 @@ internal sealed class SimulatedEngine(ClusterWorld world, SimulatedNode ring) : 
 
     public string ClusterName => "simulated";
 
-    public IReadOnlyList<(uint NodeId, string Name)> ConfiguredNodes { get; } =
-        [.. world.Machines.Select(static m => (m.Id, m.Name))];
+    public IReadOnlyList<(uint NodeId, string Name)> ConfiguredNodes =>
+        [.. Enumerable.Range(1, world.Machines.Count + world.AbsentVotes).Select(static id => ((uint)id, $"n{id}"))];
 
     public int TokenMs { get; private set; } = ring.Parameters.Token;
 
