@@ -1,5 +1,6 @@
 using System.Xml;
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Agents;
 
@@ -39,5 +40,5 @@ public sealed record AgentDefinition(IReadOnlyList<string>? NotReloadable, IRead
         [.. parameters.Select(p => (string?)p.Attribute("name") ?? "").Where(n =>
             n.Length > 0).Order(StringComparer.Ordinal)];
 
-    private static bool True(XElement p, string name) => Ocf.Boolean((string?)p.Attribute(name) ?? "") == true;
+    private static bool True(XElement p, string name) => CibBoolean.OfParameter((string?)p.Attribute(name)) == true;
 }

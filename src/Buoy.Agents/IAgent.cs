@@ -5,14 +5,6 @@ internal static class Ocf
 {
     public const int Ok = 0, Error = 1, BadArguments = 2, Unimplemented = 3, NoPermission = 4, NotInstalled = 5;
     public const int NotConfigured = 6, NotRunning = 7, Promoted = 8;
-
-    /// <summary>The truth values that agents' shell functions know; null: it is none.</summary>
-    public static bool? Boolean(string text) => text.ToLowerInvariant() switch
-    {
-        "yes" or "true" or "1" or "ja" or "on" or "y" => true,
-        "no" or "false" or "0" or "nein" or "off" or "n" => false,
-        _ => null,
-    };
 }
 
 /// <summary>What an agent says at the end of an operation.</summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Buoy.Catalog;
+using Buoy.Cib;
 
 namespace Buoy.Agents;
 
@@ -26,7 +27,7 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
 
     public bool Flag(string name)
     {
-        if (Ocf.Boolean(Text(name)!) is { } value)
+        if (CibBoolean.OfParameter(Text(name)!) is { } value)
         {
             return value;
         }
@@ -75,7 +76,7 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
     {
         foreach (var p in agent.Parameters)
         {
-            if (p.Unavailable is { } why && Given(p.Name) is { } value && Ocf.Boolean(value) != false
+            if (p.Unavailable is { } why && Given(p.Name) is { } value && CibBoolean.OfParameter(value) != false
                 && (!p.IsForClones || HasMeta("clone")))
             {
                 Problems.Add(new(p.Name, $"parameter {p.Name}=\"{value}\" is not supported: {why}"));

@@ -57,8 +57,7 @@ public static class ClusterProperties
 
     public static bool AlwaysServesAlone(XElement cib) => Value(cib, "serve-alone")?.ToLowerInvariant() == "always";
 
-    public static bool AsksToServeAlone(XElement cib) =>
-        Value(cib, "serve-alone")?.ToLowerInvariant() is "true" or "on" or "yes" or "y" or "1";
+    public static bool AsksToServeAlone(XElement cib) => CibBoolean.IsTrue(Value(cib, "serve-alone"));
 
     /// <summary>
     /// Whether a majority can serve without some node. That node cannot tell a dead majority from one that it does not
@@ -88,8 +87,7 @@ public static class ClusterProperties
     }
 
     /// <summary>Whether nodes are fenced: unless the option says no.</summary>
-    public static bool Fences(XElement cib) =>
-        Value(cib, FencingEnabled)?.ToLowerInvariant() is not ("false" or "off" or "no" or "n" or "0");
+    public static bool Fences(XElement cib) => !CibBoolean.IsFalse(Value(cib, FencingEnabled));
 
     /// <summary>Whether a set with a rule names the option: only the scheduler knows when that one holds.</summary>
     public static bool DependsOnRule(XElement cib, string name) => Sets(cib)

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -35,8 +36,8 @@ internal sealed class Run
         }
 
         // 1. options, nodes, resources, tags, status
-        bool quorum = o.HasQuorum ?? Values.Bool((string?)cib.Attribute("have-quorum")) ?? false;
-        bool panic = Values.Bool((string?)cib.Attribute("no-quorum-panic")) ?? false;
+        bool quorum = o.HasQuorum ?? CibBoolean.Parse((string?)cib.Attribute("have-quorum")) ?? false;
+        bool panic = CibBoolean.Parse((string?)cib.Attribute("no-quorum-panic")) ?? false;
         ClusterOptions options = ClusterOptions.Read(reader, now, quorum, panic);
         var cluster = new Cluster(options, now)
         {

@@ -19,7 +19,7 @@ public sealed class RoomTests
         ["Buoy.Control"] = [],
         ["Buoy.Membership"] = ["Buoy.Linux"],
         ["Buoy.Scheduler"] = ["Buoy.Cib"],
-        ["Buoy.Agents"] = ["Buoy.Catalog", "Buoy.Network", "Buoy.Replication", "Buoy.Linux"],
+        ["Buoy.Agents"] = ["Buoy.Catalog", "Buoy.Cib", "Buoy.Network", "Buoy.Replication", "Buoy.Linux"],
         ["Buoy.Balancer"] = ["Buoy.Http", "Buoy.Linux", "Buoy.Metrics", "Buoy.Replication", "Buoy.Splice", "Buoy.Tls"],
         ["Buoy.Service"] = ["Buoy.Catalog", "Buoy.Cib", "Buoy.Control", "Buoy.Scheduler"],
         ["Buoy.Shell"] =

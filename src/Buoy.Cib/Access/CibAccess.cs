@@ -28,8 +28,7 @@ public sealed class CibAccess
     public static CibAccess? Of(XElement cib, string user, IReadOnlyCollection<string>? groups = null)
     {
         CibDocument document = CibDocument.Over(cib);
-        if (user is "root" or "hacluster" or "" || document.Property("enable-acl")?.ToLowerInvariant() is not ("true"
-            or "on" or "yes" or "y" or "1"))
+        if (user is "root" or "hacluster" or "" || !CibBoolean.IsTrue(document.Property("enable-acl")))
         {
             return null;
         }

@@ -132,7 +132,7 @@ internal sealed class ChangeApplier(
         static IEnumerable<string?> InStandby(XElement cib) =>
             from node in cib.Elements("configuration").Elements("nodes").Elements("node")
             where node.Descendants("nvpair").Any(static p =>
-                (string?)p.Attribute("name") == "standby" && (string?)p.Attribute("value") is "on" or "true")
+                (string?)p.Attribute("name") == "standby" && CibBoolean.IsTrue((string?)p.Attribute("value")))
             select (string?)node.Attribute("uname");
 
         void Refuse(int status, string text) => Answer(new ControlResponse(status, "", text));

@@ -143,6 +143,6 @@ internal sealed class CibExchange(ControllerDesk desk, ClusterView view)
             .GroupBy(static e => e.Parent!).Where(static set => set.Key.Element("rule") is null)
             .SelectMany(static set => set)
             .GroupBy(static e => (e.Parent!.Parent, e.Parent.Name, (string?)e.Attribute("name"),
-                Time.Milliseconds((string?)e.Attribute("interval"))))
+                CibTime.Milliseconds((string?)e.Attribute("interval"))))
             .Sum(static same => same.Count() - 1);
 }

@@ -132,7 +132,7 @@ public sealed class ClusterController
             ? (string?)StatusWriter.FindNodeByName(_desk.Cib.Status, NodeName)?.Attribute("expected") == "down"
                 || !_state.Established
             : WatchdogDuty != WatchdogDuty.Starve
-                || ControllerDesk.IsTrue(_desk.Cib.Option("maintenance-mode"), false));
+                || CibBoolean.IsTrue(_desk.Cib.Option("maintenance-mode")));
 
     public bool MayRunResources => _parts.Runner.MayRunResources;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Control;
 
 namespace Buoy.Cluster.Controller;
@@ -74,12 +75,5 @@ internal sealed class ControllerDesk(ControllerOptions options)
 
     /// <summary>A duration of the CIB (Pacemaker Explained: number and unit, bare = seconds) in ms, or the
     /// default.</summary>
-    public long Duration(string option, long defaultMs) => Time.Milliseconds(Cib.Option(option)) ?? defaultMs;
-
-    public static bool IsTrue(string? text, bool otherwise) => text?.ToLowerInvariant() switch
-    {
-        "true" or "on" or "yes" or "y" or "1" => true,
-        "false" or "off" or "no" or "n" or "0" => false,
-        _ => otherwise,
-    };
+    public long Duration(string option, long defaultMs) => CibTime.Milliseconds(Cib.Option(option)) ?? defaultMs;
 }

@@ -134,7 +134,7 @@ public static class EarlyPolicy
 
     /// <summary>The parameter is not off, in the spellings that the agent takes.</summary>
     internal static bool IsOn(CibPrimitive p, string parameter) =>
-        p.Value(parameter)?.ToLowerInvariant() is null or "yes" or "true" or "1" or "ja" or "on" or "y";
+        p.Value(parameter) is not { } value || CibBoolean.OfParameter(value) == true;
 
     /// <summary>
     /// It is part of a plain clone that the user has declared to have no data. Being a clone is not enough: two
@@ -142,7 +142,7 @@ public static class EarlyPolicy
     /// </summary>
     private static bool IsStateless(CibPrimitive? p) => p is { IsBuiltInFloatingIp: false, IsCloudAgent: false }
         && !IsBuiltInBalancer(p) && p.Element.Ancestors("clone").Any(static clone => !IsSpecial(clone))
-        && p.Meta("stateless")?.ToLowerInvariant() is "true" or "yes" or "on" or "y" or "1";
+        && CibBoolean.IsTrue(p.Meta("stateless"));
 
     private static bool IsBuiltInBalancer(CibPrimitive p) => p.IsBalancer && p.Value("binpath") is null;
 
@@ -225,5 +225,5 @@ public static class EarlyPolicy
 
     internal static bool IsSpecial(XElement clone) => clone.Elements("meta_attributes").Elements("nvpair")
         .Any(static p => (string?)p.Attribute("name") is "promotable" or "globally-unique"
-            && ((string?)p.Attribute("value"))?.ToLowerInvariant() is not ("false" or "no" or "off" or "0" or "n"));
+            && !CibBoolean.IsFalse((string?)p.Attribute("value")));
 }

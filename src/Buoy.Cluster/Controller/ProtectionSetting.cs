@@ -66,7 +66,7 @@ public sealed record ProtectionSetting(
                     id, ip, problem is null ? mode!.Value : ProtectionMode.Off, text is not null, problem)
                 {
                     IsShared = primitive.IsSharedFloatingIp,
-                    IsUnguarded = primitive.Value("guard")?.ToLowerInvariant() is "false" or "no" or "off" or "0",
+                    IsUnguarded = CibBoolean.OfParameter(primitive.Value("guard")) == false,
                     PortMaps = primitive.Value(PortMap.Parameter),
                 }));
         }

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller;
@@ -9,7 +10,7 @@ namespace Buoy.Cluster.Controller;
 /// </summary>
 internal sealed class ShutdownLocks(CibReplica cib)
 {
-    private bool IsOn => ControllerDesk.IsTrue(cib.Option("shutdown-lock"), false);
+    private bool IsOn => CibBoolean.IsTrue(cib.Option("shutdown-lock"));
 
     /// <summary>A result sets a lock, ends one, or (a probe that finds nothing) leaves it.</summary>
     public void Note(XElement node, ResultMessage r, bool failed)

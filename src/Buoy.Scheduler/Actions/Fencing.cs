@@ -1,3 +1,5 @@
+using Buoy.Cib;
+
 namespace Buoy.Scheduler;
 
 /// <summary>Fencing and shutdown of nodes, and what waits for them (scheduler.md, "Fencing").</summary>
@@ -315,7 +317,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
                 action.Pseudo = true;
                 action.Runnable = true;
                 if (node.Kind != NodeKind.Guest && !leaf.IsInClone
-                    && Values.Bool(leaf.Meta.GetValueOrDefault("notify")) == true)
+                    && CibBoolean.Parse(leaf.Meta.GetValueOrDefault("notify")) == true)
                 {
                     TellOfFencing(leaf, fence, orders);
                 }

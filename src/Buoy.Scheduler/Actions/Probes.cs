@@ -1,3 +1,5 @@
+using Buoy.Cib;
+
 namespace Buoy.Scheduler;
 
 /// <summary>Probes: asks each node once about each resource (scheduler.md, "Probes").</summary>
@@ -19,7 +21,7 @@ internal sealed class Probes(
             }
 
             if (!node.Online || node.Unclean
-                || (node.IsRemote && Values.Bool(node.Attribute("resource-discovery-enabled")) == false))
+                || (node.IsRemote && CibBoolean.Parse(node.Attribute("resource-discovery-enabled")) == false))
             {
                 continue;
             }

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -16,7 +17,7 @@ internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFa
     {
         string id = (string?)e.Attribute("id") ?? "";
         Kind kind = ReadKind(e);
-        bool symmetrical = kind != Kind.Serialize && (Values.Bool((string?)e.Attribute("symmetrical")) ?? true);
+        bool symmetrical = kind != Kind.Serialize && (CibBoolean.Parse((string?)e.Attribute("symmetrical")) ?? true);
         XElement[] sets = [.. reader.Children(e, "resource_set")];
         if (sets.Length > 0)
         {
@@ -55,7 +56,7 @@ internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFa
 
         OrderKinds kinds = Forward(kind, firstAction, symmetrical);
         int minimum = first.Kind == ResourceKind.Clone
-            ? first.Clone?.Min > 0 ? first.Clone.Min : Values.Bool(requireAll) == false ? 1 : 0
+            ? first.Clone?.Min > 0 ? first.Clone.Min : CibBoolean.Parse(requireAll) == false ? 1 : 0
             : 0;
         if (minimum > 0 && first.Kind == ResourceKind.Clone)
         {
@@ -103,14 +104,14 @@ internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFa
         OrderSet? previous = null;
         foreach (XElement e in elements)
         {
-            bool? sequential = Values.Bool((string?)e.Attribute("sequential"));
+            bool? sequential = CibBoolean.Parse((string?)e.Attribute("sequential"));
             Kind inner = e.Attribute("kind") is null && e.Attribute("score") is null ? kind : ReadKind(e);
             var set = new OrderSet(
                 (string?)e.Attribute("id") ?? "",
                 [.. e.Elements("resource_ref").SelectMany(r => Named((string?)r.Attribute("id"), id))],
                 Normal((string?)e.Attribute("action") ?? "start"), sequential ?? true, sequential ?? false,
-                Values.Bool((string?)e.Attribute("require-all")) ?? true, inner,
-                Values.Bool((string?)e.Attribute("symmetrical")) ?? (inner != Kind.Serialize && symmetrical));
+                CibBoolean.Parse((string?)e.Attribute("require-all")) ?? true, inner,
+                CibBoolean.Parse((string?)e.Attribute("symmetrical")) ?? (inner != Kind.Serialize && symmetrical));
             Inside(set);
             if (previous is not null)
             {

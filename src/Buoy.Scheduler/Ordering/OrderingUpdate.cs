@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Buoy.Cib;
 using static Buoy.Scheduler.ActionStates;
 
 namespace Buoy.Scheduler;
@@ -190,7 +191,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
     {
         if (first.Resource is not { IsLeaf: false } collection || then.Resource is null
             || then.Resource.HasAncestor(collection)
-            || (collection.Bundle is not null && Values.Bool(collection.Meta.GetValueOrDefault("notify")) == true))
+            || (collection.Bundle is not null && CibBoolean.Parse(collection.Meta.GetValueOrDefault("notify")) == true))
         {
             return first;
         }

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -36,7 +37,7 @@ public sealed record Injections
         if (Quorum is { } quorum)
         {
             lines.Add($"* Setting quorum: {quorum}");
-            cib.SetAttributeValue("have-quorum", Values.Bool(quorum) == true ? "1" : "0");
+            cib.SetAttributeValue("have-quorum", CibBoolean.Parse(quorum) == true ? "1" : "0");
         }
 
         if (Watchdog is { } watchdog)

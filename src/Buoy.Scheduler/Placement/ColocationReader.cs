@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -11,7 +12,7 @@ internal sealed class ColocationReader(Cluster cluster, ConfigReader reader, Ord
     {
         string id = (string?)e.Attribute("id") ?? "";
         int score = Score.Parse((string?)e.Attribute("score")) ?? 0;
-        bool? influence = Values.Bool((string?)e.Attribute("influence"));
+        bool? influence = CibBoolean.Parse((string?)e.Attribute("influence"));
         string attribute = (string?)e.Attribute("node-attribute") ?? "#uname";
         XElement[] sets = [.. reader.Children(e, "resource_set")];
         if (sets.Length > 0)
@@ -145,7 +146,7 @@ internal sealed class ColocationReader(Cluster cluster, ConfigReader reader, Ord
                 [.. e.Elements("resource_ref").SelectMany(r => Named((string?)r.Attribute("id"), id) ?? [])];
             string ordering = (string?)e.Attribute("ordering") ?? "group";
             var set = new ResourceSet(
-                members, Values.Bool((string?)e.Attribute("sequential")) ?? true, (string?)e.Attribute("role"),
+                members, CibBoolean.Parse((string?)e.Attribute("sequential")) ?? true, (string?)e.Attribute("role"),
                 Score.Parse((string?)e.Attribute("score")) ?? score, ordering != "group");
             sets.Add(set);
             AddInside(setId, set, influence, attribute);

@@ -25,8 +25,8 @@ internal sealed class ClusterOptions
         ClusterDelay = Get("cluster-delay") ?? "60s";
         ConcurrentFencing = Bool(true, "concurrent-fencing");
         StartupFencing = Bool(true, "startup-fencing");
-        PriorityFencingDelayMs = Values.Duration(Get("priority-fencing-delay")) ?? 0;
-        NodePendingTimeoutMs = Values.Duration(Get("node-pending-timeout")) ?? 0;
+        PriorityFencingDelayMs = CibTime.Signed(Get("priority-fencing-delay")) ?? 0;
+        NodePendingTimeoutMs = CibTime.Signed(Get("node-pending-timeout")) ?? 0;
         HasWatchdog = Bool(false, "have-watchdog");
         Symmetric = Bool(true, "symmetric-cluster");
         MaintenanceMode = Bool(false, "maintenance-mode");
@@ -43,7 +43,7 @@ internal sealed class ClusterOptions
         HealthYellow = Score.Parse(Get("node-health-yellow")) ?? 0;
         HealthRed = Score.Parse(Get("node-health-red")) ?? -Score.Infinity;
         ShutdownLock = Bool(false, "shutdown-lock");
-        ShutdownLockLimitMs = Values.Duration(Get("shutdown-lock-limit")) ?? 0;
+        ShutdownLockLimitMs = CibTime.Signed(Get("shutdown-lock-limit")) ?? 0;
         BatchLimit = (int)(Values.Number(Get("batch-limit")) ?? 0);
         MigrationLimit = (int)(Values.Number(Get("migration-limit")) ?? -1);
         ClusterName = Get("cluster-name");
@@ -120,5 +120,5 @@ internal sealed class ClusterOptions
         return null;
     }
 
-    private bool Bool(bool otherwise, string option) => Values.Bool(Get(option)) ?? otherwise;
+    private bool Bool(bool otherwise, string option) => CibBoolean.Parse(Get(option)) ?? otherwise;
 }

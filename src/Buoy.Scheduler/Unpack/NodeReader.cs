@@ -88,8 +88,8 @@ internal static class NodeReader
         if (node.Kind != NodeKind.Cluster)
         {
             node.WasFenced = (string?)state.Attribute("node_fenced") is { } fenced
-                && (Values.Bool(fenced) ?? Values.Number(fenced) > 0);
-            node.WasInMaintenance = Values.Bool((string?)state.Attribute("node_in_maintenance")) == true;
+                && (CibBoolean.Parse(fenced) ?? Values.Number(fenced) > 0);
+            node.WasInMaintenance = CibBoolean.Parse((string?)state.Attribute("node_in_maintenance")) == true;
             return;
         }
 
@@ -142,7 +142,7 @@ internal static class NodeReader
         {
             fencing.FenceNode(node, "peer failed Pacemaker membership criteria");
         }
-        else if (terminate is not null && (Values.Bool(terminate) == true || Values.Number(terminate) > 0))
+        else if (terminate is not null && (CibBoolean.Parse(terminate) == true || Values.Number(terminate) > 0))
         {
             if (member || peer || join is not (null or "down"))
             {
@@ -205,7 +205,7 @@ internal static class NodeReader
             return epoch > 0;
         }
 
-        return Values.Bool(text) ?? false;
+        return CibBoolean.Parse(text) ?? false;
     }
 
     public static string KindWord(NodeKind kind) => kind switch
@@ -262,8 +262,8 @@ internal static class NodeReader
 
     private static void ApplyAttributes(Node node)
     {
-        node.Standby = node.Standby || Values.Bool(node.Attribute("standby")) == true
+        node.Standby = node.Standby || CibBoolean.Parse(node.Attribute("standby")) == true
             || node.Attribute("standby").Equals("forever", StringComparison.OrdinalIgnoreCase);
-        node.Maintenance = Values.Bool(node.Attribute("maintenance")) == true;
+        node.Maintenance = CibBoolean.Parse(node.Attribute("maintenance")) == true;
     }
 }

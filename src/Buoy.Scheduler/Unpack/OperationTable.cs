@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -135,9 +136,9 @@ internal sealed class OperationTable
             meta["timeout"] = fence;
         }
 
-        long ms = Values.Duration(meta.GetValueOrDefault("timeout")) is > 0 and long t ? t : DefaultTimeoutMs;
+        long ms = CibTime.Signed(meta.GetValueOrDefault("timeout")) is > 0 and long t ? t : DefaultTimeoutMs;
         meta["timeout"] = ms.ToString(CultureInfo.InvariantCulture);
-        if (Values.Duration(meta.GetValueOrDefault("start-delay")) is { } delay)
+        if (CibTime.Signed(meta.GetValueOrDefault("start-delay")) is { } delay)
         {
             meta["start-delay"] = delay.ToString(CultureInfo.InvariantCulture);
         }
@@ -167,8 +168,8 @@ internal sealed class OperationTable
         Element = e,
         Id = (string?)e.Attribute("id") ?? "",
         Name = (string?)e.Attribute("name") ?? "",
-        IntervalMs = Math.Max(0, Values.Duration((string?)e.Attribute("interval")) ?? 0),
-        Enabled = Values.Bool((string?)e.Attribute("enabled")) ?? true,
+        IntervalMs = Math.Max(0, CibTime.Signed((string?)e.Attribute("interval")) ?? 0),
+        Enabled = CibBoolean.Parse((string?)e.Attribute("enabled")) ?? true,
         Role = Roles.Parse((string?)e.Attribute("role")),
     };
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -140,11 +141,11 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
             Requires = ReadRequirement(meta, context.Class == "stonith"),
             MigrationThreshold = Score.Parse(meta.GetValueOrDefault("migration-threshold")) is >= 0 and int t
                 ? t : Score.Infinity,
-            FailureTimeout = (Values.Duration(
+            FailureTimeout = (CibTime.Signed(
                 (IsRemote(e) ? parameters.On(null).GetValueOrDefault("reconnect_interval") : null)
                 ?? meta.GetValueOrDefault("failure-timeout")) ?? 0) / 1000,
             ReconnectInterval = IsRemote(e)
-                && Values.Duration(parameters.On(null).GetValueOrDefault("reconnect_interval")) > 0,
+                && CibTime.Signed(parameters.On(null).GetValueOrDefault("reconnect_interval")) > 0,
             MultipleActive = meta.GetValueOrDefault("multiple-active") switch
             {
                 "block" => MultipleActive.Block,
@@ -432,7 +433,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
         instance is int n ? string.Create(CultureInfo.InvariantCulture, $"{id}:{n}") : id;
 
     private static bool Bool(Dictionary<string, string> meta, string name, bool otherwise) =>
-        Values.Bool(meta.GetValueOrDefault(name)) ?? otherwise;
+        CibBoolean.Parse(meta.GetValueOrDefault(name)) ?? otherwise;
 
     /// <summary>
     /// The number that a text begins with, as the original reads clone-max; none where it does not (INFINITY is a

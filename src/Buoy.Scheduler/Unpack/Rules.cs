@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -169,7 +170,7 @@ internal static class Rules
     private static bool OperationExpression(XElement e, RuleContext context) =>
         context.OperationName is not null && Matches(e, "name", context.OperationName)
         && ((string?)e.Attribute("interval") is not { } interval
-            || Values.Duration(interval) == context.OperationIntervalMs);
+            || CibTime.Signed(interval) == context.OperationIntervalMs);
 
     private static bool Matches(XElement e, string attribute, string? value) =>
         (string?)e.Attribute(attribute) is not { } wanted || wanted == value;

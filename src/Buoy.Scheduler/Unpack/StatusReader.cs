@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -154,8 +155,8 @@ internal sealed class StatusReader
             string id = (string?)e.Attribute(Id) ?? "";
             Ticket ticket = cluster.Tickets.TryGetValue(id, out Ticket? known)
                 ? known : cluster.Tickets[id] = new Ticket(id);
-            ticket.Granted = Values.Bool((string?)e.Attribute("granted")) == true;
-            ticket.Standby = Values.Bool((string?)e.Attribute("standby")) == true;
+            ticket.Granted = CibBoolean.Parse((string?)e.Attribute("granted")) == true;
+            ticket.Standby = CibBoolean.Parse((string?)e.Attribute("standby")) == true;
         }
     }
 

@@ -13,7 +13,7 @@ public static partial class UnmarkedChecks
     /// <summary>The floating IP is not taken over early, which is how a conversion treats a service with data.
     /// </summary>
     public static bool MayHaveData(CibPrimitive address) =>
-        address.Value("early_takeover")?.ToLowerInvariant() is "false" or "no" or "off" or "0" or "n";
+        CibBoolean.OfParameter(address.Value("early_takeover")) == false;
 
     /// <summary>
     /// The checks after whose failure clients must not stay on a node, because it may have a sick service or a demoted

@@ -318,7 +318,7 @@ public sealed class CibEdits(ICibSource source, string client)
         }
         catch (FormatException)
         {
-            return CrmTime.Milliseconds(duration) is { } ms ? CibTime.Add(now, ms / 1000.0) : null;
+            return CibTime.Milliseconds(duration) is { } ms ? CibTime.Add(now, ms / 1000.0) : null;
         }
     }
 

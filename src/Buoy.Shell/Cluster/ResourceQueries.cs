@@ -177,7 +177,7 @@ public static class ResourceQueries
             string? interval = (string?)CibEdits.Resource(cib, rsc)?.Descendants("op")
                 .FirstOrDefault(o => (string?)o.Attribute("name") == "monitor")?.Attribute("interval");
             names.Add(string.Create(CultureInfo.InvariantCulture,
-                $"fail-count-{rsc}#monitor_{CrmTime.Milliseconds(interval) ?? 0}"));
+                $"fail-count-{rsc}#monitor_{CibTime.Milliseconds(interval) ?? 0}"));
         }
 
         for (int i = 0; i < names.Count; i++)

@@ -105,7 +105,7 @@ internal sealed class StatusEdits(CibDocument cib)
         string[] name = operation.Split(':');
         string task = name[0] == "probe" ? "monitor" : name[0];
         long? interval = name[0] == "probe" || task != "monitor" ? 0
-            : name.Length > 1 ? CrmTime.Milliseconds(name[1]) : null;
+            : name.Length > 1 ? CibTime.Milliseconds(name[1]) : null;
         XElement? resource = Status.Elements("node_state")
             .Where(n => node is null || (string?)n.Attribute("uname") == node).Descendants("lrm_resource")
             .Where(r => ((string?)r.Attribute("id"))?.Split(':')[0] == rsc)

@@ -71,7 +71,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
 
     private void Deprecated()
     {
-        if (CrmBoolean.IsTrue(cib.Property("remove-after-stop")))
+        if (CibBoolean.IsTrue(cib.Property("remove-after-stop")))
         {
             Warning("options", "the cluster option 'remove-after-stop' is deprecated and has no effect");
         }
@@ -89,11 +89,11 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
 
     private static bool IsValid(ClusterOption o, string value) => o.Type switch
     {
-        "boolean" => CrmBoolean.IsTrue(value) || CrmBoolean.IsFalse(value),
+        "boolean" => CibBoolean.IsTrue(value) || CibBoolean.IsFalse(value),
         "select" => o.Values.Contains(value, StringComparer.OrdinalIgnoreCase) || (o.Name == "no-quorum-policy"
             && value == "fence"),
         "integer" => CibDocument.IsScore(value),
-        "time" => CrmTime.Milliseconds(value) is not null
+        "time" => CibTime.Milliseconds(value) is not null
             || long.TryParse(value, NumberStyles.Integer, CultureInfo.InvariantCulture, out _),
         _ => true,
     };
@@ -184,14 +184,14 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         {
             foreach (string old in (string[])["ordered", "collocated"])
             {
-                if (CrmBoolean.IsFalse(Meta(r, old)))
+                if (CibBoolean.IsFalse(Meta(r, old)))
                 {
                     Warning("groups", $"the '{old}' attribute of group '{id}' is deprecated: use a resource set");
                 }
             }
         }
 
-        if (r.Name.LocalName is "clone" or "master" && CrmBoolean.IsTrue(Meta(r, "globally-unique"))
+        if (r.Name.LocalName is "clone" or "master" && CibBoolean.IsTrue(Meta(r, "globally-unique"))
             && r.Descendants("primitive").FirstOrDefault(p =>
                 (string?)p.Attribute("class") is not ("ocf" or "stonith" or null)) is { } plain)
         {
@@ -213,7 +213,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
 
         if (r.Name.LocalName is "clone" or "master" && long.TryParse(Meta(r, "clone-node-max"), out long most)
             && most > 1
-            && !CrmBoolean.IsTrue(Meta(r, "globally-unique")))
+            && !CibBoolean.IsTrue(Meta(r, "globally-unique")))
         {
             Error("resources", $"Ignoring clone-node-max of {most} for {id} because anonymous clones support only one "
                 + "instance per node");
@@ -265,7 +265,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
 
     private static bool IsPromotable(XElement r) =>
         r.AncestorsAndSelf().Any(a => a.Name.LocalName is "master" or "bundle"
-        || (a.Name == "clone" && CrmBoolean.IsTrue(Meta(a, "promotable"))));
+        || (a.Name == "clone" && CibBoolean.IsTrue(Meta(a, "promotable"))));
 
     private void Constraint(XElement c)
     {
@@ -285,12 +285,12 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
                 Warning("constraints", $"order '{id}': require-all is deprecated: use clone-min of the clone");
                 break;
             case "rsc_colocation" when (string?)c.Attribute("influence") is { } influence
-                && !CrmBoolean.IsTrue(influence)
-                && !CrmBoolean.IsFalse(influence):
+                && !CibBoolean.IsTrue(influence)
+                && !CibBoolean.IsFalse(influence):
                 Error("unpack_influence", $"Constraint '{id}' has invalid value for influence (using default)");
                 break;
             case "rsc_order" when (string?)c.Attribute("kind") == "Serialize"
-                && CrmBoolean.IsTrue((string?)c.Attribute("symmetrical")):
+                && CibBoolean.IsTrue((string?)c.Attribute("symmetrical")):
                 Error("constraints", $"order '{id}': what is serialized has no order that could be symmetrical");
                 break;
         }

@@ -236,7 +236,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
             }
 
             string interval = (string?)op.Attribute("interval") ?? "0";
-            if (name is "start" or "stop" && CrmTime.Milliseconds(interval) > 0)
+            if (name is "start" or "stop" && CibTime.Milliseconds(interval) > 0)
             {
                 messages.Warning($"{id}: Specified interval for {name} is {interval}, it must be 0");
             }
@@ -245,11 +245,11 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
             {
                 string role = (string?)op.Attribute("role") ?? "";
                 string advised = (actions.Find(a => a.Role == role) ?? actions[0]).Interval ?? "10s";
-                if (CrmTime.Milliseconds(interval) == 0)
+                if (CibTime.Milliseconds(interval) == 0)
                 {
                     messages.Warning($"{id}: interval in monitor should be larger than 0, advised is {advised}");
                 }
-                else if (!intervals.Add(CrmTime.Milliseconds(interval)))
+                else if (!intervals.Add(CibTime.Milliseconds(interval)))
                 {
                     messages.Warning($"{id}: interval in monitor must be unique, advised is {advised}");
                 }
@@ -270,8 +270,8 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
     private void Timeout(string id, string op, string? given, string? standard, string? advised)
     {
         // What is no time is no time-out either.
-        if (CrmTime.Milliseconds(advised) is not { } least || (given ?? standard) is not { } text
-            || (CrmTime.Milliseconds(text) ?? -1) >= least)
+        if (CibTime.Milliseconds(advised) is not { } least || (given ?? standard) is not { } text
+            || (CibTime.Milliseconds(text) ?? -1) >= least)
         {
             return;
         }

@@ -154,7 +154,7 @@ public sealed partial class ConfigureSession
 
         // Within one set, a colocation has the opposite direction, and members that are not sequential have none.
         if (refs[0].Parent == refs[1].Parent && (constraint.Name == "rsc_colocation"
-            || CrmBoolean.IsFalse((string?)refs[0].Parent!.Attribute("sequential") ?? "true")))
+            || CibBoolean.IsFalse((string?)refs[0].Parent!.Attribute("sequential") ?? "true")))
         {
             return;
         }

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Scheduler;
 using Buoy.Shell.Language;
 
@@ -24,7 +25,7 @@ internal static class OperationChecks
         foreach (XElement op in primitive.Elements("operations").Elements("op"))
         {
             string name = (string?)op.Attribute("name") ?? "", opId = (string?)op.Attribute("id") ?? "";
-            long interval = CrmTime.Milliseconds((string?)op.Attribute("interval")) ?? 0;
+            long interval = CibTime.Milliseconds((string?)op.Attribute("interval")) ?? 0;
             if (interval > 0 && Once.Contains(name))
             {
                 yield return ("is_recurring_history", $"Ignoring {opId} because {name} action cannot be recurring");

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Shell.Language;
 
@@ -119,7 +120,7 @@ public sealed partial class CrmParser
         List<XElement> sets = Sets("action");
         if (e.Attribute("symmetrical") is { } symmetrical)
         {
-            symmetrical.Value = Status.CrmBoolean.IsTrue(symmetrical.Value) ? "true" : "false";
+            symmetrical.Value = CibBoolean.IsTrue(symmetrical.Value) ? "true" : "false";
         }
 
         if (SimplePair(sets) is { } pair)
@@ -261,14 +262,14 @@ public sealed partial class CrmParser
             else if (_words.TryPair(out string name, out string value))
             {
                 bool known = name is "sequential" or "require-all";
-                if (!known || !(Status.CrmBoolean.IsTrue(value) || Status.CrmBoolean.IsFalse(value)))
+                if (!known || !(CibBoolean.IsTrue(value) || CibBoolean.IsFalse(value)))
                 {
                     _words.Back();
                     throw _words.Error(known ? $"Not a boolean: {value}" : "Unknown attribute");
                 }
 
                 open = open.Count == 0 ? [Set(sets)] : open;
-                open.ForEach(s => s.SetAttributeValue(name, Status.CrmBoolean.IsTrue(value) ? null : "false"));
+                open.ForEach(s => s.SetAttributeValue(name, CibBoolean.IsTrue(value) ? null : "false"));
             }
             else
             {

@@ -1,3 +1,4 @@
+using Buoy.Cib;
 using Buoy.Cib.Schema;
 using Buoy.Shell.Configure;
 using Buoy.Shell.Language;
@@ -195,7 +196,7 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
             string? value = Session.Cib.Property(name) ?? Agents.ClusterOptions.Property(name)?.Default;
             if (truth)
             {
-                value = Status.CrmBoolean.IsTrue(value ?? "") ? "true" : "false";
+                value = CibBoolean.IsTrue(value ?? "") ? "true" : "false";
             }
 
             if (string.IsNullOrEmpty(value))

@@ -128,7 +128,7 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
             Crm.Output.Write($"{n.Name}: {(n.Online ? "ok" : state)}\n");
         }
 
-        if ((string?)cib.Root.Attribute("have-quorum") is "0" or "false")
+        if (CibBoolean.IsFalse((string?)cib.Root.Attribute("have-quorum")))
         {
             good = false;
             Crm.Output.Write("no quorum\n");

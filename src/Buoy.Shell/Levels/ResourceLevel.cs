@@ -48,7 +48,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
             case "maintenance":
                 return a.Count == 0 ? Usage(command, "rsc [on_off]", 0) : Each([a[0]], r => Attribute(r, "maintenance",
                     a.Count > 1
-                    ? (CrmBoolean.IsFalse(a[1]) ? "false" : "true") : "true"));
+                    ? (CibBoolean.IsFalse(a[1]) ? "false" : "true") : "true"));
             case "promote" or "demote":
                 return a.Count == 0 ? Usage(command, "rsc", 0) : Each([a[0]], r => PromoteOrDemote(r, command));
             case "move" or "ban":
@@ -142,7 +142,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
     {
         XElement e = CibEdits.Resource(Crm.Source.Query(), rsc)!;
         bool promotable = e.AncestorsAndSelf().Any(x => x.Name == "master" || (x.Name == "clone"
-            && CrmBoolean.IsTrue(
+            && CibBoolean.IsTrue(
             (string?)x.Elements("meta_attributes").Elements("nvpair").FirstOrDefault(p =>
                 (string?)p.Attribute("name") == "promotable")?.Attribute("value"))));
         if (!promotable)

@@ -68,7 +68,7 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
         {
             yield return $"{device} does not exist: the cluster will not start on this node once {Wait} is set";
         }
-        else if (!CrmBoolean.IsTrue(cib.Property("have-watchdog") ?? ""))
+        else if (!CibBoolean.IsTrue(cib.Property("have-watchdog") ?? ""))
         {
             yield return "the cluster runs without watchdogs: restart it on each node after crm sbd configure";
         }
@@ -78,7 +78,7 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
             yield return slow;
         }
 
-        if (cib.Property(Wait) is not { } wait || CrmTime.Milliseconds(wait) == 0)
+        if (cib.Property(Wait) is not { } wait || CibTime.Milliseconds(wait) == 0)
         {
             yield return $"{Wait} is not set, so the cluster does not rely on a watchdog: set it once every node has "
                 + $"one";
@@ -99,7 +99,7 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
     private static string? TooSlow(CibDocument cib, List<string> file) =>
         Seconds(Value(file, Timeout) ?? DefaultSeconds) is not { } own
             ? $"{Timeout} is '{Value(file, Timeout)}', expected seconds"
-            : CrmTime.Milliseconds(cib.Property(Wait)) is > 0 and var ms && ms <= own * 1000L
+            : CibTime.Milliseconds(cib.Property(Wait)) is > 0 and var ms && ms <= own * 1000L
                 ? $"a watchdog of {own} s keeps this node from starting: set {Wait} above that first" : null;
 
     private bool Status()

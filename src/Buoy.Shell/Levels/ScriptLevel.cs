@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Buoy.Cib;
 using Buoy.Shell.Configure;
 using Buoy.Shell.Recipes;
 
@@ -48,7 +49,7 @@ internal sealed class ScriptLevel(Crm crm) : Level(crm)
 
         var values = a.Skip(1).Select(p => p.Split('=', 2)).GroupBy(p => p[0])
             .ToDictionary(g => g.Key, g => g.Last().ElementAtOrDefault(1) ?? "");
-        bool dry = values.Remove("dry_run", out string? only) && Status.CrmBoolean.IsTrue(only);
+        bool dry = values.Remove("dry_run", out string? only) && CibBoolean.IsTrue(only);
         if (!Fits(recipe, values))
         {
             return false;

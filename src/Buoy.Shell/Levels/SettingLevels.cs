@@ -1,3 +1,4 @@
+using Buoy.Cib;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
 
@@ -114,7 +115,7 @@ internal sealed class OptionsLevel(Crm crm) : Level(crm)
         switch (name)
         {
             case "wait":
-                Crm.Wait = CrmBoolean.IsTrue(value);
+                Crm.Wait = CibBoolean.IsTrue(value);
                 return true;
             case "output":
                 Crm.Messages.Colour = value == "color-always" || (value == "color" && Crm.Services.HasColour());

@@ -47,7 +47,7 @@ internal sealed class SiteLevel(Crm crm) : Level(crm)
 
             Crm.Output.Write(a[0] == "time" && long.TryParse(value, out long seconds)
                 ? Cib.CibDocument.CTime(CibTime.FromUnix(seconds)) + "\n"
-                : $"ticket {a[1]} is {(Status.CrmBoolean.IsTrue(value) ? "granted" : "revoked")}\n");
+                : $"ticket {a[1]} is {(CibBoolean.IsTrue(value) ? "granted" : "revoked")}\n");
             return true;
         }
 

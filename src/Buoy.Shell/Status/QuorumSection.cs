@@ -11,7 +11,7 @@ internal static class QuorumSection
     /// <summary>Prints nothing where quorum is there or ignored, or where a witness decides.</summary>
     public static void Print(TextWriter o, ICibSource source, ControlConnection connection, CibDocument cib)
     {
-        if (!source.IsLive || (string?)cib.Root.Attribute("have-quorum") is "1" or "true"
+        if (!source.IsLive || CibBoolean.IsTrue((string?)cib.Root.Attribute("have-quorum"))
             || cib.Property("no-quorum-policy") == "ignore" || cib.Property("quorum-witness") is { Length: > 0 }
             || connection.CallIfKnown(ControlCommand.Membership) is not { } json
             || JsonSerializer.Deserialize(json, ControlJson.Default.MembershipReport) is not { Quorate: false } ring

@@ -108,7 +108,8 @@ public sealed class StatusReport
         var lines = new List<string>();
         Add(StatusParts.Stack, "* Stack: " + (_cib.Property("cluster-infrastructure") ?? "unknown"));
         NodeView? dc = _view.Nodes.FirstOrDefault(n => n.IsDc);
-        string quorum = (string?)_cib.Root.Attribute("have-quorum") is "1" or "true" ? "with quorum" : "WITHOUT quorum";
+        string quorum = CibBoolean.IsTrue((string?)_cib.Root.Attribute("have-quorum"))
+            ? "with quorum" : "WITHOUT quorum";
         Add(StatusParts.Dc, dc is null ? "* Current DC: NONE"
             : $"* Current DC: {Named(dc)} (version {_cib.Property("dc-version") ?? "unknown"}) - partition {quorum}");
         Add(StatusParts.Times, $"* Last updated: {CibDocument.CTime(_now)}");
@@ -120,7 +121,7 @@ public sealed class StatusReport
         int nodes = _view.Nodes.Count, instances = _view.Status.InstanceCount;
         Add(StatusParts.Counts, $"* {nodes} node{(nodes == 1 ? "" : "s")} configured");
         Add(StatusParts.Counts, $"* {instances} resource instance{(instances == 1 ? "" : "s")} configured{Counts()}");
-        bool symmetric = !CrmBoolean.IsFalse(_cib.Property("symmetric-cluster") ?? "true");
+        bool symmetric = !CibBoolean.IsFalse(_cib.Property("symmetric-cluster") ?? "true");
         Add(StatusParts.Options, $"* STONITH of failed nodes {(_view.Status.FencingEnabled ? "enabled" : "disabled")}");
         Add(StatusParts.Options, $"* Cluster is {(symmetric ? "" : "a")}symmetric");
         Add(StatusParts.Options, "* No quorum policy: " + (_cib.Property("no-quorum-policy") switch
@@ -434,8 +435,8 @@ public sealed class StatusReport
     public static IEnumerable<(string Id, bool Granted, bool Standby, DateTimeOffset? Last)> TicketStates(
         CibDocument cib) =>
         (cib.Section("status")?.Elements("tickets").Elements("ticket_state") ?? []).Select(t =>
-            ((string?)t.Attribute("id") ?? "", CrmBoolean.IsTrue((string?)t.Attribute("granted")),
-                CrmBoolean.IsTrue((string?)t.Attribute("standby")),
+            ((string?)t.Attribute("id") ?? "", CibBoolean.IsTrue((string?)t.Attribute("granted")),
+                CibBoolean.IsTrue((string?)t.Attribute("standby")),
                 long.TryParse((string?)t.Attribute("last-granted"), out long n)
                     ? CibTime.FromUnix(n) : (DateTimeOffset?)null))
             .UnionBy(

@@ -146,7 +146,7 @@ public static class StatusXml
     private static XElement Summary(CibDocument cib, IStatusView view, DateTimeOffset now)
     {
         NodeView? dc = view.Nodes.FirstOrDefault(n => n.IsDc);
-        bool quorum = (string?)cib.Root.Attribute("have-quorum") is "1" or "true";
+        bool quorum = CibBoolean.IsTrue((string?)cib.Root.Attribute("have-quorum"));
         var change = E("last_change", ("time", (string?)cib.Root.Attribute("cib-last-written")), ("user",
             (string?)cib.Root.Attribute("update-user")),
             ("client", (string?)cib.Root.Attribute("update-client")), ("origin",
@@ -167,10 +167,10 @@ public static class StatusXml
                     "maintenance-mode", false)),
                 ("stop-all-resources", Flag(cib, "stop-all-resources", false)),
                 ("stonith-timeout-ms",
-                    (Language.CrmTime.Milliseconds(cib.Property("stonith-timeout"))
+                    (CibTime.Milliseconds(cib.Property("stonith-timeout"))
                     ?? 60000).ToString(CultureInfo.InvariantCulture)),
                 ("priority-fencing-delay-ms",
-                    (Language.CrmTime.Milliseconds(cib.Property("priority-fencing-delay"))
+                    (CibTime.Milliseconds(cib.Property("priority-fencing-delay"))
                         ?? 0).ToString(CultureInfo.InvariantCulture))));
     }
 
@@ -257,7 +257,7 @@ public static class StatusXml
 
     private static string Flag(CibDocument cib, string name, bool standard) =>
         B(cib.Property(name) is { } v
-            ? CrmBoolean.IsTrue(v) || (standard && !CrmBoolean.IsFalse(v)) : standard);
+            ? CibBoolean.IsTrue(v) || (standard && !CibBoolean.IsFalse(v)) : standard);
 
     private static string N(int n) => n.ToString(CultureInfo.InvariantCulture);
 

@@ -63,7 +63,7 @@ internal sealed class AttrdUpdater(ShellServices services)
         }
 
         long? delay = null;
-        if (o.Value("delay") is { } text && (delay = Language.CrmTime.Milliseconds(text)) is null)
+        if (o.Value("delay") is { } text && (delay = CibTime.Milliseconds(text)) is null)
         {
             // Some of Pacemaker's own agents pass "-d -d 0", and it sets their attributes all the same.
             error.Write($"Warning: --delay is '{text}', expected a time such as 5 or 5s; 0 is used\n");

@@ -328,7 +328,7 @@ internal sealed class CrmAttribute(ShellServices services)
             string node = c.Options.Value("node") ?? c.ThisNode;
             CibEdits.Node(c.Cib, node);
             string operation = c.Options.Value("operation") is { } op
-                ? $"#{op}_{CrmTime.Milliseconds(c.Options.Value("interval") ?? "0")}" : "";
+                ? $"#{op}_{CibTime.Milliseconds(c.Options.Value("interval") ?? "0")}" : "";
             if (command == "query")
             {
                 string count = ResourceQueries.Count(operation.Length == 0

@@ -159,7 +159,7 @@ internal sealed class CrmMon(ShellServices services)
         }
     }
 
-    private static int Interval(GivenOptions o) => CrmTime.Milliseconds(o.Value("interval")) is { } ms and > 0
+    private static int Interval(GivenOptions o) => CibTime.Milliseconds(o.Value("interval")) is { } ms and > 0
         ? (int)Math.Min(ms, int.MaxValue) : DefaultInterval;
 
     /// <summary>The sections to tell, by the options in their order; null where one is not known.</summary>

@@ -110,8 +110,8 @@ internal sealed class CrmTicket(ShellServices services)
                 continue;
             }
 
-            bool standby = Status.CrmBoolean.IsTrue((string?)s.Attribute("standby"));
-            string granted = Status.CrmBoolean.IsTrue((string?)s.Attribute("granted")) ? "granted" : "revoked";
+            bool standby = CibBoolean.IsTrue((string?)s.Attribute("standby"));
+            string granted = CibBoolean.IsTrue((string?)s.Attribute("granted")) ? "granted" : "revoked";
             string last = (string?)s.Attribute("last-granted") is { } at ? $" last-granted='{Time(at)}'" : "";
             string all = string.Join(", ", s.Attributes().Where(a => a.Name != "id").Select(a =>
                 $"{a.Name}={(a.Name == "last-granted" ? $"'{Time(a.Value)}'" : a.Value)}"));
@@ -151,7 +151,7 @@ internal sealed class CrmTicket(ShellServices services)
             return Missing(c, ticket);
         }
 
-        if (!c.Options.Has("force") && Status.CrmBoolean.IsTrue((string?)state.Attribute("granted")))
+        if (!c.Options.Has("force") && CibBoolean.IsTrue((string?)state.Attribute("granted")))
         {
             WarnOfRevoke(c, ticket);
             return ExitCode.NoPrivilege;

@@ -230,7 +230,7 @@ internal sealed class StonithAdmin(ShellServices services)
         Func<string, (string, string)[], ControlResponse> ask)
     {
         // Bare numbers are seconds.
-        string Ms(string option, int otherwise) => (Language.CrmTime.Milliseconds(o.Value(option)) ?? otherwise * 1000L)
+        string Ms(string option, int otherwise) => (CibTime.Milliseconds(o.Value(option)) ?? otherwise * 1000L)
             .ToString(CultureInfo.InvariantCulture);
         string delay = o.Value("delay") == "-1" ? "-1" : Ms("delay", 0);
         var r = ask(FencingCommand.Fence, [("node", node), ("action", action), ("timeout", Ms("timeout",

@@ -50,7 +50,7 @@ internal sealed class ServiceBudget(CheckedFiles f)
         }
 
         var plans = f.Cib is null ? [] : EarlyPolicy.Plans(f.Cib.Root, int.MaxValue, hasWitness: false);
-        var closing = Addresses.Where(ip => Shell.Status.CrmBoolean.IsFalse(ip.Value("guard"))
+        var closing = Addresses.Where(ip => CibBoolean.IsFalse(ip.Value("guard"))
             || (Ms(ip.Value("drain_limit")) is { } limit ? limit == 0 : !plans[ip.Id].Drains)).ToList();
         if (closing.Count > 0)
         {

@@ -122,7 +122,7 @@ internal static partial class InstalledStack
             {
                 yield return $"{name} is kept by cibsecret, which Buoy does not have";
             }
-            else if (value?.ToLowerInvariant() is not (null or "" or "false" or "no" or "off" or "0")
+            else if (!string.IsNullOrEmpty(value) && CibBoolean.OfParameter(value) != false
                 && BuiltInAgents.Find($"{agent}")?.Parameters.FirstOrDefault(p => p.Name == name)
                     is { Unavailable: { } why } known && (!known.IsForClones || resource.Ancestors("clone").Any()))
             {

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller.Alerts;
@@ -85,7 +86,7 @@ internal static class AlertPlan
 
         return new AlertCall(
             (string?)(recipient ?? alert).Attribute("id") ?? "", (string?)alert.Attribute("path") ?? "",
-            (int)Math.Clamp(Time.Milliseconds(Meta("timeout")) ?? DefaultTimeoutMs, 1, int.MaxValue / 2),
+            (int)Math.Clamp(CibTime.Milliseconds(Meta("timeout")) ?? DefaultTimeoutMs, 1, int.MaxValue / 2),
             Meta("timestamp-format") is { Length: > 0 } format ? format : DefaultFormat, environment);
     }
 

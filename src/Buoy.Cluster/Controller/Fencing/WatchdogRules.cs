@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Cluster.Controller.Fencing;
 
@@ -62,7 +63,7 @@ internal sealed class WatchdogRules(ControllerDesk desk, ViewState view)
     private static long Timeout(CibReplica cib)
     {
         string? text = cib.Option("fencing-watchdog-timeout");
-        return text?.TrimStart().StartsWith('-') == true ? -1 : Time.Milliseconds(text) ?? 0;
+        return text?.TrimStart().StartsWith('-') == true ? -1 : CibTime.Milliseconds(text) ?? 0;
     }
 
     /// <summary>

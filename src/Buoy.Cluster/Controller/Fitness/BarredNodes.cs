@@ -35,7 +35,7 @@ internal sealed class BarredNodes(XElement cib)
     public IEnumerable<string> With(string attribute) => Nodes.Concat(cib.Elements("status").Elements("node_state"))
         .Where(n => n.Elements("transient_attributes").Append(n).Elements("instance_attributes")
             .Where(static set => set.Element("rule") is null).Elements("nvpair")
-            .Any(p => (string?)p.Attribute("name") == attribute && IsTrue((string?)p.Attribute("value"))))
+            .Any(p => (string?)p.Attribute("name") == attribute && CibBoolean.IsTrue((string?)p.Attribute("value"))))
         .Select(NameOf);
 
     public HashSet<string> Of(string address)
@@ -53,13 +53,12 @@ internal sealed class BarredNodes(XElement cib)
 
     public bool IsInStandby(string node) => With("standby").Contains(node);
 
-    private static bool IsInMaintenance(XElement cib) => IsTrue(ClusterProperties.Value(cib, "maintenance-mode"))
+    private static bool IsInMaintenance(XElement cib) =>
+        CibBoolean.IsTrue(ClusterProperties.Value(cib, "maintenance-mode"))
         && !ClusterProperties.DependsOnRule(cib, "maintenance-mode");
 
     private static bool IsUnmanaged(CibPrimitive p) =>
-        IsTrue(p.Meta("maintenance")) || p.Meta("is-managed")?.ToLowerInvariant() is "false" or "no" or "off" or "0";
-
-    private static bool IsTrue(string? text) => text?.ToLowerInvariant() is "true" or "on" or "yes" or "y" or "1";
+        CibBoolean.IsTrue(p.Meta("maintenance")) || CibBoolean.IsFalse(p.Meta("is-managed"));
 
     private static string NameOf(XElement node) => (string?)node.Attribute("uname") ?? "";
 }

@@ -52,8 +52,7 @@ internal static class Withdrawals
                     from resource in tied
                     where resource.IsWithin(id.Value)
                     select resource;
-        return later.Any(resource => (resource.Meta("interleave") ?? byDefault)?.ToLowerInvariant()
-            is not ("true" or "yes" or "on" or "y" or "1"));
+        return later.Any(resource => !CibBoolean.IsTrue(resource.Meta("interleave") ?? byDefault));
     }
 
     /// <summary>Empty: the configuration lets no lack move this address.</summary>

@@ -37,7 +37,7 @@ internal sealed class ResultRecorder(
         if (failed)
         {
             StatusWriter.CountFailure(node, r,
-                ControllerDesk.IsTrue(desk.Cib.Option("start-failure-is-fatal"), true));
+                !CibBoolean.IsFalse(desk.Cib.Option("start-failure-is-fatal")));
         }
 
         desk.Cib.BumpUpdates();

@@ -115,7 +115,7 @@ internal sealed partial class CrmResource(ShellServices services)
             case "validate" when c.Options.Value("resource") is null:
                 return ValidateAgent(c);
             case "wait":
-                long limitMs = Language.CrmTime.Milliseconds(c.Options.Value("timeout")) ?? 3_600_000;
+                long limitMs = CibTime.Milliseconds(c.Options.Value("timeout")) ?? 3_600_000;
                 ClusterWait.UntilSettled(c.Connection, limitMs / 1000).ForEach(text => c.Out.Error($"WARNING: {text}"));
                 return ExitCode.Ok;
             case "list":
@@ -161,7 +161,7 @@ internal sealed partial class CrmResource(ShellServices services)
         };
     }
 
-    private static string? Seconds(ToolCall c) => Language.CrmTime.Milliseconds(c.Options.Value("timeout")) is { } ms
+    private static string? Seconds(ToolCall c) => CibTime.Milliseconds(c.Options.Value("timeout")) is { } ms
         ? (ms / 1000).ToString(System.Globalization.CultureInfo.InvariantCulture) : null;
 
     private static int Fail(ToolCall c)
