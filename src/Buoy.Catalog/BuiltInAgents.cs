@@ -3,6 +3,9 @@ namespace Buoy.Catalog;
 /// <summary>The agents that are part of the program, and all that their users may set.</summary>
 public static class BuiltInAgents
 {
+    /// <summary>Ends a node attribute's value that the nodes of all releases read, so it is never reworded.</summary>
+    public const string SilentBgpDaemon = "does not respond";
+
     public const string BalancerFile = "/etc/haproxy/haproxy.cfg";
 
     private const string LoadSharing = "load-shared clone addresses are not supported",

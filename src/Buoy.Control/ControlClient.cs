@@ -36,6 +36,9 @@ public sealed class ControlClient : IDisposable
         }
     }
 
+    /// <summary>The names by which these commands change the CIB. The history tells their moves by them.</summary>
+    public const string Move = "buoy-move", Drill = "buoy-drill";
+
     /// <summary>Whether this user lacks the right to connect to the daemon.</summary>
     public static bool IsDenied() => Absence()?.StartsWith(Denied, StringComparison.Ordinal) == true;
 

@@ -215,6 +215,15 @@ public sealed record MembershipReport
 
     /// <summary>Of the last few seconds. Null: the daemon is older.</summary>
     public IReadOnlyList<RefusedSender>? Refused { get; init; }
+
+    /// <summary>The members without any one of which the others keep quorum. Null: Corosync or 0.7.0 counts.</summary>
+    public IReadOnlyList<uint>? Dispensable { get; init; }
+
+    public MemberReport? Member(string? name) => Members.FirstOrDefault(m => m.Name == name);
+
+    /// <summary>By the ring's votes. A witness decides otherwise.</summary>
+    public bool IsQuorateWithout(string node) =>
+        Dispensable?.Contains(Member(node)?.NodeId ?? 0) ?? TotalVotes - Member(node)?.Votes >= Quorum;
 }
 
 /// <summary>A host whose ring datagrams arrive and are dropped.</summary>
@@ -247,10 +256,22 @@ public sealed record TakeoverReport(string Resource, string Node, int Ms, string
     /// <summary>Begins the obstacle of a node on which the cluster would not start the floating IP.</summary>
     public const string NoTarget = "it is not the failover target";
 
-    /// <summary>The node should have a waiting balancer, and has none that listens.</summary>
+    /// <summary>The obstacle comes from the standby as text, also from earlier releases. Only this reads it.</summary>
     [JsonIgnore]
-    public bool LacksBalancer => !IsConfigured
-        && Obstacle?.Split(' ') is ["its", "balancer", _, "fails:", ..] or ["its", "balancer", _, "is", "not", "ready"];
+    public TakeoverObstacle Kind => Obstacle?.Split(' ') switch
+    {
+        null => TakeoverObstacle.None,
+        _ when Obstacle.StartsWith(NoTarget, StringComparison.Ordinal) => TakeoverObstacle.NoTarget,
+        ["no", "heartbeats", ..] => TakeoverObstacle.NoHeartbeats,
+        ["its", "balancer", _, "fails:", ..] or ["its", "balancer", _, "is", "not", "ready"] when !IsConfigured =>
+            TakeoverObstacle.NoBalancer,
+        _ => TakeoverObstacle.Other,
+    };
+}
+
+public enum TakeoverObstacle
+{
+    None, NoTarget, NoHeartbeats, NoBalancer, Other,
 }
 
 /// <summary>Open connections of a floating address.</summary>

@@ -178,6 +178,9 @@ public sealed record EngineStatus
         init;
     }
 
+    /// <inheritdoc cref="Membership.Quorum.VoteQuorum.Dispensable"/>
+    public IReadOnlyList<uint>? Dispensable { get; init; }
+
     /// <summary>The link that is not configured; null: there is none.</summary>
     public int? SpareLink { get; init; }
 

@@ -60,6 +60,7 @@ public sealed class ClusterStatus
     public IReadOnlyList<ResourceStatus> Resources => field ??= [.. Cluster.Resources.Select(ResourceOf)];
     public IReadOnlyList<FailedAction> FailedActions => field ??= [.. Cluster.Failures.Select(FailureOf)];
     public bool HasQuorum => Cluster.HasQuorum;
+    public bool IgnoresQuorum => Cluster.Options.Quorum == QuorumPolicy.Ignore;
     public bool MaintenanceMode => Cluster.Options.MaintenanceMode;
     public bool FencingEnabled => Cluster.Options.FencingEnabled;
     public bool StopAllResources => Cluster.Options.StopAll;
@@ -76,6 +77,10 @@ public sealed class ClusterStatus
     /// <summary>Ids of all leafs, instances of clones with their numbers.</summary>
     public IEnumerable<string> InstanceIds => Cluster.Resources.SelectMany(r => r.Leafs())
         .Where(l => !l.Removed).Select(l => l.Id);
+
+    /// <summary>Each primitive, without an instance's number, with each online node that runs it.</summary>
+    public IEnumerable<(string Id, string Node)> Running => Cluster.AllLeafs()
+        .SelectMany(l => l.ActiveOn.Where(n => n.Online), (l, n) => (l.XmlId, n.Name));
 
     /// <summary>The id with its number of the instance that is active on a node; the id itself where none is.</summary>
     public string InstanceName(string id, string node) => Cluster.Resources.SelectMany(r => r.Leafs())

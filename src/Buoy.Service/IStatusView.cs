@@ -30,6 +30,15 @@ public sealed record NodeView(
     /// <summary>cluster, remote or guest.</summary>
     public string Kind { get; init; } = "cluster";
 
+    /// <summary>Why nothing starts there, to follow "is". Null: resources may start.</summary>
+    public string? Absence => this switch
+    {
+        { Online: false } => "offline",
+        { Standby: true } => "in standby",
+        { Maintenance: true } => "in maintenance",
+        _ => null,
+    };
+
     /// <summary>The state in crm_mon's words.</summary>
     public string State { get; init; } = "";
 

@@ -44,6 +44,9 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     /// <summary>That check has no mark. The lack is reported, but only the check's rule moves a floating IP.</summary>
     public bool IsPresumed { get; init; }
 
+    /// <summary>Its BGP daemon cannot be asked, so the route may be announced all the same.</summary>
+    public bool IsUnconfirmed => Reason.EndsWith(Catalog.BuiltInAgents.SilentBgpDaemon, StringComparison.Ordinal);
+
     public bool ServesNobody => Partial is null && !IsMinor;
 
     /// <summary>A failover to this node would make things worse.</summary>
@@ -58,9 +61,14 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
 
     public static string FitterName(string resource) => FitterPrefix + resource;
 
+    public static bool IsOfStart(string name) => name.StartsWith(StartPrefix, StringComparison.Ordinal);
+
+    /// <summary>Whether an attribute keeps its node from taking clients from a healthy one.</summary>
+    public static bool IsWait(string name) => name.StartsWith(FitterPrefix, StringComparison.Ordinal);
+
     /// <summary>Whether an attribute holds the result of the checks that run all the time.</summary>
     public static bool IsChecked(string name) =>
-        name.StartsWith(Prefix, StringComparison.Ordinal) || name.StartsWith(FitterPrefix, StringComparison.Ordinal)
+        name.StartsWith(Prefix, StringComparison.Ordinal) || IsWait(name)
         || name.StartsWith(PartialPrefix, StringComparison.Ordinal);
 
     /// <summary>What the nodes lack for the resources that are still configured. The daemon acts on these.</summary>
@@ -74,7 +82,7 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
         return from state in cib.Elements("status").Elements("node_state")
                let attributes = AttributesOf(state)
                from attribute in attributes
-               let parts = attribute.Key.StartsWith(StartPrefix, StringComparison.Ordinal)
+               let parts = IsOfStart(attribute.Key)
                    ? [Start, attribute.Key[StartPrefix.Length..]]
                    : attribute.Key.StartsWith(Prefix, StringComparison.Ordinal)
                        ? attribute.Key[Prefix.Length..].Split('-', 2) : []

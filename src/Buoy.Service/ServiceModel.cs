@@ -108,9 +108,9 @@ public sealed class ServiceModel
     public IEnumerable<CibPrimitive> WithAddress(string address) => Resources.Primitives.Where(p =>
         p.Addresses.Any(text => IPAddress.TryParse(text, out var own) && own.Equals(IPAddress.Parse(address))));
 
-    /// <summary>It lacks nothing any more, and must stay so for a while before it gets clients.</summary>
-    public bool IsRecovering(string node) => _nodes.Where(n => n.Name == node).SelectMany(static n => n.Attributes.Keys)
-        .Any(static name => name.StartsWith(NodeLack.FitterName(""), StringComparison.Ordinal));
+    /// <summary>The nodes that must lack nothing for a while before they get clients.</summary>
+    public IEnumerable<string> Recovering =>
+        _nodes.Where(static n => n.Attributes.Keys.Any(NodeLack.IsWait)).Select(static n => n.Name);
 
     /// <summary>Beside a floating IP that all nodes have, the others are only for the servers' responses.</summary>
     public bool IsReturnAddress(FloatingIp ip) => Layout is { Shared.Count: > 0 } && !ip.Resource.IsSharedFloatingIp;

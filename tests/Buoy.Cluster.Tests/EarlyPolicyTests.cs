@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cluster.Controller;
+using Buoy.Service.Placing;
 
 namespace Buoy.Cluster.Tests;
 
@@ -20,7 +21,7 @@ public sealed class EarlyPolicyTests
     public void Refusal_SaysWhatIsTiedToTheAddress(string constraints, string lb, string fencing, string? expected)
     {
         var cib = Cib(constraints, lb, fencing);
-        Assert.Equal(expected, EarlyPolicy.Refusal(cib, "vip", out string balancer));
+        Assert.Equal(expected, EarlyRules.Refusal(cib, "vip", out string balancer));
         Assert.Equal(expected is null ? "lb" : "", balancer);
     }
 
@@ -41,7 +42,7 @@ public sealed class EarlyPolicyTests
             </cluster_property_set>
             """));
         Assert.Equal(fences, Scheduler.ClusterStatus.Unpack(cib, DateTimeOffset.UnixEpoch).FencingEnabled);
-        Assert.Equal(fences, EarlyPolicy.Refusal(cib, "vip", out _) is not null);
+        Assert.Equal(fences, EarlyRules.Refusal(cib, "vip", out _) is not null);
     }
 
     [Fact]
@@ -50,7 +51,7 @@ public sealed class EarlyPolicyTests
         var cib = Cib(Colocation, "", "false");
         cib.Descendants("cluster_property_set").Single().AddFirst(XElement.Parse(
             "<rule id='r' score='0'><date_expression id='d' operation='lt' end='2001-01-01'/></rule>"));
-        Assert.StartsWith("fencing", EarlyPolicy.Refusal(cib, "vip", out _), StringComparison.Ordinal);
+        Assert.StartsWith("fencing", EarlyRules.Refusal(cib, "vip", out _), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -109,7 +110,7 @@ public sealed class EarlyPolicyTests
         var members = resources.Elements().Where(e => (string?)e.Attribute("id") is "vip" or "db").ToList();
         members.ForEach(static m => m.Remove());
         resources.Add(new XElement("group", new XAttribute("id", "g"), members));
-        Assert.Equal("db is tied to it, and may write", EarlyPolicy.Refusal(cib, "vip", out _));
+        Assert.Equal("db is tied to it, and may write", EarlyRules.Refusal(cib, "vip", out _));
     }
 
     [Theory]
@@ -140,7 +141,7 @@ public sealed class EarlyPolicyTests
         var cib = Cib(Colocation, "", "false");
         cib.Descendants("rsc_location").Remove();
         cib.Descendants("node_state").First().ReplaceWith(XElement.Parse(State(1, "one", booted ? 7 : 0)));
-        var starts = new EarlyPreference(new ClusterScheduler(), _ => answers ? 2 : null)
+        var starts = new PlacingScheduler(new ClusterScheduler(), _ => answers ? 2 : null)
             .Compute(cib, DateTimeOffset.UnixEpoch.AddDays(20_000)).Synapses.Select(static s => s.Action)
             .Where(static a => a is { Task: "start", Resource.Id: "vip" or "lb" });
         Assert.Equal(at, string.Join(' ', starts.Select(static a => a.Node)));
@@ -157,7 +158,7 @@ public sealed class EarlyPolicyTests
         cib.Element("status")!.ReplaceNodes(
             XElement.Parse(State(1, "one", 0)), XElement.Parse(State(2, "two", 0)));
         StatusWriter.FindResource(StatusWriter.FindNodeByName(cib.Element("status")!, loser)!, "vip")!.Remove();
-        var starts = new EarlyPreference(new ClusterScheduler(), _ => server, static _ => "lb")
+        var starts = new PlacingScheduler(new ClusterScheduler(), _ => server, static _ => "lb")
             .Compute(cib, DateTimeOffset.UnixEpoch.AddDays(20_000)).Synapses.Select(static s => s.Action)
             .Where(static a => a is { Task: "start", Resource.Id: "vip" or "lb" });
         Assert.Equal([active], starts.Select(static a => a.Node).Distinct());
@@ -177,7 +178,7 @@ public sealed class EarlyPolicyTests
                 + "<nvpair name='cannot-run-vip' value='no session'/></instance_attributes></transient_attributes>"));
         }
 
-        Assert.Equal(to, string.Join(' ', new EarlyPreference(new ClusterScheduler(), _ => null)
+        Assert.Equal(to, string.Join(' ', new PlacingScheduler(new ClusterScheduler(), _ => null)
             .Compute(cib, DateTimeOffset.UnixEpoch.AddDays(20_000)).Synapses.Select(static s => s.Action)
             .Where(static a => a is { Task: "start", Resource.Id: "vip" or "lb" }).Select(static a => a.Node)));
     }
@@ -240,7 +241,7 @@ public sealed class EarlyPolicyTests
             _ = StatusWriter.Attribute(StatusWriter.FindNodeByName(cib.Element("status")!, lack[0])!, lack[1], lack[2]);
         }
 
-        Assert.Equal([to, to], new EarlyPreference(new ClusterScheduler(), _ => null)
+        Assert.Equal([to, to], new PlacingScheduler(new ClusterScheduler(), _ => null)
             .Compute(cib, DateTimeOffset.UnixEpoch.AddDays(20_000)).Synapses.Select(static s => s.Action)
             .Where(static a => a is { Task: "start", Resource.Id: "vip" or "lb" }).Select(static a => a.Node));
     }

@@ -19,13 +19,12 @@ public sealed class ExplainTests
     ]);
 
     [Fact]
-    public void Of_LiveCib_SaysWhereWhyAndWhatWouldMoveIt()
+    public void Of_LiveCib_SaysWhereAndWhy()
     {
         Explanation ip = Assert.Single(Explain.Of(Live(), Now, PosixRegex.Match, "virtual-ip-resource")!);
 
         Assert.Equal("virtual-ip-resource runs on hapx-node01 and stays there.", ip.Headline);
         Assert.Contains("it must be where haproxy-resource is, and that is hapx-node01", ip.Why);
-        Assert.Contains("if hapx-node01 fails or goes to standby, it goes to hapx-node02", ip.WouldMove);
         Assert.Equal("impossible", ip.Nodes.Single(n => n.Node == "hapx-node02").Verdict);
         Assert.Empty(ip.Blocks);
     }
@@ -82,7 +81,7 @@ public sealed class ExplainTests
     {
         string text = "";
         int code = ExplainCommand.Run(
-            new("haproxy-resource", "hapx-node02", IsJson: true), Now, PosixRegex.Match,
+            new("haproxy-resource", "hapx-node02", IsJson: true), Of,
                 _ => new StringReader(Live().ToString()),
             t => text += t);
 
@@ -101,10 +100,13 @@ public sealed class ExplainTests
         var args = new ExplainRequest(resource, node);
 
         Assert.Equal(105,
-            ExplainCommand.Run(args, Now, PosixRegex.Match, _ => new StringReader(Live().ToString()), t => text += t));
+            ExplainCommand.Run(args, Of, _ => new StringReader(Live().ToString()), t => text += t));
         Assert.Contains(message, text);
     }
 
     [Fact]
-    public void Resource_UnknownId_IsNull() => Assert.Null(Explain.Resource(Live(), Now, PosixRegex.Match, "nobody"));
+    public void Resource_UnknownId_IsNull() => Assert.Null(Explain.Text(Of(Live(), "nobody")));
+
+    private static IReadOnlyList<Explanation>? Of(XElement cib, string id) =>
+        Explain.Of(cib, Now, PosixRegex.Match, id);
 }

@@ -103,7 +103,7 @@ internal sealed partial class BgpSessions(
         var speaker = Speakers[index];
         Run(speaker, speaker.Arguments, (output, isWell) =>
         {
-            string? silent = isWell ? null : $"{speaker.Name} does not respond";
+            string? silent = isWell ? null : $"{speaker.Name} {Catalog.BuiltInAgents.SilentBgpDaemon}";
             var (v4, v6) = (silent ?? Judge(speaker.Name, output, 4), silent ?? Judge(speaker.Name, output, 6));
             var first = problem ?? new(v4, v6);
             AskForRoute(speaker, output,

@@ -125,7 +125,13 @@ internal sealed class ChangeApplier(
             heldChanges.MadeWithoutQuorum();
         }
 
-        failovers.OpenTentative($"configuration changed by {a.Client} on {desk.NameOf(a.Origin)}{standby}");
+        string change = a.Client switch
+        {
+            ControlClient.Move => "planned move by buoy move",
+            ControlClient.Drill => "planned move by buoy drill",
+            _ => $"configuration changed by {a.Client}",
+        };
+        failovers.OpenTentative($"{change} on {desk.NameOf(a.Origin)}{standby}");
         planner.Abort("the configuration changed");
         planner.Changed();
 

@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Linux;
 using Buoy.Scheduler;
+using Buoy.Service.Placing;
 
 namespace Buoy.Cluster.Controller;
 
@@ -16,5 +17,6 @@ public sealed class ClusterScheduler : ISchedulerSeam
 
     /// <inheritdoc/>
     public string? Explain(XElement cib, DateTimeOffset now, string resource) =>
-        Buoy.Scheduler.Explain.Resource(cib, now, PosixRegex.Match, resource);
+        Buoy.Scheduler.Explain.Text(
+            new PlacementExplainer(PlacementFacts.Of(cib, now, PosixRegex.Match), PosixRegex.Match).Of(resource));
 }

@@ -74,9 +74,9 @@ internal sealed class ControllerParts : IFencingCluster, IAttributeCluster
 
     bool IAttributeCluster.IsDc => _state.IsDc;
 
-    void IAttributeCluster.StatusChanged(string why)
+    void IAttributeCluster.StatusChanged(string why, string cause)
     {
-        Failovers.OnAttributeChanged(why);
+        Failovers.OnAttributeChanged(cause);
         Planner.Abort(why);
         Planner.Changed();
     }

@@ -3,6 +3,8 @@ using Buoy.Cib;
 using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Scheduler;
+using Buoy.Service.Placing;
+using static Buoy.Service.Placing.EarlyRules;
 
 namespace Buoy.Cluster.Controller;
 
@@ -13,17 +15,11 @@ namespace Buoy.Cluster.Controller;
 public readonly record struct EarlyChoice(string Address, string Balancer, string? Denied);
 
 /// <summary>
-/// Which addresses may be answered for early, and by whom. The configuration says whether (<c>Refusal</c>): only
-/// the built-in balancer may be tied to the address, for two that pass connections on do little harm, and two that
-/// write do. The scheduler says who: the node on which it would start both if their present one were lost.
+/// Which addresses may be answered for early, and by whom. The configuration says whether. The scheduler alone says
+/// who: the node on which it would start address and balancer if their present one were lost.
 /// </summary>
 public static class EarlyPolicy
 {
-    private const string Parameter = "early_takeover";
-
-    /// <summary>Each node foresees what the cluster would do, after every change, on its loop.</summary>
-    private const int MostResources = 500;
-
     /// <summary>What the configuration says of each address. Who is next in line is left open.</summary>
     public static Dictionary<string, AddressPlan> Plans(XElement cib, int tokenMs, bool hasWitness)
     {
@@ -55,7 +51,7 @@ public static class EarlyPolicy
                     IsDisabled = address.IsDisabled,
                     IsShared = address.IsSharedFloatingIp,
                     ResetDelayMs = Agents.Interval.Parse(address.Value("reset_delay") ?? "", 1000),
-                    MovesToFittest = refusal is null && IsOn(address, Fitness.FittestNode.Parameter),
+                    MovesToFittest = refusal is null && IsOn(address, FittestNode.Parameter),
                 };
             }
         }
@@ -90,7 +86,7 @@ public static class EarlyPolicy
                 continue;
             }
 
-            var holder = HoldersOf(cib, address).FirstOrDefault();
+            var holder = LrmHistory.HoldersOf(cib, address).FirstOrDefault();
             if (holder is not null && (string?)holder.Attribute("uname") != node && !starts.ContainsKey(holder))
             {
                 starts[holder] = StartsWithout(cib, n => n == holder, node, scheduler, now,
@@ -117,79 +113,9 @@ public static class EarlyPolicy
         StartsWithout(cib, n => (string?)n.Attribute("uname") != node, node, scheduler, now, quorate: true)
             ?.Contains(address) == true;
 
-    /// <summary>The states of the members that run it.</summary>
-    public static IEnumerable<XElement> HoldersOf(XElement cib, string address) => cib.Elements("status")
-        .Elements("node_state")
-        .Where(n => (string?)n.Attribute("in_ccm") is not "false" && LrmHistory.RanLast(n, address));
-
     /// <summary>All addresses that could ask for it.</summary>
     public static IEnumerable<string> Addresses(XElement cib) =>
         new CibResources(cib).Primitives.Where(static p => p.IsBuiltInFloatingIp).Select(static p => p.Id);
-
-    /// <summary>What in the configuration forbids it; null: nothing.</summary>
-    public static string? Refusal(XElement cib, string address, out string balancer) =>
-        Refusal(cib, new CibResources(cib), new ResourceTies(cib).Of(address), out balancer);
-
-    internal static bool IsWanted(CibPrimitive? p) => p is { IsBuiltInFloatingIp: true } && IsOn(p, Parameter);
-
-    /// <summary>The parameter is not off, in the spellings that the agent takes.</summary>
-    internal static bool IsOn(CibPrimitive p, string parameter) =>
-        p.Value(parameter) is not { } value || CibBoolean.OfParameter(value) == true;
-
-    /// <summary>
-    /// It is part of a plain clone that the user has declared to have no data. Being a clone is not enough: two
-    /// primaries of a database are one too.
-    /// </summary>
-    private static bool IsStateless(CibPrimitive? p) => p is { IsBuiltInFloatingIp: false, IsCloudAgent: false }
-        && !IsBuiltInBalancer(p) && p.Element.Ancestors("clone").Any(static clone => !IsSpecial(clone))
-        && CibBoolean.IsTrue(p.Meta("stateless"));
-
-    private static bool IsBuiltInBalancer(CibPrimitive p) => p.IsBalancer && p.Value("binpath") is null;
-
-    internal static string? Refusal(
-        XElement cib, CibResources resources, IReadOnlySet<string> tied, out string balancer)
-    {
-        balancer = "";
-        if (ClusterProperties.Fences(cib) || ClusterProperties.DependsOnRule(cib, ClusterProperties.FencingEnabled))
-        {
-            return "fencing is on: a failover waits until the lost node is fenced";
-        }
-
-        if (resources.Primitives.Count > MostResources)
-        {
-            return $"there are more than {MostResources} resources";
-        }
-
-        var balancers = new List<string>();
-        foreach (string id in tied)
-        {
-            var primitive = resources.Find(id);
-            if (primitive is { Class: "ocf", Provider: "buoy", Type: "Check" } || IsStateless(primitive))
-            {
-                continue;
-            }
-
-            if (primitive is not null && IsBuiltInBalancer(primitive))
-            {
-                balancers.Add(id);
-            }
-            else if (primitive is not { IsBuiltInFloatingIp: true })
-            {
-                return primitive is { IsCloudAgent: true } ? $"{id} moves it, and only the cluster runs that agent"
-                    : $"{id} is tied to it, and may write";
-            }
-
-            // A plain clone of the balancer is a standby that the cluster has started.
-            if (primitive.Element.Ancestors().Any(a => a.Name.LocalName is "master" or "bundle"
-                || (a.Name == "clone" && (!(balancers.Contains(id) || primitive.IsSharedFloatingIp) || IsSpecial(a)))))
-            {
-                return $"{id} is part of a clone";
-            }
-        }
-
-        balancer = balancers is [var one] ? one : "";
-        return balancers.Count > 1 ? "several balancers are tied to it" : null;
-    }
 
     /// <summary>What the cluster would start on a node if another were lost; null: nobody knows.</summary>
     private static HashSet<string>? StartsWithout(
@@ -222,8 +148,4 @@ public static class EarlyPolicy
 
     private static bool Runs(XElement cib, string node, string resource) =>
         StatusWriter.FindNodeByName(cib.Element("status")!, node) is { } state && LrmHistory.RanLast(state, resource);
-
-    internal static bool IsSpecial(XElement clone) => clone.Elements("meta_attributes").Elements("nvpair")
-        .Any(static p => (string?)p.Attribute("name") is "promotable" or "globally-unique"
-            && !CibBoolean.IsFalse((string?)p.Attribute("value")));
 }

@@ -1,10 +1,10 @@
 using System.Globalization;
 using Buoy.Cib;
-using Buoy.Cluster.Controller.Fitness;
 using Buoy.Membership;
 using Buoy.Network.Fitness;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
+using Buoy.Service.Placing;
 
 namespace Buoy.Cluster.Controller;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Buoy.Cib;
 using Buoy.Cluster.Controller.Transitions;
 
 namespace Buoy.Cluster.Controller;
@@ -55,7 +56,7 @@ internal sealed class NodeShutdown(
             return;
         }
 
-        StatusWriter.Attribute(node, "shutdown", s.At.ToString(CultureInfo.InvariantCulture));
+        NodeState.Set(node, "shutdown", s.At.ToString(CultureInfo.InvariantCulture));
         desk.Cib.BumpUpdates();
         failovers.OpenTentative($"{desk.NameOf(s.NodeId)} asked to stop");
         planner.Abort($"{desk.NameOf(s.NodeId)} wants to stop");

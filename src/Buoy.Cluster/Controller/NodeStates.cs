@@ -1,5 +1,6 @@
 using System.Xml;
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Cluster.Controller;
 
@@ -17,7 +18,7 @@ internal sealed class NodeStates(ControllerDesk desk, ShutdownLocks locks)
             changed |= StatusWriter.Member(status, key, s.Name);
             var node = StatusWriter.FindNode(status, key)!;
             changed |= StatusWriter.Adopt(node, s.NodeState is null ? null : Read(s.NodeState));
-            changed |= StatusWriter.Attribute(node, StatusWriter.FeatureSetAttribute, s.FeatureSet);
+            changed |= NodeState.Set(node, StatusWriter.FeatureSetAttribute, s.FeatureSet);
         }
 
         if (SameNames.AreHandledBy(states.Values))
@@ -29,7 +30,7 @@ internal sealed class NodeStates(ControllerDesk desk, ShutdownLocks locks)
         {
             if (!uint.TryParse((string?)node.Attribute("id"), out uint id) || !states.ContainsKey(id))
             {
-                changed |= StatusWriter.Gone(node) | locks.ForgetUnlocked(node);
+                changed |= NodeState.Gone(node) | locks.ForgetUnlocked(node);
             }
         }
 

@@ -39,43 +39,22 @@ internal static class StatusWriter
             return true;
         }
 
-        return Set(n, ("uname", uname), ("in_ccm", "true"), ("crmd", "online"), ("join", "member"),
+        return NodeState.Change(n, ("uname", uname), ("in_ccm", "true"), ("crmd", "online"), ("join", "member"),
             ("expected", "member"));
-    }
-
-    /// <summary>No member: its transient attributes end; its history stays until it comes back. <c>expected</c> stays
-    /// too.</summary>
-    public static bool Gone(XElement node)
-    {
-        bool changed = Set(node, ("in_ccm", "false"), ("crmd", "offline"), ("join", "down"));
-        var attributes = node.Element("transient_attributes");
-        attributes?.Remove();
-        if (node.Attribute("expected") is null)
-        {
-            node.SetAttributeValue("expected", "down");
-            changed = true;
-        }
-
-        return changed || attributes is not null;
     }
 
     /// <summary>The node was fenced: it is down, and nothing that its history tells runs any more.</summary>
     public static bool Fenced(XElement node)
     {
-        bool changed = Set(node, ("in_ccm", "false"), ("crmd", "offline"), ("join", "down"), ("expected", "down"));
-        foreach (string part in (string[])["lrm", "transient_attributes"])
-        {
-            var e = node.Element(part);
-            changed |= e is not null;
-            e?.Remove();
-        }
-
-        return changed;
+        bool changed = NodeState.Gone(node) | NodeState.Change(node, ("expected", "down"));
+        var history = node.Element("lrm");
+        history?.Remove();
+        return changed || history is not null;
     }
 
     /// <summary>The node was told to leave: its absence will be no failure.</summary>
     public static bool ExpectDown(XElement status, string uname) =>
-        FindNodeByName(status, uname) is { } n && Set(n, ("expected", "down"));
+        FindNodeByName(status, uname) is { } n && NodeState.Change(n, ("expected", "down"));
 
     /// <summary>Puts what a node says of itself (history, transient attributes) in the place of what is known of
     /// it.</summary>
@@ -130,42 +109,6 @@ internal static class StatusWriter
                 list.Add(new XElement("lrm_resource", r.Attributes()));
             }
         }
-    }
-
-    /// <summary>Sets a transient attribute, or removes it (null).</summary>
-    /// <param name="set">Id of its attribute set; null: the usual one, which is the first.</param>
-    public static bool Attribute(XElement node, string name, string? value, string? set = null)
-    {
-        string id = (string)node.Attribute("id")!;
-        var pairs = node.Element("transient_attributes")?.Elements("instance_attributes")
-            .FirstOrDefault(s => set is null || (string?)s.Attribute("id") == set);
-        var pair = pairs?.Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("name") == name);
-        if (value is null)
-        {
-            pair?.Remove();
-            return pair is not null;
-        }
-
-        if (pair is not null)
-        {
-            return Set(pair, ("value", value));
-        }
-
-        if (pairs is null)
-        {
-            pairs = new XElement("instance_attributes", new XAttribute("id", set ?? $"status-{id}"));
-            var attributes = node.Element("transient_attributes");
-            if (attributes is null)
-            {
-                node.Add(attributes = new XElement("transient_attributes", new XAttribute("id", id)));
-            }
-
-            attributes.Add(pairs);
-        }
-
-        pairs.Add(new XElement("nvpair", new XAttribute("id", XmlId($"{set ?? $"status-{id}"}-{name}")),
-            new XAttribute("name", name), new XAttribute("value", value)));
-        return true;
     }
 
     public static string? Attribute(XElement node, string name) =>
@@ -232,8 +175,8 @@ internal static class StatusWriter
         string count = step == Infinity || before == Infinity
             ? Infinity
             : ((long.TryParse(before, out long n) ? n : 0) + 1).ToString(CultureInfo.InvariantCulture);
-        Attribute(node, $"last-failure-{op}", r.At.ToString(CultureInfo.InvariantCulture));
-        Attribute(node, $"fail-count-{op}", count);
+        NodeState.Set(node, $"last-failure-{op}", r.At.ToString(CultureInfo.InvariantCulture));
+        NodeState.Set(node, $"fail-count-{op}", count);
         return true;
     }
 
@@ -312,18 +255,6 @@ internal static class StatusWriter
     public static bool KnowsTransition(XElement node, string resource, string transitionKey) =>
         FindResource(node, resource)?.Elements("lrm_rsc_op")
             .Any(o => (string?)o.Attribute("transition-key") == transitionKey) == true;
-
-    /// <summary>An id as XML allows it: what a name may not hold becomes a dot.</summary>
-    public static string XmlId(string text)
-    {
-        var b = new StringBuilder(text.Length);
-        foreach (char c in text)
-        {
-            b.Append(XmlConvert.IsNCNameChar(c) ? c : '.');
-        }
-
-        return b.ToString();
-    }
 
     /// <summary>A text without the characters that XML cannot hold, of bounded length: agents write what they
     /// like.</summary>
@@ -449,20 +380,5 @@ internal static class StatusWriter
         {
             old.ReplaceWith(e);
         }
-    }
-
-    private static bool Set(XElement e, params ReadOnlySpan<(string Name, string Value)> values)
-    {
-        bool changed = false;
-        foreach (var (name, value) in values)
-        {
-            if ((string?)e.Attribute(name) != value)
-            {
-                e.SetAttributeValue(name, value);
-                changed = true;
-            }
-        }
-
-        return changed;
     }
 }

@@ -121,10 +121,10 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
     private XElement WithVotes(XElement? own, ViewInstalled e)
     {
         XElement copy = own is null ? new("node_state", new XAttribute("id", desk.NodeId)) : new(own);
-        StatusWriter.Attribute(copy, ClusterProperties.CanBeOutvoted, 2 * e.OwnVotes < e.ExpectedVotes ? "1" : null);
+        NodeState.SetVotes(copy, e.OwnVotes, e.ExpectedVotes);
         if (desk.Options.StartsInStandby && !state.Established)
         {
-            StatusWriter.Attribute(copy, "standby", "on");
+            NodeState.Set(copy, "standby", "on");
         }
 
         return copy;

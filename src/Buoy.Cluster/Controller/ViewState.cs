@@ -1,4 +1,5 @@
 using Buoy.Membership;
+using Buoy.Service.Placing;
 
 namespace Buoy.Cluster.Controller;
 
@@ -63,7 +64,7 @@ internal sealed class ViewState(ControllerDesk desk)
             var version = desk.Cib.Version with { NumUpdates = 0 };
             if (_unmanaged.Of != version)
             {
-                _unmanaged = (version, Fitness.BarredNodes.IsAllUnmanaged(desk.Cib.Root));
+                _unmanaged = (version, BarredNodes.IsAllUnmanaged(desk.Cib.Root));
             }
 
             return _unmanaged.Is;

@@ -23,7 +23,7 @@ internal sealed record DaemonParts(
         ClusterName = Engine.ClusterName,
         ConfiguredNodes = [.. Engine.ConfiguredNodes.Select(static n => n.NodeId)],
         TransitionUuid = transitionUuid,
-        Scheduler = new EarlyPreference(
+        Scheduler = new PlacingScheduler(
             Scheduler, resource => Addresses?.ServerOf(resource), resource => Addresses?.BalancerOf(resource)),
         Editor = CibEditing.Apply,
         InitialCib = cib,

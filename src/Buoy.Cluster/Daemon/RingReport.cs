@@ -18,6 +18,7 @@ internal static class RingReport
             Transport = s.Transport, RingSeq = s.RingId.Seq, RingRep = s.RingId.Rep, State = s.State,
             Quorate = quorate, QuorumProvider = "corosync_votequorum", ExpectedVotes = s.ExpectedVotes,
             HighestExpected = s.HighestExpected, TotalVotes = s.TotalVotes, Quorum = s.Quorum, Counters = s.Counters,
+            Dispensable = s.Dispensable,
             Flags = quorate == s.Quorate ? s.Flags
                 : [.. s.Flags.Where(static f => f != "Quorate"), .. quorate ? (string[])["Quorate"] : []],
             Members = [.. s.Nodes.Select(n => new MemberReport(

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Cluster.Controller.Fitness;
 using Buoy.Control;
+using Buoy.Service.Placing;
 
 namespace Buoy.Cluster.Evidence;
 
@@ -24,7 +24,7 @@ internal sealed class ChangeWarnings(Func<XElement> cib, Func<IEnumerable<NodeEv
         List<string> warnings = addresses.SetEquals(before.Addresses) ? [] : [.. OfBinds(before.Addresses, addresses)];
         if (before.HasNode && !HasNode() && addresses.Count > 0)
         {
-            warnings.Add("all online nodes are in standby now, so no client is served. To end that: crm node online");
+            warnings.Add("all online nodes are in standby now, so no client is served. To end that: buoy node online");
         }
 
         return response.WithWarnings(warnings);

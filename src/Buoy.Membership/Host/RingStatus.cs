@@ -99,6 +99,7 @@ internal static class RingStatus
             TotalVotes = quorum?.TotalVotes ?? 0,
             Quorum = quorum?.Quorum ?? 0,
             Flags = quorum?.Flags ?? [],
+            Dispensable = quorum?.Dispensable.ToList(),
             Nodes = [.. nodes.Values],
             Links = links,
             SpareLink = transport.Links.FirstOrDefault(l => l.IsSpare)?.Number,

@@ -152,6 +152,10 @@ public sealed class VoteQuorum
         return at;
     }
 
+    /// <summary>The members without any one of which the others would keep quorum.</summary>
+    public IEnumerable<uint> Dispensable =>
+        _present.Where(lost => Quorate && Suffice([.. _present.Except([lost])])).Select(static lost => lost.NodeId);
+
     private bool Suffice(List<QuorumRecord> members)
     {
         int votes = members.Sum(static m => m.Votes) + (DeviceCounts ? _settings.DeviceVotes : 0);

@@ -11,7 +11,7 @@ public sealed record ExplainRequest(string Resource, string? Node = null, string
 public static class ExplainCommand
 {
     /// <summary>Runs the command; all input and output goes through the caller.</summary>
-    /// <param name="now">The time by which rules and expiries are judged.</param>
+    /// <param name="explain">As <see cref="Explain.Of"/>.</param>
     /// <param name="open">Opens a CIB: of a file, or of the live cluster for "".</param>
     /// <param name="write">Takes what is printed.</param>
     /// <param name="suggest">Gives a hint for an unknown name, from the known ones.</param>
@@ -20,8 +20,9 @@ public static class ExplainCommand
     /// that is not there.
     /// </returns>
     public static int Run(
-        ExplainRequest request, DateTimeOffset now, PatternMatcher patterns, Func<string, TextReader> open,
-        Action<string> write, Func<string, IEnumerable<string>, string?>? suggest = null)
+        ExplainRequest request, Func<XElement, string, IReadOnlyList<Explanation>?> explain,
+        Func<string, TextReader> open, Action<string> write,
+        Func<string, IEnumerable<string>, string?>? suggest = null)
     {
         var (resource, node, file, json) = request;
         XElement cib;
@@ -47,7 +48,7 @@ public static class ExplainCommand
             return 65;
         }
 
-        if (Explain.Of(cib, now, patterns, resource) is not { } all)
+        if (explain(cib, resource) is not { } all)
         {
             write($"explain: there is no resource '{resource}'\n");
             Suggest(resource, cib.Element("configuration")!.Elements("resources").Descendants()

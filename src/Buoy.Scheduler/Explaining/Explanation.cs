@@ -22,6 +22,14 @@ public sealed record Explanation
     public string? Next { get; init; }
     public string Role { get; init; } = "";
 
+    /// <summary>The id of its group or clone, or else its own.</summary>
+    public string Top { get; init; } = "";
+    public bool IsInClone { get; init; }
+    public bool CanMove { get; init; }
+
+    /// <summary>A move that leaves a constraint. Only the JSON has it, because scripts may read it there.</summary>
+    public string? PinAdvice { get; init; }
+
     /// <summary>What decided.</summary>
     public IReadOnlyList<string> Why { get; init; } = [];
 
@@ -55,7 +63,7 @@ public sealed record Explanation
         json.WriteString("role", Role);
         Strings(json, "why", Why);
         Strings(json, "blocks", Blocks);
-        Strings(json, "wouldMove", WouldMove);
+        Strings(json, "wouldMove", WouldMove.Append(PinAdvice).OfType<string>());
         json.WriteStartArray("nodes");
         foreach (NodeVerdict node in Nodes)
         {

@@ -1,8 +1,7 @@
 namespace Buoy.Scheduler;
 
 /// <summary>Turns a decision about one leaf into sentences.</summary>
-/// <param name="withoutNode">The decision of the same cluster without a node.</param>
-internal sealed class LeafExplainer(Cluster cluster, Resource leaf, Func<string, Cluster> withoutNode)
+internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
 {
     private string Name => leaf.DisplayId;
     private string Command => leaf.Top.XmlId;
@@ -31,7 +30,7 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf, Func<string,
         Role = leaf.IsPromotable && Next is not null ? leaf.NextRole.ToString() : "",
         Why = [.. Why().Distinct()],
         Blocks = [.. Blocks().Distinct()],
-        WouldMove = [.. WouldMove()],
+        Top = Command, IsInClone = leaf.IsInClone, CanMove = leaf.Managed && Next?.Kind == NodeKind.Cluster,
         Nodes = [.. cluster.Nodes.Where(n => IsInContainer ? n.InBundle && leaf.Scores[n] is >= 0 : !n.InBundle)
             .Select(Judge)],
     };
@@ -175,28 +174,6 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf, Func<string,
         }
     }
 
-    private IEnumerable<string> WouldMove()
-    {
-        if (Next is not { } node || !leaf.Managed || node.Kind != NodeKind.Cluster)
-        {
-            yield break;
-        }
-
-        Cluster without = withoutNode(node.Name);
-        Resource? same = without.Find(leaf.Id);
-        Node? then = same?.Assigned;
-        string loss = $"if {node.Name} fails or goes to standby";
-        bool lost = then is null || same!.Actions.Exists(
-            a => a is { Task: "start", Runnable: false } && a.Node == then);
-        yield return !lost ? $"{loss}, it goes to {then!.Name}"
-            : leaf.IsInClone ? $"{loss}, the other instances go on without it"
-            : $"{loss}, no other node can take it, and it stops";
-        if (!leaf.IsInClone && then is not null)
-        {
-            yield return $"to move it by hand: crm resource move {Command} {then.Name}";
-        }
-    }
-
     private NodeVerdict Judge(Node node)
     {
         var reasons = new List<string>();
@@ -265,7 +242,7 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf, Func<string,
         : node.Unclean ? "the node is to be fenced"
         : node.ShuttingDown ? "the node is shutting down"
         : node.StandbyOnFail ? "the node is in standby since something failed there"
-        : node.Standby ? $"the node is in standby (crm node online {node.Name})"
+        : node.Standby ? $"the node is in standby (buoy node online {node.Name})"
         : node.Maintenance ? $"the node is in maintenance (crm node ready {node.Name})"
         : node.Pending ? "the node is still joining the cluster"
         : null;

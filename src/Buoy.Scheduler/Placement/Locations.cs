@@ -224,7 +224,8 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
         string size = Math.Abs(score) < Score.Infinity ? $" (score {score})" : "";
         string? remedy = id.StartsWith("cli-", StringComparison.Ordinal)
             ? $"made by 'crm resource move' or 'ban'; crm resource clear {resource.Top.XmlId} takes it away" : null;
-        notes.Add(resource, node, score, $"constraint {id} {word} {node.Name}{size}", remedy);
+        string text = (string?)e.Attribute(Explain.Words) ?? $"constraint {id} {word} {node.Name}";
+        notes.Add(resource, node, score, text + size, remedy);
     }
 
     private List<(Node, int)> ByRule(XElement rule, Resource resource, string[]? match)

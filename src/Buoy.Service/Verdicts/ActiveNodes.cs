@@ -80,9 +80,9 @@ public sealed class ActiveNodes
             return isUnannounced ? ("cannot announce its route", null) : null;
         }
 
-        if (node is not { Online: true, Standby: false, Maintenance: false })
+        if (node.Absence is { } absence)
         {
-            return (!node.Online ? "is offline" : node.Standby ? "is in standby" : "is in maintenance", null);
+            return ($"is {absence}", null);
         }
 
         if (lacks.Count > 0)
@@ -90,7 +90,7 @@ public sealed class ActiveNodes
             return ("gets no new clients while it is impaired", null);
         }
 
-        if (_model.IsRecovering(node.Name))
+        if (_model.Recovering.Contains(node.Name))
         {
             return ("has recovered, and gets clients again once it has stayed healthy", null);
         }

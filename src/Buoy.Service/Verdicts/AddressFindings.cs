@@ -73,7 +73,7 @@ internal sealed class AddressFindings(ClusterOverview o)
                 continue;
             }
 
-            bool isUnknown = lacks.Exists(static l => l.Reason.EndsWith("does not respond", StringComparison.Ordinal));
+            bool isUnknown = lacks.Exists(static l => l.IsUnconfirmed);
             string title = $"No node announces {ip.Address}", advice = LackText.Advice(lacks[0]);
             var finding = ip.IsRouted && !isUnknown && !o.Clients.AreServedAt(ip.Id)
                 ? Outage(Reason.NotAnnounced, title, "", advice) : Doubt(Reason.NotAnnounced, title, "", advice);

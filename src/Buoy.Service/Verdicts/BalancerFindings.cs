@@ -52,7 +52,8 @@ internal sealed class BalancerFindings(ClusterOverview o)
         where !b.Balancer.Listens && o.ActiveNames.Contains(b.Node) && !o.Clients.AreServed
         where o.Instances[b.Balancer.Resource].Any(r => !r.Managed && r.On.Any(at => at.Node.Name == b.Node))
         select Doubt(Reason.NoListener, $"{b.Balancer.Resource} has no process on {b.Node}",
-            "The cluster does not restart a resource that is unmanaged or in maintenance.");
+            "The cluster does not restart a resource that is unmanaged or in maintenance.",
+            o.View.Status.MaintenanceMode ? TakeoverForecast.EndMaintenance : null);
 
     /// <summary>One floating IP without a listener can be a gateway. If none has one, nobody can be served.</summary>
     private IEnumerable<Finding> MissingListeners() =>
@@ -65,7 +66,7 @@ internal sealed class BalancerFindings(ClusterOverview o)
         where !tied.Exists(ip => ip.Service.Count > 1 || bound.Exists(a => Covers(a, IPAddress.Parse(ip.Address!))))
         let file = ServiceModel.FilesOf(o.Model.Resources.Find(b.Balancer.Resource)!)[0]
         select Doubt(Reason.NoListener, $"{b.Balancer.Resource} has no bind line for {tied[0].Address}", "",
-            $"Add one to {file}, and apply it.") with { IsCause = true, DeniesFailover = true };
+            $"Add one to {file}. Then: buoy apply") with { IsCause = true, DeniesFailover = true };
 
     private IEnumerable<Finding> MissingAddresses() =>
         from b in o.Balancers
@@ -73,7 +74,7 @@ internal sealed class BalancerFindings(ClusterOverview o)
         group b.Node by (b.Balancer.Resource, bind.Place, bind.Address) into nodes
         select Warning(Reason.BindFails, $"{nodes.Key.Resource} would not start again on {And(nodes)}",
             $"{nodes.Key.Place} binds {nodes.Key.Address}, which is neither a floating IP nor an address there.",
-            "Correct or remove that bind line, and apply the file.");
+            "Correct or remove that bind line. Then: buoy apply");
 
     private IEnumerable<Finding> FailedStandbys() =>
         from b in o.Balancers
@@ -87,6 +88,6 @@ internal sealed class BalancerFindings(ClusterOverview o)
         from frontend in o.Balancers.Where(b => o.ActiveNames.Contains(b.Node))
             .SelectMany(static b => b.Balancer.Paused ?? []).Distinct()
         select Doubt(Reason.FrontendPaused, $"Frontend {frontend} is paused", "It accepts no clients.",
-            "On the runtime API, enable it or raise its maxconn from 0. A reload also ends the pause.")
+            "On the runtime API, enable it or raise its maxconn from 0. This also ends the pause: buoy reload")
             with { IsCause = true, Impact = o.Clients.AreServed ? Impact.None : Impact.Doubt };
 }

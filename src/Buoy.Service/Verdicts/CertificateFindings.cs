@@ -14,7 +14,7 @@ internal static class CertificateFindings
         from damage in b.Balancer.Damage ?? []
         group b.Node by damage into nodes
         select Warning(Reason.DamagedPem, $"A damaged PEM file is in use on {string.Join(", ", nodes.Distinct())}",
-            "Its damaged part has no effect, so clients can fail.", "Repair it. Then apply the files.")
+            "Its damaged part has no effect, so clients can fail.", "Repair it. Then: buoy apply")
             with { Quote = nodes.Key };
 
     private static IEnumerable<Finding> Renewals(ClusterOverview o) =>
@@ -46,7 +46,7 @@ internal static class CertificateFindings
 
     private static Finding Describe(CertificateEvidence c, long now)
     {
-        const string Renew = "Renew it, or remove it if no site needs it. Then apply the files.";
+        const string Renew = "Renew it, or remove it if no site needs it. Then: buoy apply";
         string title = c.Part switch
         {
             CertificateEvidence.Intermediate when now >= c.NotBefore => $"The intermediate certificate in {c.File}",

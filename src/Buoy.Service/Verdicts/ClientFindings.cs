@@ -67,7 +67,7 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
         ? Outage(Reason.ClientsFail, $"Clients of {Name(at, port.Port)} are not accepted",
             $"They arrive at {at.Node}, and the balancer gets none of them.",
             $"On {at.Node}, check the firewall, the route to the clients, maxconn and the frontend. "
-                + $"If another node is ready, let it serve meanwhile: crm node standby {at.Node}")
+                + $"If another node is ready, let it serve meanwhile: buoy node standby {at.Node}")
         : Outage(Reason.ClientsFail, $"Clients of {Name(at, port.Port)} get no response", $"{at.Node} accepts them.",
             "Check the servers, their firewall, and the path's MTU.");
 

@@ -15,8 +15,12 @@ public sealed record ClusterFacts(
 {
     public bool IsPod { get; init; }
 
+    public IEnumerable<string> AbsentVoters => Absent.Select(static m => m.NameOrAddress);
+
     /// <summary>Nodes of corosync.conf that were deleted from the CIB, or have never joined.</summary>
-    public IEnumerable<string> UnknownVoters => Membership.Members
-        .Where(m => m is { Present: false, Votes: > 0 } && Cib.Nodes().All(n => n.Id != $"{m.NodeId}"))
-        .Select(static m => m.NameOrAddress);
+    public IEnumerable<string> UnknownVoters =>
+        Absent.Where(m => Cib.Nodes().All(n => n.Id != $"{m.NodeId}")).Select(static m => m.NameOrAddress);
+
+    private IEnumerable<MemberReport> Absent =>
+        Membership.Members.Where(static m => m is { Present: false, Votes: > 0 });
 }

@@ -1,5 +1,6 @@
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Service.Placing;
 
 namespace Buoy.Service.Verdicts;
 
@@ -45,6 +46,9 @@ public sealed class ClusterOverview
     public ServiceModel Model { get; }
 
     public ClusterFacts Facts { get; }
+
+    public PlacementFacts PlacementFacts => field ??=
+        PlacementFacts.Of(Facts.Cib.Root, Now, Facts.Readers.Patterns, Facts.Membership) with { Lacks = Model.Lacks };
 
     public DateTimeOffset Now { get; }
 
@@ -119,18 +123,20 @@ public sealed class ClusterOverview
 
     public static string Milliseconds(double ms) => ms < 1000 ? $"{ms:0}\u00a0ms" : $"{ms / 1000:0.00}\u00a0s";
 
-    /// <summary>Why a node could not serve although the scheduler would choose it. Null: nothing shows that.</summary>
-    public string? Impairment(string node)
-    {
-        var lacks = from lack in Model.Lacks
-                    where lack.Node == node && lack.PreventsTakeover
-                    select $"{LackText.Title(lack)} ({lack.Reason})";
-        var errors = from b in Balancers
-                     let error = b.Node == node ? new BalancerFindings(this).Obstacle(node, b.Balancer.Resource) : null
-                     where error is not null
-                     select $"{node} cannot run {b.Balancer.Resource} ({error})";
-        return lacks.Concat(errors).FirstOrDefault();
-    }
+    /// <summary>Why a node could not serve a floating IP in that placement. Null: nothing shows that.</summary>
+    public string? Obstacle(Placement placement, string address, string node) =>
+        placement.ReasonFor(address, node) switch
+        {
+            NodeReason.Offline => $"{node} is offline",
+            NodeReason.Standby => $"{node} is in standby",
+            NodeReason.Maintenance => $"{node} is in maintenance",
+            NodeReason.Impaired => LackText.Sentence(placement.LackOf(address, node)!),
+            NodeReason.NoQuorum => "the cluster has no quorum",
+            _ => (from b in Balancers
+                  let error = b.Node == node ? new BalancerFindings(this).Obstacle(node, b.Balancer.Resource) : null
+                  where error is not null
+                  select $"{node} cannot run {b.Balancer.Resource} ({error})").FirstOrDefault(),
+        };
 
     /// <summary>Where an event left the addresses; its cause alone does not say that.</summary>
     public string Outcome(FailoverRecord record) => string.Join(' ', record.Steps

@@ -20,6 +20,8 @@ public sealed record Finding(Health Health, string Title, string Text)
 
     public Impact Impact { get; init; }
 
+    public Forecast Forecast { get; init; }
+
     /// <summary>It holds on every node, so a failover would not help.</summary>
     public bool DeniesFailover { get; init; }
 

@@ -1,3 +1,6 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+
 namespace Buoy.Service.Verdicts;
 
 /// <summary>What a node lacks for serving, in an operator's words.</summary>
@@ -16,6 +19,32 @@ public static class LackText
                 + $"crm resource meta {check} set {CheckKinds.Attribute} preference" : ""),
         _ => $"Correct that on {lack.Node}; it checks again by itself.",
     };
+
+    public static string Sentence(NodeLack lack) => $"{Title(lack)} ({lack.Reason})";
+
+    /// <summary>Why a node's attribute moves a floating IP, for the history. Null: it is none of Buoy's own.</summary>
+    public static string? Change(XElement cib, string node, string attribute, string? value)
+    {
+        if (value is ServiceChecks.Passed or ServiceChecks.Failed
+            && new CibResources(cib).Find(attribute) is { IsCheck: true })
+        {
+            return $"the check {attribute} {(value == ServiceChecks.Passed ? "passes" : "fails")} on {node}";
+        }
+
+        if (!NodeLack.IsChecked(attribute) && !NodeLack.IsOfStart(attribute))
+        {
+            return null;
+        }
+
+        // The reason of a failed start can quote a file, which not every reader of the history may see.
+        return NodeLack.Certain(cib).FirstOrDefault(l => l.Node == node && !l.IsMinor) switch
+        {
+            _ when value is null => $"{node} is ready again, and takes its clients back",
+            { Kind: NodeLack.Start or NodeLack.Restarts } lack => Title(lack),
+            { } lack => Sentence(lack),
+            null => $"{node} is impaired, or not ready yet",
+        };
+    }
 
     public static string Title(NodeLack lack) => lack.Resource.Length == 0 ? $"{lack.Node} is impaired"
         : $"{lack.Node} cannot {(lack.Kind == NodeLack.Start ? "run" : "serve")} {lack.Resource}";

@@ -1,5 +1,4 @@
-using Buoy.Cib;
-using Buoy.Scheduler;
+using Buoy.Service.Placing;
 
 namespace Buoy.Service.Verdicts;
 
@@ -7,25 +6,22 @@ namespace Buoy.Service.Verdicts;
 public static class PendingFailbacks
 {
     /// <summary>One sentence for each such node.</summary>
-    public static List<string> Of(CibDocument cib, ServiceModel model, NodeReaders readers, DateTimeOffset now)
+    public static List<string> Of(PlacementFacts facts, ServiceModel model)
     {
-        var waiting = cib.Nodes().Select(static n => n.Uname).Where(model.IsRecovering)
-            .Where(node => model.Lacks.All(l => l.Node != node || l.IsMinor)).ToList();
+        var waiting = model.Recovering.Where(node => model.Lacks.All(l => l.Node != node || l.IsMinor)).ToList();
         if (waiting.Count == 0)
         {
             return [];
         }
 
-        // The scheduler alone knows nothing of that wait, so it plans what will happen afterwards.
-        var actions = Scheduler.Scheduler.Compute(cib.Root, now, readers.Patterns).Synapses
-            .Select(static s => s.Action).Where(static a => a.Kind == ActionKind.Resource).ToLookup(static a => a.Task);
+        var actions = Placement.Of(facts, new() { Ready = waiting }).Actions;
         return
         [
-            .. from action in actions["start"]
-               where waiting.Contains(action.Node!)
-               let ip = model.FloatingIps.GetValueOrDefault(action.Resource!.Id.Split(':')[0])
-               where ip is not null && (ip.IsCloned || actions["stop"].Any(stop => stop.Resource!.Id == ip.Id))
-               group ip.Address ?? ip.Id by action.Node into node
+            .. from start in actions["start"]
+               where waiting.Contains(start.Node)
+               let ip = model.FloatingIps.GetValueOrDefault(start.Id)
+               where ip is not null && (ip.IsCloned || actions["stop"].Any(stop => stop.Id == ip.Id))
+               group ip.Address ?? ip.Id by start.Node into node
                select $"{node.Key} gets {Finding.And(node)} after its checks, notify scripts and delay",
         ];
     }

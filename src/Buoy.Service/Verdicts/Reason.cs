@@ -24,6 +24,12 @@ public enum Reason
     UnitDisabled, RingConfiguration, BindFails,
 }
 
+/// <summary>What a finding says of a failover, where the verdict depends on more than its reason.</summary>
+public enum Forecast
+{
+    None, Impossible, Unproved, FollowsRole,
+}
+
 /// <summary>What a finding says about the claim that clients are served, the mildest first.</summary>
 public enum Impact
 {

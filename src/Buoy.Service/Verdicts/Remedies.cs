@@ -9,7 +9,7 @@ internal static partial class Remedies
 {
     /// <summary>A pod has only the program buoy, which takes a tool's name as its first word.</summary>
     public static string Spelled(this ClusterFacts facts, string advice) =>
-        facts.IsPod ? Tool().Replace(advice, "buoy $0") : advice;
+        facts.IsPod ? Tool().Replace(advice, "buoy $0").Replace("Then: buoy apply", "Then: buoy reload") : advice;
 
     public static string Restart(this ClusterFacts facts) =>
         facts.IsPod ? "restart Buoy's container" : "systemctl restart buoy";
@@ -20,23 +20,47 @@ internal static partial class Remedies
     public static string AddNode(this ClusterFacts facts) =>
         facts.IsPod ? "Add one to the manifest on all nodes." : "Add one: buoy invite";
 
-    public static string BringBack(this ClusterFacts facts, NodeView node) =>
-        node.Online ? $"crm node {(node.Standby ? "online" : "ready")} {node.Name}" : facts.BringBack(node.Name);
+    public static string BringBack(this ClusterFacts facts, NodeView node) => node switch
+    {
+        { Online: false } => facts.BringBack(node.Name),
+        { Standby: true } => $"buoy node online {node.Name}",
+        _ => $"crm node ready {node.Name}",
+    };
 
     /// <summary>For a node that is offline.</summary>
-    public static string BringBack(this ClusterFacts facts, string node) => facts.Mismatch(node)
-        ?? facts.OwnRingError()
-        ?? $"On {node}: {(facts.IsPod ? "see that Buoy's pod runs" : "systemctl start buoy")}. "
-            + "If it runs there, a firewall may block the cluster's UDP ports. If it is gone for good"
-            + (!facts.IsPod ? $": crm cluster remove -F {node}" : ", take it out of the manifest on all nodes"
-                + (facts.Cib.Nodes().Any(n => n.Uname == node) ? $", and then: crm node delete {node}" : "."));
+    public static string BringBack(this ClusterFacts facts, string node)
+    {
+        if ((facts.Mismatch(node) ?? facts.OwnRingError()) is { } cause)
+        {
+            return cause;
+        }
 
-    public static string RegainQuorum(this ClusterFacts facts) => facts.Mismatch(null) ?? facts.OwnRingError()
-        ?? (facts.Membership.Witness is { State: not "unused" } witness
-            ? $"Start the other node, and check that both reach the witness {witness.Host}. "
-                + "If that node is gone for good: crm cluster witness remove"
-            : facts.Membership.TotalVotes == 0 ? "This node has no vote. Check its entry in corosync.conf."
-            : $"Start the missing nodes. If they are off: corosync-quorumtool -e {facts.Membership.TotalVotes}");
+        const string Firewall = "If it runs there, a firewall may block the cluster's UDP ports.";
+        bool isKnown = facts.Cib.Nodes().Any(n => n.Uname == node);
+        if (facts.IsPod)
+        {
+            return $"On {node}: see that Buoy's pod runs. {Firewall} If it is gone for good, take it out of the "
+                + $"manifest on all nodes{(isKnown ? $", and then: crm node delete {node}" : ".")}";
+        }
+
+        return isKnown
+            ? $"On {node}: systemctl start buoy. {Firewall} If it is gone for good: buoy node remove {node} --force"
+            : $"On {node}: systemctl enable --now buoy. {Firewall} If its join was interrupted, repeat that with "
+                + $"buoy invite. To take its vote back: buoy node remove {node}";
+    }
+
+    public static string RegainQuorum(this ClusterFacts facts, bool isServing) =>
+        facts.Mismatch(null) ?? facts.OwnRingError() ?? facts.Membership switch
+        {
+            { Witness: { State: not "unused" } witness } => "Start the other node, and check that both reach the "
+                + $"witness {witness.Host}. If that node is gone for good: crm cluster witness remove",
+            { TotalVotes: 0 } => "This node has no vote. Check its entry in corosync.conf.",
+            _ when isServing && facts.AbsentVoters.FirstOrDefault() is { } absent => facts.BringBack(absent),
+            var ring => $"Start the missing nodes. If they are off: corosync-quorumtool -e {ring.TotalVotes}",
+        };
+
+    public static string ReachWitness(this ClusterFacts facts) => "Check the witness, and the network to it."
+        + (facts.IsPod ? "" : " If it is stopped, on its machine: systemctl start buoy-witness");
 
     public static string AlignFiles(this ClusterFacts facts, IEnumerable<string> files) =>
         facts.IsPod ? "Give all nodes the same manifest, image and mounted files."

@@ -17,13 +17,14 @@ internal static class RingFindings
             bool stopsResources = facts.Cib.Property("no-quorum-policy") != "ignore";
             yield return new(stopsResources ? Health.Critical : Health.Warning, "No quorum", WhyNoQuorum(ring))
             {
-                Reason = Reason.NoQuorum, Advice = facts.RegainQuorum(), IsCause = stopsResources,
+                Reason = Reason.NoQuorum, Advice = facts.RegainQuorum(!stopsResources), IsCause = stopsResources,
             };
         }
 
         if (ring.Witness is { State: not "unused" } w && (w.State != "together" || w.Members.Any(m => !m.Reaches)))
         {
-            yield return Warning(Reason.WitnessLost, $"Witness {w.Host}", WitnessText.Line(w, ring) + ".");
+            yield return Warning(Reason.WitnessLost, $"Witness {w.Host}", WitnessText.Line(w, ring) + ".",
+                w.State is "granted" or "long" or "refused" ? null : facts.ReachWitness());
         }
 
         foreach (var node in view.Nodes.Where(static n => !n.Online))

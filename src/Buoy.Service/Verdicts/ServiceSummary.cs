@@ -78,7 +78,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
             Probes = o.Probes.Summaries,
             NotChecked = [.. Unchecked(o, verdict)],
             Failover = [.. o.Takeover.Select(static t => t.Health == Health.Good ? $"{t.Title} {t.Text}" : t.Title)],
-            Failback = PendingFailbacks.Of(o.Facts.Cib, o.Model, o.Facts.Readers, o.Now),
+            Failback = PendingFailbacks.Of(o.PlacementFacts, o.Model),
             Nodes = o.View.Nodes.DistinctBy(static n => n.Name).ToDictionary(static n => n.Name, static n =>
                 !n.Online ? "offline" : n.Standby ? "standby" : n.Maintenance ? "maintenance" : "online"),
             Servers = servers.Count > 0 ? servers.Count : null,
@@ -106,7 +106,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
             yield return "real clients on the standby: buoy drill tries it";
         }
 
-        if (o.Takeover.Any(static t => t.Title == TakeoverForecast.FollowsRole))
+        if (o.Takeover.Any(static t => t.Forecast == Forecast.FollowsRole))
         {
             yield return "whether the service would promote another node";
         }

@@ -10,18 +10,16 @@ public static class SlowTakeovers
     public static IReadOnlyList<TakeoverReport> Delayed(MembershipReport? ring) =>
         [.. (ring?.Takeovers ?? []).Where(static t => t is { Obstacle: not null, IsConfigured: false })];
 
-    public static string Wait(TakeoverReport t) =>
-        t.Obstacle?.StartsWith(TakeoverReport.NoTarget, StringComparison.Ordinal) == true
-            ? $"{t.Node} would not take over"
-            : string.Create(CultureInfo.InvariantCulture, $"{t.Node} would take over after {t.Ms / 1000.0:0.0#} s");
+    public static string Wait(TakeoverReport t) => t.Kind == TakeoverObstacle.NoTarget
+        ? $"{t.Node} would not take over"
+        : string.Create(CultureInfo.InvariantCulture, $"{t.Node} would take over after {t.Ms / 1000.0:0.0#} s");
 
     internal static IEnumerable<Finding> Of(ClusterOverview o) =>
         from t in Delayed(o.Facts.Membership)
-        let isNoTarget = t.Obstacle!.StartsWith(TakeoverReport.NoTarget, StringComparison.Ordinal)
-        let isKnown = (isNoTarget || t.LacksBalancer)
-            && o.Takeover.All(static f => f.Title is TakeoverForecast.Impossible or TakeoverForecast.FollowsRole)
+        let isKnown = t.Kind is TakeoverObstacle.NoTarget or TakeoverObstacle.NoBalancer
+            && o.Takeover.All(static f => f.Forecast is Forecast.Impossible or Forecast.FollowsRole)
         where !isKnown
         select Warning(Reason.SlowFailover, $"A failover of {o.AddressOf(t.Resource)} would be slow", $"{Wait(t)}.",
-            t.Obstacle!.Contains("UDP port 5415", StringComparison.Ordinal)
-                ? "Open UDP port 5415 in the firewall of each node." : null) with { Quote = t.Obstacle };
+            t.Kind == TakeoverObstacle.NoHeartbeats ? "Open UDP port 5415 in the firewall of each node." : null)
+            with { Quote = t.Obstacle };
 }

@@ -1,19 +1,13 @@
-using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Scheduler;
+using Buoy.Service.Placing;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>
-/// What would happen if a node failed now. The scheduler decides on a copy of the CIB in which that node is lost, so
-/// bans, fail counts, quorum and fencing count as they will in the real failover.
-/// </summary>
+/// <summary>What would happen if a node failed now: the <see cref="Placement"/> after its loss, in words.</summary>
 internal sealed class TakeoverForecast(ClusterOverview overview)
 {
-    public const string Impossible = "No node can take over", Partial = "Partly ready";
-    public const string Unproved = "A failover is in doubt", FollowsRole = "It follows the primary";
     public const string EndMaintenance = "crm configure property maintenance-mode=false";
-    public const string CorrectFiles = "Correct that, so that the files fit all nodes, and apply them.";
+    public const string CorrectFiles = "Correct that, so that the files fit all nodes. Then: buoy apply";
 
     /// <summary>Each reason costs a run of the scheduler, and a card has room for few.</summary>
     private const int MostReasons = 3;
@@ -25,93 +19,80 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
     /// <param name="holder">The node that fails.</param>
     public Finding Without(string holder)
     {
-        var others = _view.Nodes.Where(n => n.Name != holder && n.Kind == "cluster").ToList();
-        if (Obstacle(holder, others) is { } obstacle)
+        if (Obstacle(holder) is { } obstacle)
         {
             return obstacle;
         }
 
-        var ring = _facts.Membership;
-        int votes = ring.TotalVotes - ring.Members.Where(m => m.Name == holder).Sum(static m => m.Votes);
-        bool quorate = votes >= ring.Quorum || ring.Witness?.State == "together"
-            || (ring.Witness?.State == "absent" && _facts.Cib.Property("no-quorum-policy") == "ignore");
-        bool tie = !quorate && 2 * votes == ring.ExpectedVotes && ring.Flags.Contains("AutoTieBreaker");
-        var cib = FailureScenario.Without(_facts.Cib, _model, holder, quorate || tie);
-        var actions = Actions(cib);
-        var starts = actions["start"].ToList();
-
-        // A clone's instance has no need to move: its siblings run already.
-        var moving = _view.Resources.Where(static r => r.Kind is "primitive" or "group")
-            .SelectMany(static r => r.Primitives())
-            .Where(r => r.On.Any(o => o.Node.Name == holder) && !IsFenceDevice(r)).ToList();
-        var stuck = moving.FindAll(r => !starts.Exists(s => s.Id == r.Id));
-        var instances = _view.Resources.SelectMany(static r => r.Primitives())
-            .Where(r => overview.Shared.Contains(r.Id.Split(':')[0])).ToList();
-        var announcing = instances.SelectMany(static r => r.On, static (r, o) => (Id: r.Id.Split(':')[0], o.Node))
-            .Where(p => p.Node.Online && p.Node.Name != holder).Select(static p => (p.Id, Node: p.Node.Name))
-            .Except(actions["stop"]).Union(starts.Where(s => overview.Shared.Contains(s.Id))).ToList();
-        stuck.AddRange(instances.Where(r =>
-            r.On.Any(o => o.Node.Name == holder) && !announcing.Exists(a => a.Id == r.Id.Split(':')[0])));
-        var failures = _model.FailedChecks.ToList();
+        // Of the clones, only a floating IP that all nodes have is needed elsewhere.
+        var after = Placement.Of(overview.PlacementFacts, new() { Lost = holder });
+        var needed = _view.Resources.SelectMany(static top => top.Primitives(), static (top, r) => (top.Kind, r))
+            .Where(p => p.Kind is "primitive" or "group" || overview.Shared.Contains(p.r.Name)).Select(static p => p.r)
+            .Where(r => r.On.Any(at => at.Node.Name == holder) && !IsFenceDevice(r)).ToList();
+        var stuck = needed.FindAll(r => !after.NodesOf(r.Name).Any());
         if (stuck.Exists(ClusterOverview.IsAddress))
         {
-            return AfterPromotion(cib, stuck, holder) ?? No(Why(cib, stuck, holder),
-                !quorate && !tie && _facts.Cib.Property("no-quorum-policy") != "ignore"
-                    ? ring.TotalVotes < ring.ExpectedVotes ? "Bring the missing nodes back."
-                        : "Add a witness or a node, so that the others keep quorum."
-                : failures.Find(c => c.Node != holder) is ({ } node, var check)
-                    ? $"The check {check} fails on {node}. {CheckFindings.Advice(check)}"
-                : Release(stuck, holder));
+            return WithoutQuorum(after, holder) ?? AfterPromotion(stuck, holder)
+                ?? No(Why(after, stuck, holder), Release(stuck, holder));
         }
 
-        // A node that only cannot serve would pass the floating IP on to a third one.
-        var lacks = _model.Lacks
-            .Where(l => l.PreventsTakeover && (l.Check is null || moving.Exists(r => r.Id == l.Resource))).ToList();
-        bool hasFitNode = others.Exists(n => n is { Online: true, Standby: false, Maintenance: false }
-            && !lacks.Exists(l => l.Node == n.Name));
-        var sharing = announcing.Select(static a => a.Node).Except(lacks.Select(static l => l.Node)).ToList();
-        bool Hinders(NodeLack l) =>
-            announcing.Count > 0 ? sharing.Count == 0 && announcing.Exists(a => a.Node == l.Node)
-            : l.Kind == NodeLack.Start || l.IsPresumed ? starts.Contains((l.Resource, l.Node))
-            : !hasFitNode && starts.Exists(s => s.Node == l.Node);
-        if (lacks.Find(Hinders) is { } lack)
+        // Beside a shared address, the others are only for the servers' responses.
+        var shared = needed.FindAll(r => overview.Shared.Contains(r.Name));
+        var fronts = shared.Count > 0 ? shared : needed;
+        bool Serves(ResourceView r, string node) => after.ReasonFor(r.Name, node) == NodeReason.Serves;
+        if (fronts.Find(r => ClusterOverview.IsAddress(r) && after.NodesOf(r.Name).All(node => !Serves(r, node)))
+            is { } unserved && after.LackOf(unserved.Name, after.NodesOf(unserved.Name).First()) is { } lack)
         {
             return No($"{LackText.Title(lack)}.", LackText.Advice(lack)) with { Quote = lack.Reason };
         }
 
-        List<string> heirs = sharing.Count > 0 ? [.. sharing.Order(StringComparer.Ordinal)]
-            : [.. starts.Where(s => moving.Exists(r => r.Id == s.Id)).Select(static s => s.Node).Distinct()];
-        string names = string.Join(" and ", heirs);
-
-        // A preference with a weight bans no node.
-        string failing = string.Concat(failures.Where(c => heirs.Contains(c.Node)).Take(1)
-            .Select(static c => $", but the check {c.Check} fails on {c.Node}"));
         if (stuck.Count > 0)
         {
-            return Finding.Warning(Reason.NoFailover, Partial, Why(cib, stuck, holder));
+            return Finding.Warning(Reason.NoFailover, "Partly ready", Why(after, stuck, holder));
         }
 
-        if (tie)
+        List<string> heirs = shared.Count == 0 ? [.. needed.SelectMany(r => after.NodesOf(r.Name)).Distinct()]
+            : [.. shared.SelectMany(r => after.NodesOf(r.Name).Where(node => Serves(r, node))).Distinct()
+                .Order(StringComparer.Ordinal)];
+        if (heirs.Count == 0)
         {
-            return Finding.Warning(
-                Reason.NoFailover, "Uncertain", $"Without {holder}, auto_tie_breaker decides about quorum.");
+            return new(Health.Neutral, "Nothing would move", $"{holder} runs only clones.");
         }
 
-        return heirs.Count == 0 ? new(Health.Neutral, "Nothing would move", $"{holder} runs only clones.")
-            : WithoutBalancer(starts, heirs) ?? WithUnknownCheck(starts)
-                ?? new(Health.Good, $"{names} {(heirs.Count == 1 ? "is" : "are")} ready",
-                    $"to take over if {holder} fails{failing}");
+        // A preference with a weight bans no node.
+        string failing = string.Concat(_model.FailedChecks.Where(c => heirs.Contains(c.Node)).Take(1)
+            .Select(static c => $", but the check {c.Check} fails on {c.Node}"));
+        List<(string Id, string Node)> starts = [.. after.Actions["start"]];
+        return WithoutBalancer(starts, heirs) ?? WithUnknownCheck(starts)
+            ?? new(Health.Good, $"{Finding.And(heirs)} {(heirs.Count == 1 ? "is" : "are")} ready",
+                $"to take over if {holder} fails{failing}");
     }
 
     private static bool IsFenceDevice(ResourceView r) => r.Agent.StartsWith("stonith:", StringComparison.Ordinal);
 
     private static Finding No(string why, string? advice) =>
-        Finding.Warning(Reason.NoFailover, Impossible, why, advice);
+        Finding.Warning(Reason.NoFailover, "No node can take over", why, advice)
+            with { Forecast = Forecast.Impossible };
 
-    private ILookup<string, (string Id, string Node)> Actions(CibDocument cib) =>
-        Scheduler.Scheduler.Compute(cib.Root, overview.Now, _facts.Readers.Patterns).Synapses
-            .Select(static s => s.Action).Where(static a => a.Kind == ActionKind.Resource)
-            .ToLookup(static a => a.Task, static a => (a.Resource!.Id, a.Node!));
+    private Finding? WithoutQuorum(Placement after, string holder)
+    {
+        if (after.MayServe)
+        {
+            return null;
+        }
+
+        var ring = _facts.Membership;
+        if (ring.Witness is { State: "together" or "absent" } witness)
+        {
+            return No($"{_view.Nodes.First(n => n.Name != holder).Name} does not reach the witness {witness.Host}.",
+                _facts.ReachWitness());
+        }
+
+        string why = $"Without {holder} the others would have no quorum";
+        return _facts.AbsentVoters.FirstOrDefault() is { } absent
+            ? No($"{why}, because the vote of {absent} is missing.", _facts.BringBack(absent))
+            : No($"{why}.", $"They need a witness or another node. {_facts.AddNode()}");
+    }
 
     /// <summary>The real start of a waiting balancer knows more than any check of its files.</summary>
     private Finding? WithoutBalancer(List<(string Id, string Node)> starts, List<string> heirs)
@@ -122,7 +103,7 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
                      where error is not null
                      select No($"{start.Node} cannot run {start.Id}.", CorrectFiles) with { Quote = error };
         var missing = from t in _facts.Membership.Takeovers ?? []
-                      where t.LacksBalancer && starts.Contains((t.Resource, t.Node))
+                      where t.Kind == TakeoverObstacle.NoBalancer && starts.Contains((t.Resource, t.Node))
                           && !balancers.IsExpected(t.Obstacle!)
                       select No($"{t.Node} has no waiting balancer.", null) with { Quote = t.Obstacle };
         return failed.Concat(missing).FirstOrDefault();
@@ -133,36 +114,47 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         where check is { Kind: null, Resource.IsDisabled: false }
         from node in check.FailsOn
         where check.Addresses.Any(ip => starts.Contains((ip, node)))
-        select Finding.Warning(Reason.CheckFails, Unproved, $"The check {check.Id} fails on {node}, and has no kind.",
-            CheckFindings.AskForKind(check.Id))).FirstOrDefault();
+        select Finding.Warning(Reason.CheckFails, "A failover is in doubt",
+            $"The check {check.Id} fails on {node}, and has no kind.", CheckFindings.AskForKind(check.Id))
+            with { Forecast = Forecast.Unproved }).FirstOrDefault();
 
     /// <summary>Null: more than a check of the role keeps these resources off the other nodes.</summary>
-    private Finding? AfterPromotion(CibDocument cib, List<ResourceView> stuck, string holder)
+    private Finding? AfterPromotion(List<ResourceView> stuck, string holder)
     {
         var roles = _model.Checks.Where(c => c is { Kind: CheckKind.Role, Resource.IsDisabled: false }
             && c.Results.GetValueOrDefault(holder) && c.FailsOn.Any()).Select(static c => c.Id).ToList();
-        var starts = roles.Count == 0 ? [] : Actions(FailureScenario.Passing(cib, roles))["start"]
-            .Where(s => !_model.Lacks.Any(l => l.Node == s.Node && l.PreventsTakeover)).ToList();
-        return !stuck.TrueForAll(r => starts.Exists(s => s.Id == r.Id)) ? null
-            : new(Health.Neutral, FollowsRole, $"A node takes over once {Finding.And(roles)} passes there.");
+        if (roles.Count == 0)
+        {
+            return null;
+        }
+
+        var after = Placement.Of(overview.PlacementFacts, new() { Lost = holder, Passing = roles });
+        return !stuck.TrueForAll(r => after.NodesOf(r.Name).Any(node => after.LackOf(r.Name, node) is null)) ? null
+            : new(Health.Neutral, "It follows the primary",
+                $"A node takes over once {Finding.And(roles)} passes there.") { Forecast = Forecast.FollowsRole };
     }
 
-    /// <summary>Reasons that need no scheduler, and the witness, of which the scheduler knows nothing.</summary>
-    private Finding? Obstacle(string holder, List<NodeView> others)
+    /// <summary>The operator's settings that rule a failover out, and for which the scheduler has no plain words.
+    /// </summary>
+    private Finding? Obstacle(string holder)
     {
         if (_view.Status.MaintenanceMode)
         {
             return No("The cluster is in maintenance mode.", EndMaintenance);
         }
 
-        if (!others.Exists(static n => n is { Online: true, Standby: false, Maintenance: false }))
+        var others = _view.Nodes.Where(n => n.Name != holder && n.Kind == "cluster").ToList();
+        if (others.Count == 0)
         {
-            var states = others.Select(static n =>
-                $"{n.Name} is {(!n.Online ? "offline" : n.Standby ? "in standby" : "in maintenance")}.");
-            return others.Count > 0 ? No(string.Join(' ', states), _facts.BringBack(others[0]))
-                : _facts.UnknownVoters.FirstOrDefault() is { } voter
-                    ? No($"{RingFindings.UnknownVoter(voter)}.", _facts.BringBack(voter))
+            return _facts.UnknownVoters.FirstOrDefault() is { } voter
+                ? No($"{RingFindings.UnknownVoter(voter)}.", _facts.BringBack(voter))
                 : No("The cluster has no other node.", _facts.AddNode());
+        }
+
+        if (others.TrueForAll(static n => n.Absence is not null))
+        {
+            return No(string.Join(' ', others.Select(static n => $"{n.Name} is {n.Absence}.")),
+                _facts.BringBack(others[0]));
         }
 
         if (_view.Nodes.Any(n => n.Name == holder && n.Maintenance))
@@ -170,24 +162,20 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
             return No($"{holder} is in maintenance.", $"crm node ready {holder}");
         }
 
-        if (_view.Status.FencingEnabled && _facts.Cib.Property("stonith-watchdog-timeout") is null or "0"
-            && !_view.Resources.SelectMany(static r => r.Primitives()).Any(IsFenceDevice))
-        {
-            return No("stonith-enabled is on, but no fence device is configured.",
-                "Configure one, or: crm configure property stonith-enabled=no");
-        }
-
-        return _facts.Membership.Witness is { } witness
-            && (witness.State == "together"
-                || (witness.State == "absent" && _facts.Cib.Property("quorum-witness-lost") == "stop"))
-            && !witness.Members.Any(m => m.Node != holder && m.Reaches)
-            ? No($"{others[0].Name} does not reach the witness {witness.Host}.",
-                "Check the witness, and the network between the two.") : null;
+        bool lacksFenceDevice = _view.Status.FencingEnabled
+            && _facts.Cib.Property("stonith-watchdog-timeout") is null or "0" && !overview.Resources.Any(IsFenceDevice);
+        return !lacksFenceDevice ? null : No("stonith-enabled is on, but no fence device is configured.",
+            "Configure one, or: crm configure property stonith-enabled=no");
     }
 
     /// <summary>The command that removes one obstacle of resources that would not start on another node.</summary>
     private string Release(List<ResourceView> stuck, string holder)
     {
+        if (_model.FailedChecks.FirstOrDefault(c => c.Node != holder) is ({ } node, var check))
+        {
+            return $"The check {check} fails on {node}. {CheckFindings.Advice(check)}";
+        }
+
         var all = _view.Resources.Where(r => r.Primitives().Any(stuck.Contains)).Concat(stuck).ToList();
         var unmanaged = from r in all
                         where r.Maintenance || !r.Managed
@@ -203,10 +191,10 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
     }
 
     /// <summary>Each resource's reason: one is often stuck only because another is.</summary>
-    private string Why(CibDocument cib, List<ResourceView> stuck, string holder) =>
+    private string Why(Placement after, List<ResourceView> stuck, string holder) =>
         string.Join(' ', stuck.Take(MostReasons).Select(r =>
         {
-            var explained = Explain.Of(cib.Root, overview.Now, _facts.Readers.Patterns, r.Id) ?? [];
+            var explained = PlacementExplainer.Scores(after, r.Id, overview.Now, _facts.Readers.Patterns) ?? [];
             var reasons = explained.SelectMany(static e => e.Nodes)
                 .Where(n => n.Node != holder && n is { Verdict: "impossible", Reasons.Count: > 0 })
                 .Select(static n => $"on {n.Node}: {string.Join(", ", n.Reasons)}")

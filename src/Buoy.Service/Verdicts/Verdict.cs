@@ -79,8 +79,7 @@ public sealed class Verdict
             && !_o.View.Status.MaintenanceMode;
         bool isImpaired = _o.Model.Lacks.Any(l => l.Node == node.Name && l.PreventsTakeover)
             || _o.Model.FailCounts.Any(f => f.Node == node.Name && double.IsPositiveInfinity(f.Count));
-        bool leavesNodeAlone =
-            _o.Forecasts.Any(f => f.Key != node.Name && f.Value.Title == TakeoverForecast.Impossible);
+        bool leavesNodeAlone = _o.Forecasts.Any(f => f.Key != node.Name && f.Value.Forecast == Forecast.Impossible);
         return isAvailable && !isImpaired && !leavesNodeAlone;
     }
 
@@ -140,7 +139,7 @@ public sealed class Verdict
         // A probe cannot tell whether its fault would follow the floating IP.
         bool lacksEvidence = StandbysLack()
             || found.Exists(static f => f.DeniesFailover || f.Reason is Reason.ProbeFails or Reason.ProbeUnusable)
-            || _o.Takeover.Any(static t => t.Title is TakeoverForecast.Unproved or TakeoverForecast.FollowsRole);
+            || _o.Takeover.Any(static t => t.Forecast is Forecast.Unproved or Forecast.FollowsRole);
         return lacksEvidence ? null : true;
     }
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Service.Placing;
 using Buoy.Service.Verdicts;
 
 namespace Buoy.Shell.Cluster;
@@ -52,7 +53,8 @@ internal static class ClusterWait
     private static List<string> Failbacks(ControlConnection daemon) => IfReadable(daemon, () =>
     {
         var cib = new LiveCibSource(daemon).Query();
-        return PendingFailbacks.Of(cib, LocalFacts.ModelOf(cib), LocalFacts.Readers, DateTimeOffset.Now);
+        return PendingFailbacks.Of(
+            PlacementFacts.Of(cib.Root, DateTimeOffset.Now, LocalFacts.Readers.Patterns), LocalFacts.ModelOf(cib));
     });
 
     /// <summary>The wait itself succeeds also if an ACL hides the CIB, or the scheduler fails on it.</summary>

@@ -4,6 +4,7 @@ using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
+using Buoy.Service.Placing;
 
 namespace Buoy.Check;
 
@@ -98,7 +99,7 @@ internal static class Budget
             string time = Seconds(wait + (hasWitness ? WitnessMs : 0) + TakeoverMs);
             if (wait < token)
             {
-                yield return ($"  with {ip.Id} early", EarlyPolicy.Refusal(cib, ip.Id, out _) is { } refusal
+                yield return ($"  with {ip.Id} early", EarlyRules.Refusal(cib, ip.Id, out _) is { } refusal
                     ? $"not possible: {refusal}"
                     : plan.NoEarly is null ? $"{time} (its parameter early_takeover), in place of the time above"
                     : $"{time}, if its parameter early_takeover were not false");

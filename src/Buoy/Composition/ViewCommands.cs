@@ -1,8 +1,11 @@
 using System.CommandLine;
+using System.Xml.Linq;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Scheduler;
+using Buoy.Service.Placing;
 using Buoy.Shell;
+using Buoy.Shell.Cluster;
 using Buoy.Shell.Language;
 
 namespace Buoy.Composition;
@@ -74,8 +77,16 @@ internal static class ViewCommands
             var request =
                 new ExplainRequest(p.GetValue(resource)!, p.GetValue(node), p.GetValue(file), p.GetValue(json));
             string text = "";
-            int status = ExplainCommand.Run(
-                request, DateTimeOffset.UtcNow, PosixRegex.Match, Commands.OpenCib, t => text += t, Nearest.Question);
+            IReadOnlyList<Explanation>? Of(XElement cib, string id)
+            {
+                using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(5));
+                bool isLive = request.File is null && new ShellServices().CibFile is null;
+                var facts = PlacementFacts.Of(
+                    cib, DateTimeOffset.UtcNow, PosixRegex.Match, isLive ? daemon.Membership() : null);
+                return new PlacementExplainer(facts, PosixRegex.Match).Of(id);
+            }
+
+            int status = ExplainCommand.Run(request, Of, Commands.OpenCib, t => text += t, Nearest.Question);
             (status == 0 ? Console.Out : Console.Error).Write(text);
             return status;
         });

@@ -1,7 +1,5 @@
 using System.CommandLine;
-using System.Xml.Linq;
 using Buoy.Drill;
-using Buoy.Service;
 using Buoy.Service.Verdicts;
 using static Buoy.Daily.DailyTask;
 
@@ -31,17 +29,6 @@ internal static class MoveCommand
         return command;
     }
 
-    /// <summary>Why a node could not serve. Null: nothing shows that.</summary>
-    public static string? Obstacle(ClusterOverview o, NodeView node)
-    {
-        if (node is not { Online: true, Standby: false, Maintenance: false })
-        {
-            return $"{node.Name} is {(!node.Online ? "offline" : node.Standby ? "in standby" : "in maintenance")}";
-        }
-
-        return o.Impairment(node.Name);
-    }
-
     private static void Move(DailyTask task, string? target, string? address, bool force)
     {
         var o = task.LookAtRest();
@@ -55,7 +42,10 @@ internal static class MoveCommand
         if (target != ip.Nodes[0])
         {
             target = Choose(o, ip, target, force);
-            using var constraint = new DrillConstraint(task.Daemon, ip.Resource, Lifetime) { Client = "buoy-move" };
+            using var constraint = new DrillConstraint(task.Daemon, ip.Resource, Lifetime)
+            {
+                Client = Control.ControlClient.Move,
+            };
             constraint.Prefer(target, o.Facts.Cib.Version);
             task.HasBegun = true;
             task.AwaitIdle();
@@ -81,58 +71,47 @@ internal static class MoveCommand
         }
 
         var nodes = target is null ? o.View.Nodes.Where(n => n.Name != ip.Nodes[0]) : [NodeCommand.Find(o, target)];
-        var tried = nodes.Select(n => (n.Name, Why: (force ? null : Obstacle(o, n)) ?? Objection(o, ip, n.Name, force)))
-            .ToList();
+        var tried = nodes.Select(n => (n.Name, Why: Objection(o, ip, n.Name, force))).ToList();
         return tried.Find(static t => t.Why is null).Name
             ?? throw Refusal(string.Join("; ", tried.Select(static t => t.Why).DefaultIfEmpty("there is one node")));
     }
 
-    /// <summary>The scheduler's. Null: it would move the floating IP, and leave it there.</summary>
+    /// <summary>Null: the daemon would move the floating IP there, and leave it there.</summary>
     private static string? Objection(ClusterOverview o, FloatingIpSummary ip, string node, bool force)
     {
         var draft = new CibDraft(o);
         draft.Apply(DrillConstraint.Preferring(ip.Resource, node, Lifetime));
-        var actions = CibDraft.ActionsFor(draft.Query());
-        if (!actions["start"].Contains((ip.Resource, node)))
+        var moved = draft.Place();
+        string? obstacle = o.Obstacle(moved, ip.Resource, node);
+        if (!moved.NodesOf(ip.Resource).Contains(node))
         {
-            return $"a constraint or a failure keeps {ip.Address} off {node}: buoy explain {ip.Resource}";
+            return obstacle ?? $"a constraint or a failure keeps {ip.Address} off {node}: buoy explain {ip.Resource}";
         }
 
-        if (!force && draft.Lost() is [var lost, ..])
+        if (obstacle is not null)
+        {
+            // Real clients may show that the node serves after all, so nobody knows whether a forced move lasts.
+            return force ? null : obstacle;
+        }
+
+        if (!force && draft.Lost(moved) is [var lost, ..])
         {
             return $"{lost} would not run on {node}: buoy explain {lost}";
         }
 
-        var moved = actions["start"].Concat(actions["promote"]).Where(a => a.Node == node).Select(a => a.Id).ToList();
-        var afterwards = o.Facts.Cib.Clone();
-        afterwards.Edit(root => SwapHistories(root, moved, ip.Nodes[0], node));
-        if (!CibDraft.ActionsFor(afterwards)["start"].Any(a => a.Id == ip.Resource && a.Node != node))
+        if (moved.Then(o.Facts.Cib.Root.Element("configuration")!).NodesOf(ip.Resource).Contains(node))
         {
             return null;
         }
 
-        var preferences = o.Model.Locations.Where(l => l.Node != node
-            && moved.Exists(id => o.Model.Resources.Find(id)?.IsWithin(l.Resource) == true)).Select(static l => l.Id);
+        var causes = o.Model.Lacks.Where(l => l.Node == node && !l.IsMinor).Select(LackText.Sentence).Concat(
+            from location in o.Model.Locations
+            where location.Node != node
+                && moved.Actions["start"].Any(a => o.Model.Resources.Find(a.Id)?.IsWithin(location.Resource) == true)
+            select location.Id);
         return $"{ip.Address} would come straight back from {node}, because of "
-            + string.Join(", ", preferences.DefaultIfEmpty("the nodes' load and a resource-stickiness of 0"))
+            + string.Join(", ", causes.DefaultIfEmpty("the nodes' load and a resource-stickiness of 0"))
             + $". To empty {ip.Nodes[0]}: buoy node standby {ip.Nodes[0]}. To pin the address: crm resource move "
             + $"{ip.Resource} {node}";
-    }
-
-    /// <summary>Makes the status say that these resources have moved.</summary>
-    private static void SwapHistories(XElement cib, List<string> resources, string from, string to)
-    {
-        XElement Of(string node) => cib.Descendants("node_state").Where(s => (string?)s.Attribute("uname") == node)
-            .Descendants("lrm_resources").FirstOrDefault() ?? new("lrm_resources");
-        List<XElement> Take(string node)
-        {
-            var taken = Of(node).Elements().Where(r => resources.Contains((string?)r.Attribute("id") ?? "")).ToList();
-            taken.Remove();
-            return taken;
-        }
-
-        var (active, passive) = (Take(from), Take(to));
-        Of(to).Add(active);
-        Of(from).Add(passive);
     }
 }

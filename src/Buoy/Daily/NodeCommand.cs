@@ -2,6 +2,7 @@ using System.CommandLine;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Service;
+using Buoy.Service.Placing;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using static Buoy.Daily.DailyTask;
@@ -84,8 +85,27 @@ internal static class NodeCommand
     {
         name = Find(task.Look(), name).Name;
         Vacate(task, name, force);
+        WarnOfQuorum(task.Look(), name);
         Console.WriteLine($"{name} is in standby, also after a reboot. To end that: buoy node online {name}");
         task.Finish(settles: false);
+    }
+
+    /// <summary>A standby usually comes before a reboot, and the node's vote counts until then.</summary>
+    private static void WarnOfQuorum(ClusterOverview o, string name)
+    {
+        if (o.Facts.Membership.Member(name) is not { Present: true } || o.Owners.Count == 0)
+        {
+            return;
+        }
+
+        var after = Placement.Of(o.PlacementFacts, new() { Lost = name });
+        if (!after.MayServe && o.Owners.Any(ip => !after.NodesOf(ip.Key).Any()))
+        {
+            string first = o.Facts.AbsentVoters.FirstOrDefault() is { } absent ? $"Start or remove {absent} first."
+                : "See buoy status.";
+            Console.Error.WriteLine($"WARNING: if {name} shuts down now, the others have no quorum, and no client "
+                + $"is served. {first}");
+        }
     }
 
     private static void Vacate(DailyTask task, string? name, bool force)
@@ -94,15 +114,17 @@ internal static class NodeCommand
         var (node, draft) = (Find(o, name), new CibDraft(o));
         draft.Edits.SetNodeAttribute(node.Name, "standby", "on");
         var moving = ServiceSummary.Of(o, []).FloatingIps.Where(ip => ip.Nodes.Contains(node.Name)).ToList();
-        if (!force && draft.Lost() is [var lost, ..])
+        var after = draft.Place();
+        if (!force && draft.Lost(after) is [var lost, ..])
         {
             throw Refusal($"no other node would run {lost}; buoy status says why. To stop serving: --force");
         }
 
-        var others = o.View.Nodes.Where(n => n != node).Select(n => MoveCommand.Obstacle(o, n)).ToList();
-        if (!force && moving.Count > 0 && !others.Contains(null))
+        var obstacles = moving.Where(ip => !o.Model.IsReturnAddress(o.Model.FloatingIps[ip.Resource]))
+            .Select(ip => after.NodesOf(ip.Resource).Select(to => o.Obstacle(after, ip.Resource, to)).ToList());
+        if (!force && obstacles.FirstOrDefault(static each => !each.Contains(null)) is [_, ..] all)
         {
-            throw Refusal($"no other node could serve: {string.Join("; ", others)}. To go on all the same: --force");
+            throw Refusal($"no other node could serve: {string.Join("; ", all)}. To go on all the same: --force");
         }
 
         task.Commit(draft);
@@ -136,7 +158,7 @@ internal static class NodeCommand
 
         // A node that returns passes its checks first. A long preempt-delay is not waited for.
         long until = Environment.TickCount64 + RecoveryMs;
-        bool IsRecovering() => task.Look().Model.IsRecovering(node.Name);
+        bool IsRecovering() => task.Look().Model.Recovering.Contains(node.Name);
         Await(() => IsRecovering() && Environment.TickCount64 < until ? $"{node.Name} to pass its checks" : null);
         task.AwaitIdle();
         Console.WriteLine($"{node.Name} is online{(IsRecovering() ? ", and takes clients once it is ready" : "")}");
@@ -160,7 +182,8 @@ internal static class NodeCommand
         }
 
         RequireRoot("stops a daemon and changes corosync.conf");
-        if (ring.Members.FirstOrDefault(m => m.Present && m.Name == name) is { } member)
+        var member = ring.Member(name);
+        if (member is { Present: true })
         {
             Stop(task, member, ring, force);
         }
@@ -183,12 +206,19 @@ internal static class NodeCommand
                 + $"{Setup.NodeFiles.Corosync} {string.Join(' ', others.Select(static m => m.Name))} "
                 + "&& crm corosync reload", ReloadSeconds);
         Console.WriteLine($"{name} is removed");
+        if (member is not { Present: true })
+        {
+            Console.Error.WriteLine($"WARNING: {name} does not know that. If it boots with the cluster's files, it can "
+                + "claim the floating IP and serve outdated ones. Before it reaches the network, run there: "
+                + "systemctl disable --now buoy");
+        }
+
         task.Finish(settles: ring.Members.Count(m => m.Present && m.Name != name) > 1);
     }
 
     private static void Stop(DailyTask task, MemberReport member, MembershipReport ring, bool force)
     {
-        if (!force && ring.TotalVotes - member.Votes < ring.Quorum)
+        if (!force && !ring.IsQuorateWithout(member.Name))
         {
             throw Refusal($"without {member.Name} the others would have no quorum. Start or remove the offline nodes "
                 + "first, or use --force");

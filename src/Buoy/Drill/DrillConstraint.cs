@@ -19,7 +19,7 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
     private Process? _helper;
 
     /// <summary>Who has changed the configuration, for the history.</summary>
-    public string Client { get; init; } = Id;
+    public string Client { get; init; } = Control.ControlClient.Drill;
 
     /// <summary>Whether another drill's constraint is in force.</summary>
     public static bool IsIn(CibDocument cib) => cib.Root.Descendants("date_expression").Any(static e =>

@@ -4,10 +4,9 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Linux;
 using Buoy.Network.Local;
-using Buoy.Scheduler;
 using Buoy.Service;
+using Buoy.Service.Placing;
 using Buoy.Service.Verdicts;
 
 namespace Buoy.Drill;
@@ -33,23 +32,16 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
         var chosen = movable.Find(ip => resource is null || resource == ip.Resource || resource == ip.Address)
             ?? throw Refusal($"found {resource ?? "none"}, expected a floating IP that runs on one node"
                 + string.Concat(movable.Select(static (ip, i) => $"{(i == 0 ? ':' : ',')} {ip.Resource}")));
-        var unfit = overview.Model.Lacks.Where(static l => l.PreventsTakeover).Select(static l => l.Node);
-        foreach (string node in summary.Nodes.Keys.Except([.. chosen.Nodes, .. unfit])
-            .OrderBy(n => n != facts.Membership.NodeName))
+        foreach (string node in summary.Nodes.Keys.Except(chosen.Nodes).OrderBy(n => n != facts.Membership.NodeName))
         {
-            var cib = facts.Cib.Clone();
-            cib.Apply(DrillConstraint.Preferring(chosen.Resource, node, TimeSpan.FromHours(1)));
-            var actions = Scheduler.Scheduler.Compute(cib.Root, overview.Now, PosixRegex.Match).Synapses
-                .Select(static s => s.Action).Where(static a => a.Kind == ActionKind.Resource)
-                .ToLookup(static a => a.Task, static a => (a.Resource!.Id, a.Node));
-            List<string> stopped = [.. actions["stop"].Select(static a => a.Id).Distinct()];
-            if (actions["start"].Contains((chosen.Resource, node))
-                && !stopped.Except(actions["start"].Select(static a => a.Id)).Any())
+            var draft = new Daily.CibDraft(overview);
+            draft.Apply(DrillConstraint.Preferring(chosen.Resource, node, TimeSpan.FromHours(1)));
+            var after = draft.Place();
+            List<string> IdsOf(string task) => [.. after.Actions[task].Select(static a => a.Id).Distinct()];
+            bool startsAllAgain = !IdsOf("stop").Except(IdsOf("start")).Any();
+            if (after.ReasonFor(chosen.Resource, node) == NodeReason.Serves && startsAllAgain)
             {
-                return new DrillPlan(facts, chosen, node, stopped)
-                {
-                    Promoted = [.. actions["promote"].Select(static a => a.Id.Split(':')[0]).Distinct()],
-                };
+                return new DrillPlan(facts, chosen, node, IdsOf("stop")) { Promoted = IdsOf("promote") };
             }
         }
 

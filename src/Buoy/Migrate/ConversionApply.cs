@@ -116,7 +116,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         }
 
         var gone = o.Model.FloatingIps.Values.Select(static ip => ip.Address).OfType<string>().Except(addresses);
-        var stopped = draft.Lost().Intersect(resources.Select(static r => r.Id));
+        var stopped = draft.Lost(draft.Place()).Intersect(resources.Select(static r => r.Id));
         if (!force && gone.Concat(stopped).FirstOrDefault() is { } lost)
         {
             throw Refusal($"{lost} would run on no node afterwards. If you want that: --force");

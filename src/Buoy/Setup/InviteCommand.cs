@@ -182,7 +182,7 @@ internal static class InviteCommand
             || request.Addresses?.Any(own => UdpAddress.Parse(own)?.IsSame(ip) == true) != false;
         return nodes.Count == 0 || nodes.SelectMany(static n => n.Addresses).OfType<string>().Any(MayBeOwn) ? null
             : $"corosync.conf has {request.Node} at another address. If that machine is gone for good, run this on "
-                + $"{HostName.Full} and join again: crm cluster remove -F {request.Node}";
+                + $"{HostName.Full} and join again: buoy node remove {request.Node} --force";
     }
 
     /// <summary>Only one address of the node is known here, and a cluster with several links needs all.</summary>
@@ -210,7 +210,7 @@ internal static class InviteCommand
             {
                 return $"{partner} has a vote in corosync.conf, but is not online. With three votes no node could "
                     + $"serve alone. Start {partner}. If it is gone for good, run this on {HostName.Full} and join "
-                    + $"again: crm cluster remove -F {partner}";
+                    + $"again: buoy node remove {partner} --force";
             }
 
             Thread.Sleep(PartnerLookMs);

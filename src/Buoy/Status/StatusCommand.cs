@@ -165,7 +165,9 @@ internal static class StatusCommand
         try
         {
             _ = Control.ControlPaths.IsPod ? null : CorosyncConfig.Load(Setup.NodeFiles.Corosync);
-            return null;
+            bool isRemoved = !File.Exists(Setup.NodeFiles.Key) && File.Exists($"{Setup.NodeFiles.Key}.removed");
+            return !isRemoved ? null : new(ServiceState.Unknown, "This node was removed from its cluster.",
+                "To join again, run buoy invite on one of its nodes.", Label);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {

@@ -1,8 +1,8 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
-using Buoy.Cluster.Controller.Fitness;
 using Buoy.Service;
+using Buoy.Service.Placing;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Cluster.Tests;
@@ -222,7 +222,7 @@ public sealed class ServiceCheckTests
     /// <summary>The node of the floating IP after the transition; empty: none.</summary>
     private static string Place(XElement cib)
     {
-        var tasks = new EarlyPreference(new ClusterScheduler(), static _ => null)
+        var tasks = new PlacingScheduler(new ClusterScheduler(), static _ => null)
             .Compute(cib, DateTimeOffset.UnixEpoch.AddDays(20_000)).Synapses.Select(static s => s.Action)
             .Where(static a => a.Resource?.Id == "vip").ToList();
         return tasks.Find(static a => a.Task == "start")?.Node

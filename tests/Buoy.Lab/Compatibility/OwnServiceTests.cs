@@ -3,6 +3,7 @@ using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Migrate;
 using Buoy.Service;
+using Buoy.Service.Placing;
 
 namespace Buoy.LabTests;
 
@@ -73,7 +74,7 @@ public sealed class OwnServiceTests
         var lines = Budget.Of(new CheckedFiles(null, null, cib)).ToDictionary();
         Assert.Contains(expected, lines["planned move, cluster stop"]);
         Assert.StartsWith("for ever", lines["the service dies"]);
-        Assert.Equal(isEarly, EarlyPolicy.Refusal(cib.Root, "vip", out _) is null);
+        Assert.Equal(isEarly, EarlyRules.Refusal(cib.Root, "vip", out _) is null);
     }
 
     [Theory]

@@ -132,12 +132,16 @@ internal sealed class ClusterStory
 
     /// <summary>Many seeds; the failures each with the command that replays it.</summary>
     public static (ClusterTotals Totals, List<string> Failures) Many(
-        int from, int count, Func<int, ClusterSetup> setup, int jobs = 0)
+        int from, int count, Func<int, ClusterSetup> setup, int jobs = 0) =>
+        Many(Enumerable.Range(from, count), setup, jobs);
+
+    public static (ClusterTotals Totals, List<string> Failures) Many(
+        IEnumerable<int> seeds, Func<int, ClusterSetup> setup, int jobs = 0)
     {
         var gate = new Lock();
         var totals = new ClusterTotals();
         var failures = new SortedDictionary<int, string>();
-        Parallel.ForEach(Enumerable.Range(from, count),
+        Parallel.ForEach(seeds,
             new ParallelOptions { MaxDegreeOfParallelism = jobs > 0 ? jobs : Environment.ProcessorCount }, seed =>
             {
                 var (run, failure, _) = Run(seed, setup(seed));

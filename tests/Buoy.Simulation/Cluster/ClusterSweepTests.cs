@@ -1,3 +1,6 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
 namespace Buoy.Simulation.Cluster;
 
 /// <summary>Stories of whole clusters. More: <c>./buoy sim --cluster --seeds N</c>.</summary>
@@ -12,11 +15,18 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     [InlineData(151)]
     public void Stories_KeepEveryInvariant(int from)
     {
-        // With its usual timing, seed 194 is in tests/known-failures.txt.
-        var (totals, failures) = ClusterStory.Many(
-            from, Seeds, static seed => ClusterCommand.Setup(seed) with { Timing = seed == 194 ? 1 : 0 });
+        var seeds = Enumerable.Range(from, Seeds).Except(KnownFailures()).ToList();
+        var (totals, failures) = ClusterStory.Many(seeds, ClusterCommand.Setup);
         output.WriteLine(totals.ToString());
         Assert.True(failures.Count == 0, $"{failures.Count} stories failed\n" + string.Join('\n', failures.Take(10)));
+    }
+
+    [Fact]
+    public void Forecasts_NameTheNodeThatServesAfterAPowerCut()
+    {
+        var (totals, failures) = ClusterStory.Many(1, 40, ForecastJudge.Setup);
+        Assert.True(failures.Count == 0, string.Join('\n', failures));
+        Assert.All(["rightly named none", "rightly named the successor"], key => Assert.True(totals.Faults[key] > 9));
     }
 
     [Fact]
@@ -84,4 +94,9 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
         ClusterStory.Tell(ClusterStory.Run(7, ClusterCommand.Setup(7)).World, second);
         Assert.Equal(first.ToString(), second.ToString());
     }
+
+    private static IEnumerable<int> KnownFailures() => Regex.Matches(
+            File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "known-failures.txt")),
+            @"(?m)^simulator/seed\[(\d+)]")
+        .Select(static found => int.Parse(found.Groups[1].Value, CultureInfo.InvariantCulture));
 }

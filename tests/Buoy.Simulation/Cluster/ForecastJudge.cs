@@ -199,6 +199,23 @@ internal sealed class ForecastJudge(ClusterWorld world, int seed, Action<string>
         }
     }
 
+    /// <summary>What no forecast can know, by limits.md. Null: the status had all facts about this successor.</summary>
+    private string? Excuse(Machine successor, Machine active, ServiceSummary status)
+    {
+        if (successor.Lacks(Impairment.Servers) && !successor.Listens)
+        {
+            return "a node without a balancer cannot check the servers";
+        }
+
+        if (successor.Lacks(Impairment.Route) && successor.Daemon!.Context.Plans[Address].NoEarly is not null)
+        {
+            return "without early takeover a standby's route is not checked";
+        }
+
+        bool sharesFault = (successor.Impairment & active.Impairment) != Impairment.None;
+        return sharesFault && status.Served == false ? "the status reports an outage that both nodes have" : null;
+    }
+
     private void Judge()
     {
         if (Active is not { Daemon: not null } active)
@@ -213,7 +230,9 @@ internal sealed class ForecastJudge(ClusterWorld world, int seed, Action<string>
         var status = ServiceSummary.Of(new ClusterOverview(facts, reader.Controller.Wall), []);
         string forecast = string.Join("; ", status.Failover);
         string named = Regex.Match(forecast, @"^(\w+) is ready").Groups[1].Value;
-        var unaware = Running.Where(static m => m.Lacks(Impairment.Servers) && !m.Listens).ToList();
+        var successor = Running.FirstOrDefault(m => m.Name == named);
+        string? excuse = successor is null ? null : Excuse(successor, active, status);
+        world.Tell(reader.Machine.Name, $"STATUS: {forecast}; {string.Join(' ', status.Problems.Select(p => p.Text))}");
         active.Crash();
         AwaitRest();
         string serving = Serving?.Name ?? "";
@@ -221,9 +240,9 @@ internal sealed class ForecastJudge(ClusterWorld world, int seed, Action<string>
         {
             count(named == "" ? "rightly named none" : "rightly named the successor");
         }
-        else if (unaware.Count > 0)
+        else if (excuse is not null)
         {
-            count("a node without a balancer could not know that it lacks the servers");
+            count(excuse);
         }
         else
         {

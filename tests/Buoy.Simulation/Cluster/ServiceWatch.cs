@@ -125,8 +125,8 @@ internal sealed class ServiceWatch(ClusterWorld world, List<string> violations)
         }
 
         var cib = daemon.Controller.Cib;
-        var active = EarlyPolicy.HoldersOf(cib, ClusterSetup.Address1)
-            .Intersect(EarlyPolicy.HoldersOf(cib, ClusterSetup.Balancer))
+        var active = LrmHistory.HoldersOf(cib, ClusterSetup.Address1)
+            .Intersect(LrmHistory.HoldersOf(cib, ClusterSetup.Balancer))
             .Select(static n => (string?)n.Attribute("uname")).ToList();
         return active.Count > 0 && !NodeLack.Certain(cib).Any(l => l.Kind != NodeLack.Disk && active.Contains(l.Node));
     }

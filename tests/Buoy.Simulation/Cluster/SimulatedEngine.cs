@@ -27,7 +27,7 @@ internal sealed class SimulatedEngine(ClusterWorld world, SimulatedNode ring) : 
         Transport = "", State = "", RingId = ring.Ring, Links = [], Counters = ring.Drops,
         Quorate = ring.Quorum!.Quorate, Quorum = ring.Quorum.Quorum, Flags = ring.Quorum.Flags,
         ExpectedVotes = ring.Quorum.ExpectedVotes, HighestExpected = ring.Quorum.HighestExpected,
-        TotalVotes = ring.Quorum.TotalVotes,
+        TotalVotes = ring.Quorum.TotalVotes, Dispensable = [.. ring.Quorum.Dispensable],
         Nodes = [.. ConfiguredNodes.Select(n => (n.NodeId, n.Name, 1,
             ring.Standing?.View.Members.Any(m => m.NodeId == n.NodeId) == true, (string[])[]))],
     };

@@ -1,9 +1,11 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Cluster.Controller.Alerts;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Service.Verdicts;
 
 namespace Buoy.Cluster.Controller.Attributes;
 
@@ -14,7 +16,7 @@ internal interface IAttributeCluster
     bool IsDc { get; }
 
     /// <summary>The status changed: what was planned is void.</summary>
-    void StatusChanged(string why);
+    void StatusChanged(string why, string cause);
 }
 
 /// <summary>
@@ -228,13 +230,13 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
             return;
         }
 
-        bool changed = false;
+        string? cause = null;
         foreach (var (node, value) in _attributes.Held(name))
         {
             if (StatusWriter.FindNodeByName(desk.Cib.Status, node) is { } state
-                && StatusWriter.Attribute(state, name, value, rule.Set))
+                && NodeState.Set(state, name, value, rule.Set))
             {
-                changed = true;
+                cause = LackText.Change(desk.Cib.Root, node, name, value) ?? $"attribute {name} changed";
                 if (cluster.IsDc)
                 {
                     alerts.Attribute((string)state.Attribute("id")!, node, name, value ?? "");
@@ -244,10 +246,10 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
 
         _attributes.Written(name);
         desk.Deadlines.Remove(Deadline + name);
-        if (changed)
+        if (cause is not null)
         {
             desk.Cib.BumpUpdates();
-            cluster.StatusChanged($"attribute {name} changed");
+            cluster.StatusChanged($"attribute {name} changed", cause);
         }
     }
 

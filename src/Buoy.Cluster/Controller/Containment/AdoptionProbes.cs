@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Scheduler;
+using Buoy.Service.Placing;
 
 namespace Buoy.Cluster.Controller.Containment;
 
@@ -34,5 +35,5 @@ internal static class AdoptionProbes
     private static bool IsPlain(CibPrimitive p) =>
         p.Parameters.All(static values => values.All(v => !v.HasRule && v.Value == values.First().Value))
         && p.Element.Ancestors().All(a => a.Name.LocalName is not ("master" or "bundle")
-            && (a.Name != "clone" || (p.IsBalancer && !EarlyPolicy.IsSpecial(a))));
+            && (a.Name != "clone" || (p.IsBalancer && !EarlyRules.IsSpecial(a))));
 }

@@ -2,8 +2,8 @@ using System.Xml.Linq;
 using Buoy.Agents;
 using Buoy.Catalog;
 using Buoy.Cib;
-using Buoy.Cluster.Controller.Fitness;
 using Buoy.Service;
+using Buoy.Service.Placing;
 
 namespace Buoy.Cluster.Controller.Containment;
 

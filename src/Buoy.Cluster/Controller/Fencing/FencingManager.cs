@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Buoy.Agents;
+using Buoy.Cib;
 using Buoy.Cluster.Controller.Alerts;
 using Buoy.Control;
 using Buoy.Linux;
@@ -408,7 +409,7 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
             return;
         }
 
-        bool changed = StatusWriter.Attribute(node, "#node-unfenced", d.At.ToString(CultureInfo.InvariantCulture));
+        bool changed = NodeState.Set(node, "#node-unfenced", d.At.ToString(CultureInfo.InvariantCulture));
         if (changed)
         {
             desk.Cib.BumpUpdates();

@@ -4,6 +4,7 @@ using Buoy.Agents;
 using Buoy.Cib;
 using Buoy.Network.Floating;
 using Buoy.Service;
+using Buoy.Service.Placing;
 
 namespace Buoy.Cluster.Controller.Fitness;
 

@@ -1,7 +1,9 @@
 using System.Globalization;
 using Buoy.Agents;
+using Buoy.Cib;
 using Buoy.Cluster.Controller.Fencing;
 using Buoy.Scheduler;
+using Buoy.Service.Placing;
 
 namespace Buoy.Cluster.Controller.Transitions;
 
@@ -183,7 +185,7 @@ internal sealed class TransitionDispatcher(
     /// </summary>
     private GraphAction WithSuccessor(GraphAction action) =>
         (_run!.SuccessorOf(action) ?? (AwaitsQuorum(action) || OnlyDrains(action) ? action.Node : null)) is not { } to
-        || Fitness.FittestNode.LeavesSickService(desk.Cib.Root, action.Resource!.Id, action.Node, to)
+        || FittestNode.LeavesSickService(desk.Cib.Root, action.Resource!.Id, action.Node, to)
         ? action : action with
         {
             Attributes = new Dictionary<string, string>(action.Attributes) { [AddressMove.Successor] = to },
@@ -195,8 +197,8 @@ internal sealed class TransitionDispatcher(
     /// </summary>
     private bool OnlyDrains(GraphAction action) =>
         action is { Task: "stop", Resource: { Provider: "heartbeat", Type: "haproxy" } } && !_run!.StartsAgain(action)
-        && EarlyPolicy.HoldersOf(desk.Cib.Root, action.Resource.Id).Count() > 1
-        && !EarlyPolicy.Addresses(desk.Cib.Root).SelectMany(address => EarlyPolicy.HoldersOf(desk.Cib.Root, address))
+        && LrmHistory.HoldersOf(desk.Cib.Root, action.Resource.Id).Count() > 1
+        && !EarlyPolicy.Addresses(desk.Cib.Root).SelectMany(address => LrmHistory.HoldersOf(desk.Cib.Root, address))
             .Any(node => (string?)node.Attribute("uname") == action.Node);
 
     /// <summary>
@@ -205,5 +207,5 @@ internal sealed class TransitionDispatcher(
     /// </summary>
     private bool AwaitsQuorum(GraphAction action) => !state.Quorate && !state.KeepsWithoutQuorum
         && action is { Task: "stop", Resource: { Provider: "heartbeat", Type: "IPaddr2" or "haproxy" } resource }
-        && EarlyPolicy.Refusal(desk.Cib.Root, resource.Id.Split(':')[0], out _) is null;
+        && EarlyRules.Refusal(desk.Cib.Root, resource.Id.Split(':')[0], out _) is null;
 }

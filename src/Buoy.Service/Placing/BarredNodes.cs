@@ -1,13 +1,13 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 
-namespace Buoy.Cluster.Controller.Fitness;
+namespace Buoy.Service.Placing;
 
 /// <summary>
 /// The nodes on which the operator lets no floating IP start. It reads only what holds without a rule, so a node that
 /// it does not name may be barred too. Such a node is treated as one that could take over.
 /// </summary>
-internal sealed class BarredNodes(XElement cib)
+public sealed class BarredNodes(XElement cib)
 {
     private readonly CibResources _resources = new(cib);
 

@@ -3,10 +3,10 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Metrics;
-using static Buoy.Shell.Tests.OverviewTests;
+using static Buoy.Service.Tests.OverviewTests;
 using static Buoy.Tests.Memberships;
 
-namespace Buoy.Shell.Tests;
+namespace Buoy.Service.Tests;
 
 /// <summary>Each claim needs its evidence. Node a is active, and the time is 0.</summary>
 public sealed class VerdictTests

@@ -1,8 +1,6 @@
 using System.Xml.Linq;
-using Buoy.Cib;
-using Buoy.Service;
 
-namespace Buoy.Cluster.Controller.Fitness;
+namespace Buoy.Service.Placing;
 
 /// <summary>A node with what it lacks for one floating IP, to be compared with the other nodes.</summary>
 internal sealed class Candidate(XElement state, string balancer, List<NodeLack> lacks, bool isRecovering)

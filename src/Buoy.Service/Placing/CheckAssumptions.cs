@@ -1,8 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Service;
 
-namespace Buoy.Cluster.Controller.Fitness;
+namespace Buoy.Service.Placing;
 
 /// <summary>A check on a node that runs a resource, where the check's result must not stop that resource.</summary>
 /// <param name="Node">The node's state in the CIB.</param>
@@ -22,7 +21,7 @@ internal static class CheckAssumptions
            where resources.Find(check) is { IsCheck: true }
            from placed in resources.Primitives
            where placed.IsWithin((string?)location.Attribute("rsc"))
-           from node in EarlyPolicy.HoldersOf(cib, placed.Id)
+           from node in LrmHistory.HoldersOf(cib, placed.Id)
            where !NodeLack.AttributesOf(node).ContainsKey(check)
            select new CheckedResource(placed.Id, node, check),
     ];
@@ -34,7 +33,7 @@ internal static class CheckAssumptions
            where lack.Check is not null
                && resources.Find(lack.Resource) is { IsSharedFloatingIp: false }
                && !resources.Primitives.Any(p => HandlesFault(p, lack.Check))
-           from node in EarlyPolicy.HoldersOf(cib, lack.Resource)
+           from node in LrmHistory.HoldersOf(cib, lack.Resource)
            where (string?)node.Attribute("uname") == lack.Node
            select new CheckedResource(lack.Resource, node, lack.Check!),
     ];
@@ -51,10 +50,7 @@ internal static class CheckAssumptions
         foreach (var (id, check) in checks.Select(static c => ((string?)c.Node.Attribute("id"), c.Check)).Distinct())
         {
             var state = copy.Elements("status").Elements("node_state").First(s => (string?)s.Attribute("id") == id);
-            var set = Child(Child(state, "transient_attributes", id), "instance_attributes", $"status-{id}");
-            set.Elements("nvpair").Where(pair => (string?)pair.Attribute("name") == check).Remove();
-            set.Add(new XElement("nvpair", new XAttribute("id", $"status-{id}-{check}"),
-                new XAttribute("name", check), new XAttribute("value", result)));
+            NodeState.Set(state, check, result);
         }
 
         return copy;
@@ -64,14 +60,4 @@ internal static class CheckAssumptions
     private static bool HandlesFault(CibPrimitive notify, string check) =>
         notify is { Provider: "buoy", Type: "Notify" } && notify.Value("on_fault") is not null
         && (notify.Value("checks") ?? "").Split(' ').Contains(check);
-
-    private static XElement Child(XElement parent, string name, string? id)
-    {
-        if (parent.Element(name) is null)
-        {
-            parent.Add(new XElement(name, new XAttribute("id", id ?? "")));
-        }
-
-        return parent.Element(name)!;
-    }
 }

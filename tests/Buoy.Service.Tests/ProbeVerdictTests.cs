@@ -3,10 +3,10 @@ using Buoy.Control;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Metrics;
-using static Buoy.Shell.Tests.OverviewTests;
+using static Buoy.Service.Tests.OverviewTests;
 using static Buoy.Tests.Memberships;
 
-namespace Buoy.Shell.Tests;
+namespace Buoy.Service.Tests;
 
 /// <summary>Node a is active. A node's result is + or -, ! for its own fault, ? for none yet, 7 for release 0.7.0.
 /// </summary>

@@ -1,8 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Service;
 
-namespace Buoy.Cluster.Controller.Fitness;
+namespace Buoy.Service.Placing;
 
 /// <summary>
 /// The nodes that must not announce a floating IP which all nodes have. fitness.md, "All nodes active", has the rules.
@@ -10,14 +9,14 @@ namespace Buoy.Cluster.Controller.Fitness;
 internal static class Withdrawals
 {
     /// <param name="wouldRun">Whether the scheduler by itself gives a node that address.</param>
-    public static List<(string Address, XElement Node)> Of(
+    public static List<AddedScore> Of(
         XElement cib, CibResources resources, Func<string, XElement, bool> wouldRun) =>
     [
         .. from address in resources.Primitives
            where address.IsSharedFloatingIp
            from node in Of(Candidates(cib, resources, address).FindAll(n => wouldRun(address.Id, n.State)),
-               [.. EarlyPolicy.HoldersOf(cib, address.Id)])
-           select (address.Id, node.State),
+               [.. LrmHistory.HoldersOf(cib, address.Id)])
+           select new AddedScore(address.Id, node.State, FittestNode.Ban, ScoreReason.Withdrawn),
     ];
 
     private static List<Candidate> Of(List<Candidate> nodes, HashSet<XElement> active)
@@ -58,9 +57,9 @@ internal static class Withdrawals
     /// <summary>Empty: the configuration lets no lack move this address.</summary>
     private static List<Candidate> Candidates(XElement cib, CibResources resources, CibPrimitive address)
     {
-        bool isWanted = EarlyPolicy.IsOn(address, FittestNode.Parameter) && EarlyPolicy.IsWanted(address);
+        bool isWanted = EarlyRules.IsOn(address, FittestNode.Parameter) && EarlyRules.IsWanted(address);
         var tied = new ResourceTies(cib).Of(address.Id);
-        if (!isWanted || EarlyPolicy.Refusal(cib, resources, tied, out string balancer) is not null)
+        if (!isWanted || EarlyRules.Refusal(cib, resources, tied, out string balancer) is not null)
         {
             return [];
         }

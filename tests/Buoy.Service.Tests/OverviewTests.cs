@@ -5,7 +5,7 @@ using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
 using static Buoy.Tests.Memberships;
 
-namespace Buoy.Shell.Tests;
+namespace Buoy.Service.Tests;
 
 /// <summary>Node a runs an address and its balancer. The console may call b ready only where it is.</summary>
 public sealed class OverviewTests
@@ -88,7 +88,7 @@ public sealed class OverviewTests
 
     [Theory]
     [InlineData("2", "site", ServiceState.Ok, true, true, "")]
-    [InlineData("2", "standby", ServiceState.Warning, true, false, "crm node online b")]
+    [InlineData("2", "standby", ServiceState.Warning, true, false, "buoy node online b")]
     [InlineData("2", "cannot-run-lb", ServiceState.Warning, true, false, "Correct that on b")]
     [InlineData("1", "#foreign-listener-lb", ServiceState.Warning, true, true, "Stop that process")]
     [InlineData("1", "cannot-serve-servers-lb", ServiceState.Critical, false, true, "Check the servers")]
@@ -194,7 +194,8 @@ public sealed class OverviewTests
 
     [Theory]
     [InlineData("offline", "On b: systemctl start buoy.", "and then: buoy crm node delete b")]
-    [InlineData("deleted", "for good: crm cluster remove -F b", "take it out of the manifest on all nodes.")]
+    [InlineData("deleted", "vote back: buoy node remove b", "take it out of the manifest on all nodes.")]
+    [InlineData("offline", "for good: buoy node remove b --force", "see that Buoy's pod runs")]
     [InlineData("alone", "buoy invite", "Add one to the manifest")]
     [InlineData("unfenced", "off: crm node clearstate b", "off: buoy crm node clearstate b")]
     [InlineData("quorum", "off: corosync-quorumtool -e 1", "off: buoy corosync-quorumtool -e 1")]
@@ -215,7 +216,7 @@ public sealed class OverviewTests
         string printed = Printed(Troubled(trouble) with { IsPod = true });
         Assert.Contains(inPod, printed);
         Assert.DoesNotMatch(
-            "systemctl|journalctl|buoy (invite|apply|report)|cluster remove|(?<!buoy )(crm |cibadmin|corosync-)",
+            "systemctl|journalctl|buoy (invite|apply|report|node remove)|cluster remove|(?<!buoy )(crm |cibadmin|corosync-)",
             printed);
     }
 
@@ -253,7 +254,7 @@ public sealed class OverviewTests
     [Fact]
     public void Servers_OfSeveralBackends_CountOnce()
     {
-        var summary = ServiceSummary.Of(Of(Cluster()), Top.BalancerState.Rows(
+        var summary = ServiceSummary.Of(Of(Cluster()), Shell.Top.BalancerState.Rows(
             "# pxname,svname,status,addr\np,a,UP,h:1\nq,a2,UP,h:1\np,b,UP,h:2\nq,b,DOWN,h:2\np,c,UP,\nq,c,UP,\n"));
         Assert.Equal((4, 4), (summary.ServersUp, summary.Servers));
     }

@@ -1,0 +1,92 @@
+using System.Text;
+using System.Xml;
+using System.Xml.Linq;
+
+namespace Buoy.Cib;
+
+/// <summary>Changes a node_state, for the daemon and for its forecasts. Each method returns whether it did.</summary>
+public static class NodeState
+{
+    /// <summary>No member: its transient attributes end; its history stays until it comes back. <c>expected</c> stays
+    /// too.</summary>
+    public static bool Gone(XElement node)
+    {
+        bool changed = Change(node, ("in_ccm", "false"), ("crmd", "offline"), ("join", "down"));
+        var attributes = node.Element("transient_attributes");
+        attributes?.Remove();
+        if (node.Attribute("expected") is null)
+        {
+            node.SetAttributeValue("expected", "down");
+            changed = true;
+        }
+
+        return changed || attributes is not null;
+    }
+
+    /// <summary>Sets a transient attribute, or removes it (null).</summary>
+    /// <param name="set">Id of its attribute set; null: the usual one, which is the first.</param>
+    public static bool Set(XElement node, string name, string? value, string? set = null)
+    {
+        string id = (string)node.Attribute("id")!;
+        var pairs = node.Element("transient_attributes")?.Elements("instance_attributes")
+            .FirstOrDefault(s => set is null || (string?)s.Attribute("id") == set);
+        var pair = pairs?.Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("name") == name);
+        if (value is null)
+        {
+            pair?.Remove();
+            return pair is not null;
+        }
+
+        if (pair is not null)
+        {
+            return Change(pair, ("value", value));
+        }
+
+        if (pairs is null)
+        {
+            pairs = new XElement("instance_attributes", new XAttribute("id", set ?? $"status-{id}"));
+            var attributes = node.Element("transient_attributes");
+            if (attributes is null)
+            {
+                node.Add(attributes = new XElement("transient_attributes", new XAttribute("id", id)));
+            }
+
+            attributes.Add(pairs);
+        }
+
+        pairs.Add(new XElement("nvpair", new XAttribute("id", XmlId($"{set ?? $"status-{id}"}-{name}")),
+            new XAttribute("name", name), new XAttribute("value", value)));
+        return true;
+    }
+
+    /// <summary>Notes whether a majority can serve without this node.</summary>
+    public static bool SetVotes(XElement node, int own, int expected) =>
+        Set(node, ClusterProperties.CanBeOutvoted, 2 * own < expected ? "1" : null);
+
+    /// <summary>An id as XML allows it: what a name may not hold becomes a dot.</summary>
+    public static string XmlId(string text)
+    {
+        var b = new StringBuilder(text.Length);
+        foreach (char c in text)
+        {
+            b.Append(XmlConvert.IsNCNameChar(c) ? c : '.');
+        }
+
+        return b.ToString();
+    }
+
+    public static bool Change(XElement e, params ReadOnlySpan<(string Name, string Value)> values)
+    {
+        bool changed = false;
+        foreach (var (name, value) in values)
+        {
+            if ((string?)e.Attribute(name) != value)
+            {
+                e.SetAttributeValue(name, value);
+                changed = true;
+            }
+        }
+
+        return changed;
+    }
+}

@@ -1,0 +1,118 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Scheduler;
+
+namespace Buoy.Service.Placing;
+
+/// <summary>What decides where the floating IPs go.</summary>
+/// <param name="Schedule">The scheduler alone.</param>
+public sealed record PlacementFacts(
+    XElement Cib, DateTimeOffset Now, Func<XElement, DateTimeOffset, Transition> Schedule)
+{
+    /// <summary>The id of the member that answers for a floating IP. The CIB learns of a takeover later.</summary>
+    public Func<string, uint?> ServerOf { get; init; } = static _ => null;
+
+    /// <summary>The balancer that is tied to a floating IP. A probe that fails makes that count as running.</summary>
+    public Func<string, string?> BalancerOf { get; init; } = static _ => null;
+
+    /// <summary>Null: quorum is taken to stay as the CIB has it.</summary>
+    public MembershipReport? Ring { get; init; }
+
+    /// <summary>Null: those that the CIB proves.</summary>
+    public IReadOnlyList<NodeLack>? Lacks { get; init; }
+
+    /// <summary>The facts as a tool gets them.</summary>
+    public static PlacementFacts Of(
+        XElement cib, DateTimeOffset now, PatternMatcher patterns, MembershipReport? ring = null) =>
+        new(cib, now, (input, at) => Scheduler.Scheduler.Compute(input, at, patterns))
+        {
+            Ring = ring, ServerOf = address => ring?.Member(ring.Serving?.GetValueOrDefault(address))?.NodeId,
+        };
+}
+
+/// <summary>Why a node serves a floating IP, or why it does not.</summary>
+public enum NodeReason
+{
+    Serves,
+    Offline,
+    Standby,
+    Maintenance,
+
+    /// <summary>It could not serve. It may get the floating IP all the same, if no better node may.</summary>
+    Impaired,
+    NoQuorum,
+
+    /// <summary>It has returned or recovered, and takes clients only after its checks, scripts and delay.</summary>
+    Waiting,
+
+    /// <summary>Constraints, failures or scores favour another node.</summary>
+    Constraints,
+}
+
+/// <summary>Where each resource goes. The daemon acts on it, and every tool asks it; fitness.md, "Placement".</summary>
+public sealed class Placement
+{
+    private readonly PlacementFacts _present, _facts;
+
+    private Placement(PlacementFacts present, PlacementFacts assumed) =>
+        (_present, _facts, Plan) = (present, assumed, new AddressPlacer(assumed).Place());
+
+    public Transition Transition => Plan.Transition;
+
+    /// <summary>The members have quorum, or the configuration lets them serve without.</summary>
+    public bool MayServe => Status.HasQuorum || Status.IgnoresQuorum;
+
+    /// <summary>By task, such as start or stop.</summary>
+    public ILookup<string, (string Id, string Node)> Actions => field ??= Transition.Synapses
+        .Select(static s => s.Action).Where(static a => a.Kind == ActionKind.Resource).ToLookup(
+            static a => a.Task == "migrate_from" ? "start" : a.Task,
+            static a => (a.Resource!.Id.Split(':')[0], a.Node!));
+
+    internal Plan Plan { get; }
+
+    internal IReadOnlyList<NodeLack> Lacks => field ??= _present.Lacks ?? [.. NodeLack.Certain(_present.Cib)];
+
+    private ClusterStatus Status => field ??= ClusterStatus.Unpack(_facts.Cib, _facts.Now);
+
+    private ResourceTies Colocations => field ??= new(_facts.Cib, onOneNode: true);
+
+    private ILookup<string, string> Places => field ??= Status.Running.Except(Actions["stop"]).Union(Actions["start"])
+        .ToLookup(static place => place.Id, static place => place.Node);
+
+    public static Placement Of(PlacementFacts facts, AssumedEvent? assumed = null) =>
+        new(facts, assumed?.After(facts) ?? facts);
+
+    /// <summary>The nodes that run a resource after the transition.</summary>
+    public IEnumerable<string> NodesOf(string resource) => Places[resource];
+
+    public NodeReason ReasonFor(string address, string node) => Status.Nodes.FirstOrDefault(n => n.Name == node) switch
+    {
+        null or { Online: false } => NodeReason.Offline,
+        { Standby: true } => NodeReason.Standby,
+        { Maintenance: true } => NodeReason.Maintenance,
+        _ when LackOf(address, node) is not null => NodeReason.Impaired,
+        _ when NodesOf(address).Contains(node) => NodeReason.Serves,
+        _ when !MayServe => NodeReason.NoQuorum,
+        { Attributes: var attributes } when attributes.Keys.Any(NodeLack.IsWait) => NodeReason.Waiting,
+        _ => NodeReason.Constraints,
+    };
+
+    /// <summary>What would keep the clients of a floating IP from being served on a node. Null: nothing shows that.
+    /// </summary>
+    public NodeLack? LackOf(string address, string node)
+    {
+        bool IsNeeded(string id) => Colocations.Of(address).Contains(id) || Actions["start"].Contains((id, node));
+        static bool IsOfOneResource(NodeLack lack) => lack.Kind is NodeLack.Start or NodeLack.Service;
+        return Lacks.FirstOrDefault(lack => lack.Node == node && lack.PreventsTakeover
+            && (!IsOfOneResource(lack) || IsNeeded(lack.Resource.Split(':')[0])));
+    }
+
+    /// <summary>The next placement, if this one is carried out and the configuration then becomes another.</summary>
+    public Placement Then(XElement configuration)
+    {
+        var (cib, _) = Simulation.Execute(_facts.Cib, Transition, _facts.Now);
+        cib.Element("configuration")!.ReplaceWith(new XElement(configuration));
+        return Of(_present with { Cib = cib, ServerOf = static _ => null });
+    }
+}

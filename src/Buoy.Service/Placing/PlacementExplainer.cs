@@ -1,0 +1,91 @@
+using Buoy.Cib;
+using Buoy.Scheduler;
+using Buoy.Service.Verdicts;
+
+namespace Buoy.Service.Placing;
+
+/// <summary>The scheduler's explanation of the daemon's placement, with the nodes' health in an operator's words.
+/// </summary>
+public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patterns)
+{
+    private readonly Placement _now = Placement.Of(facts);
+    private readonly CibResources _resources = new(facts.Cib);
+    private readonly Dictionary<string, (Placement Lost, Placement Standby)> _without = [];
+
+    /// <inheritdoc cref="Explain.Of"/>
+    public IReadOnlyList<Explanation>? Of(string id) =>
+        Scores(_now, id, facts.Now, patterns)?.Select(Complete).ToList();
+
+    /// <summary>Only what the scheduler has weighed.</summary>
+    internal static IReadOnlyList<Explanation>? Scores(
+        Placement placement, string id, DateTimeOffset now, PatternMatcher patterns) =>
+        Explain.Of(AddressPlacer.WithScores(placement.Plan.Cib, placement.Plan.Scores, Words), now, patterns, id);
+
+    private static string Words(AddedScore score) => $"{(string?)score.Node.Attribute("uname")} " + score.Reason switch
+    {
+        ScoreReason.AnswersAlready => $"answers for {score.Address} already",
+        ScoreReason.Active => $"is active, and only a healthier node takes {score.Address} from it",
+        ScoreReason.Healthier => "is among the healthiest nodes",
+        ScoreReason.Healthy => "is healthy and ready",
+        ScoreReason.Withdrawn => "is withdrawn, because another node serves more",
+        _ => "serves nobody, and another node can",
+    };
+
+    private Explanation Complete(Explanation e)
+    {
+        string id = e.Resource.Split(':')[0];
+        var together = new ResourceTies(facts.Cib, onOneNode: true).Of(id);
+        var address = _resources.Primitives.FirstOrDefault(p => p.IsBuiltInFloatingIp && together.Contains(p.Id));
+        List<string> Health(string node) => address is null ? [] : [.. HealthOf(address.Id, node)];
+        var described = e with
+        {
+            Why = [.. e.Why, .. e.Nodes.Where(n => n.Node != e.Next).SelectMany(n => Health(n.Node))],
+            Nodes = [.. e.Nodes.Select(n => n with { Reasons = [.. Health(n.Node), .. n.Reasons] })],
+        };
+        return e.CanMove ? WithMoves(described, id, address) : described;
+    }
+
+    private IEnumerable<string> HealthOf(string address, string node) =>
+        _now.ReasonFor(address, node) == NodeReason.Waiting && _now.Lacks.All(l => l.Node != node || l.IsMinor)
+            ? [$"{node} has returned or recovered, and a failback waits for its checks, notify scripts and delay"]
+            : _now.Lacks.Where(l => l.Node == node && !l.IsMinor).Select(static l => LackText.Sentence(l));
+
+    private Explanation WithMoves(Explanation e, string id, CibPrimitive? address)
+    {
+        string node = e.Next!;
+        if (!_without.TryGetValue(node, out var after))
+        {
+            _without[node] = after =
+                (Placement.Of(facts, new() { Lost = node }), Placement.Of(facts, new() { Standby = node }));
+        }
+
+        var (lost, standby) = (Fate(after.Lost), Fate(after.Standby));
+        List<string> lines = lost == standby || facts.Ring is null ? [$"if {node} fails or goes to standby, {standby}"]
+            : [$"if {node} fails, {lost}", $"if {node} goes to standby, {standby}"];
+        if (e.IsInClone || Successor(after.Standby) is not { } target)
+        {
+            return e with { WouldMove = lines };
+        }
+
+        string pin = $"to move it by hand: crm resource move {e.Top} {target}";
+        if (address is null)
+        {
+            return e with { WouldMove = [.. lines, pin] };
+        }
+
+        string option = _resources.Primitives.Count(static p => p.IsFloatingIp) > 1 ? $" --address {address.Id}" : "";
+        return e with { WouldMove = [.. lines, $"to move it: buoy move {target}{option}"], PinAdvice = pin };
+
+        string? Successor(Placement p) => p.NodesOf(id).Except(e.IsInClone ? _now.NodesOf(id) : []).FirstOrDefault();
+
+        string Fate(Placement p) => Successor(p) switch
+        {
+            { } to when address is not null && p.LackOf(address.Id, to) is { } lack =>
+                $"it goes to {to}, but {LackText.Sentence(lack)}",
+            { } to => $"it goes to {to}",
+            null when !p.MayServe => "the others have no quorum, and it stops",
+            null when e.IsInClone => "the other instances go on without it",
+            null => "no other node can take it, and it stops",
+        };
+    }
+}
