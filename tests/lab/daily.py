@@ -27,13 +27,13 @@ order in-turn Mandatory: address haproxy
 class Site:
     """lb1 serves when it is made."""
 
-    def __init__(self, stack: Stack | None = None, more: str = "") -> None:
+    def __init__(self, stack: Stack | None = None, more: str = "", count: int = 2) -> None:
         self.switch, self.client, stack = Switch(), Host("client"), stack or Stack()
         self.switch.plug(self.client, "eth0", f"{CLIENT}/24")
-        self.nodes = [self._machine(number, stack) for number in (1, 2)]
+        self.nodes = [self._machine(number, stack) for number in range(1, count + 1)]
         for node in self.nodes:
             node.write(HAPROXY_CFG, PAGE + more)
-            stack.start(node, corosync_conf({"lb1": "10.7.0.11", "lb2": "10.7.0.12"}))
+            stack.start(node, corosync_conf({each.name: f"10.7.0.1{each.number}" for each in self.nodes}))
         stack.await_members(self.nodes)
         self.nodes[0].shell("crm configure", text=RESOURCES)
         self.await_ok()

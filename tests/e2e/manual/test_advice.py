@@ -114,7 +114,7 @@ def test_advice_on_a_deleted_node(site):
     first, dead = open_shop(site)
     new = site.replace(dead, 3)
     on(new, INSTALL)
-    assert advice(first, "lb2 is offline").endswith("crm cluster remove -F lb2")
+    assert advice(first, "lb2 is offline").endswith("buoy node remove lb2 --force")
 
     on(first, "buoy invite >refused 2>&1 & echo $! >inviting")
     wait(first, "grep 'buoy join' refused")

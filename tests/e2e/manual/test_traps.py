@@ -24,7 +24,7 @@ def test_known_name_at_another_address(site):
     invitation = first.file("/root/invitation")
     join, = require(30, lambda: re.findall("(buoy join .*)\n", invitation.read_text()), "a code")
     status, output = new.attempt(join)
-    assert status and "crm cluster remove -F lb2" in output
+    assert status and "buoy node remove lb2 --force" in output
 
 
 def test_address_changes_and_moves(site):

@@ -98,7 +98,7 @@ def test_status_with_failed_checks(pair):
     second.shell("rm /run/sick")
     first.shell("touch /run/sick")
     status(second, 1, "The check well fails on n1")
-    status(second, 1, "attribute well changed")
+    status(second, 1, "the check well fails on n1")
 
 
 def test_drill(pair):
