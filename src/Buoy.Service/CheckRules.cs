@@ -7,12 +7,9 @@ namespace Buoy.Service;
 internal static class CheckRules
 {
     /// <summary>The floating IPs whose rules count the check's failure against a node.</summary>
-    /// <param name="onlyBans">A finite score does not count.</param>
-    public static IEnumerable<CibPrimitive> PenalisedBy(
-        XElement cib, CibResources resources, CibPrimitive check, bool onlyBans = false) =>
+    public static IEnumerable<CibPrimitive> PenalisedBy(XElement cib, CibResources resources, CibPrimitive check) =>
         from location in cib.Elements("configuration").Elements("constraints").Elements("rsc_location")
-        where location.Elements("rule").Any(rule => PenalisesFailure(rule, check.Id)
-            && (!onlyBans || (string?)rule.Attribute("score") == "-INFINITY"))
+        where location.Elements("rule").Any(rule => PenalisesFailure(rule, check.Id))
         from address in ServiceChecks.AddressesIn(resources, (string?)location.Attribute("rsc"))
         select address;
 

@@ -30,7 +30,7 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     public const string Nobody = "none";
 
     private const string StartPrefix = "cannot-run-", Prefix = "cannot-serve-", FitterPrefix = "#fitter-";
-    private const string PartialPrefix = "#partial-";
+    private const string PartialPrefix = "#partial-", StillFailingPrefix = "#still-failing-";
 
     /// <summary>
     /// The node still serves some clients, and these nodes (by id) are worth a move. Null: it serves nobody, or its
@@ -66,10 +66,26 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     /// <summary>Whether an attribute keeps its node from taking clients from a healthy one.</summary>
     public static bool IsWait(string name) => name.StartsWith(FitterPrefix, StringComparison.Ordinal);
 
+    /// <summary>
+    /// It names the failing checks that are a node's only reason for <see cref="FitterName"/>. Until one of them
+    /// passes, the weights decide. The wait is announced ahead, or the floating IP would return before it began.
+    /// </summary>
+    public static string StillFailingName(string resource) => StillFailingPrefix + resource;
+
+    /// <summary>The resources for which a node with these attributes takes no clients from a healthy one.</summary>
+    public static IEnumerable<string> Waits(IReadOnlyDictionary<string, string> attributes) =>
+        from name in attributes.Keys
+        where IsWait(name)
+        let resource = name[FitterPrefix.Length..]
+        let failing = attributes.GetValueOrDefault(StillFailingName(resource))?.Split(' ')
+        where failing?.All(check => attributes.GetValueOrDefault(check) == ServiceChecks.Failed) != true
+        select resource;
+
     /// <summary>Whether an attribute holds the result of the checks that run all the time.</summary>
     public static bool IsChecked(string name) =>
         name.StartsWith(Prefix, StringComparison.Ordinal) || IsWait(name)
-        || name.StartsWith(PartialPrefix, StringComparison.Ordinal);
+        || name.StartsWith(PartialPrefix, StringComparison.Ordinal)
+        || name.StartsWith(StillFailingPrefix, StringComparison.Ordinal);
 
     /// <summary>What the nodes lack for the resources that are still configured. The daemon acts on these.</summary>
     public static IEnumerable<NodeLack> Certain(XElement cib) => Published(cib).Concat(ServiceChecks.Lacks(cib));

@@ -6,12 +6,15 @@ namespace Buoy.Service;
 /// <summary>A floating IP that a node may take from an active one only after a time as a passive node.</summary>
 /// <param name="Delay">That time, as TIME[,NODE:TIME…]. Null: it is not set, but there are notify scripts.</param>
 /// <param name="Scripts">The resources of ocf:buoy:Notify that follow the floating IP.</param>
-/// <param name="Checks">The checks whose failure begins that time again.</param>
+/// <param name="Checks">The checks whose recovery begins that time again.</param>
 public sealed record Preemption(
     string Address, string? Delay, IReadOnlyList<string> Scripts, IReadOnlyList<string> Checks)
 {
     /// <summary>The floating IP's meta attribute for <see cref="Delay"/>.</summary>
     public const string Attribute = "preempt-delay";
+
+    /// <summary>In place of a node's time: it never takes the floating IP from a healthy node.</summary>
+    public const string Never = "never";
 
     public static List<Preemption> Of(XElement cib, CibResources resources)
     {
@@ -25,8 +28,7 @@ public sealed record Preemption(
         var checks = (
             from check in resources.Primitives
             where check is { IsCheck: true, IsDisabled: false }
-            let isOfService = CheckKinds.Declared(resources, check) == CheckKind.Service
-            from address in CheckRules.PenalisedBy(cib, resources, check, onlyBans: !isOfService)
+            from address in CheckRules.PenalisedBy(cib, resources, check)
             select (Address: address, check.Id)).ToLookup(static c => c.Address, static c => c.Id);
         return
         [
@@ -40,15 +42,15 @@ public sealed record Preemption(
 
     /// <summary>
     /// The ids of the nodes that pass a check which fails on the active node. They need not wait, because that node
-    /// may serve nobody. A declared preference does not count.
+    /// may serve nobody. A declared preference counts only for a stateless service, which has no write to lose.
     /// </summary>
     public static IEnumerable<string> Exempt(
         XElement cib, CibResources resources, IReadOnlyList<CibPrimitive> addresses, XElement active) =>
         from result in NodeLack.AttributesOf(active)
         where result.Value == ServiceChecks.Failed
         let check = resources.Find(result.Key)
-        where check is { IsCheck: true } && CheckKinds.Declared(resources, check) != CheckKind.Preference
-            && CheckRules.PenalisedBy(cib, resources, check).Intersect(addresses).Any()
+        where check is { IsCheck: true } && CheckRules.PenalisedBy(cib, resources, check).Intersect(addresses).Any()
+        where CheckKinds.Declared(resources, check) != CheckKind.Preference || addresses.All(IsStateless)
         from id in ServiceChecks.Passing(cib, result.Key)
         select id;
 
@@ -63,9 +65,21 @@ public sealed record Preemption(
         return (entries.Find(e => e is [_, _] && e[0] == node) ?? entries.Find(static e => e is [_]))?[^1] ?? "";
     }
 
-    /// <summary>Whether another node passes one of the checks, which has failed on this one.</summary>
-    public bool IsFaulty(XElement cib, string node) => Checks.Count > 0 && cib.Elements("status")
-        .Elements("node_state").Where(state => (string?)state.Attribute("uname") == node)
-        .SelectMany(NodeLack.AttributesOf).Any(result => result.Value == ServiceChecks.Failed
-            && Checks.Contains(result.Key) && ServiceChecks.Passing(cib, result.Key).Count > 0);
+    public static bool IsNever(CibPrimitive? address, string node) =>
+        new Preemption("", address?.Meta(Attribute), [], []).DelayOn(node) == Never;
+
+    /// <summary>The checks that have failed on a node, and that another one passes.</summary>
+    public List<string> Failing(XElement cib, string node) => Checks.Count == 0 ? [] :
+    [
+        .. from state in cib.Elements("status").Elements("node_state")
+           where (string?)state.Attribute("uname") == node
+           from result in NodeLack.AttributesOf(state)
+           where result.Value == ServiceChecks.Failed && Checks.Contains(result.Key)
+           where ServiceChecks.Passing(cib, result.Key).Count > 0
+           select result.Key,
+    ];
+
+    /// <summary>As a conversion or <c>buoy init --service</c> has stored it.</summary>
+    public static bool IsStateless(CibPrimitive address) =>
+        address.Value("drain_limit") is not null && !Guessing.UnmarkedChecks.MayHaveData(address);
 }

@@ -188,6 +188,17 @@ public sealed class MigrateTests
         static left => left.Text.Contains("number of seconds", StringComparison.Ordinal));
 
     [Theory]
+    [InlineData("priority 150", "priority 100")]
+    [InlineData("priority 100", "priority 150")]
+    public void Nopreempt_InOneFile_HoldsOnlyForThatNode(string own, string other)
+    {
+        string Text(string priority) =>
+            Script("script /bin/true\nweight -60") + Instance($"{priority}\ntrack_script {{ c }}");
+        var plan = Of(Text(own), Mirrored(Text(other)).Replace("nopreempt", "", StringComparison.Ordinal));
+        Assert.Contains("resource-stickiness=1 preempt-delay=3600ms,node1:never", plan.ClusterCrm);
+    }
+
+    [Theory]
     [InlineData("state BACKUP", "9600ms")]
     [InlineData("state MASTER", "3600ms")]
     public void PreemptDelay_IsEachNodesOwn(string state, string delay)

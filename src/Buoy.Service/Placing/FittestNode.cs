@@ -64,10 +64,10 @@ public static class FittestNode
             // A check's mark declares that the service has no data, whatever else is tied to the floating IP.
             bool Counts(NodeLack l) => isOn || l.Kind == NodeLack.Start || (mayMove && l.Kind == NodeLack.Service);
             HashSet<string> concerned = [.. addresses.Select(p => p.Id), .. isOn ? ["", balancer] : (string[])[]];
-            var awaited = concerned.Where(r => isOn || delayed.Contains(r)).Select(NodeLack.FitterName).ToList();
+            var awaited = concerned.Where(r => isOn || delayed.Contains(r)).ToList();
             var barred = bars.Of(first);
             List<string> exempt = active is null ? [] : [.. Preemption.Exempt(cib, resources, addresses, active)];
-            bool IsRecovering(XElement state) => awaited.Exists(states[state].ContainsKey)
+            bool IsRecovering(XElement state) => NodeLack.Waits(states[state]).Any(awaited.Contains)
                 && !barred.Contains((string?)state.Attribute("uname") ?? "")
                 && !exempt.Contains((string?)state.Attribute("id") ?? "");
             return [.. states.Keys.Select(state => new Candidate(state, balancer,

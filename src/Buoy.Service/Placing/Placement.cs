@@ -94,7 +94,7 @@ public sealed class Placement
         _ when LackOf(address, node) is not null => NodeReason.Impaired,
         _ when NodesOf(address).Contains(node) => NodeReason.Serves,
         _ when !MayServe => NodeReason.NoQuorum,
-        { Attributes: var attributes } when attributes.Keys.Any(NodeLack.IsWait) => NodeReason.Waiting,
+        { Attributes: var attributes } when NodeLack.Waits(attributes).Any() => NodeReason.Waiting,
         _ => NodeReason.Constraints,
     };
 

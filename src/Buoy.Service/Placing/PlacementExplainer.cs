@@ -36,7 +36,7 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
         string id = e.Resource.Split(':')[0];
         var together = new ResourceTies(facts.Cib, onOneNode: true).Of(id);
         var address = _resources.Primitives.FirstOrDefault(p => p.IsBuiltInFloatingIp && together.Contains(p.Id));
-        List<string> Health(string node) => address is null ? [] : [.. HealthOf(address.Id, node)];
+        List<string> Health(string node) => address is null ? [] : HealthOf(address, node);
         var described = e with
         {
             Why = [.. e.Why, .. e.Nodes.Where(n => n.Node != e.Next).SelectMany(n => Health(n.Node))],
@@ -45,10 +45,17 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
         return e.CanMove ? WithMoves(described, id, address) : described;
     }
 
-    private IEnumerable<string> HealthOf(string address, string node) =>
-        _now.ReasonFor(address, node) == NodeReason.Waiting && _now.Lacks.All(l => l.Node != node || l.IsMinor)
-            ? [$"{node} has returned or recovered, and a failback waits for its checks, notify scripts and delay"]
-            : _now.Lacks.Where(l => l.Node == node && !l.IsMinor).Select(static l => LackText.Sentence(l));
+    private List<string> HealthOf(CibPrimitive address, string node)
+    {
+        List<string> lacks = [.. _now.Lacks.Where(l => l.Node == node && !l.IsMinor).Select(LackText.Sentence)];
+        if (lacks.Count > 0 || _now.ReasonFor(address.Id, node) != NodeReason.Waiting)
+        {
+            return lacks;
+        }
+
+        return Preemption.IsNever(address, node) ? [$"{node} takes it from no healthy node ({Preemption.Attribute})"]
+            : [$"{node} has returned or recovered, and a failback waits for its checks, notify scripts and delay"];
+    }
 
     private Explanation WithMoves(Explanation e, string id, CibPrimitive? address)
     {

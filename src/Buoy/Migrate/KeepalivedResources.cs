@@ -140,11 +140,12 @@ internal sealed class KeepalivedResources
         var ignored = ofInstances.FindAll(c => keepsInStep && c is { Weight: not 0, IsLink: false, Process: null });
         var checks = tracked.Except(ignored).Concat(others.Select(_checks.Link))
             .DistinctBy(static c => (c.Id, c.Weight, c.IsReversed)).ToList();
-        var (priorities, preempts) = Priorities(lead, checks.Exists(static c => c.Weight != 0));
+        bool hasWeights = checks.Exists(static c => c.Weight != 0);
+        var (priorities, preempts) = Priorities(lead, hasWeights);
         string routes = KeepalivedRoutes.Parameters(instances);
         string? noData = WhyNoData((group ?? lead).Value, _checks.Subjects[known..]);
         string meta = !preempts ? $" meta resource-stickiness={NoPreemption}"
-            : $" meta resource-stickiness=1 {Preemption.Attribute}={PreemptDelay(instances)}";
+            : $" meta resource-stickiness=1 {Preemption.Attribute}={PreemptDelay(instances, hasWeights)}";
         string timing = Timers.Parameters(lead, noData, routes.Length > 0 || trackers.Exists(static t =>
                 t.Find("notify", "notify_master", "notify_backup", "notify_fault", "notify_stop") is not null))
             + (noData is null || _balances || _checks.HaproxyChecks > before ? "" : Setup.OwnService.Drain);
@@ -213,14 +214,21 @@ internal sealed class KeepalivedResources
     }
 
     /// <summary>Each node keeps its own wait. Often only the preferred node's file has a long one.</summary>
-    private string PreemptDelay(List<KeepalivedStatement> instances)
+    private string PreemptDelay(List<KeepalivedStatement> instances, bool hasWeights)
     {
-        var waits = _nodes.Select((node, n) => (node.Name, Ms: instances.Max(i => Timers.PreemptMs(Twins(i)[n] ?? i))))
-            .ToList();
+        var twins = _nodes.Select((node, n) => (node.Name, Own: instances.ConvertAll(i => Twins(i)[n] ?? i))).ToList();
+        var waits = twins.ConvertAll(t =>
+            (t.Name, Ms: t.Own.Max(Timers.PreemptMs), IsNever: hasWeights && !t.Own.Exists(Preempts)));
         int shortest = waits.Min(static w => w.Ms);
-        return KeepalivedChecks.Time(shortest) + string.Concat(
-            waits.Where(w => w.Ms > shortest).Select(static w => $",{w.Name}:{KeepalivedChecks.Time(w.Ms)}"));
+        return KeepalivedChecks.Time(shortest) + string.Concat(waits.Where(w => w.Ms > shortest || w.IsNever)
+            .Select(static w => $",{w.Name}:{(w.IsNever ? Preemption.Never : KeepalivedChecks.Time(w.Ms))}"));
     }
+
+    private static bool IsMaster(KeepalivedStatement instance) => instance.Find("state")?.Value == "MASTER";
+
+    /// <summary>keepalived ignores nopreempt in an instance that begins as the master.</summary>
+    private static bool Preempts(KeepalivedStatement instance) =>
+        instance.Find("nopreempt") is null || IsMaster(instance);
 
     /// <summary>The instance in each node's file; null where that is not given.</summary>
     private List<KeepalivedStatement?> Twins(KeepalivedStatement instance) => [.. _nodes.Select(n => n.File == _file
@@ -280,12 +288,11 @@ internal sealed class KeepalivedResources
         }
     }
 
-    /// <summary>Each node's priority, and whether the highest takes the floating IP back.</summary>
+    /// <summary>Each node's priority, and whether any node takes the floating IP from another.</summary>
     private (int[] Priorities, bool Preempts) Priorities(KeepalivedStatement instance, bool hasWeights)
     {
         static int Priority(KeepalivedStatement i) =>
             i.Inner.FindLast(static s => s.Name == "priority")?.Number(1, 255) ?? 100;
-        static bool IsMaster(KeepalivedStatement i) => i.Find("state")?.Value == "MASTER";
         var twins = Twins(instance);
 
         // Without a machine's file: it is the backup where this one is the master, or has its highest of several.
@@ -293,10 +300,10 @@ internal sealed class KeepalivedResources
         bool leads = IsMaster(instance) || (!all.Exists(IsMaster) && Priority(instance) > all.Min(Priority));
         int guess = leads ? twins.OfType<KeepalivedStatement>().Min(Priority) - 1 : Priority(instance) + 1;
         int[] priorities = [.. twins.Select(t => t is null ? guess : Priority(t))];
-        var highest = twins[Array.IndexOf(priorities, priorities.Max())] ?? instance;
 
-        // keepalived ignores nopreempt in an instance that begins as the master.
-        bool preempts = highest.Find("nopreempt") is null || IsMaster(highest);
+        // Without weights, only the highest node has a reason to.
+        var rivals = hasWeights ? twins : [twins[Array.IndexOf(priorities, priorities.Max())]];
+        bool preempts = rivals.Exists(twin => Preempts(twin ?? instance));
         if (!twins.Contains(null))
         {
             return (priorities, preempts);

@@ -65,7 +65,8 @@ internal static class ParameterTrial
         where address.IsBuiltInFloatingIp
         let delay = address.Meta(Preemption.Attribute)
         where !string.IsNullOrEmpty(delay)
-            && Preemption.Entries(delay).Exists(static entry => Interval.Parse(entry[^1], 1000) is null)
+            && Preemption.Entries(delay)
+                .Exists(static entry => entry[^1] != Preemption.Never && Interval.Parse(entry[^1], 1000) is null)
         select delay;
 
     private static string Describe(CibPrimitive resource, ParameterProblem problem) => $"{resource.Id}: {problem.Text}"

@@ -145,6 +145,15 @@ internal sealed class LackPublisher
             wanted[NodeLack.FitterName(resource)] = Ids(nodes);
         }
 
+        foreach (var (address, checks) in Returns.OnlyFailing)
+        {
+            // A recovery from a lack of the floating IP itself waits in any case.
+            if (!wanted.ContainsKey(NodeLack.FitterName(address)))
+            {
+                wanted[NodeLack.StillFailingName(address)] = string.Join(' ', checks);
+            }
+        }
+
         foreach (string resource in _node.Fitness.Returning)
         {
             wanted.TryAdd(NodeLack.FitterName(resource), NodeLack.Nobody);

@@ -26,13 +26,18 @@ internal sealed class ReturnWatch(
     /// <summary>The floating IPs whose wait has ended because no other node has them. That end makes the cluster
     /// busy, which must not begin the next wait.</summary>
     private readonly HashSet<string> _unrivalled = [];
+    private readonly Dictionary<string, List<string>> _failing = [];
     private List<Preemption> _preemptions = [];
     private ILookup<string, string>? _addressesOf;
     private CibVersion? _configured;
     private bool _hasMetOthers, _hasSeenActive;
 
     /// <summary>The ids of balancers and floating IPs.</summary>
-    public IEnumerable<string> Waiting => _waiting.Keys;
+    public IEnumerable<string> Waiting => _waiting.Keys.Union(OnlyFailing.Select(static f => f.Key));
+
+    /// <summary>The floating IPs that do not wait now, but will as soon as one of these checks passes again.</summary>
+    public IEnumerable<KeyValuePair<string, List<string>>> OnlyFailing =>
+        _failing.Where(f => f.Value.Count > 0 && !_waiting.ContainsKey(f.Key));
 
     private bool CanServeWithOthers => node is { Nodes.Count: > 1, Denied: null };
 
@@ -76,8 +81,9 @@ internal sealed class ReturnWatch(
         _addressesOf = node.Plans.Where(static p => p.Value is { MovesToFittest: true, Balancer: not null })
             .ToLookup(static p => p.Value.Balancer!, static p => p.Key);
         var known = _addressesOf.Select(static a => a.Key).Concat(_preemptions.Select(static p => p.Address));
-        foreach (string deleted in _waiting.Keys.Except(known).ToList())
+        foreach (string deleted in _waiting.Keys.Union(_failing.Keys).Except(known).ToList())
         {
+            _failing.Remove(deleted);
             _waiting.Remove(deleted);
         }
     }
@@ -111,24 +117,28 @@ internal sealed class ReturnWatch(
         string address = preemption.Address;
 
         // A conversion makes the token as long as keepalived's wait for three advertisements.
-        long delayMs = Interval.Parse(preemption.DelayOn(controller.NodeName), 1000) ?? node.TokenMs;
-        bool isFaulty = preemption.IsFaulty(controller.Cib, controller.NodeName);
+        string delay = preemption.DelayOn(controller.NodeName);
+        long delayMs = delay == Preemption.Never ? long.MaxValue : Interval.Parse(delay, 1000) ?? node.TokenMs;
+        var failing = preemption.Failing(controller.Cib, controller.NodeName);
+        bool hasRecovered = _failing.GetValueOrDefault(address, []).Except(failing).Any();
+        _failing[address] = failing;
         bool areScriptsDone = preemption.Scripts.All(id => executor.HasBeenPassive(id, delayMs));
-        if (!begins && !isFaulty && areScriptsDone && !_waiting.ContainsKey(address))
+        begins |= hasRecovered || (delay == Preemption.Never && controller.Idle && ActiveNodes([address]).Count > 0);
+        if (!begins && areScriptsDone && !_waiting.ContainsKey(address))
         {
             _unrivalled.Remove(address);
             return;
         }
 
-        bool isKeptOut = isInStandby || isFaulty;
-        long? since = isKeptOut || node.Nodes.Count < 2 ? null : _waiting.GetValueOrDefault(address) ?? node.Clock.Now;
+        long? began = hasRecovered ? null : _waiting.GetValueOrDefault(address);
+        long? since = isInStandby || node.Nodes.Count < 2 ? null : began ?? node.Clock.Now;
         _waiting[address] = since;
         bool isReady = areScriptsDone && node.Clock.Now - since >= delayMs;
 
         // While the cluster is busy, a floating IP that runs nowhere may be on its way to another node.
         bool isSettled = _unrivalled.Remove(address) || controller.Idle;
         bool hasNoRival = IsActiveHere(address) || (CanServeWithOthers && ActiveNodes([address]).Count == 0);
-        if (!isKeptOut && isSettled && hasNoRival)
+        if (!isInStandby && isSettled && hasNoRival)
         {
             _unrivalled.Add(address);
         }
