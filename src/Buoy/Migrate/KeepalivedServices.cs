@@ -144,7 +144,7 @@ internal static class KeepalivedServices
 
         text += $"  http-check send hdr Host {(host is not null ? CrmText.ShellWord(host.Value.Replace("%", "%%"))
             : servers[0].Value.Contains(':') ? "[%[bc_dst]]" : "%[bc_dst]")}\n";
-        return Common(urls, "status_code") is not { } code ? text
+        return Common(urls, "status_code") is not { } code ? text + "  http-check expect status 200-299\n"
             : text + $"  http-check expect status {CrmText.ShellWord(string.Join(',', code.Words.Skip(1)))}\n";
     }
 
