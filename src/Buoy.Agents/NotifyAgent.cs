@@ -3,7 +3,7 @@ using Buoy.Linux;
 
 namespace Buoy.Agents;
 
-/// <summary>ocf:buoy:Notify. A new daemon knows no role, so it runs a command again as after a boot.</summary>
+/// <summary>ocf:buoy:Notify. A command runs only when its node's role changes.</summary>
 /// <param name="hasFailed">Whether a check has failed on this node.</param>
 internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, Func<string, bool> hasFailed) : IAgent
 {
@@ -16,7 +16,13 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
     /// <summary>keepalived waits for no script, so one for BACKUP may run for as long as the node is passive.</summary>
     private const int PassiveWaitSeconds = 60;
 
-    private const int KeepalivedLookMs = 1000;
+    /// <summary>With its defaults, keepalived is BACKUP for up to so long before it can be MASTER.</summary>
+    private const int LeastPassiveMs = 4000;
+
+    private const int KeepalivedLookMs = 1000, PassiveLookMs = 50;
+
+    /// <summary>keepalived removes this file when it exits in order, and only then does it announce a stop.</summary>
+    private static readonly string[] KeepalivedPidFiles = ["/run/vrrp.pid", "/run/keepalived/vrrp.pid"];
 
     /// <summary>The role of each resource, as the parameter that holds its command.</summary>
     private readonly Dictionary<string, string> _roles = [];
@@ -24,6 +30,10 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
     /// <summary>Of each resource: how many on_passive are waited for, and when its role or that number last changed.
     /// </summary>
     private readonly Dictionary<string, (int Running, long ChangedAt)> _passive = [];
+
+    /// <summary>Of each resource, how often its role has changed. A command that waits is void after the next change.
+    /// </summary>
+    private readonly Dictionary<string, int> _changes = [];
 
     /// <inheritdoc cref="IAgentExecutor.HasBeenPassive"/>
     public bool HasBeenPassive(string resource, long ms) => _roles.GetValueOrDefault(resource) switch
@@ -68,30 +78,42 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         var outcome = request.Task switch
         {
             "monitor" => new Outcome(role == Active ? Ocf.Promoted : role == Stopped ? Ocf.NotRunning : Ocf.Ok),
-            "start" or "stop" or "promote" or "demote" or "notify" or "validate-all" => new Outcome(Ocf.Ok),
+            "start" or "stop" or "promote" or "demote" or "notify" or "validate-all" or "reload-agent" =>
+                new Outcome(Ocf.Ok),
             "meta-data" => new Outcome(Ocf.Ok, Output: BuiltInAgents.Notify.MetaData()),
             _ => new Outcome(Ocf.Unimplemented, $"Notify has no action {request.Task}"),
         };
         _roles[request.ResourceId] = role;
         if (role != before)
         {
+            _changes[request.ResourceId] = _changes.GetValueOrDefault(request.ResourceId) + 1;
             NotePassive(request.ResourceId, role, 0);
+        }
+
+        bool wasAnnounced = isFound && File.Exists(MarkerOf(request.ResourceId));
+        if (role != Active && request.Task is "start" or "stop" or "demote")
+        {
+            Mark(request.ResourceId, isActive: false);
         }
 
         if ((before, role) == (Fault, Active) && reader.Given(Standby) is { } recovery)
         {
             // The promotion came before the monitor. As under keepalived, a database first catches up as a replica.
-            Run(Standby, recovery, () => Run(Active, reader.Given(Active) ?? "true", () => end(outcome)));
+            Run(Standby, recovery, () => Activate(reader.Given(Active) ?? "true"));
         }
-        else if (role == before || reader.Given(role) is not { } command || IsOnItsWayToStop(request))
+        else if (role == before || reader.Given(role) is not { } command || IsOnItsWayToStop(request) || wasAnnounced)
         {
             end(outcome);
         }
-        else if (isFound && CheckAgent.Runs(Keepalived))
+        else if (isFound && (CheckAgent.Runs(Keepalived) || WasAnnouncedByKeepalived()))
         {
-            // keepalived has announced this role. At its exit it announces a stop, which must not be the last word.
-            AfterKeepalived(request.ResourceId, () => Run(role, command, static () => { }));
+            // At an orderly exit keepalived announces a stop, which must not be the last word.
+            AfterKeepalived(request.ResourceId, () => RunUnlessAnnounced(command));
             end(outcome);
+        }
+        else if (role == Active)
+        {
+            Activate(command);
         }
         else
         {
@@ -100,8 +122,36 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
 
         return null;
 
-        void Run(string parameter, string line, Action done) =>
+        // Routes are in the foreground, and no script of keepalived's.
+        bool WasAnnouncedByKeepalived() => isBackground && Array.Exists(KeepalivedPidFiles, File.Exists);
+
+        void RunUnlessAnnounced(string line)
+        {
+            Mark(request.ResourceId, isActive: true);
+            if (!WasAnnouncedByKeepalived())
+            {
+                Run(Active, line, static () => { });
+            }
+        }
+
+        // A slow on_passive would otherwise end last, and leave a primary read-only.
+        void Activate(string line)
+        {
+            if (!IsPassiveBusy(request.ResourceId))
+            {
+                Run(Active, line, () => end(outcome));
+                return;
+            }
+
+            AfterPassive(request.ResourceId, _changes[request.ResourceId], () => Run(Active, line, static () => { }));
+            end(outcome);
+        }
+
+        void Run(string parameter, string line, Action done)
+        {
+            Mark(request.ResourceId, parameter == Active);
             Execute(request, parameter, line, reader.Text("user")!, isBackground, done);
+        }
     }
 
     private static bool HasAddress(ParameterReader reader) => UdpAddress.Parse(reader.Given("address") ?? "") is { } ip
@@ -128,6 +178,40 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         if (role == Standby)
         {
             _passive[resource] = (_passive.GetValueOrDefault(resource).Running + moreRunning, EventLoop.Now);
+        }
+    }
+
+    /// <summary>A conversion makes the token as long as keepalived's wait for three advertisements.</summary>
+    private bool IsPassiveBusy(string resource) => _passive.GetValueOrDefault(resource) is ( > 0, var since)
+        && EventLoop.Now - since < Math.Max(LeastPassiveMs, (options.Addresses?.TokenMs ?? 0) + KeepalivedLookMs);
+
+    private void AfterPassive(string resource, int change, Action action) => loop.Schedule(PassiveLookMs, () =>
+    {
+        if (_changes[resource] == change)
+        {
+            (IsPassiveBusy(resource) ? () => AfterPassive(resource, change, action) : action)();
+        }
+    });
+
+    private string MarkerOf(string resource) => Path.Combine(options.StateDirectory, $"notify-{resource}.active");
+
+    /// <summary>The empty file tells the next daemon that on_active has run. Without it, that runs it again.</summary>
+    private void Mark(string resource, bool isActive)
+    {
+        try
+        {
+            if (isActive)
+            {
+                File.WriteAllText(MarkerOf(resource), "");
+            }
+            else if (File.Exists(MarkerOf(resource)))
+            {
+                File.Delete(MarkerOf(resource));
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            options.Log(new AgentLogLine(resource, "monitor", true, e.Message));
         }
     }
 

@@ -226,24 +226,30 @@ public static class BuiltInAgents
             + "role beside the floating IP. A command that fails is logged, and changes nothing. It is killed at the "
             + "operation's timeout, unless it runs in the background.",
         [
-            Text("on_active", null, "Command of the active node", "Runs when this node is promoted."),
-            Text("on_passive", null, "Command of a passive node",
-                "Runs at the start, when this node is demoted, and when its fault is over."),
-            Text("on_fault", null, "Command of a faulty node", "Runs in place of on_passive while a check has failed."),
-            Text("on_stop", null, "Command at the stop", "Runs when the resource stops on this node."),
-            Text("checks", null, "Checks that mean a fault", "Resources of ocf:buoy:Check, separated by blanks."),
-            Text("nic", null, "Interface", "It is a fault too while one of these, separated by blanks, is down."),
-            Text("address", null, "Floating IP",
-                "A node that has this address at the first probe is active, and does not run on_passive. If keepalived "
-                    + "still runs there, on_active waits for its exit."),
-            Flag("background", false, "Do not wait",
-                "As in keepalived: a command has no time limit, and its output is discarded. The cluster waits 0.5 s "
-                    + "for it at most."),
-            Text("user", "root", "User", "The user who runs the commands."),
+            .. Reloadable(
+                Text("on_active", null, "Command of the active node", "Runs when this node is promoted."),
+                Text("on_passive", null, "Command of a passive node",
+                    "Runs at the start, when this node is demoted, and when its fault is over."),
+                Text("on_fault", null, "Command of a faulty node",
+                    "Runs in place of on_passive while a check has failed."),
+                Text("on_stop", null, "Command at the stop", "Runs when the resource stops on this node."),
+                Text("checks", null, "Checks that mean a fault",
+                    "Resources of ocf:buoy:Check, separated by blanks."),
+                Text("nic", null, "Interface",
+                    "It is a fault too while one of these, separated by blanks, is down."),
+                Text("address", null, "Floating IP",
+                    "A node that has this address at the first probe is active, and does not run on_passive. If "
+                        + "keepalived still runs there, on_active waits for its exit."),
+                Flag("background", false, "Do not wait",
+                    "As in keepalived: a command has no time limit, and its output is discarded. The cluster waits "
+                        + "0.5 s for it at most."),
+                Text("user", "root", "User", "The user who runs the commands.")),
+            Text("revision", null, "Text whose change restarts",
+                "A change of this text restarts the resource, which runs its commands. Other changes run none."),
         ],
         [
             new("start", 20), new("stop", 20), new("promote", 20), new("demote", 20), new("monitor", 20, 1),
-            new("notify", 20), new("meta-data", 5), new("validate-all", 20),
+            new("notify", 20), new("meta-data", 5), new("validate-all", 20), new("reload-agent", 20),
         ])
     {
         Provider = "buoy",
@@ -254,6 +260,9 @@ public static class BuiltInAgents
 
     /// <summary>The agent of a name (CLASS:PROVIDER:TYPE); null: it is not built in.</summary>
     public static AgentDeclaration? Find(string name) => All.FirstOrDefault(a => a.Name == name);
+
+    private static IEnumerable<AgentParameter> Reloadable(params AgentParameter[] parameters) =>
+        parameters.Select(static parameter => parameter with { IsReloadable = true });
 
     private static AgentParameter Text(string name, string? otherwise, string few, string all) =>
         new(name, ParameterType.String, otherwise, few, all);

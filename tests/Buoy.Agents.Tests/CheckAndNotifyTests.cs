@@ -160,6 +160,28 @@ public sealed class CheckAndNotifyTests : IDisposable
     public void Notify_InAProbe_IsActiveWhereItsAddressIs(string address, int result) =>
         Assert.Equal(result, Run(Notify, "monitor", ("address", address)));
 
+    [Fact]
+    public void Notify_WithChangedParameters_RunsNothing()
+    {
+        Run(Notify, "promote", ("on_active", $"printf 'old ' >>{In("told")}"));
+        (string, string)[] changed = [.. ((string[])["active", "passive", "stop"])
+            .Select(role => ($"on_{role}", $"printf '{role} ' >>{In("told")}"))];
+        Assert.Equal([0, 8], ((string[])["reload-agent", "monitor"]).Select(task => Run(Notify, task, changed)));
+        Assert.Equal("old", Told);
+        Assert.Equal(["revision"], AgentDefinition.Read(Catalog.BuiltInAgents.Notify.MetaData()).NotReloadable);
+    }
+
+    [Fact]
+    [Long(Tier.RealTime)]
+    public void Notify_InTheBackground_LetsASlowPassiveCommandEndFirst()
+    {
+        (string, string)[] commands = [("background", "true"), ("on_active", $"printf 'active ' >>{In("told")}"),
+            ("on_passive", $"sleep 2; printf 'passive ' >>{In("told")}")];
+        Assert.Equal([0, 0], ((string[])["start", "promote"]).Select(task => Run(Notify, task, commands)));
+        _bench.Loop.Until(() => Told.Contains(' '));
+        Assert.Equal("passive active", Told);
+    }
+
     private string In(string name) => Path.Combine(_bench.Folder, name);
 
     private int Run(AgentName agent, string task, params (string, string)[] parameters) =>

@@ -1,3 +1,4 @@
+using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Daily;
 using Buoy.Service;
@@ -33,6 +34,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         var (draft, merge) = (new CibDraft(o), new ConversionMerge { Overrules = force });
         draft.Edit(live => merge.Merge(earlier?.Root.Element("configuration"), next.Root.Element("configuration")!,
             live.Element("configuration")!));
+        draft.Edit(live => RestartChangedRoutes(o, live));
         string? balancerFile = ChangedBalancerFile(plan.HaproxyCfg);
         PrintDifference(Show(o.Facts.Cib), Show(draft.Query()));
         PrintDifference(balancerFile is null ? "" : File.ReadAllText(NodeFiles.Balancer), balancerFile ?? "");
@@ -57,13 +59,12 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
     private static IMigrationPlan Convert(
         ClusterOverview o, List<(string Name, string Text)> files, string[] nodes, HaproxyService options)
     {
-        bool IsStateless(CibPrimitive ip) => ip.Value("drain_limit") is not null && !UnmarkedChecks.MayHaveData(ip);
         var resources = o.Model.Resources.Primitives;
         options = options with
         {
             IsKept = !resources.Any(static r => r.IsBalancer),
             IsStateless = options.IsStateless || (o.Model.FloatingIps.Count > 0
-                && o.Model.FloatingIps.Values.All(ip => IsStateless(ip.Resource))),
+                && o.Model.FloatingIps.Values.All(static ip => Preemption.IsStateless(ip.Resource))),
         };
         nodes = nodes.Length > 0 ? nodes : [.. o.Facts.Membership.Members.OrderBy(static m => m.NodeId)
             .Select(static m => $"{m.Name}={m.Addresses.SelectMany(ExistingCluster.Resolve).FirstOrDefault()}")];
@@ -95,6 +96,20 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         finally
         {
             File.Delete(file);
+        }
+    }
+
+    /// <summary>A changed parameter of ocf:buoy:Notify runs no command. Routes must be replaced all the same.</summary>
+    private static void RestartChangedRoutes(ClusterOverview o, XElement cib)
+    {
+        foreach (var routes in new CibResources(cib).Primitives.Where(p => p is { Provider: "buoy", Type: "Notify" }
+            && p.Value("background") is null && o.Model.Resources.Find(p.Id) is { } before
+            && before.Value("on_active") != p.Value("on_active")))
+        {
+            var parameters = routes.Element.Elements("instance_attributes").ToList();
+            parameters.Elements("nvpair").Where(static p => (string?)p.Attribute("name") == "revision").Remove();
+            parameters.LastOrDefault()?.Add(new XElement("nvpair", new XAttribute("id", $"{routes.Id}-revision"),
+                new XAttribute("name", "revision"), new XAttribute("value", o.Facts.Cib.Version.Epoch)));
         }
     }
 
