@@ -80,3 +80,23 @@ def test_drain_of_servers_that_give_401():
         node.shell(f"buoy server ready {name} --timeout 20")
         require(10, lambda: site.endpoint.server(site.outside) == "cp2", "cp2 gets clients")
     assert not clients.finish().ended
+
+
+def test_probe_in_the_image():
+    """The tutorial's probe. The image has no authorities, and each start writes the pod's files again."""
+    site = ImageSite()
+    node, url = site.nodes[0], f"https://{site.address}:6443/readyz"
+
+    def await_text(command, text):
+        require(40, lambda: text in node.attempt(f"{IN_POD} {command}")[1], f"buoy {command} says '{text}'", 1)
+
+    node.shell(f"{IN_POD} status --wait")
+    assert "--insecure" in node.shell(f"! {IN_POD} probe add {url}")
+    assert "passes on cp1 and cp2 and cp3" in node.shell(f"{IN_POD} probe add {url} --insecure")
+    node.shell("systemctl restart buoy")
+    await_text("probe list", "passes on cp1 and cp2 and cp3")
+    for server in site.servers.values():
+        server.readyz = 401
+    await_text("status", "and got status 401")
+    node.shell(f"{IN_POD} probe remove {url}")
+    assert url not in node.shell(f"{IN_POD} probe list")
