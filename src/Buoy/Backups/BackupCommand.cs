@@ -41,8 +41,10 @@ internal static class BackupCommand
         bool isPiped = path == StandardStream;
         var target = isPiped ? FileIdentity.Of(OutputDescriptor) : FileIdentity.Of(path);
         var survey = new BackupSurvey(ClusterCommand.StateDirectory, cib);
-        var backup = new Backup([.. survey.Files.Items.Where(i => FileIdentity.Of(i.Path) != target)],
-            survey.Files.Packages);
+
+        // A new archive has no identity yet, and neither has a link whose target is missing.
+        var items = survey.Files.Items.Where(i => target is null || FileIdentity.Of(i.Path) != target);
+        var backup = new Backup([.. items], survey.Files.Packages);
         if (isPiped)
         {
             Console.SetOut(Console.Error);

@@ -30,6 +30,8 @@ internal static partial class NamedPaths
         var options = Balancer.Loading.LoadOptions.OfThisNode() with { OnLine = Note };
         var loaded = NamedFiles.Record(read, null, () => ConfigurationLoader.Load(files, options));
         paths.AddRange(from root in roots.Distinct() from program in programs select Path.Join(root, program));
+        paths.AddRange(InLines(files.SelectMany(static f => BackupFiles.Matching(f, "*.cfg").Prepend(f))
+            .Where(FileIdentity.IsRegular).SelectMany(ConditionalLines)));
         return (read, [.. paths.Distinct()], loaded.Config is not null);
 
         void Note(IReadOnlyList<string> words, Func<string, string> pathOf)
@@ -39,7 +41,7 @@ internal static partial class NamedPaths
                 // Patterns are no files, and what the balancer writes would be stale after a restore.
                 case ["acl", ..]:
                     return;
-                case ["pidfile" or "server-state-file" or "server-state-file-name" or "backing-file", ..]:
+                case [var keyword, ..] when IsWritten(keyword):
                     paths.AddRange(words.Skip(1).SelectMany(DirectoriesOf));
                     return;
                 case ["stats", "socket", var socket, ..]:
@@ -80,6 +82,30 @@ internal static partial class NamedPaths
     public static string[] OfUnit(string unit) => !MachineSetup.HasSystemd ? []
         : LabProcess.Run(["systemctl", "show", "--value", "-p", "FragmentPath,DropInPaths", "--", unit]).Output.Split();
 
+    /// <summary>This node's loader skips a block that is meant for another node, and one backup restores all.</summary>
+    private static IEnumerable<string> ConditionalLines(string file)
+    {
+        int depth = 0;
+        foreach (string line in File.ReadLines(file))
+        {
+            switch (line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries))
+            {
+                case [".if", ..]:
+                    depth++;
+                    break;
+                case [".endif", ..]:
+                    depth--;
+                    break;
+                case [var keyword, ..] when depth > 0 && !IsWritten(keyword):
+                    yield return line;
+                    break;
+            }
+        }
+    }
+
+    private static bool IsWritten(string keyword) =>
+        keyword is "pidfile" or "server-state-file" or "server-state-file-name" or "backing-file";
+
     /// <summary>The balancer makes a socket or a pid file itself, but not its directory.</summary>
     private static IEnumerable<string> DirectoriesOf(string addresses) => addresses.Split(',')
         .Select(static address => address[(address.StartsWith('/') ? 0 : address.IndexOf('@') + 1)..])
@@ -96,12 +122,21 @@ internal static partial class NamedPaths
     {
         { IsBuiltInFloatingIp: true } => resource.Value("announce") == "route" ? [BirdFile.Path, BirdFile.Program] : [],
         { IsBalancer: true } => [],
-        { Provider: "buoy" } => resource.Values("script").SelectMany(static s => Program(s.Value.Split(' ')[0])),
+        { Provider: "buoy" } => resource.Values("script").SelectMany(static s => Programs(s.Value)),
         { Class: "ocf" } => [$"/usr/lib/ocf/resource.d/{resource.Provider}/{resource.Type}"],
         { Class: "stonith" } => Program(resource.Type),
         { Class: "systemd" } => OfUnit(resource.Type),
         _ => [$"/etc/init.d/{resource.Type}", .. OfUnit(resource.Type)],
     };
+
+    /// <summary>A later word may be only an argument, as in "pidof nginx", so no package is needed for it.</summary>
+    private static IEnumerable<string> Programs(string command)
+    {
+        string[] words = command.Split(" \t;&|()\"'".ToCharArray(), StringSplitOptions.RemoveEmptyEntries);
+        var later = words.Skip(1).Where(static word => !word.Contains('/')).SelectMany(Program)
+            .Where(static path => PackageDatabase.Find([LinkPath.Resolve(path)]).Count == 0);
+        return words.Take(1).SelectMany(Program).Concat(later);
+    }
 
     private static IEnumerable<string> Program(string name) =>
         ProgramDirectories.Select(directory => Path.Combine(directory, name)).Where(File.Exists).Take(1);

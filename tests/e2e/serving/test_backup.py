@@ -63,6 +63,24 @@ def test_backup_takes_named_files():
     new.shell("check_site")
 
 
+def test_backup_has_what_the_other_node_and_a_command_line_need():
+    first, _ = Site().nodes
+    own = ["/opt/second.map", "/usr/local/bin/check_site"]
+    for path in *own, "/opt/second.pid":
+        first.write(path, SCRIPT, 0o755)
+    first.write(HAPROXY_CFG, PAGE + """.if streq("$HAPROXY_LOCALPEER",lb2)
+  http-request set-var(txn.a) path,map(/opt/second.map)
+global
+  pidfile /opt/second.pid
+.endif
+""")
+    first.shell("crm configure primitive alive ocf:buoy:Check params script='timeout 3 check_site grep'")
+    said = first.shell(f"ln -s /opt/later /etc/haproxy/link; buoy backup {BACKUP}")
+    taken = {f"/{name}" for name in first.shell(f"tar -tzf {BACKUP}").splitlines()}
+    assert {*own, "/etc/haproxy/link"} <= taken and "/opt/second.pid" not in taken
+    assert re.search("(?m)packages: coreutils$", said), said
+
+
 def test_restore_beside_a_member():
     site = Site()
     first, second = site.nodes
