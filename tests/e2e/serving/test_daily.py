@@ -61,6 +61,18 @@ def test_server_stays_out():
     assert "Taken out" not in second.shell("buoy status --wait")
 
 
+def test_apply_names_a_server_that_it_takes_out_again():
+    site = Site(more=SERVERS)
+    first, second = site.nodes
+    first.shell("buoy server drain web/a --only")
+    assert "out again" not in first.shell(f"sed -i s/former/next/ {HAPROXY_CFG}; buoy apply")
+    runtime(first, "set server web/a state ready")
+    await_states(site, "no check", "no check")
+    said = second.shell(f"sed -i s/next/last/ {HAPROXY_CFG}; buoy apply")
+    assert "WARNING: a reload takes web/a out again" in said and "buoy server ready web/a" in said, said
+    await_states(site, "DRAIN", "no check")
+
+
 def test_server_leaves_other_lines_alone():
     site = Site(more=SERVERS + "".join(f"backend {name}\n  server s {CLIENT}\n" for name in ("mail", "db"))
                 + "backend leader\n  server l 127.0.0.1:80 check\n  server m 127.0.0.2:80\n"
