@@ -40,7 +40,7 @@ internal static class ApplyCommand
             }.Run(p.GetValue(resource));
             if (!p.GetValue(dryRun))
             {
-                PrintStatus(trial.HasLostBackend);
+                PrintStatus(trial.HasDownBackend);
             }
 
             return true;
@@ -62,12 +62,12 @@ internal static class ApplyCommand
     }
 
     /// <summary>The nodes report their files and servers once a second, so the status can lag.</summary>
-    private static void PrintStatus(bool hasLostBackend)
+    private static void PrintStatus(bool hasDownBackend)
     {
         const int LagSeconds = 2, PollMs = 50;
         bool IsSettled(ServiceSummary summary)
         {
-            if (hasLostBackend)
+            if (hasDownBackend)
             {
                 return summary.Problems.Any(static problem => problem.Reason == "backend_down");
             }

@@ -24,7 +24,8 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
 
     public IReadOnlyList<string> Warnings => _warnings;
 
-    public bool HasLostBackend { get; private set; }
+    /// <summary>The status will name a backend without a server, once the new balancer has reported it.</summary>
+    public bool HasDownBackend { get; private set; }
 
     public void Before(string resource)
     {
@@ -51,16 +52,18 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
             return "";
         }
 
+        var wereDown = (_cluster.Facts.Membership.Traffic ?? []).SelectMany(static at => at.Down.Keys).ToHashSet();
         var outcomes = Judge();
         _broken = outcomes.FindAll(IsBroken);
         _warnings.AddRange(ProbeRound.Failures(outcomes.Except(_broken)));
         foreach (var lost in _backends.Where(b => b.Up == 0 && Earlier(b)?.Up > 0).DistinctBy(static b => b.Name))
         {
-            HasLostBackend |= !lost.IsUndecided;
+            HasDownBackend |= !lost.IsUndecided;
             string now = lost.IsUndecided ? "its first checks have not confirmed one yet" : "now it has none";
             _warnings.Add($"backend {lost.Name} had a server up, and {now}. To go back: buoy apply --undo");
         }
 
+        HasDownBackend |= _broken.Count == 0 && StaysDown(wereDown);
         return Lines(ProbeRound.Failures(_broken));
     }
 
@@ -133,6 +136,18 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
                 return outcomes;
             }
         }
+    }
+
+    /// <summary>A reload takes dead servers for up, so a repair that has not worked would end with OK.</summary>
+    private bool StaysDown(HashSet<string> wereDown)
+    {
+        if (wereDown.Count == 0)
+        {
+            return false;
+        }
+
+        AwaitChecks(b => b.IsUndecided && wereDown.Contains(b.Name), FirstWaitMs);
+        return _backends.Exists(b => b is { Up: 0, Pending: 0, Down: > 0 } && wereDown.Contains(b.Name));
     }
 
     private List<ProbeOutcome> RunProbes() =>

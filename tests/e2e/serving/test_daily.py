@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from lab.daily import CLIENT, Site
+from lab.daily import CLIENT, PAGE, Site
 from lab.stack import HAPROXY_CFG, Stack, release, runtime, statistics
 from lab.system import PROGRAM, require
 
@@ -71,6 +71,18 @@ def test_apply_names_a_server_that_it_takes_out_again():
     said = second.shell(f"sed -i s/next/last/ {HAPROXY_CFG}; buoy apply")
     assert "WARNING: a reload takes web/a out again" in said and "buoy server ready web/a" in said, said
     await_states(site, "DRAIN", "no check")
+
+
+def test_apply_that_repairs_no_backend_does_not_end_with_ok():
+    site = Site()
+    first, _ = site.nodes
+    first.write(HAPROXY_CFG, PAGE + f"listen web\n  bind :81\n  server a {CLIENT}:8080 check\n")
+    first.shell("buoy apply")
+    for port in range(8081, 8087):
+        require(20, lambda: "Backend web has no server" in first.attempt("buoy status")[1], "the backend is named")
+        said = first.shell(f"sed -i s/:{port - 1}/:{port}/ {HAPROXY_CFG}; buoy apply")
+        assert "Backend web has no server" in said.splitlines()[-1], said
+    assert first.shell(f"sed -i s/{CLIENT}:8086/127.0.0.1:80/ {HAPROXY_CFG}; buoy apply").splitlines()[-1][:2] == "OK"
 
 
 def test_server_leaves_other_lines_alone():
