@@ -60,7 +60,6 @@ public sealed class BalancerContext
             .. OneBalancer.CertificateWarnings.Of(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output,
                 DateTimeOffset.UtcNow.ToUnixTimeSeconds()),
             .. OneBalancer.ReloadWarnings.OfState(Hub[NameOf(resource)], HeldServer.OutIn(Hub)),
-            .. OneBalancer.ReloadWarnings.OfHolds(Hub[NameOf(resource)], HeldServer.OutIn(Hub)),
         ];
 
     /// <summary>Sends <see cref="Probes"/> to each process that has others.</summary>

@@ -13,6 +13,11 @@ public sealed record HeldServer(string Name, string State, long Stamp)
 
     public bool IsOut => State != Ready;
 
+    /// <summary>Whether a later command has made it ready, by a balancer's journal.</summary>
+    public bool IsReadyIn(Journal journal) => journal[Journal.KeyOf("server", Name, "state")] is { } entry
+        && entry.Stamp > Stamp && JournalCommand.IsTyped(entry.Body.Span)
+        && JournalCommand.Read(entry.Body).Words is [.., Ready];
+
     public static IEnumerable<Frame> EntriesIn(ReplicaHub hub) =>
         hub[ReplicaHub.ClusterScope].Below(Journal.KeyOf(KeyPart));
 

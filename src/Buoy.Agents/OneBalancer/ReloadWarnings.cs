@@ -57,17 +57,6 @@ public static class ReloadWarnings
             kinds.SelectMany(kind => journal.Below(Journal.KeyOf(kind)).Take(MostEntries));
     }
 
-    /// <summary>A server that the socket or the console has brought back is still held, and loses its clients.
-    /// </summary>
-    public static List<string> OfHolds(Journal journal, IEnumerable<HeldServer> held) => Limited(MostNamed,
-        from server in held
-        let entry = journal[Journal.KeyOf("server", server.Name, "state")]
-        where entry is not null && entry.Stamp > server.Stamp && JournalCommand.IsTyped(entry.Body.Span)
-        where JournalCommand.Read(entry.Body).Words is [.., HeldServer.Ready]
-        select $"a reload takes {server.Name} out again, because the socket or the console does not end buoy server "
-            + $"{server.State}. To bring it back for good: buoy server ready {server.Name}",
-        "more servers are taken out again");
-
     /// <summary>Null: the command only ends what an earlier one has set.</summary>
     private static string? Describe(string[] words) => words switch
     {

@@ -138,6 +138,7 @@ internal sealed class SharingHost : IDisposable
             return false;
         }
 
+        EndOverruledHolds();
         var request = SharingJson.Read(
             new Frame(FrameKind.Event, Body: System.Text.Encoding.UTF8.GetBytes(r.Body ?? "")),
             FileJson.Default.FileRequest);
@@ -366,12 +367,25 @@ internal sealed class SharingHost : IDisposable
     private void Look()
     {
         _loop.ScheduleAligned(LookMs, () => _worker.Contain(Look));
+        EndOverruledHolds();
         foreach (var setup in Setups)
         {
             _comparison.Look(setup, LocalFilesOf(setup));
             _rollout.Follow(setup);
             Tune(setup);
             KeepServedFiles(setup);
+        }
+    }
+
+    /// <summary>A server that the socket or the console has made ready must not lose its clients at the next reload.
+    /// </summary>
+    private void EndOverruledHolds()
+    {
+        var ended = HeldServer.OutIn(_hub).Where(held => Setups.Exists(s => held.IsReadyIn(_hub[s.Name])))
+            .Select(static held => held.Name).ToArray();
+        if (ended.Length > 0)
+        {
+            HoldServers(ended, HeldServer.Ready, static () => { });
         }
     }
 

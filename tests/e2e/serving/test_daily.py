@@ -47,6 +47,7 @@ def test_server_stays_out():
     runtime(second, "set server web/a state ready")
     first.shell("systemctl restart buoy")
     await_states(site, "no check", "DRAIN")
+    second.shell("buoy server drain web/a --force")
     for node in site.nodes:
         node.cut_power()
     for node in site.nodes:
@@ -61,16 +62,14 @@ def test_server_stays_out():
     assert "Taken out" not in second.shell("buoy status --wait")
 
 
-def test_apply_names_a_server_that_it_takes_out_again():
+def test_ready_on_the_socket_ends_a_drain_for_good():
     site = Site(more=SERVERS)
     first, second = site.nodes
     first.shell("buoy server drain web/a --only")
-    assert "out again" not in first.shell(f"sed -i s/former/next/ {HAPROXY_CFG}; buoy apply")
     runtime(first, "set server web/a state ready")
+    second.shell(f"sed -i s/former/next/ {HAPROXY_CFG}; buoy apply")
     await_states(site, "no check", "no check")
-    said = second.shell(f"sed -i s/next/last/ {HAPROXY_CFG}; buoy apply")
-    assert "WARNING: a reload takes web/a out again" in said and "buoy server ready web/a" in said, said
-    await_states(site, "DRAIN", "no check")
+    assert "Taken out" not in first.shell("buoy status")
 
 
 def test_apply_that_repairs_no_backend_does_not_end_with_ok():
