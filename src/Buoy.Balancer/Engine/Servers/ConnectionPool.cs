@@ -21,6 +21,9 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     /// <summary>How long, in ms, the number of connections once in use says how many are kept.</summary>
     private const int PeakWindow = 5000;
 
+    /// <summary>Half of the shortest idle time-out that servers commonly have.</summary>
+    private const int FreshMs = 500;
+
     private readonly ShardContext _shard = shard;
     private readonly Plane _plane = shard.Plane;
     private readonly BalancerConfig _config = shard.Config;
@@ -219,9 +222,33 @@ internal sealed unsafe class ConnectionPool<TPoller>(
             return null;
         }
 
+        if (s->LastActivity <= StaleUntil(c))
+        {
+            // It makes room in the pool for the new one, or each further POST would need its own too.
+            Close(s);
+            return null;
+        }
+
         Unlink(s, c->ServerCounters);
         s->Flags |= LinkFlags.Reused;
         return s;
+    }
+
+    /// <summary>
+    /// A connection that was last used at this time or before does not suit the request. The server's idle time-out
+    /// could close it under a request that nobody may repeat (<see cref="IdleClose"/>).
+    /// </summary>
+    private long StaleUntil(Stream* c)
+    {
+        if (c->Has(StreamFlags.Repeatable))
+        {
+            return long.MinValue;
+        }
+
+        // A new connection would lack the client's login, or could not have the same source port.
+        bool isIrreplaceable = c->Has(StreamFlags.Authenticates) || _sockets.HasClientsSource(c->Server)
+            || _config.Proxies[c->Backend].HttpReuse == HttpReuse.Never;
+        return isIrreplaceable ? long.MinValue : _shard.Now - FreshMs;
     }
 
     /// <summary>The stream is over: its server's connection is kept.</summary>
@@ -236,6 +263,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
             c->Flags |= StreamFlags.OwnsServers;
         }
 
+        s->LastActivity = _shard.Now;
         Link(s, c->ServerCounters);
     }
 
@@ -243,7 +271,6 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     {
         s->Flags = (s->Flags | LinkFlags.Idle) & ~(LinkFlags.InFresh | LinkFlags.Filtered | LinkFlags.Unwanted);
         s->Mode = InMode.Head;
-        s->LastActivity = _shard.Now;
         s->ListPrevious = null;
         s->ListNext = (Link*)_idle[s->Server];
         if (s->ListNext != null)
@@ -405,6 +432,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         var loan = _spareLoans.TryPop(out var spare) ? spare : new Loan { Borrower = _id };
         (loan.Stream, loan.Generation, loan.Server, loan.Fd) = (c->Client.Index, c->Client.Generation, c->Server, -1);
         loan.Proven = first && reuse == HttpReuse.Aggressive;
+        loan.StaleUntil = StaleUntil(c);
         if (TPoller.ReleasesWhileWaiting && _plane.Mailboxes[lender].TryLend(loan))
         {
             borrowed = Borrowed(loan);
@@ -450,7 +478,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         for (var s = (Link*)_idle[loan.Server]; s != null; s = s->ListNext)
         {
             bool fits = s->Owner == 0 && !_names.HasKey(s) && !_sockets.IsRetired(s)
-                && (!loan.Proven || s->Has(LinkFlags.Reused));
+                && (!loan.Proven || s->Has(LinkFlags.Reused)) && s->LastActivity > loan.StaleUntil;
             bool isUsable = fits && (!TPoller.ReleasesWhileWaiting || Loan.IsQuiet(s->Fd));
             if (!isUsable || !_wire.Release(s))
             {
@@ -459,7 +487,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
             Unlink(s, CountersOf(loan.Server));
             (loan.Fd, loan.Uses, loan.Epoch) = (s->Fd, s->Uses, _sockets.EpochOf(s));
-            loan.HasNoDelay = s->Has(LinkFlags.Hurries);
+            (loan.HasNoDelay, loan.IdleSince) = (s->Has(LinkFlags.Hurries), s->LastActivity);
             _wire.Bury(s);
             return true;
         }
@@ -477,6 +505,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
         var s = _wire.TakeServer(loan.Fd, loan.Server, kept: true);
         s->Uses = loan.Uses;
+        s->LastActivity = loan.IdleSince;
         _names.Forget(s);
         _sockets.SetEpoch(s, loan.Epoch);
         s->Flags = LinkFlags.Connected | LinkFlags.WriteReady | LinkFlags.Reused | LinkFlags.Spoke;

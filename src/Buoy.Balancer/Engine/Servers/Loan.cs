@@ -19,6 +19,12 @@ internal sealed class Loan
     /// </summary>
     public bool Proven { get; set; }
 
+    /// <summary>Only a connection that was last used after this time, ms.</summary>
+    public long StaleUntil { get; set; }
+
+    /// <summary>When the connection was last used, ms.</summary>
+    public long IdleSince { get; set; }
+
     /// <summary>The connection, -1 = nobody had one.</summary>
     public int Fd { get; set; } = -1;
 

@@ -381,6 +381,9 @@ internal sealed unsafe class ServerSockets(
     {
         ref var slot = ref _servers[server];
         return (slot.MapPort | slot.AnyAddress) != 0 || _config.Servers[server].SendProxy != 0
-            || SourceOf(server) is { IsClients: true };
+            || HasClientsSource(server);
     }
+
+    /// <summary>Connections to this server come from the client's address (<c>usesrc</c>).</summary>
+    public bool HasClientsSource(int server) => SourceOf(server) is { IsClients: true };
 }
