@@ -27,6 +27,12 @@ internal unsafe interface IChannel
     bool IsFlooded => false;
 
     /// <summary>
+    /// Since its last payload it has met a protocol error, or sent bytes of its own such as a TLS alert. Those draw a
+    /// reset from a peer that has closed in good order, so TCP no longer tells whether the payload was read.
+    /// </summary>
+    bool HidesPeersClose => false;
+
+    /// <summary>
     /// After a short read: the channel itself still holds bytes, an end or an error. This says nothing of its socket,
     /// which <see cref="Wire{TPoller}"/> keeps track of.
     /// </summary>

@@ -246,6 +246,11 @@ internal sealed unsafe class HttpExchange<TPoller>(
         var session = s->Has(LinkFlags.Stream) ? ((Http2Channel)_shard.Channels.StreamOf(s)).Session : null;
         long sent = session?.SentSinceIdle ?? c->BytesIn + c->AddedBytes;
         var connection = session is null ? s : session.Carrier;
+        if (connection->Has(LinkFlags.Channeled) && _shard.Channels[connection].HidesPeersClose)
+        {
+            return false;
+        }
+
         return IdleClose.HasCrossed(s->Fd, sent, connection->Has(LinkFlags.Error), hasStreams: session is not null);
     }
 

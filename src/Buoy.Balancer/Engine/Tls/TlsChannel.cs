@@ -123,6 +123,9 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     /// <inheritdoc/>
     public bool IsFlooded { get; private set; }
 
+    /// <inheritdoc/>
+    public bool HidesPeersClose { get; private set; }
+
     /// <summary>Where it goes when it is closed; null = it is not reused.</summary>
     public Stack<TlsChannel>? Pool { get; init; }
 
@@ -132,7 +135,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
         _ = entrance.Open(_shard, closed: _tls);
         (_below, Failure, IsFlooded) = (socket, ConnectionError.None, false);
         _holdsOne = _isPartlyRead = _isEmpty = _hasSpoken = _hasHeard = false;
-        _isAgreed = _isOpen = _isOver = _isBroken = false;
+        _isAgreed = _isOpen = _isOver = _isBroken = HidesPeersClose = false;
     }
 
     /// <summary>Bytes that came before it was there.</summary>
@@ -241,6 +244,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
 
         _isPartlyRead = got == length;
         _unread.PutBack(_shard.TakeUnread());
+        HidesPeersClose |= _isBroken || !_shard.Out.IsEmpty;
         _ = Send(more: false);
         if (got > 0 && !_hasHeard)
         {
@@ -265,7 +269,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
         }
 
         nint taken = _holdsOne ? 1 : 0;
-        _holdsOne = false;
+        _holdsOne = HidesPeersClose = false;
         while (taken < length)
         {
             int portion = (int)Math.Min(Portion, length - taken);
@@ -327,6 +331,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     {
         if (_isOpen && !_isBroken && _unsent.Length == 0)
         {
+            HidesPeersClose = true;
             _tls.End();
             _ = Send(more: true);
         }
