@@ -15,6 +15,9 @@ public sealed class MetricText
     private readonly Dictionary<string, StringBuilder> _byName = [];
     private readonly List<StringBuilder> _inOrder = [];
 
+    /// <summary>Gets a metric's name. The samples of other metrics are dropped.</summary>
+    public Func<string, bool> Includes { get; init; } = static _ => true;
+
     /// <summary>Adds a sample.</summary>
     /// <param name="metric">What is told.</param>
     /// <param name="value">Its value, in the unit that its name ends with.</param>
@@ -39,6 +42,11 @@ public sealed class MetricText
             throw new ArgumentException(
                 $"{metric.Name} has {metric.Labels.Length} labels and was given {labels.Length} values",
                 nameof(labels));
+        }
+
+        if (!Includes(metric.Name))
+        {
+            return;
         }
 
         var text = Of(metric).Append(metric.Name);

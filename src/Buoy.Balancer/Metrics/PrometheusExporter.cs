@@ -12,10 +12,8 @@ namespace Buoy.Balancer.Metrics;
 
 /// <summary>
 /// The service <c>prometheus-exporter</c> (configuration manual 4.2, <c>http-request use-service</c>): the statistics
-/// in Prometheus' text format, with the original's names, types and help. The target's query may choose:
-/// <c>scope=</c> global, frontend, backend, server, listener, sticktable or * (repeated to add, empty for none),
-/// <c>no-maint</c> and <c>extra-counters</c> (which adds nothing here). An unknown scope is an error 400.
-/// <c>scope=buoy</c> adds the metrics that the original does not have (<see cref="OwnMetrics"/>). Control thread only.
+/// in Prometheus' text format, with HAProxy's names and types. A <see cref="ScrapeQuery"/> selects among them.
+/// <c>scope=buoy</c> adds the metrics that HAProxy does not have (<see cref="OwnMetrics"/>). Control thread only.
 /// </summary>
 internal sealed class PrometheusExporter(ControlPlane plane)
 {
@@ -34,10 +32,10 @@ internal sealed class PrometheusExporter(ControlPlane plane)
     private static readonly string[] Codes = ["1xx", "2xx", "3xx", "4xx", "5xx", "other"];
     private static readonly Exported[] Process = [.. Rows(MetricTable.Process).Select(r => new Exported("process", r))];
     private static readonly Dictionary<string, string[]> OfProxies = Rows(MetricTable.Proxies).ToDictionary(r => r[0]);
-    private static readonly Exported[] Frontends = Named("frontend", MetricTable.Frontend);
-    private static readonly Exported[] Listeners = Named("listener", MetricTable.Listener);
-    private static readonly Exported[] Backends = Named("backend", MetricTable.Backend);
-    private static readonly Exported[] Servers = Named("server", MetricTable.Server);
+    private static readonly Exported[] Frontends = Named("frontend", MetricTable.Frontend, "ssl", "h2", "h1");
+    private static readonly Exported[] Listeners = Named("listener", MetricTable.Listener, "ssl");
+    private static readonly Exported[] Backends = Named("backend", MetricTable.Backend, "ssl", "h2", "h1");
+    private static readonly Exported[] Servers = Named("server", MetricTable.Server, "ssl");
 
     private static readonly (Metric Metric, Func<StickTable, int> Value)[] Tables =
     [
@@ -47,26 +45,12 @@ internal sealed class PrometheusExporter(ControlPlane plane)
             t => t.Used),
     ];
 
-    [Flags]
-    private enum Scopes
-    {
-        None = 0,
-        Global = 1,
-        Frontend = 2,
-        Backend = 4,
-        Server = 8,
-        StickTable = 16,
-        Listener = 32,
-        Resolver = 128,
-        OfTheOriginal = 63 | Resolver,
-        Own = 64,
-    }
-
     /// <summary>A metric of the table, and how its value is found.</summary>
     private sealed class Exported
     {
-        public Exported(string scope, string[] row)
+        public Exported(string scope, string[] row, string? module = null)
         {
+            Module = module;
             Source = row[2].TrimStart('^', '?', '!', '/');
             Sign = row[2][0] is '^' or '?' or '!' ? row[2][0] : ' ';
             Seconds = row[2].Contains('/', StringComparison.Ordinal);
@@ -77,12 +61,16 @@ internal sealed class PrometheusExporter(ControlPlane plane)
                 .. Source switch { "code" => (string[])["code"], "Build info" => ["version"],
                     "node" => ["node"],
                     _ => Sign == '!' ? ["state"] : [] },
+                .. module is null ? (string[])[] : ["mod"],
             ];
             Metric = new Metric(
                 $"haproxy_{scope}_{row[0]}", row[1] == "c" ? MetricKind.Counter : MetricKind.Gauge, row[3], labels);
         }
 
         public Metric Metric { get; }
+
+        /// <summary>Of one of the <c>extra-counters</c>; null for any other metric.</summary>
+        public string? Module { get; }
 
         public string Source { get; }
 
@@ -98,10 +86,20 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         private readonly List<(Exported Metric, int Field, string[] States, SampleTable.Column Column)> _columns = [];
 
         /// <param name="statuses">The states of its metric "status".</param>
-        public Section(Exported[] metrics, string[] statuses)
+        public Section(Exported[] metrics, string[] statuses, ScrapeQuery query)
         {
-            foreach (var m in metrics)
+            foreach (var m in metrics.Where(m => query.Wants(m.Metric.Name)))
             {
+                if (m.Module is { } module)
+                {
+                    if (query.HasExtraCounters)
+                    {
+                        AddColumn(m, m.Source, [module]);
+                    }
+
+                    continue;
+                }
+
                 if (m.Source == "code")
                 {
                     Array.ForEach(Codes, code => AddColumn(m, "hrsp_" + code, [code]));
@@ -167,7 +165,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
 
         private static string Value(Exported m, string? text) => text switch
         {
-            null => m.Sign == '?' ? "0" : "NaN",
+            null => m.Sign == '?' || m.Module is not null ? "0" : "NaN",
             _ when !m.Seconds => text,
             "0" => "0.000000",
             _ => (long.Parse(text, CultureInfo.InvariantCulture) / 1000m).ToString("F6", CultureInfo.InvariantCulture),
@@ -180,31 +178,31 @@ internal sealed class PrometheusExporter(ControlPlane plane)
     /// </summary>
     public IEnumerable<ReadOnlyMemory<byte>> Respond(LocalRequest request)
     {
-        int question = request.Target.IndexOf('?');
-        if (!Query(question < 0 ? "" : request.Target[(question + 1)..], out var scopes, out bool noMaintenance))
+        if (ScrapeQuery.Parse(request.Target) is not { } query)
         {
             return [PageReply.Error(request, "400 Bad request", "Your browser sent an invalid request.")];
         }
 
         long now = EventLoop.Now;
-        MetricText before = new(), after = new();
-        if ((scopes & Scopes.Global) != 0)
+        var scopes = query.Scopes;
+        MetricText before = new() { Includes = query.Wants }, after = new() { Includes = query.Wants };
+        if ((scopes & ScrapeScopes.Global) != 0)
         {
             WriteProcess(before, plane.Info.Items(plane.Situation(), now));
         }
 
-        var tables = ReadProxies(scopes, noMaintenance, now);
-        if ((scopes & Scopes.Resolver) != 0)
+        var tables = ReadProxies(query, now);
+        if ((scopes & ScrapeScopes.Resolver) != 0)
         {
             WriteResolvers(after);
         }
 
-        if ((scopes & Scopes.StickTable) != 0)
+        if ((scopes & ScrapeScopes.StickTable) != 0)
         {
             WriteTables(after, plane.State.Tables);
         }
 
-        if ((scopes & Scopes.Own) != 0)
+        if ((scopes & ScrapeScopes.Own) != 0)
         {
             new OwnMetrics(plane).Write(after);
         }
@@ -215,22 +213,22 @@ internal sealed class PrometheusExporter(ControlPlane plane)
             first.Length + tables.Sum(static t => t.Length) + last.Length);
     }
 
-    private SampleTable[] ReadProxies(Scopes scopes, bool noMaintenance, long now)
+    private SampleTable[] ReadProxies(ScrapeQuery query, long now)
     {
-        Section frontends = new(Frontends, ProxyStates), listeners = new(Listeners, ListenerStates);
-        Section backends = new(Backends, ProxyStates), servers = new(Servers, ServerStates);
+        Section frontends = new(Frontends, ProxyStates, query), listeners = new(Listeners, ListenerStates, query);
+        Section backends = new(Backends, ProxyStates, query), servers = new(Servers, ServerStates, query);
         var counts = new Dictionary<string, int>();
         foreach (var r in plane.Statistics.Rows(now, details: false, areKept: false))
         {
             var (section, scope) = r.Type switch
             {
-                StatObject.Frontend => (frontends, Scopes.Frontend),
-                StatObject.Listener => (listeners, Scopes.Listener),
-                StatObject.Backend => (backends, Scopes.Backend),
-                _ => (servers, Scopes.Server),
+                StatObject.Frontend => (frontends, ScrapeScopes.Frontend),
+                StatObject.Listener => (listeners, ScrapeScopes.Listener),
+                StatObject.Backend => (backends, ScrapeScopes.Backend),
+                _ => (servers, ScrapeScopes.Server),
             };
             string state = StateOf(r);
-            bool isLeftOut = (scopes & scope) == 0 || (noMaintenance && state == "MAINT");
+            bool isLeftOut = (query.Scopes & scope) == 0 || (query.SkipsMaintenance && state == "MAINT");
             if (!isLeftOut)
             {
                 section.Add(r, counts);
@@ -282,56 +280,19 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         }
     }
 
-    private static bool Query(string query, out Scopes scopes, out bool noMaintenance)
-    {
-        Scopes? chosen = null;
-        noMaintenance = false;
-        foreach (string part in query.Split('&', StringSplitOptions.RemoveEmptyEntries))
-        {
-            int equals = part.IndexOf('=');
-            string key = Uri.UnescapeDataString(equals < 0 ? part : part[..equals]);
-            string value = equals < 0 ? "" : Uri.UnescapeDataString(part[(equals + 1)..]);
-            noMaintenance |= key == "no-maint";
-            if (key != "scope")
-            {
-                continue;
-            }
-
-            Scopes? one = value switch
-            {
-                "" when equals >= 0 => Scopes.None,
-                "*" => Scopes.OfTheOriginal,
-                "global" => Scopes.Global,
-                "frontend" => Scopes.Frontend,
-                "backend" => Scopes.Backend,
-                "server" => Scopes.Server,
-                "sticktable" => Scopes.StickTable,
-                "listener" => Scopes.Listener,
-                "buoy" => Scopes.Own,
-                "resolver" => Scopes.Resolver,
-                _ => null,
-            };
-            if (one is null)
-            {
-                scopes = Scopes.None;
-                return false;
-            }
-
-            chosen = value.Length == 0 ? Scopes.None : (chosen ?? Scopes.None) | one;
-        }
-
-        scopes = chosen ?? Scopes.OfTheOriginal;
-        return true;
-    }
-
     /// <summary>A table's rows: name, kind, source, help.</summary>
     private static IEnumerable<string[]> Rows(string table) =>
         table.Split('\n').Select(line => line.Split('|', 4));
 
-    private static Exported[] Named(string scope, string names) =>
+    /// <param name="modules">Their columns of the statistics are the scope's <c>extra-counters</c>.</param>
+    private static Exported[] Named(string scope, string names, params string[] modules) =>
     [
         .. names.Split((char[])[' ', '\n'], StringSplitOptions.RemoveEmptyEntries)
             .Select(n => new Exported(scope, OfProxies[n])),
+        .. from module in modules
+           from column in StatFields.All.Select(static f => f.Name)
+           where column.StartsWith(module + '_', StringComparison.Ordinal)
+           select new Exported(scope, [column, "c", column, $"The column {column} of show stat"], module),
     ];
 
     private static void WriteProcess(MetricText to, IReadOnlyList<ProcessInfo.Item> items)

@@ -16,6 +16,8 @@ namespace Buoy.Balancer.Stats;
 /// </summary>
 public sealed class StatsService : ILocalService
 {
+    private static readonly string[] Formats = ["json-schema", "csv", "json", "typed"];
+
     private readonly ControlPlane _plane;
     private readonly EventLoop _loop;
     private readonly byte[]?[] _uris;
@@ -109,8 +111,12 @@ public sealed class StatsService : ILocalService
                 + $"{(close ? "connection: close\r\n" : "")}\r\n"), close);
         }
 
-        string type =
-            wanted.Format switch { "csv" or "typed" => "text/plain", "json" => "application/json", _ => "text/html" };
+        string type = wanted.Format switch
+        {
+            "csv" or "typed" => "text/plain",
+            "json" or "json-schema" => "application/json",
+            _ => "text/html",
+        };
         string refresh = stats.Refresh is > 0 && !wanted.NoRefresh
             ? FormattableString.Invariant($"refresh: {stats.Refresh}\r\n") : "";
         return (PageReply.Page(request, type, Body(proxy, stats, wanted, admin), refresh), close);
@@ -139,6 +145,9 @@ public sealed class StatsService : ILocalService
                 });
                 s.Append(']');
                 break;
+            case "json-schema":
+                s.Append(Control.Cli.JsonSchema.Text).Append('\n');
+                break;
             default:
                 StatsPage.Write(s, _plane, stats, wanted, rows, now, admin);
                 break;
@@ -158,7 +167,7 @@ public sealed class StatsService : ILocalService
             return false;
         }
 
-        if (wanted.Scope is { Length: > 0 } part && !r.Proxy.Name.Contains(part, StringComparison.Ordinal))
+        if (wanted.Scope is { Length: > 0 } part && !r.Proxy.Name.Contains(part, StringComparison.OrdinalIgnoreCase))
         {
             return false;
         }
@@ -175,9 +184,7 @@ public sealed class StatsService : ILocalService
         string path = ByteText.Of(Path(ByteText.Bytes(target)));
         string rest = path.Length >= uri.Length ? path[uri.Length..] : "";
         var options = rest.Split(';', '?', '&');
-        string format =
-            options.Contains("csv") ? "csv" : options.Contains("json") ? "json" : options.Contains("typed") ? "typed"
-                : "html";
+        string format = Formats.FirstOrDefault(options.Contains, "html");
         string? scope = options.FirstOrDefault(o => o.StartsWith("scope=", StringComparison.Ordinal))?[6..];
         return new Request(format, options.Contains("norefresh"), options.Contains("up"), options.Contains("no-maint"),
             scope is null ? null : ByteText.FromSystem(Uri.UnescapeDataString(ByteText.ToSystem(scope))))
