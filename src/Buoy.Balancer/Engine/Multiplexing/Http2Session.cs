@@ -74,7 +74,10 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     public bool IsOver => Live == 0 && (HasEnded || Connection.IsOver || Connection.HasLeft);
 
     /// <summary>Bytes of bodies that may be written now.</summary>
-    public int Room => Math.Max(0, SendBuffer - Carrier->OutLength - Connection.Output.Length);
+    public int Room => HasUnsentRecords ? 0 : Math.Max(0, SendBuffer - Carrier->OutLength - Connection.Output.Length);
+
+    /// <summary>TLS holds up to a send buffer of its own then, and more frames would only wait behind that.</summary>
+    private bool HasUnsentRecords => Carrier->OutLength > 0 && Carrier->Has(LinkFlags.Channeled);
 
     public byte[] Scratch => streams.Tools.Scratch;
 
