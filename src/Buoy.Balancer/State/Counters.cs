@@ -188,6 +188,22 @@ public sealed unsafe class Counters : IDisposable
         return sum;
     }
 
+    /// <summary>A number that changes with any counter of the entity.</summary>
+    public long Fingerprint(int entity)
+    {
+        const long Prime = 0x100000001b3;
+        long hash = 0;
+        for (int s = 0; s < Shards; s++)
+        {
+            foreach (long value in new ReadOnlySpan<long>(Block(s, entity), (int)Counter.Count))
+            {
+                hash = unchecked((hash + value) * Prime);
+            }
+        }
+
+        return hash;
+    }
+
     /// <summary>Largest over the shards.</summary>
     public long Max(int entity, Counter counter)
     {

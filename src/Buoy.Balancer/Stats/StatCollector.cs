@@ -53,7 +53,8 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
     /// <param name="details">Addresses, cookies and algorithms too: for operators and <c>show-legends</c>.</param>
     /// <param name="only">Null: all proxies.</param>
     /// <param name="areKept">False: a row is valid only until the next one, which saves its memory.</param>
-    public IEnumerable<StatRow> Rows(long now, bool details, ProxyRuntime? only = null, bool areKept = true)
+    public IEnumerable<StatRow> Rows(
+        long now, bool details, ProxyRuntime? only = null, bool areKept = true, bool withServers = true)
     {
         string?[]? cells = areKept ? null : new string?[StatFields.All.Count];
         foreach (var p in (only is null ? proxies : [only]).Where(p => !p.Config.Disabled))
@@ -68,7 +69,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
                 yield return Listener(p, bind, details);
             }
 
-            foreach (var s in p.Servers)
+            foreach (var s in withServers ? p.Servers : [])
             {
                 yield return Server(s, now, details, cells);
             }
@@ -79,6 +80,8 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
             }
         }
     }
+
+    public StatRow Row(ServerRuntime server, long now) => Server(server, now, details: false);
 
     /// <summary>One row with its details, or null. Unlike the other methods, any thread may call it.</summary>
     public StatRow? Row(ProxyRuntime p, StatObject type, int id, long now) => type switch

@@ -34,9 +34,15 @@ internal sealed class SharedTotals(ControlPlane plane)
         "ssl_failed_ocsp_staple",
     ];
 
-    /// <summary>By row: what the active node showed last, and what this process adds to its own counts.</summary>
-    private readonly Dictionary<string, long[]> _last = [], _added = [];
+    /// <summary>By row, what the active node showed last. It stays text, since only a takeover needs it.</summary>
+    private readonly Dictionary<string, string> _last = [];
+
+    /// <summary>By row, what this process adds to its own counts.</summary>
+    private readonly Dictionary<string, long[]> _added = [];
     private readonly Dictionary<int, long> _activity = [];
+
+    /// <summary>A server's part of the last change. Most servers of a large site have no request in a second.</summary>
+    private readonly Dictionary<ServerRuntime, (long Fingerprint, string[] Words)> _sent = [];
 
     private static long Second => DateTimeOffset.UtcNow.ToUnixTimeSeconds();
 
@@ -62,10 +68,12 @@ internal sealed class SharedTotals(ControlPlane plane)
     /// <summary>This node becomes the active one.</summary>
     public void Continue()
     {
+        _sent.Clear();
         foreach (var row in _last.Count > 0 ? plane.Statistics.Rows(EventLoop.Now, details: false) : [])
         {
-            if (_last.TryGetValue(NameOf(row), out long[]? last))
+            if (_last.TryGetValue(NameOf(row), out string? text))
             {
+                long[] last = Parse(text);
                 _added[NameOf(row)] = [.. ValuesOf(row).Select((own, i) => last[i] - (i < Maxima.Length ? 0 : own))];
             }
         }
@@ -86,12 +94,9 @@ internal sealed class SharedTotals(ControlPlane plane)
 
             _activity[index] = activity;
             List<string> words = ["_totals"];
-            foreach (var row in plane.Statistics.Rows(EventLoop.Now, details: false, only: p).Select(Complete))
-            {
-                long[] values = _last[NameOf(row)] = ValuesOf(row);
-                words.AddRange(values.Any(static v => v != 0) ? [NameOf(row), string.Join(',', values)] : []);
-            }
-
+            words.AddRange(plane.Statistics.Rows(EventLoop.Now, details: false, only: p, withServers: false)
+                .SelectMany(WordsOf));
+            words.AddRange(p.Servers.SelectMany(WordsOf));
             yield return new Change(Journal.KeyOf("totals", $"{p.Config.Kind} {p.Config.Name}"), [.. words]);
         }
 
@@ -103,18 +108,17 @@ internal sealed class SharedTotals(ControlPlane plane)
     /// <param name="isLate">They are the last counts of the node that this one has just followed.</param>
     public CliReply Take(string[] words, bool isLate)
     {
+        _sent.Clear();
         for (int at = 1; at + 1 < words.Length; at += 2)
         {
-            long[] values = [.. words[at + 1].Split(',').Select(Number)];
-            Array.Resize(ref values, Fields.Length);
             if (isLate)
             {
-                long[] before = _last.GetValueOrDefault(words[at]) ?? new long[Fields.Length];
+                long[] values = Parse(words[at + 1]), before = Parse(_last.GetValueOrDefault(words[at], ""));
                 long[] added = _added.GetValueOrDefault(words[at]) ?? new long[Fields.Length];
                 _added[words[at]] = [.. values.Select((v, i) => added[i] + Math.Max(0, v - before[i]))];
             }
 
-            _last[words[at]] = values;
+            _last[words[at]] = words[at + 1];
         }
 
         return CliReply.Done;
@@ -124,9 +128,18 @@ internal sealed class SharedTotals(ControlPlane plane)
     public void Clear(bool all)
     {
         _activity.Clear();
-        foreach (long[] values in _added.Values.Concat(_last.Values))
+        _sent.Clear();
+        int cleared = all ? Fields.Length : Maxima.Length;
+        foreach (long[] values in _added.Values)
         {
-            Array.Clear(values, 0, all ? values.Length : Maxima.Length);
+            Array.Clear(values, 0, cleared);
+        }
+
+        foreach (var (name, text) in _last.ToList())
+        {
+            long[] values = Parse(text);
+            Array.Clear(values, 0, cleared);
+            _last[name] = string.Join(',', values);
         }
     }
 
@@ -135,6 +148,36 @@ internal sealed class SharedTotals(ControlPlane plane)
     {
         _last.Remove($"{StatObject.Server} {server}");
         _added.Remove($"{StatObject.Server} {server}");
+        _sent.Clear();
+    }
+
+    private string[] WordsOf(ServerRuntime server)
+    {
+        var counters = plane.State.Counters;
+        long fingerprint = counters.Fingerprint(counters.Server(server.Config.Index))
+            + server.Rate.Max + ((long)server.SessionsMax << 32);
+        if (!_sent.TryGetValue(server, out var sent) || sent.Fingerprint != fingerprint)
+        {
+            _sent[server] = sent = (fingerprint, WordsOf(plane.Statistics.Row(server, EventLoop.Now)));
+        }
+
+        return sent.Words;
+    }
+
+    /// <summary>The row's name and values, or nothing if all are 0.</summary>
+    private string[] WordsOf(StatRow row)
+    {
+        long[] values = ValuesOf(Complete(row));
+        string name = NameOf(row), text = _last[name] = string.Join(',', values);
+        return values.AsSpan().ContainsAnyExcept(0) ? [name, text] : [];
+    }
+
+    /// <summary>Another release may send fewer or more values.</summary>
+    private static long[] Parse(string text)
+    {
+        long[] values = [.. text.Split(',').Select(Number)];
+        Array.Resize(ref values, Fields.Length);
+        return values;
     }
 
     private static string NameOf(StatRow row) => $"{row.Type} {row["pxname"]}/{row["svname"]}";
