@@ -17,7 +17,7 @@ public sealed partial class HealthChecker
     /// <summary>Connections of a server now, for HAPROXY_SERVER_CURCONN.</summary>
     public Func<ServerRuntime, long> Connections { get; init; } = static _ => 0;
 
-    private void BeginExternal(Check c)
+    private void BeginExternal(ServerCheck c)
     {
         var s = c.Server;
         var rules = s.Backend.Config.CheckRules;
@@ -73,7 +73,7 @@ public sealed partial class HealthChecker
     }
 
     /// <summary>It ended, or (null) its time is up.</summary>
-    private void EndExternal(Check c, ProcessEnd? end)
+    private void EndExternal(ServerCheck c, ProcessEnd? end)
     {
         var report = end is not { } e ? new CheckReport(CheckStatus.ProcessTimeout, 0, "")
             : e.Signalled ? new CheckReport(CheckStatus.ProcessError, -1, "")
@@ -86,7 +86,7 @@ public sealed partial class HealthChecker
         End(c, report);
     }
 
-    private void CloseProcess(Check c)
+    private void CloseProcess(ServerCheck c)
     {
         if (c.Process is not { } process)
         {
@@ -114,7 +114,7 @@ public sealed partial class HealthChecker
         });
     }
 
-    private void Forget(Check c)
+    private void Forget(ServerCheck c)
     {
         _loop.Remove(c.Process!.Fd);
         c.Process.Dispose();

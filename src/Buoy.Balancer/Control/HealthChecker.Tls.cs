@@ -20,7 +20,7 @@ public sealed partial class HealthChecker
     }
 
     /// <summary>Nothing can be sent any more. Why may stand in an alert that came before.</summary>
-    private static CheckEffect Broken(Check c, TlsClientSession tls, int errno)
+    private static CheckEffect Broken(ServerCheck c, TlsClientSession tls, int errno)
     {
         if (c.Shaking)
         {
@@ -33,7 +33,7 @@ public sealed partial class HealthChecker
     }
 
     /// <summary>Goes on with the handshake: at its begin, and whenever records came.</summary>
-    private void Shake(Check c, TlsClientSession tls)
+    private void Shake(ServerCheck c, TlsClientSession tls)
     {
         var run = c.Run!;
         var state = tls.Handshake();
@@ -60,7 +60,7 @@ public sealed partial class HealthChecker
     }
 
     /// <summary>Records came, or the connection's end (<paramref name="errno"/> above 0: by an error).</summary>
-    private void Received(Check c, CheckRun run, TlsClientSession tls, ReadOnlySpan<byte> records, int errno)
+    private void Received(ServerCheck c, CheckRun run, TlsClientSession tls, ReadOnlySpan<byte> records, int errno)
     {
         tls.Put(records);
         if (!c.Shaking)
@@ -78,7 +78,7 @@ public sealed partial class HealthChecker
     }
 
     /// <summary>Tells the run what the records say.</summary>
-    private void Deliver(Check c, CheckRun run, TlsClientSession tls, int errno)
+    private void Deliver(ServerCheck c, CheckRun run, TlsClientSession tls, int errno)
     {
         // What was received at once, and a record that was not whole before.
         var clear = new byte[2 * ReadSize];

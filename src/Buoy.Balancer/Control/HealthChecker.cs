@@ -24,12 +24,13 @@ public sealed partial class HealthChecker : IDisposable
     private const int ReadSize = 16384;
 
     private readonly EventLoop _loop;
+    private readonly HandshakePacer _pacer;
     private readonly BalancerConfig _config;
     private readonly Action<ServerRuntime, CheckReport, long> _checked;
     private readonly Action<ServerRuntime, CheckReport, long> _answered;
     private readonly Func<ServerRuntime, string> _stateHeader;
-    private readonly Dictionary<ServerRuntime, Check> _checks = [];
-    private readonly Dictionary<ServerRuntime, Check> _agents = [];
+    private readonly Dictionary<ServerRuntime, ServerCheck> _checks = [];
+    private readonly Dictionary<ServerRuntime, ServerCheck> _agents = [];
     private readonly Dictionary<(int Proxy, string? Section), CheckScript> _scripts = [];
 
     /// <summary>Reports each check's end: server, how it ended, duration in ms.</summary>
@@ -42,7 +43,7 @@ public sealed partial class HealthChecker : IDisposable
         EventLoop loop, BalancerState state, Action<ServerRuntime, CheckReport, long> whenChecked,
         Action<ServerRuntime, CheckReport, long> answered, Func<ServerRuntime, string> stateHeader)
     {
-        _loop = loop;
+        (_loop, _pacer) = (loop, new HandshakePacer(loop));
         _config = state.Config;
         _scope = new SampleScope { Config = state.Config, State = state, ProcessVariables = state.Variables };
         _checked = whenChecked;
@@ -55,56 +56,6 @@ public sealed partial class HealthChecker : IDisposable
 
     /// <summary>For checks that speak HTTP/2; null = there was none yet.</summary>
     private Http2Tools? _tools;
-
-    private sealed class Check(ServerRuntime server, bool agent)
-    {
-        public ServerRuntime Server => server;
-        public bool IsAgent => agent;
-        public EventLoop.LoopTimer? Next { get; set; }
-        public EventLoop.LoopTimer? Deadline { get; set; }
-
-        /// <summary>When <see cref="Deadline"/> is due, ms.</summary>
-        public long DeadlineAt { get; set; }
-        public int Fd { get; set; } = -1;
-        public PidFd? Process { get; set; }
-
-        /// <summary>When it began, µs.</summary>
-        public long Began { get; set; }
-        public CheckRun? Run { get; set; }
-        public bool Connected { get; set; }
-        public bool Linger { get; set; }
-
-        /// <summary>Nothing is sent or expected on this connection.</summary>
-        public bool OnlyConnects { get; set; }
-        public bool SendProxy { get; set; }
-
-        /// <summary>null = the connection is not encrypted.</summary>
-        public TlsClientSession? Tls { get; set; }
-
-        /// <summary>What HTTP becomes on the connection; null = it stays HTTP/1.</summary>
-        public ITranslatedExchange? Exchange { get; set; }
-
-        /// <summary>The rule that it connected by; null = the server line.</summary>
-        public CheckConnect? Rule { get; set; }
-
-        /// <summary>The TLS handshake is under way.</summary>
-        public bool Shaking { get; set; }
-
-        /// <summary>What a SOCKS4 proxy is asked for; null = there is none on the way, or it has connected.</summary>
-        public IPEndPoint? Target { get; set; }
-
-        /// <summary>The proxy was asked.</summary>
-        public bool Asked { get; set; }
-
-        /// <summary>The other side sends no more.</summary>
-        public bool Ended { get; set; }
-        public byte[] Out { get; set; } = [];
-        public int Sent { get; set; }
-
-        /// <summary>The run waits to hear that <see cref="Out"/> is sent.</summary>
-        public bool TellSent { get; set; }
-        public bool Under => Run is not null || Process is not null;
-    }
 
     /// <summary>Begins all checks.</summary>
     public void Start(IReadOnlyList<ServerRuntime> servers)
@@ -146,12 +97,11 @@ public sealed partial class HealthChecker : IDisposable
     /// <summary>A server that is taken away: nothing is reported of it any more.</summary>
     public void Remove(ServerRuntime server)
     {
-        foreach (var table in (Dictionary<ServerRuntime, Check>[])[_checks, _agents])
+        foreach (var table in (Dictionary<ServerRuntime, ServerCheck>[])[_checks, _agents])
         {
             if (table.Remove(server, out var c))
             {
-                c.Next?.Cancel();
-                Close(c);
+                Stop(c);
             }
         }
     }
@@ -170,39 +120,64 @@ public sealed partial class HealthChecker : IDisposable
     {
         foreach (var c in _checks.Values.Concat(_agents.Values))
         {
-            c.Next?.Cancel();
-            Close(c);
+            Stop(c);
         }
 
         _scope.Dispose();
     }
 
-    private Check New(ServerRuntime server, bool agent)
+    private void Stop(ServerCheck c)
     {
-        var c = new Check(server, agent);
+        c.Next?.Cancel();
+        c.Next = null;
+        Close(c);
+    }
+
+    private ServerCheck New(ServerRuntime server, bool agent)
+    {
+        var c = new ServerCheck(server, agent);
         (agent ? _agents : _checks).Add(server, c);
         return c;
     }
 
     private const long DefaultAgentInterval = 2000;
 
-    private static long Interval(Check c) => c.IsAgent ? c.Server.Agent!.Config.Inter ?? DefaultAgentInterval
+    private static long Interval(ServerCheck c) => c.IsAgent ? c.Server.Agent!.Config.Inter ?? DefaultAgentInterval
         : c.Server.Config.Inter;
 
     private static long Next(ServerRuntime s) =>
         s.Health.NextInterval(s.Config.Inter, s.Config.FastInter, s.Config.DownInter);
 
-    private void Plan(Check c, long delay)
+    private void Plan(ServerCheck c, long delay)
     {
         // Waking up costs more than a check, so those of many servers begin together.
         const int GridMs = 50;
         delay += delay < 20 * GridMs ? 0 : (GridMs / 2) - ((EventLoop.Now + delay + (GridMs / 2)) % GridMs);
         c.Next?.Cancel();
         c.DeadlineAt = EventLoop.Now + delay;
-        c.Next = _loop.Schedule(delay, () => Begin(c));
+        c.Next = _loop.Schedule(delay, () => OnDue(c));
     }
 
-    private CheckScript Script(Check c)
+    private void OnDue(ServerCheck c)
+    {
+        if (c.IsAgent || c.Server.Config.Tls.Context is null)
+        {
+            Begin(c);
+            return;
+        }
+
+        // The check may be stopped, or planned again, while it waits.
+        var planned = c.Next;
+        _pacer.Admit(() =>
+        {
+            if (c.Next == planned)
+            {
+                Begin(c);
+            }
+        });
+    }
+
+    private CheckScript Script(ServerCheck c)
     {
         if (c.IsAgent)
         {
@@ -224,7 +199,7 @@ public sealed partial class HealthChecker : IDisposable
         return script;
     }
 
-    private void Begin(Check c)
+    private void Begin(ServerCheck c)
     {
         var s = c.Server;
         bool off = c.IsAgent ? !s.Agent!.Enabled : s.Health.InMaintenance || !s.CheckEnabled;
@@ -257,7 +232,7 @@ public sealed partial class HealthChecker : IDisposable
         Act(c, c.Run.Begin());
     }
 
-    private static void Mark(Check c, bool running)
+    private static void Mark(ServerCheck c, bool running)
     {
         if (c.IsAgent)
         {
@@ -269,7 +244,7 @@ public sealed partial class HealthChecker : IDisposable
         }
     }
 
-    private void SetDeadline(Check c, long delay)
+    private void SetDeadline(ServerCheck c, long delay)
     {
         c.Deadline?.Cancel();
         c.DeadlineAt = EventLoop.Now + delay;
@@ -277,7 +252,7 @@ public sealed partial class HealthChecker : IDisposable
     }
 
     /// <summary>Never sooner than it is due already.</summary>
-    private void Extend(Check c, long delay)
+    private void Extend(ServerCheck c, long delay)
     {
         if (EventLoop.Now + delay > c.DeadlineAt)
         {
@@ -285,7 +260,7 @@ public sealed partial class HealthChecker : IDisposable
         }
     }
 
-    private void OnExpired(Check c)
+    private void OnExpired(ServerCheck c)
     {
         if (c.Process is not null)
         {
@@ -297,7 +272,7 @@ public sealed partial class HealthChecker : IDisposable
         }
     }
 
-    private void Act(Check c, CheckEffect effect)
+    private void Act(ServerCheck c, CheckEffect effect)
     {
         while (true)
         {
@@ -334,7 +309,7 @@ public sealed partial class HealthChecker : IDisposable
         }
     }
 
-    private CheckEffect? Connect(Check c, CheckConnect? rule)
+    private CheckEffect? Connect(ServerCheck c, CheckConnect? rule)
     {
         var s = c.Server;
         CloseSocket(c);
@@ -392,11 +367,17 @@ public sealed partial class HealthChecker : IDisposable
     /// </summary>
     private static OwnAddress? Source(ServerRuntime s) => (s.Config.Source ?? s.Backend.Config.Source)?.Own;
 
-    private void Watch(Check c) => _loop.Modify(c.Fd, (c.Sent < c.Out.Length ? PollEvents.Writable : 0)
+    private void Watch(ServerCheck c) => _loop.Modify(c.Fd, (c.Sent < c.Out.Length ? PollEvents.Writable : 0)
         | (c.Ended ? 0 : PollEvents.Readable));
 
-    private void OnReady(Check c)
+    private void OnReady(ServerCheck c)
     {
+        bool isHandshake = c.Tls is not null && (!c.Connected || c.Shaking);
+        if (isHandshake && !_pacer.MayGoOn())
+        {
+            return;
+        }
+
         var run = c.Run!;
         if (!c.Connected)
         {
@@ -445,7 +426,7 @@ public sealed partial class HealthChecker : IDisposable
     }
 
     /// <summary>The connection can be talked on.</summary>
-    private void Opened(Check c, CheckRun run)
+    private void Opened(ServerCheck c, CheckRun run)
     {
         if (c.Server.Backend.Config.Timeouts.Check is { } read)
         {
@@ -465,7 +446,7 @@ public sealed partial class HealthChecker : IDisposable
     /// <summary>
     /// A rule says so, or what both ends agreed on; else the line, where the check goes the way of the traffic.
     /// </summary>
-    private static string? ProtocolOf(Check c)
+    private static string? ProtocolOf(ServerCheck c)
     {
         var server = c.Server.Config;
         string? line = c.Rule is null or { Default: true }
@@ -476,7 +457,7 @@ public sealed partial class HealthChecker : IDisposable
     }
 
     /// <summary>A server that would take HTTP/1.0 without a host may choose HTTP/2, and refuse that.</summary>
-    private static byte[] WithHost(Check c, byte[] request)
+    private static byte[] WithHost(ServerCheck c, byte[] request)
     {
         string text = ByteText.Of(request);
         return c.Tls?.Protocol != "h2" || text.Contains("\nhost:", StringComparison.OrdinalIgnoreCase) ? request
@@ -485,7 +466,7 @@ public sealed partial class HealthChecker : IDisposable
     }
 
     /// <summary>Clear bytes came from the server: the run hears what they say.</summary>
-    private void Tell(Check c, CheckRun run, ReadOnlySpan<byte> clear)
+    private void Tell(ServerCheck c, CheckRun run, ReadOnlySpan<byte> clear)
     {
         if (c.Exchange is not { } exchange)
         {
@@ -515,10 +496,10 @@ public sealed partial class HealthChecker : IDisposable
     }
 
     /// <summary>Bytes for the server wait to be sent.</summary>
-    private static void Say(Check c, byte[] clear) => Queue(c, c.Tls is null ? clear : Encrypt(c.Tls, clear));
+    private static void Say(ServerCheck c, byte[] clear) => Queue(c, c.Tls is null ? clear : Encrypt(c.Tls, clear));
 
     /// <summary>Asks a SOCKS4 proxy for the server and reads its answer. True once it has connected.</summary>
-    private bool PassProxy(Check c, IPEndPoint target)
+    private bool PassProxy(ServerCheck c, IPEndPoint target)
     {
         Span<byte> bytes = stackalloc byte[Engine.Socks4.RequestLength];
         if (!c.Asked)
@@ -553,14 +534,14 @@ public sealed partial class HealthChecker : IDisposable
     }
 
     /// <summary>Puts bytes behind those that are not sent yet.</summary>
-    private static void Queue(Check c, byte[] data)
+    private static void Queue(ServerCheck c, byte[] data)
     {
         c.Out = c.Sent < c.Out.Length ? [.. c.Out.AsSpan(c.Sent), .. data] : data;
         c.Sent = 0;
     }
 
     /// <summary>Sends what it can; an effect where the run is to go on.</summary>
-    private CheckEffect? Flush(Check c)
+    private CheckEffect? Flush(ServerCheck c)
     {
         int n = ControlSocket.Send(c.Fd, c.Out.AsSpan(c.Sent));
         if (n < 0 && n != -ControlSocket.EAgain && c is { Exchange: not null, TellSent: false })
@@ -586,7 +567,7 @@ public sealed partial class HealthChecker : IDisposable
         return c.Run!.OnSent();
     }
 
-    private void Read(Check c, CheckRun run)
+    private void Read(ServerCheck c, CheckRun run)
     {
         Span<byte> buffer = stackalloc byte[ReadSize];
         int n = ControlSocket.Receive(c.Fd, buffer);
@@ -612,7 +593,7 @@ public sealed partial class HealthChecker : IDisposable
         }
     }
 
-    private void End(Check c, CheckReport report)
+    private void End(ServerCheck c, CheckReport report)
     {
         Close(c);
         Mark(c, false);
@@ -635,7 +616,7 @@ public sealed partial class HealthChecker : IDisposable
             : interval + (interval * percent * (KernelRandom.UInt16() - 32768) / (100L * 32768));
     }
 
-    private void Close(Check c)
+    private void Close(ServerCheck c)
     {
         c.Deadline?.Cancel();
         c.Run?.Dispose();
@@ -644,7 +625,7 @@ public sealed partial class HealthChecker : IDisposable
         CloseProcess(c);
     }
 
-    private void CloseSocket(Check c)
+    private void CloseSocket(ServerCheck c)
     {
         if (c is { Tls: { } tls, Fd: >= 0, Connected: true, Shaking: false, OnlyConnects: false }
             && c.Sent == c.Out.Length)
