@@ -12,26 +12,33 @@ internal sealed class FileWorker : IDisposable
     /// <summary>At the daemon's end: time for the journal to be written, but not for a long check.</summary>
     private const int EndMs = 2000;
 
-    private readonly BlockingCollection<Action> _jobs = [];
+    private readonly ConcurrentQueue<Action> _jobs = [];
+
+    /// <summary>A BlockingCollection spins before it sleeps, which costs more than most jobs do.</summary>
+    private readonly Semaphore _queued = new(0, int.MaxValue);
     private readonly Lock _posting = new();
     private readonly EventLoop _loop;
     private readonly Thread _thread;
+    private bool _isDisposed;
 
     public FileWorker(EventLoop loop)
     {
         _loop = loop;
         _thread = new Thread(() =>
         {
-            foreach (var job in _jobs.GetConsumingEnumerable())
+            // Dispose releases the semaphore without a job.
+            while (_queued.WaitOne() && _jobs.TryDequeue(out var job))
             {
                 job();
             }
+
+            _queued.Dispose();
         }) { Name = "buoy-files", IsBackground = true };
         _thread.Start();
     }
 
     /// <summary>Both callbacks run on the loop.</summary>
-    public void Run<T>(Func<T> work, Action<T> done, Action<string> failed) => _jobs.Add(() =>
+    public void Run<T>(Func<T> work, Action<T> done, Action<string> failed) => Add(() =>
     {
         try
         {
@@ -50,7 +57,11 @@ internal sealed class FileWorker : IDisposable
     {
         lock (_posting)
         {
-            _jobs.CompleteAdding();
+            if (!_isDisposed)
+            {
+                _isDisposed = true;
+                _ = _queued.Release();
+            }
         }
 
         _ = _thread.Join(EndMs);
@@ -64,10 +75,20 @@ internal sealed class FileWorker : IDisposable
     {
         lock (_posting)
         {
-            if (!_jobs.IsAddingCompleted)
+            if (!_isDisposed)
             {
                 _loop.Post(() => Contain(action));
             }
+        }
+    }
+
+    private void Add(Action job)
+    {
+        lock (_posting)
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            _jobs.Enqueue(job);
+            _ = _queued.Release();
         }
     }
 }
