@@ -27,6 +27,8 @@ public sealed class BalancerContext
     /// <summary>By resource, the process that listens on this node.</summary>
     public Dictionary<string, RunningBalancer> Processes { get; } = [];
 
+    public OneBalancer.Installations Installations { get; } = new();
+
     public IQuicConnections? Quic { get; set; }
 
     /// <summary>The key of QUIC's reset and Retry tokens, the same on all nodes; null: the cluster has none.</summary>

@@ -23,7 +23,10 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
     {
         (_loop, _options, _report) = (loop, options, report);
         _launcher = new BalancerLauncher(loop, options);
-        Readiness = new HaproxyAgentReadiness(loop, (request, p, end) => Check(request, p, end, quiet: true));
+        Readiness = new HaproxyAgentReadiness(loop, (request, p, end) => Check(request, p, end, quiet: true))
+        {
+            IsInstalling = resource => _options.Balancers?.Installations.IsUnderWay(resource) == true,
+        };
         _options.Balancers?.Outdated = (resource, isOnlyTouched) => SupervisorOf(resource).Renew(isOnlyTouched);
         _options.Balancers?.Tune = (resource, tuning) => SupervisorOf(resource).Tune(tuning);
         _options.Balancers?.StateOf = resource =>
@@ -202,7 +205,33 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
     /// A changed configuration without a lost connection: the files are checked, the next process takes the listening
     /// sockets over, and only then does the one before finish its connections. What is wrong keeps that one running.
     /// </summary>
-    private OperationStep Reload(
+    private IRunningOperation? Reload(
+        BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end)
+    {
+        // An apply has made the check. Without a process to replace, nothing else would read the installed files.
+        bool isChecked = _options.Balancers?.Installations.IsChecked(request.ResourceId) == true;
+        if (!isChecked || request.RefusesDamagedPem || !supervisor.HasProcess)
+        {
+            return CheckAndReload(supervisor, request, p, end);
+        }
+
+        if (supervisor.Started is not null)
+        {
+            return supervisor.Start(request, p, anew: true, end);
+        }
+
+        return supervisor.ReloadStandby(outcome =>
+        {
+            if (outcome is { Rc: Ocf.NotRunning, Reason: "" })
+            {
+                Readiness.StandbyReloaded(request.ResourceId);
+            }
+
+            end(outcome);
+        });
+    }
+
+    private OperationStep CheckAndReload(
         BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end) =>
         Checked(request, p, quiet: true, end, output =>
         {

@@ -61,6 +61,9 @@ internal sealed class HaproxyAgentReadiness(
     /// </summary>
     public Action<string, bool> ReasonGone { get; set; } = static (_, _) => { };
 
+    /// <summary>An apply is about to load a resource's files, so a check would only repeat that.</summary>
+    public Func<string, bool> IsInstalling { get; init; } = static _ => false;
+
     /// <summary>The resources that this node was asked about, with their last operation.</summary>
     public IEnumerable<AgentRequest> Known => _subjects.Values.Select(static s => s.Request);
 
@@ -129,6 +132,16 @@ internal sealed class HaproxyAgentReadiness(
         Say(s, null);
         s.Next?.Cancel();
         s.Next = loop.Schedule(FirstMs, () => Watch(s));
+    }
+
+    /// <summary>A standby runs with files that have passed the check. Only a look ends the ban of a failed start.
+    /// </summary>
+    public void StandbyReloaded(string resource)
+    {
+        if (_subjects.GetValueOrDefault(resource) is { Failed: false } s)
+        {
+            Serves(s);
+        }
     }
 
     /// <summary>A reload ended; null: well.</summary>
@@ -200,6 +213,12 @@ internal sealed class HaproxyAgentReadiness(
         if (s.Looks)
         {
             s.LookAgain = true;
+            return;
+        }
+
+        if (IsInstalling(s.Request.ResourceId))
+        {
+            Plan(s, SettleMs);
             return;
         }
 

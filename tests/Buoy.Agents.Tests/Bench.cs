@@ -10,7 +10,7 @@ internal sealed class Bench : IDisposable
     /// where its hanging is not what is tried.</param>
     public Bench(
         string? balancer = null, Network.Floating.AddressNode? guard = null, int heartbeatLimitMs = 60_000,
-        int flapMs = 500, int keptMs = 10_000, bool hasTools = false)
+        int flapMs = 500, int keptMs = 10_000, bool hasTools = false, BalancerContext? balancers = null)
     {
         Folder = Directory.CreateTempSubdirectory("buoy-agents-").FullName;
         Directory.CreateDirectory(Path.Combine(Folder, "resource.d", "test"));
@@ -29,6 +29,7 @@ internal sealed class Bench : IDisposable
             Log = Lines.Add,
             ToolFolder = hasTools ? Folder : null,
             Addresses = guard,
+            Balancers = balancers,
             KeptLookMs = keptMs,
         };
         Executor = new AgentExecutor(Loop, Options);

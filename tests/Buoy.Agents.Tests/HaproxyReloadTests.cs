@@ -42,6 +42,30 @@ public sealed class HaproxyReloadTests
         Assert.Equal([new ReloadResult("r", 7, "")], Reload(bench));
     }
 
+    [Theory]
+    [InlineData(true, false, 0)]
+    [InlineData(false, false, 1)]
+    [InlineData(true, true, 1)]
+    public void Reload_InAnApply_RepeatsNoCheckThatThatHasMade(bool isChecked, bool isOperators, int checks)
+    {
+        var shared = new BalancerContext();
+        using var bench = new Bench("test \"$2\" = -c && echo >>\"$4.checks\"\n" + Balancer, balancers: shared);
+        var at = Configuration(bench, "good");
+        File.WriteAllText(at.Value + ".checks", "");
+        shared.Installations.Begin("r", 120_000);
+        Assert.Equal(0, Run(bench, "start", at).Rc);
+        if (isChecked)
+        {
+            shared.Installations.NoteChecked("r");
+        }
+
+        int first = Pid(bench);
+        Assert.Equal(0, Reload(bench, refusesDamagedPem: isOperators)[0].Rc);
+        Assert.NotEqual(first, Pid(bench));
+        Assert.Equal(checks, File.ReadAllLines(at.Value + ".checks").Length);
+        Assert.Equal(0, Run(bench, "stop", at).Rc);
+    }
+
     [Fact]
     public void Reload_OfAWrongFile_KeepsTheFormerBalancerAndSaysWhy()
     {
@@ -180,10 +204,10 @@ public sealed class HaproxyReloadTests
         return told;
     }
 
-    private static IReadOnlyList<ReloadResult> Reload(Bench bench)
+    private static IReadOnlyList<ReloadResult> Reload(Bench bench, bool refusesDamagedPem = true)
     {
         IReadOnlyList<ReloadResult>? results = null;
-        bench.Executor.Reload("r", refusesDamagedPem: true, r => results = r);
+        bench.Executor.Reload("r", refusesDamagedPem, r => results = r);
         bench.Loop.Until(() => results is not null);
         return results!;
     }

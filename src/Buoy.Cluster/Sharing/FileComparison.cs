@@ -68,7 +68,7 @@ internal sealed class FileComparison
             Compare();
         }
 
-        if (!_looking.Add(setup.Resource))
+        if (_context.Installations.IsUnderWay(setup.Resource) || !_looking.Add(setup.Resource))
         {
             return;
         }

@@ -48,6 +48,19 @@ internal sealed class FileInstaller(
     /// <summary>Before the installation. A reload costs the runtime state, so none is made without a need.</summary>
     public bool NeedsReload => Replaced.Count > 0 || Unloaded.Count > 0;
 
+    /// <summary>After the installation: the files on the disk have just passed the check of a start.</summary>
+    public bool IsChecked { get; private set; }
+
+    private string ChangesKey =>
+        string.Concat(Changes.Select(static c => $"{c.Item.Kind} {c.Item.Digest} {c.Item.Path}\0"));
+
+    /// <summary>The variables with which the stage of an apply checks a version.</summary>
+    public static string[] StageVariables(FileRequest request)
+    {
+        string[] addresses = request.ExpectedAddresses is { } all ? [$"BUOY_FLOATING_IPS={string.Join(',', all)}"] : [];
+        return [$"{DamagedPem.Variable}={DamagedPem.Refuse}", .. addresses];
+    }
+
     /// <summary>The file or directory of each <c>-f</c>.</summary>
     public static IEnumerable<string> ConfigurationOf(BalancerSetup setup) =>
         setup.Arguments.Where((_, i) => i > 0 && setup.Arguments[i - 1] == "-f").Select(Path.GetFullPath);
@@ -94,14 +107,14 @@ internal sealed class FileInstaller(
     /// <returns>What the check has written.</returns>
     public string[] Rehearse(FileRequest request)
     {
-        string[] addresses = request.ExpectedAddresses is { } all ? [$"BUOY_FLOATING_IPS={string.Join(',', all)}"] : [];
-        string[] output = Check([$"{DamagedPem.Variable}={DamagedPem.Refuse}", .. addresses]);
+        RequireWritable();
         if (!request.IsDryRun)
         {
+            // This touches directories, so a check before it would not count for the installation.
             WriteBeside(static _ => { });
         }
 
-        return output;
+        return Check(StageVariables(request));
     }
 
     /// <summary>Copies the files that will be replaced, unless an undo brings them back.</summary>
@@ -130,12 +143,19 @@ internal sealed class FileInstaller(
     /// <returns>How many files have changed.</returns>
     public int Install()
     {
+        IsChecked = setup is not null && tools.HasPassedStart(setup, ChangesKey);
         if (Changes.Count == 0)
         {
             return 0;
         }
 
-        _ = Check([]);
+        RequireWritable();
+        if (!IsChecked)
+        {
+            _ = Check([]);
+            IsChecked = true;
+        }
+
         WriteBeside(written =>
         {
             var places = Changes.Where(static c => c.Place is not null)
@@ -198,7 +218,7 @@ internal sealed class FileInstaller(
         }
     }
 
-    private string[] Check(string[] variables)
+    private void RequireWritable()
     {
         foreach (var (item, _, _) in Changes)
         {
@@ -210,9 +230,10 @@ internal sealed class FileInstaller(
                     ? "is a file on one node and a directory on the other" : null;
             _ = problem is null ? problem : throw new IOException($"{item.Path} differs, but {problem}");
         }
-
-        return setup is null ? [] : Staged(() => tools.CheckStart(setup, store.Staging, variables));
     }
+
+    private string[] Check(string[] variables) =>
+        setup is null ? [] : Staged(() => tools.CheckStart(setup, store.Staging, ChangesKey, variables));
 
     private T Staged<T>(Func<T> look)
     {

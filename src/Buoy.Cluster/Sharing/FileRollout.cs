@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Buoy.Agents;
+using Buoy.Agents.OneBalancer;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Replication;
@@ -13,7 +14,8 @@ namespace Buoy.Cluster.Sharing;
 /// <param name="open">Prepares the installation of a stored version, for the worker to go on with.</param>
 internal sealed class FileRollout(
     ReplicaHub hub, ClusterJournal journal, FileExchange exchange, FileWorker worker, IAgentExecutor executor,
-    Func<string, BalancerSetup?, Func<FileInstaller>> open, Func<uint, string> nameOf, Action<string> warn)
+    Installations installations, Func<string, BalancerSetup?, Func<FileInstaller>> open, Func<uint, string> nameOf,
+    Action<string> warn)
 {
     /// <summary>After a version could not be fetched or compared.</summary>
     private const int AgainMs = 5000;
@@ -94,15 +96,25 @@ internal sealed class FileRollout(
                 return;
             }
 
-            var installer = open(applied.Version, setup);
+            var openInstaller = open(applied.Version, setup);
             long since = Math.Max(applied.Packed ?? stamp, LastInstalledAt(name));
             string? movedOn = others.Find(static r => r.Difference.Length > 0)?.Node;
-            worker.Run(() => InstallUnlessOutdated(installer(), since, movedOn, applied.Previous), Load,
-                error => End(new(stamp, false, error)));
+            installations.Begin(setup.Resource, FileExchange.PatienceMs);
+            worker.Run(() =>
+            {
+                var installer = openInstaller();
+                var (needsReload, kept) = InstallUnlessOutdated(installer, since, movedOn, applied.Previous);
+                return (needsReload, kept, installer.IsChecked);
+            }, Load, error => End(new(stamp, false, error)));
         }
 
-        void Load((bool NeedsReload, string? Kept) installed)
+        void Load((bool NeedsReload, string? Kept, bool IsChecked) installed)
         {
+            if (installed.IsChecked)
+            {
+                installations.NoteChecked(setup.Resource);
+            }
+
             var result = new InstallResult(stamp, true, null, Kept: installed.Kept);
             if (installed.NeedsReload)
             {
@@ -126,6 +138,7 @@ internal sealed class FileRollout(
             }
 
             _waits.Remove(name);
+            installations.End(setup.Resource);
             journal.Put(JsonSerializer.SerializeToUtf8Bytes(result, SharingJson.Default.InstallResult),
                 ClusterJournal.Result, name, $"{hub.Self}");
 

@@ -21,6 +21,7 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
     private List<string> _unloaded = [];
     private long _unloadedSince;
     private FileList? _present, _loaded, _loadedList;
+    private FilePoll? _poll;
     private (FileList? Present, FileList? Loaded) _reported;
     private long _notBefore = EventLoop.Now + FirstCheckMs;
     private bool _isValid;
@@ -58,11 +59,18 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
         }
 
         FileSet? changed = null;
-        if (_present?.IsCurrent != true)
+        bool hasNewProcess = _reported.Loaded != _loaded;
+        if (_present is null || _poll!.HasChanged(readsAll: hasNewProcess))
         {
-            if (_present is null && _loaded?.IsCurrent == true
+            if (hasNewProcess && _loaded?.IsCurrent == true
                 && _loaded.Paths.Contains(Path.TrimEndingDirectorySeparator(setup.Arguments[1])))
             {
+                // The first list may be that of a process with other arguments or variables.
+                if (_present is not null)
+                {
+                    tools.NoteValid(setup, _loaded);
+                }
+
                 (_present, _isValid) = (_loaded, true);
             }
             else if (EventLoop.Now is var began && began >= _notBefore)
@@ -76,6 +84,7 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
                 return default;
             }
 
+            _poll = new FilePoll(_present, FileInstaller.ConfigurationOf(setup));
             changed = new FileSet([.. _present.Paths.Select(FileItem.Of).Where(static i => i.Kind == FileKind.File)]);
         }
 

@@ -10,6 +10,13 @@ internal sealed class FileTools(string runFolder)
     private const string DiffProgram = "/usr/bin/diff";
 
     private (string Terms, FileList Files)? _lastValid;
+    private PassedStart? _lastStart;
+
+    /// <summary>The variables of <see cref="_lastStart"/>, while it waits for the stage that it was made for.</summary>
+    private string[]? _ahead;
+
+    /// <param name="Changes">Identifies the files that stood in for the real ones. Empty: there were none.</param>
+    private sealed record PassedStart(string Terms, string Changes, FileList Files, string[] Lines, long At);
 
     private string ListPath => Path.Combine(runFolder, "files.list");
 
@@ -19,12 +26,12 @@ internal sealed class FileTools(string runFolder)
     /// </summary>
     public (FileList Files, string? Problem) Check(BalancerSetup setup)
     {
-        string terms = string.Join('\0', setup.Arguments.Concat(BalancerSetup.Variables));
-        if (_lastValid is { } last && last.Terms == terms && last.Files.IsCurrent)
+        if (KnownValid(setup) is { } known)
         {
-            return (last.Files, null);
+            return (known, null);
         }
 
+        string terms = TermsOf(setup);
         var (code, output) = RunCheck(setup, []);
         string? problem = code == 0 ? null : BalancerSetup.Reason(output);
         var files = FileList.Read(ListPath) ?? throw new IOException(problem ?? $"{ListPath} was not written");
@@ -32,25 +39,74 @@ internal sealed class FileTools(string runFolder)
         return (files, problem);
     }
 
+    /// <summary>A balancer has just loaded these files, which says more than a check.</summary>
+    public void NoteValid(BalancerSetup setup, FileList files) => _lastValid = (TermsOf(setup), files);
+
+    /// <summary>
+    /// The node that packs its files for an apply needs their list now, and the check of a start in the stage. One run
+    /// gives both. If it fails, each step runs its own check and reports what that finds.
+    /// </summary>
+    public void CheckAhead(BalancerSetup setup, string[] variables)
+    {
+        _ahead = null;
+        if (KnownValid(setup) is null && RunStartCheck(setup, "", variables).Code == 0 && _lastStart is { } passed)
+        {
+            (_lastValid, _ahead) = ((passed.Terms, passed.Files), variables);
+        }
+    }
+
     /// <summary>Also checks ports and directories. Throws <see cref="IOException"/>, or returns the check's lines.
     /// </summary>
     /// <param name="staging">Files that stand in for the real ones.</param>
+    /// <param name="changes">Identifies those files. Empty: there are none.</param>
     /// <param name="variables">Further ones for the check, as NAME=VALUE.</param>
-    public string[] CheckStart(BalancerSetup setup, string staging, IEnumerable<string> variables)
+    public string[] CheckStart(BalancerSetup setup, string staging, string changes, string[] variables)
     {
-        string list = Path.Combine(runFolder, "certificates.list");
-        File.Delete(list);
-        var (code, output) = RunCheck(setup,
-            [$"{NamedFiles.StagingVariable}={staging}", "BUOY_CHECK_START=1", $"{TlsOffer.Variable}={list}",
-                .. variables]);
-        string[] offers = File.Exists(list) ? [TlsOffer.LineOf(File.ReadAllBytes(list))] : [];
-        File.Delete(list);
-        return code == 0 ? [.. output.Split('\n'), .. offers] : throw new IOException(BalancerSetup.Reason(output));
+        bool isMade = _ahead?.SequenceEqual(variables) == true && HasPassedStart(setup, changes);
+        _ahead = null;
+        if (isMade)
+        {
+            return _lastStart!.Lines;
+        }
+
+        var (code, lines) = RunStartCheck(setup, changes, [$"{NamedFiles.StagingVariable}={staging}", .. variables]);
+        return code == 0 ? lines : throw new IOException(BalancerSetup.Reason(string.Join('\n', lines)));
     }
+
+    /// <summary>
+    /// The last check of a start has passed with these changes, and no file that it read has changed since. Ports and
+    /// users can change too, so it counts only for as long as one step of an apply may take.
+    /// </summary>
+    public bool HasPassedStart(BalancerSetup setup, string changes) => _lastStart is { } last
+        && EventLoop.Now - last.At < FileExchange.PatienceMs
+        && (last.Terms, last.Changes) == (TermsOf(setup), changes) && last.Files.IsCurrent;
 
     /// <summary>A unified diff; null: this machine has no diff(1).</summary>
     public string? Diff(string file, string label, string other, string otherLabel) => !File.Exists(DiffProgram) ? null
         : Run(DiffProgram, ["-uN", "--label", label, "--label", otherLabel, "--", file, other], []).Output;
+
+    private static string TermsOf(BalancerSetup setup) =>
+        string.Join('\0', setup.Arguments.Concat(BalancerSetup.Variables));
+
+    private FileList? KnownValid(BalancerSetup setup) =>
+        _lastValid is { } last && last.Terms == TermsOf(setup) && last.Files.IsCurrent ? last.Files : null;
+
+    private (int Code, string[] Lines) RunStartCheck(BalancerSetup setup, string changes, string[] variables)
+    {
+        string list = Path.Combine(runFolder, "certificates.list"), terms = TermsOf(setup);
+        _lastStart = null;
+        File.Delete(list);
+        var (code, output) = RunCheck(setup, ["BUOY_CHECK_START=1", $"{TlsOffer.Variable}={list}", .. variables]);
+        string[] offers = code == 0 && File.Exists(list) ? [TlsOffer.LineOf(File.ReadAllBytes(list))] : [];
+        string[] lines = [.. output.Split('\n'), .. offers];
+        File.Delete(list);
+        if (code == 0 && FileList.Read(ListPath) is { } files)
+        {
+            _lastStart = new PassedStart(terms, changes, files, lines, EventLoop.Now);
+        }
+
+        return (code, lines);
+    }
 
     private (int Code, string Output) RunCheck(BalancerSetup setup, string[] variables)
     {

@@ -56,7 +56,8 @@ internal sealed class SharingHost : IDisposable
         });
         _exchange = new FileExchange(loop, _hub, _worker, _store, nameOf) { Serve = Serve };
         _comparison = new FileComparison(_context, _journal, _worker, _tools, Warn);
-        _rollout = new FileRollout(_hub, _journal, _exchange, _worker, executor, Open, nameOf, Warn);
+        _rollout = new FileRollout(
+            _hub, _journal, _exchange, _worker, executor, _context.Installations, Open, nameOf, Warn);
         History = new SharedHistory(_journal, engine.LocalNodeId);
         _journal.Changed += kind =>
             _worker.Contain(() => (kind == ClusterJournal.Applied ? Setups : []).ForEach(_rollout.Follow));
@@ -244,6 +245,12 @@ internal sealed class SharingHost : IDisposable
         string? applied = setup is null ? null : _rollout.Applied(setup.Name)?.Version;
         return () =>
         {
+            bool isApply = request.WithKeys;
+            if (isApply && setup is not null)
+            {
+                _tools.CheckAhead(setup, FileInstaller.StageVariables(request));
+            }
+
             var set = local.PackShared(Named(setup, request), withKeys);
             return response with
             {

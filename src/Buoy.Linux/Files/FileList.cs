@@ -26,6 +26,9 @@ public sealed class FileList
     /// <summary>None has been changed, made or removed since it was added.</summary>
     public bool IsCurrent => _versions.All(static v => FileIdentity.VersionOf(v.Key) == v.Value);
 
+    /// <summary>The same for one of its paths.</summary>
+    public bool IsCurrentAt(string path) => FileIdentity.VersionOf(path) == _versions[path];
+
     /// <summary>Null: there is none.</summary>
     public static FileList? Read(string path)
     {

@@ -26,13 +26,9 @@ public sealed class FileApply(ControlConnection daemon, TextWriter output, TextW
 
     public void Run(string? resource)
     {
-        var (request, packed) =
-            _files.Pack(IsUndo ? FileCommand.Previous : FileCommand.Pack, new(resource) { WithKeys = true });
-        request = request with
-        {
-            Times = IsForced ? null : packed.Times, ExpectedAddresses = IsForced ? null : ExpectedAddresses(),
-            IsDryRun = IsDryRun,
-        };
+        var (request, packed) = _files.Pack(IsUndo ? FileCommand.Previous : FileCommand.Pack,
+            new(resource) { WithKeys = true, ExpectedAddresses = IsForced ? null : ExpectedAddresses() });
+        request = request with { Times = IsForced ? null : packed.Times, IsDryRun = IsDryRun };
         var staged = Stage(request);
         output.Write($"The configuration is valid on {Names(staged)}.\n");
         if (IsDryRun)
