@@ -47,14 +47,14 @@ def write_map(directory: Path, named: Path) -> str:
     return f"  http-request return hdr backend %[hdr(host),map({named}/map)]\n"
 
 
-def write_certificates(directory: Path, named: Path) -> str:
+def write_certificates(directory: Path, named: Path, count: int = 2000) -> str:
     """Each file has a key, a certificate and its issuer. The names are edited, since nobody checks the signatures."""
     sh(f"""cd {directory}; mkdir -p certs; new='openssl req -x509 -newkey rsa:2048 -nodes'
         $new -keyout ca.key -out ca -subj /CN=issuer
         $new -keyout key -out der -outform der -subj /CN=site0000.test -addext subjectAltName=DNS:site0000.test \
             -CA ca -CAkey ca.key""")
     der, rest = (directory / "der").read_bytes(), (directory / "ca").read_text() + (directory / "key").read_text()
-    for n in range(2000):
+    for n in range(count):
         own = ssl.DER_cert_to_PEM_cert(der.replace(b"site0000", b"site%04d" % n))
         (directory / f"certs/{n}.pem").write_text(own + rest)
     return f"  bind :443 ssl crt {named}/certs\n"

@@ -6,6 +6,7 @@
 #   run.sh site [--workloads NAME,…] [--rate N] …                             the same with logs, rules, TLS and gzip
 #   run.sh pair [--rounds N] [--only TEXT] …                                  a whole pair, and HAProxy with keepalived
 #   run.sh large [--before PROGRAM] [--only TEXT] …                           large maps, many certificates and servers
+#   run.sh costs [--before PROGRAM] [CASE…]                                   rest, applies and checks, beside the last release
 #   run.sh active                                                             a request's cost with 1 to 8 active nodes
 #   run.sh extensions [--rounds N] [--requests N]                             Lua, SPOE and FastCGI beside HAProxy 3.4
 #   run.sh http3 [--rounds N] [--same-libraries]                              HTTP/3 beside HAProxy 3.4
@@ -37,7 +38,7 @@ splice-cost)
   exec "$BUOY_LAB" splicebench "${@:2}" ;;
 ring-crash|ring-loaded)
   BUOY="$BUOY_PROGRAM" exec python3 -B "$root/bench/${1/-/_}.py" "${@:2}" ;;
-large) BUOY="$BUOY_PROGRAM" exec python3 -B "$root/bench/large.py" "${@:2}" ;;
+large|costs) BUOY="$BUOY_PROGRAM" exec python3 -B "$root/bench/$1.py" "${@:2}" ;;
 pair) BUOY="$BUOY_PROGRAM" exec python3 -B -m lab.scale.cost "${@:2}" ;;
 extensions|udp) exec unshare --net --pid --fork --kill-child --mount-proc python3 -B "$root/bench/$1.py" "${@:2}" ;;
 http3)

@@ -1,5 +1,5 @@
 """
-Runs benchmarks and writes their tables into docs/dev/figures.md. All of them take about 45 minutes, and need root and a
+Runs benchmarks and writes their tables into docs/dev/figures.md. All of them take about 55 minutes, and need root and a
 machine that does nothing else.
 """
 import argparse
@@ -40,6 +40,7 @@ BENCHMARKS = {
     "site-threads": Benchmark("site --table site-threads -w empty,site -r 5 -t 16", threads="16 threads"),
     "table": Benchmark("table", threads="1 and 2 threads"),
     "large": Benchmark("large", BY_KERNEL, "2 threads"),
+    "costs": Benchmark("costs", BY_KERNEL, "2 threads"),
     "splice-cost": Benchmark("splice-cost --seconds 1"),
     "extensions": Benchmark("extensions"),
     "http3": Benchmark("http3"),

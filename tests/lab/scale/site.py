@@ -58,8 +58,11 @@ class Cluster:
     """Buoy, or HAProxy with keepalived. It serves when it is made."""
 
     def __init__(self, site: Site, software: stack.Stack, nodes: int = 2, addresses: int = 1,
-                 settings: str = "protection=auto") -> None:
-        """`settings` are the floating IP's parameters, or lines of keepalived's instance."""
+                 settings: str = "protection=auto", extend: Callable[[Machine], str] = lambda _: "") -> None:
+        """
+        `settings` are the floating IP's parameters, or lines of keepalived's instance. `extend` gives more sections for
+        a node's haproxy.cfg, and writes the files that they name.
+        """
         self.settings = settings
         site.clusters += 1
         self.site, self.number = site, site.clusters
@@ -69,7 +72,7 @@ class Cluster:
         # Protected connections count against maxconn, and need no descriptors.
         limits = f"maxconn {site.connections + 4000}" + "\n  ulimit-n 20000" * bool(site.connections)
         for node in self.nodes:
-            node.write(stack.HAPROXY_CFG, CONFIG.replace("LIMITS", limits))
+            node.write(stack.HAPROXY_CFG, CONFIG.replace("LIMITS", limits) + extend(node))
             node.power_on()
         if isinstance(software, stack.Keepalived):
             for node in self.nodes:
