@@ -138,7 +138,7 @@ internal static class Manifest
             env:
               - {name: BUOY_STATE, value: {{{StatePath}}}}
             resources:
-              requests: {cpu: 100m, memory: 128Mi}
+              requests: {cpu: 100m, memory: 256Mi}
             # There is no liveness probe: a restart on a busy node would close connections.
             readinessProbe:
               exec: {command: [/usr/bin/buoy, kubernetes, ready]}
