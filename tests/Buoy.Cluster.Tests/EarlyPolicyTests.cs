@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Service.Placing;
 
@@ -238,7 +239,7 @@ public sealed class EarlyPolicyTests
             .ReplaceWith(off == "" ? null : XElement.Parse($"<nvpair id='i2' name='{off}' value='false'/>"));
         foreach (string[] lack in lacks.Replace("!", "cannot-serve-").Split(',').Select(static l => l.Split('/')))
         {
-            _ = StatusWriter.Attribute(StatusWriter.FindNodeByName(cib.Element("status")!, lack[0])!, lack[1], lack[2]);
+            _ = NodeState.Set(StatusWriter.FindNodeByName(cib.Element("status")!, lack[0])!, lack[1], lack[2]);
         }
 
         Assert.Equal([to, to], new PlacingScheduler(new ClusterScheduler(), _ => null)
