@@ -11,7 +11,8 @@ internal static class KeepalivedSurvey
 
     public static KeepalivedEvidence? Find()
     {
-        var files = Directory.EnumerateDirectories("/proc").Select(FileOf).OfType<string>().ToList();
+        List<string> files =
+            HasVrrpSocket() ? [.. Directory.EnumerateDirectories("/proc").Select(FileOf).OfType<string>()] : [];
         if (files.Count > 0)
         {
             return new(Runs: true, [.. files.SelectMany(AddressesIn).Distinct()]);
@@ -20,6 +21,11 @@ internal static class KeepalivedSurvey
         return AddressesIn(DefaultFile) is [_, ..] addresses && BootUnits.IsEnabled("keepalived.service")
             ? new(Runs: false, addresses) : null;
     }
+
+    /// <summary>It spares a node without keepalived the reading of every process. VRRP is protocol 112, or AH's 51.
+    /// </summary>
+    private static bool HasVrrpSocket() => ((string[])["/proc/self/net/raw", "/proc/self/net/raw6"]).Where(File.Exists)
+        .SelectMany(File.ReadLines).Any(static line => line.Contains(":0070 ") || line.Contains(":0033 "));
 
     /// <summary>The file of a keepalived with these arguments. Null: it runs no VRRP.</summary>
     private static string? FileIn(string[] arguments)
