@@ -8,8 +8,10 @@ public static class CibTime
     /// <summary>About 30,000 years. Sums of many such durations still fit a long.</summary>
     private const long LongestMs = 1_000_000_000_000_000;
 
-    /// <summary>As <see cref="Signed"/>, but a negative time is none.</summary>
-    public static long? Milliseconds(string? text) => Signed(text) is >= 0 and var ms ? ms : null;
+    /// <summary>As <see cref="Signed"/>, but a negative time is none. Nor is a fraction, since 0.5h would be 0.
+    /// </summary>
+    public static long? Milliseconds(string? text) =>
+        text?.Contains('.') == false && Signed(text) is >= 0 and var ms ? ms : null;
 
     /// <summary>Milliseconds: a number with unit (bare = seconds) or an ISO 8601 duration.</summary>
     public static long? Signed(string? text)

@@ -111,7 +111,7 @@ public sealed class PlacementTests
     {
         var cib = Cluster(Together + Location("b", "100"));
         cib.SetTransientAttribute("2", "b", NodeLack.FitterName("lb"), NodeLack.Nobody);
-        Assert.Contains(Explain(cib, Pair).Why, static why => why.Contains("a failback waits"));
+        Assert.Contains(Explain(cib, Pair).Why, static why => why.Contains("a failback to it waits"));
         Assert.StartsWith("b gets 192.0.2.9", Assert.Single(ServiceSummary.Of(Of(cib), []).Failback));
     }
 
@@ -124,14 +124,49 @@ public sealed class PlacementTests
         Explain(Cluster(), OneAbsent).WouldMove);
 
     [Theory]
+    [InlineData("PT1M", 60_000L)]
+    [InlineData("10S", 10_000L)]
+    [InlineData("0.5h", null)]
+    [InlineData("-5s", null)]
+    public void Time_IsWholeAndNotNegative(string text, long? ms) => Assert.Equal(ms, CibTime.Milliseconds(text));
+
+    [Theory]
     [InlineData("#fitter-lb", "1", "b cannot serve lb (no server)")]
     [InlineData("#fitter-lb", null, "b is ready again, and takes its clients back")]
     [InlineData("site", "east", null)]
     public void History_NamesWhatAnAttributeMeans(string attribute, string? value, string? cause) =>
         Assert.Equal(cause, LackText.Change(Impair(Cluster(), "b").Root, "b", attribute, value));
 
-    private static Explanation Explain(CibDocument cib, MembershipReport ring) =>
-        Assert.Single(new PlacementExplainer(Of(cib, ring).PlacementFacts, PosixRegex.Match).Of("ip")!);
+    [Fact]
+    public void LackOfAnotherService_DoesNotCount()
+    {
+        var cib = Cluster();
+        cib.Root.Descendants("resources").Single().Add(XElement.Parse(
+            """<primitive id="other" class="ocf" provider="heartbeat" type="haproxy"/>"""));
+        cib.Root.Descendants("constraints").Single().Add(XElement.Parse(
+            """<rsc_location id="elsewhere" rsc="other" node="b" score="-INFINITY"/>"""));
+        cib.SetTransientAttribute("2", "b", NodeLack.NameOf("other", "port"), "closed");
+        cib.SetTransientAttribute("2", "b", NodeLack.FitterName("other"), "1");
+        Assert.Equal(["b is ready to take over if a fails"], ServiceSummary.Of(Of(cib), []).Failover);
+    }
+
+    [Fact]
+    public void Explanation_AdvisesOnlyAMoveThatWorks()
+    {
+        Assert.EndsWith("buoy node standby a", Explain(Cluster(Together + Location("a", "100")), Pair).WouldMove[^1]);
+        Assert.Single(Explain(Impair(Cluster(), "b"), Pair).WouldMove);
+    }
+
+    /// <summary>Through the command, because the way in which that loads the CIB matters.</summary>
+    private static Explanation Explain(CibDocument cib, MembershipReport ring)
+    {
+        IReadOnlyList<Explanation>? all = null;
+        Assert.Equal(0, ExplainCommand.Run(new("ip"),
+            (loaded, id) => all = new PlacementExplainer(
+                Of(cib, ring).PlacementFacts with { Cib = loaded }, PosixRegex.Match).Of(id),
+            _ => new StringReader($"{cib.Root}"), static _ => { }));
+        return Assert.Single(all!);
+    }
 
     private static string Location(string node, string score) =>
         $"""<rsc_location id="on-{node}-{score}" rsc="ip" node="{node}" score="{score}"/>""";

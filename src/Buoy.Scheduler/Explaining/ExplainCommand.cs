@@ -29,7 +29,9 @@ public static class ExplainCommand
         try
         {
             using TextReader text = open(file ?? "");
-            cib = CibLoader.Load(text, whole: false);
+
+            // The placement copies the CIB, and reads its history.
+            cib = CibLoader.Load(text, whole: true);
         }
         catch (System.Xml.XmlException e)
         {

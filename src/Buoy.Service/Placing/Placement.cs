@@ -75,6 +75,8 @@ public sealed class Placement
 
     private ClusterStatus Status => field ??= ClusterStatus.Unpack(_facts.Cib, _facts.Now);
 
+    private ResourceTies Ties => field ??= new(_facts.Cib);
+
     private ResourceTies Colocations => field ??= new(_facts.Cib, onOneNode: true);
 
     private ILookup<string, string> Places => field ??= Status.Running.Except(Actions["stop"]).Union(Actions["start"])
@@ -102,10 +104,16 @@ public sealed class Placement
     /// </summary>
     public NodeLack? LackOf(string address, string node)
     {
-        bool IsNeeded(string id) => Colocations.Of(address).Contains(id) || Actions["start"].Contains((id, node));
-        static bool IsOfOneResource(NodeLack lack) => lack.Kind is NodeLack.Start or NodeLack.Service;
-        return Lacks.FirstOrDefault(lack => lack.Node == node && lack.PreventsTakeover
-            && (!IsOfOneResource(lack) || IsNeeded(lack.Resource.Split(':')[0])));
+        return Lacks.FirstOrDefault(lack => lack.Node == node && lack.PreventsTakeover && Concerns(lack));
+
+        // A cloned balancer ties all floating IPs together, but another one's start or check does not matter here.
+        bool Concerns(NodeLack lack) => lack.Resource.Split(':')[0] switch
+        {
+            "" => true,
+            var id when Colocations.Of(address).Contains(id) => true,
+            var id when lack.Kind is not (NodeLack.Start or NodeLack.Service) && Ties.Of(address).Contains(id) => true,
+            var id => Actions["start"].Contains((id, node)),
+        };
     }
 
     /// <summary>The next placement, if this one is carried out and the configuration then becomes another.</summary>

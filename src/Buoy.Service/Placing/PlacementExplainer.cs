@@ -1,3 +1,4 @@
+using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Scheduler;
 using Buoy.Service.Verdicts;
@@ -54,7 +55,7 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
         }
 
         return Preemption.IsNever(address, node) ? [$"{node} takes it from no healthy node ({Preemption.Attribute})"]
-            : [$"{node} has returned or recovered, and a failback waits for its checks, notify scripts and delay"];
+            : [$"{node} has returned or recovered, so a failback to it waits for its checks, notify scripts and delay"];
     }
 
     private Explanation WithMoves(Explanation e, string id, CibPrimitive? address)
@@ -80,8 +81,7 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
             return e with { WouldMove = [.. lines, pin] };
         }
 
-        string option = _resources.Primitives.Count(static p => p.IsFloatingIp) > 1 ? $" --address {address.Id}" : "";
-        return e with { WouldMove = [.. lines, $"to move it: buoy move {target}{option}"], PinAdvice = pin };
+        return e with { WouldMove = [.. lines, .. Advice(address, node, target)], PinAdvice = pin };
 
         string? Successor(Placement p) => p.NodesOf(id).Except(e.IsInClone ? _now.NodesOf(id) : []).FirstOrDefault();
 
@@ -94,5 +94,21 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
             null when e.IsInClone => "the other instances go on without it",
             null => "no other node can take it, and it stops",
         };
+    }
+
+    /// <summary>A move leaves no constraint, so it is advised only where the floating IP would stay.</summary>
+    private IEnumerable<string> Advice(CibPrimitive address, string from, string to)
+    {
+        var pinned = AddressPlacer.WithScores(facts.Cib, [new(address.Id,
+            new XElement("node_state", new XAttribute("uname", to)), -FittestNode.Ban, ScoreReason.Healthy)]);
+        var moved = Placement.Of(facts with { Cib = pinned });
+        if (moved.ReasonFor(address.Id, to) != NodeReason.Serves)
+        {
+            yield break;
+        }
+
+        string option = _resources.Primitives.Count(static p => p.IsFloatingIp) > 1 ? $" --address {address.Id}" : "";
+        yield return moved.Then(facts.Cib.Element("configuration")!).NodesOf(address.Id).Contains(to)
+            ? $"to move it: buoy move {to}{option}" : $"to empty {from}, which it prefers: buoy node standby {from}";
     }
 }

@@ -85,7 +85,8 @@ internal static class MoveCommand
         string? obstacle = o.Obstacle(moved, ip.Resource, node);
         if (!moved.NodesOf(ip.Resource).Contains(node))
         {
-            return obstacle ?? $"a constraint or a failure keeps {ip.Address} off {node}: buoy explain {ip.Resource}";
+            obstacle ??= $"a constraint or a failure keeps {ip.Address} off {node}: buoy explain {ip.Resource}";
+            return force ? $"not even with --force: {obstacle}" : obstacle;
         }
 
         if (obstacle is not null)

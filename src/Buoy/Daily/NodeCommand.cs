@@ -120,6 +120,11 @@ internal static class NodeCommand
             throw Refusal($"no other node would run {lost}; buoy status says why. To stop serving: --force");
         }
 
+        if (!force && moving.Find(ip => after.NodesOf(ip.Resource).Contains(node.Name)) is { } kept)
+        {
+            throw Refusal($"{kept.Address} would stay on {node.Name}: buoy explain {kept.Resource}");
+        }
+
         var obstacles = moving.Where(ip => !o.Model.IsReturnAddress(o.Model.FloatingIps[ip.Resource]))
             .Select(ip => after.NodesOf(ip.Resource).Select(to => o.Obstacle(after, ip.Resource, to)).ToList());
         if (!force && obstacles.FirstOrDefault(static each => !each.Contains(null)) is [_, ..] all)
