@@ -216,7 +216,8 @@ public sealed class OverviewTests
         string printed = Printed(Troubled(trouble) with { IsPod = true });
         Assert.Contains(inPod, printed);
         Assert.DoesNotMatch(
-            "systemctl|journalctl|buoy (invite|apply|report|node remove)|cluster remove|(?<!buoy )(crm |cibadmin|corosync-)",
+            "systemctl|journalctl|buoy (invite|apply|report|node remove)|cluster remove|"
+                + "(?<!buoy )(crm |cibadmin|corosync-)",
             printed);
     }
 

@@ -23,7 +23,7 @@ internal sealed class ForecastJudge(ClusterWorld world, int seed, Action<string>
     private readonly Random _chance = new(seed ^ 0x0F0C_A571);
     private readonly List<string> _violations = [];
 
-    /// <summary>The nodes whose service is dead, or on which clients would fail for a reason that they report.</summary>
+    /// <summary>The nodes whose service is dead; those on which clients fail for a reason that they report.</summary>
     private readonly HashSet<Machine> _deadServices = [], _broken = [];
 
     /// <summary>What each node keeps reporting.</summary>
