@@ -75,7 +75,7 @@ def test_changed_file_and_restarted_daemon_run_no_script():
 
     site.tool("crm", "--wait", "configure", "property", "maintenance-mode=true")
     site.first.shell("systemctl restart buoy")
-    require(60, lambda: "Promoted: [ n1 ]" in site.tool("crm_mon", "-1", check=False), "n1 is found active")
+    require(60, lambda: site.tool("crm_mon", "-1", check=False).count("Promoted n1") == 2, "n1 is found active")
     site.tool("crm", "--wait", "configure", "property", "maintenance-mode=false")
     time.sleep(4)
     site.await_scripts(site.first, "BACKUP", "MASTER")
