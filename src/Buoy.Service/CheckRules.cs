@@ -7,9 +7,12 @@ namespace Buoy.Service;
 internal static class CheckRules
 {
     /// <summary>The floating IPs whose rules count the check's failure against a node.</summary>
-    public static IEnumerable<CibPrimitive> PenalisedBy(XElement cib, CibResources resources, CibPrimitive check) =>
+    /// <param name="onlyBans">A finite score does not count.</param>
+    public static IEnumerable<CibPrimitive> PenalisedBy(
+        XElement cib, CibResources resources, CibPrimitive check, bool onlyBans = false) =>
         from location in cib.Elements("configuration").Elements("constraints").Elements("rsc_location")
-        where location.Elements("rule").Any(rule => PenalisesFailure(rule, check.Id))
+        where location.Elements("rule").Any(rule => PenalisesFailure(rule, check.Id)
+            && (!onlyBans || (string?)rule.Attribute("score") == "-INFINITY"))
         from address in ServiceChecks.AddressesIn(resources, (string?)location.Attribute("rsc"))
         select address;
 

@@ -63,12 +63,13 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
 
     public static bool IsOfStart(string name) => name.StartsWith(StartPrefix, StringComparison.Ordinal);
 
-    /// <summary>Whether an attribute keeps its node from taking clients from a healthy one.</summary>
-    public static bool IsWait(string name) => name.StartsWith(FitterPrefix, StringComparison.Ordinal);
+    /// <summary>Whether an attribute can keep its node from taking clients from a healthy one.</summary>
+    public static bool IsWait(string name) => name.StartsWith(FitterPrefix, StringComparison.Ordinal)
+        || name.StartsWith(StillFailingPrefix, StringComparison.Ordinal);
 
     /// <summary>
-    /// It names the failing checks that are a node's only reason for <see cref="FitterName"/>. Until one of them
-    /// passes, the weights decide. The wait is announced ahead, or the floating IP would return before it began.
+    /// It names a node's failing checks. The weights decide until one of them passes, and then the node waits. That is
+    /// announced ahead, or the floating IP would return before the node could say so.
     /// </summary>
     public static string StillFailingName(string resource) => StillFailingPrefix + resource;
 
@@ -76,7 +77,8 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     public static IEnumerable<string> Waits(IReadOnlyDictionary<string, string> attributes) =>
         from name in attributes.Keys
         where IsWait(name)
-        let resource = name[FitterPrefix.Length..]
+        let resource = name.StartsWith(FitterPrefix, StringComparison.Ordinal) ? name[FitterPrefix.Length..]
+            : name[StillFailingPrefix.Length..]
         let failing = attributes.GetValueOrDefault(StillFailingName(resource))?.Split(' ')
         where failing?.All(check => attributes.GetValueOrDefault(check) == ServiceChecks.Failed) != true
         select resource;
@@ -84,8 +86,7 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     /// <summary>Whether an attribute holds the result of the checks that run all the time.</summary>
     public static bool IsChecked(string name) =>
         name.StartsWith(Prefix, StringComparison.Ordinal) || IsWait(name)
-        || name.StartsWith(PartialPrefix, StringComparison.Ordinal)
-        || name.StartsWith(StillFailingPrefix, StringComparison.Ordinal);
+        || name.StartsWith(PartialPrefix, StringComparison.Ordinal);
 
     /// <summary>What the nodes lack for the resources that are still configured. The daemon acts on these.</summary>
     public static IEnumerable<NodeLack> Certain(XElement cib) => Published(cib).Concat(ServiceChecks.Lacks(cib));

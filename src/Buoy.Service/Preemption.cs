@@ -16,6 +16,10 @@ public sealed record Preemption(
     /// <summary>In place of a node's time: it never takes the floating IP from a healthy node.</summary>
     public const string Never = "never";
 
+    /// <summary>Those of the checks that ban a node or watch its service. Release 0.7.0 waits only after these.
+    /// </summary>
+    public IReadOnlyList<string> Vital { get; init; } = [];
+
     public static List<Preemption> Of(XElement cib, CibResources resources)
     {
         var scripts = (
@@ -28,15 +32,20 @@ public sealed record Preemption(
         var checks = (
             from check in resources.Primitives
             where check is { IsCheck: true, IsDisabled: false }
+            let isOfService = CheckKinds.Declared(resources, check) == CheckKind.Service
+            let vitalFor = CheckRules.PenalisedBy(cib, resources, check, onlyBans: !isOfService).ToList()
             from address in CheckRules.PenalisedBy(cib, resources, check)
-            select (Address: address, check.Id)).ToLookup(static c => c.Address, static c => c.Id);
+            select (Address: address, check.Id, IsVital: vitalFor.Contains(address))).ToLookup(static c => c.Address);
         return
         [
             .. from address in resources.Primitives
                where address is { IsBuiltInFloatingIp: true, IsSharedFloatingIp: false }
                let delay = address.Meta(Attribute)
                where delay is not null || scripts.Contains(address)
-               select new Preemption(address.Id, delay, [.. scripts[address]], [.. checks[address]]),
+               select new Preemption(address.Id, delay, [.. scripts[address]], [.. checks[address].Select(c => c.Id)])
+               {
+                   Vital = [.. checks[address].Where(static c => c.IsVital).Select(static c => c.Id)],
+               },
         ];
     }
 
@@ -65,8 +74,8 @@ public sealed record Preemption(
         return (entries.Find(e => e is [_, _] && e[0] == node) ?? entries.Find(static e => e is [_]))?[^1] ?? "";
     }
 
-    public static bool IsNever(CibPrimitive? address, string node) =>
-        new Preemption("", address?.Meta(Attribute), [], []).DelayOn(node) == Never;
+    public static bool IsNever(CibPrimitive address, string node) =>
+        address.Meta(Attribute) is { } delay && new Preemption(address.Id, delay, [], []).DelayOn(node) == Never;
 
     /// <summary>The checks that have failed on a node, and that another one passes.</summary>
     public List<string> Failing(XElement cib, string node) => Checks.Count == 0 ? [] :

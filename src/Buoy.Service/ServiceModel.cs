@@ -110,9 +110,7 @@ public sealed class ServiceModel
 
     /// <summary>The nodes that must lack nothing for a while before they get clients.</summary>
     public IEnumerable<string> Recovering =>
-        from node in _nodes
-        where NodeLack.Waits(node.Attributes).Any(id => !Preemption.IsNever(Resources.Find(id), node.Name))
-        select node.Name;
+        _nodes.Where(static n => NodeLack.Waits(n.Attributes).Any()).Select(static n => n.Name);
 
     /// <summary>Beside a floating IP that all nodes have, the others are only for the servers' responses.</summary>
     public bool IsReturnAddress(FloatingIp ip) => Layout is { Shared.Count: > 0 } && !ip.Resource.IsSharedFloatingIp;

@@ -137,6 +137,28 @@ public sealed class PlacementTests
     public void History_NamesWhatAnAttributeMeans(string attribute, string? value, string? cause) =>
         Assert.Equal(cause, LackText.Change(Impair(Cluster(), "b").Root, "b", attribute, value));
 
+    [Theory]
+    [InlineData("4s,b:never", "a")]
+    [InlineData("4s,a:never", "b")]
+    public void Never_HoldsFromTheChangeOn_ButNotInAFailover(string delay, string owner)
+    {
+        var cib = Cluster(Together + Location("b", "100"));
+        cib.Root.Descendants("primitive").First().Add(XElement.Parse(
+            $"""<meta_attributes id="m"><nvpair id="d" name="preempt-delay" value="{delay}"/></meta_attributes>"""));
+        Assert.Equal([owner], Placement.Of(Of(cib).PlacementFacts).NodesOf("ip"));
+        Assert.Equal(["b"], Placement.Of(Of(cib).PlacementFacts, new() { Lost = "a" }).NodesOf("ip"));
+    }
+
+    [Theory]
+    [InlineData("#still-failing-ip=c c=0", false)]
+    [InlineData("#still-failing-ip=c c=1", true)]
+    [InlineData("#fitter-ip=none #still-failing-ip=c c=0", false)]
+    [InlineData("#fitter-ip=none #still-failing-ip=c c=1", true)]
+    [InlineData("#fitter-ip=none c=0", true)]
+    public void Node_Waits_OnceItsFailingCheckPasses(string attributes, bool waits) => Assert.Equal(waits,
+        NodeLack.Waits(attributes.Split(' ').Select(static a => a.Split('=')).ToDictionary(a => a[0], a => a[1]))
+            .Contains("ip"));
+
     [Fact]
     public void LackOfAnotherService_DoesNotCount()
     {

@@ -84,7 +84,8 @@ internal sealed class AddressPlacer(PlacementFacts facts)
     /// <param name="input">The CIB, or a copy with assumed results of checks.</param>
     private Plan PlaceWith(XElement input)
     {
-        var scores = FittestNode.Scores(_cib, facts.ServerOf).ToLookup(static s => s.Score == FittestNode.Ban);
+        var scores = FittestNode.Scores(_cib, _resources, facts.ServerOf)
+            .ToLookup(static s => s.Score == FittestNode.Ban);
         var plan = Schedule(input, [.. TieBreaks(), .. scores[false]]);
         plan = WithBans(plan, Withdrawals.Of(_cib, _resources, (address, node) => RunsAfter(plan, address, node)));
 

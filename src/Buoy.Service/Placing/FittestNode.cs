@@ -19,16 +19,17 @@ public static class FittestNode
     public const string Parameter = "move_to_fittest";
 
     /// <param name="serverOf">The id of the member that serves a resource's address.</param>
-    internal static IEnumerable<AddedScore> Scores(XElement cib, Func<string, uint?> serverOf)
+    internal static IEnumerable<AddedScore> Scores(XElement cib, CibResources resources, Func<string, uint?> serverOf)
     {
         var lacks = NodeLack.Certain(cib).Where(static l => l.Kind != NodeLack.Tunnel).ToList();
         var states = cib.Elements("status").Elements("node_state").ToDictionary(static s => s, NodeLack.AttributesOf);
-        if (lacks.Count == 0 && !states.Values.Any(static a => a.Keys.Any(NodeLack.IsChecked)))
+        bool hasNever = resources.Primitives.Any(static p => p.IsBuiltInFloatingIp
+            && p.Meta(Preemption.Attribute)?.Contains(Preemption.Never) == true);
+        if (lacks.Count == 0 && !hasNever && !states.Values.Any(static a => a.Keys.Any(NodeLack.IsChecked)))
         {
             yield break;
         }
 
-        var resources = new CibResources(cib);
         var (ties, colocations) = (new ResourceTies(cib), new ResourceTies(cib, onOneNode: true));
         var bars = new BarredNodes(cib);
         var delayed = Preemption.Of(cib, resources).Select(static p => p.Address).ToList();
@@ -67,7 +68,10 @@ public static class FittestNode
             var awaited = concerned.Where(r => isOn || delayed.Contains(r)).ToList();
             var barred = bars.Of(first);
             List<string> exempt = active is null ? [] : [.. Preemption.Exempt(cib, resources, addresses, active)];
-            bool IsRecovering(XElement state) => NodeLack.Waits(states[state]).Any(awaited.Contains)
+            bool NeverPreempts(XElement state) => hasNever && active is not null && state != active
+                && addresses.Exists(p => Preemption.IsNever(p, (string?)state.Attribute("uname") ?? ""));
+            bool IsRecovering(XElement state) =>
+                (NodeLack.Waits(states[state]).Any(awaited.Contains) || NeverPreempts(state))
                 && !barred.Contains((string?)state.Attribute("uname") ?? "")
                 && !exempt.Contains((string?)state.Attribute("id") ?? "");
             return [.. states.Keys.Select(state => new Candidate(state, balancer,

@@ -49,13 +49,15 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
     private List<string> HealthOf(CibPrimitive address, string node)
     {
         List<string> lacks = [.. _now.Lacks.Where(l => l.Node == node && !l.IsMinor).Select(LackText.Sentence)];
-        if (lacks.Count > 0 || _now.ReasonFor(address.Id, node) != NodeReason.Waiting)
+        return _now.ReasonFor(address.Id, node) switch
         {
-            return lacks;
-        }
-
-        return Preemption.IsNever(address, node) ? [$"{node} takes it from no healthy node ({Preemption.Attribute})"]
-            : [$"{node} has returned or recovered, so a failback to it waits for its checks, notify scripts and delay"];
+            _ when lacks.Count > 0 => lacks,
+            NodeReason.Waiting or NodeReason.Constraints when Preemption.IsNever(address, node) =>
+                [$"{node} takes it from no healthy node ({Preemption.Attribute})"],
+            NodeReason.Waiting => [$"{node} has returned or recovered, so a failback to it waits for its checks, "
+                + "notify scripts and delay"],
+            _ => [],
+        };
     }
 
     private Explanation WithMoves(Explanation e, string id, CibPrimitive? address)

@@ -73,6 +73,7 @@ internal sealed class LackPublisher
             return;
         }
 
+        var failing = Returns.OnlyFailing.Select(static f => f.Key).ToList();
         Returns.Update();
         if (!_node.Fitness.Returning.SetEquals(Returns.Waiting))
         {
@@ -80,6 +81,10 @@ internal sealed class LackPublisher
             Inform(_node.Fitness.Returning.Count == 0 ? "this node no longer waits before it takes clients"
                 : $"this node takes {string.Join(", ", Returns.Waiting)} from a healthy one only after a pending "
                     + "apply, its checks, its script for BACKUP and its preempt-delay");
+            Publish();
+        }
+        else if (!failing.SequenceEqual(Returns.OnlyFailing.Select(static f => f.Key)))
+        {
             Publish();
         }
     }

@@ -32,8 +32,13 @@ internal sealed class ReturnWatch(
     private CibVersion? _configured;
     private bool _hasMetOthers, _hasSeenActive;
 
-    /// <summary>The ids of balancers and floating IPs.</summary>
-    public IEnumerable<string> Waiting => _waiting.Keys.Union(OnlyFailing.Select(static f => f.Key));
+    /// <summary>
+    /// The ids of balancers and floating IPs. A DC with 0.7.0 does not know <see cref="OnlyFailing"/>, and must still
+    /// wait after a vital check.
+    /// </summary>
+    public IEnumerable<string> Waiting => _waiting.Keys.Union(
+        _preemptions.Where(p => _failing.GetValueOrDefault(p.Address, []).Intersect(p.Vital).Any())
+            .Select(static p => p.Address));
 
     /// <summary>The floating IPs that do not wait now, but will as soon as one of these checks passes again.</summary>
     public IEnumerable<KeyValuePair<string, List<string>>> OnlyFailing =>
@@ -117,14 +122,12 @@ internal sealed class ReturnWatch(
         string address = preemption.Address;
 
         // A conversion makes the token as long as keepalived's wait for three advertisements.
-        string delay = preemption.DelayOn(controller.NodeName);
-        long delayMs = delay == Preemption.Never ? long.MaxValue : Interval.Parse(delay, 1000) ?? node.TokenMs;
+        long delayMs = Interval.Parse(preemption.DelayOn(controller.NodeName), 1000) ?? node.TokenMs;
         var failing = preemption.Failing(controller.Cib, controller.NodeName);
         bool hasRecovered = _failing.GetValueOrDefault(address, []).Except(failing).Any();
         _failing[address] = failing;
         bool areScriptsDone = preemption.Scripts.All(id => executor.HasBeenPassive(id, delayMs));
-        begins |= hasRecovered || (delay == Preemption.Never && controller.Idle && ActiveNodes([address]).Count > 0);
-        if (!begins && areScriptsDone && !_waiting.ContainsKey(address))
+        if (!begins && !hasRecovered && areScriptsDone && !_waiting.ContainsKey(address))
         {
             _unrivalled.Remove(address);
             return;
