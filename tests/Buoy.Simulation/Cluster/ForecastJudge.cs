@@ -127,7 +127,15 @@ internal sealed class ForecastJudge(ClusterWorld world, int seed, Action<string>
                 _broken.Add(node);
                 Fail(node, new(Address, Need.Clients, $"{active.Id}"), servesSome: false);
                 break;
-            case NodeLack.Restarts or NodeLack.Quic:
+            case NodeLack.Restarts:
+                for (int i = 0; i < 3 && node.Programs.Contains(Balancer); i++)
+                {
+                    node.KillProgram(Balancer);
+                    world.Run(1000);
+                }
+
+                break;
+            case NodeLack.Quic:
                 Fail(node, new(Balancer, change), servesSome: true);
                 break;
             case "service" when world.Setup.More.Resources != "":
