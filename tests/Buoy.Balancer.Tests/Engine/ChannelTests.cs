@@ -25,7 +25,7 @@ public sealed class ChannelTests
             while (true)
             {
                 string head = records.ReadUntil("\r\n\r\n");
-                int length = head.Contains("POST") ? Large : 0;
+                int length = head.Contains("PUT") ? Large : 0;
                 int sum = records.ReadExactly(length).Sum(static b => b);
                 records.Write(
                     Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\ncontent-length: {Large}\r\nsum: {sum}\r\n\r\n"));
@@ -43,7 +43,7 @@ public sealed class ChannelTests
             Assert.Equal(Pattern(Large), client.ReadExactly(Large));
         }
 
-        client.Write(Encoding.ASCII.GetBytes($"POST / HTTP/1.1\r\nhost: a\r\ncontent-length: {Large}\r\n\r\n"));
+        client.Write(Encoding.ASCII.GetBytes($"PUT / HTTP/1.1\r\nhost: a\r\ncontent-length: {Large}\r\n\r\n"));
         client.Write(Pattern(Large));
         Assert.Contains($"sum: {Pattern(Large).Sum(static b => b)}", client.ReadUntil("\r\n\r\n"));
         Assert.Equal(Pattern(Large), client.ReadExactly(Large));

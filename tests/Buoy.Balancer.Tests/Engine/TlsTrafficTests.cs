@@ -32,7 +32,7 @@ public sealed class TlsTrafficTests : IDisposable
             while (true)
             {
                 string head = Harness.ReadUntil(s, "\r\n\r\n");
-                int length = head.StartsWith("POST", StringComparison.Ordinal) ? Large : 0;
+                int length = head.StartsWith("PUT", StringComparison.Ordinal) ? Large : 0;
                 int sum = Harness.ReadExactly(s, length).Sum(static b => b);
                 s.Send(Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\ncontent-length: {Large}\r\nsum: {sum}\r\n\r\n"));
                 s.Send(Pattern());
@@ -49,7 +49,7 @@ public sealed class TlsTrafficTests : IDisposable
 
         var writer = Harness.Spawn(() =>
         {
-            client.Write(Encoding.ASCII.GetBytes($"POST / HTTP/1.1\r\nhost: a\r\ncontent-length: {Large}\r\n\r\n"));
+            client.Write(Encoding.ASCII.GetBytes($"PUT / HTTP/1.1\r\nhost: a\r\ncontent-length: {Large}\r\n\r\n"));
             client.Write(Pattern());
         });
         Assert.Contains($"sum: {Pattern().Sum(static b => b)}", ReadUntil(client, "\r\n\r\n"));
