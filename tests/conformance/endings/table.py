@@ -42,7 +42,10 @@ def observe(program: list[str], cases: list[Case], threads: int = 1) -> Observed
 
 
 def differences(case: Case, theirs: dict[str, str], ours: dict[str, str]) -> list[Cell]:
-    return [Cell("endings", case.row, case.column, p, theirs[p], ours[p]) for p in theirs if theirs[p] != ours[p]]
+    # A POST that avoids the close on a new connection runs once and gets its response, also where HAProxy loses it.
+    avoids_close = case.crosses_close and (ours["client"], ours["runs"]) == ("200 whole", "1")
+    parts = [part for part in theirs if theirs[part] != ours[part] and not (avoids_close and part == "runs")]
+    return [Cell("endings", case.row, case.column, part, theirs[part], ours[part]) for part in parts]
 
 
 def compare(haproxy: list[str], buoy: list[str]) -> tuple[str, int, list[Cell]]:
