@@ -71,8 +71,8 @@ public sealed class MigrateTests
           stick-table type ip size 200k expire 50s
           stick on src
           timeout check 3s
-          server s1 10.0.0.1:443 weight 3 check inter 6s
-          server s2 10.0.0.2:443 check inter 6s port 8443
+          server s1 10.0.0.1:443 weight 3 check inter 6s rise 1 fall 2 fastinter 1s
+          server s2 10.0.0.2:443 check inter 6s port 8443 rise 1 fall 2 fastinter 1s
           server s3 10.0.0.9:80 backup
 
 
@@ -208,6 +208,32 @@ public sealed class MigrateTests
         var preemption = Assert.Single(Buoy.Service.Preemption.Of(cib, new Buoy.Cib.CibResources(cib)));
         Assert.Equal(("63600ms", delay), (preemption.DelayOn("node1"), preemption.DelayOn("node2")));
     }
+
+    [Theory]
+    [InlineData("state BACKUP\nstate MASTER\npriority 150\npreempt_delay 9", "preempt-delay=3600ms op")]
+    [InlineData("state MASTER\nstate BACKUP", "web 25500: node1")]
+    [InlineData("priority 255", "resource-stickiness=1 ")]
+    [InlineData("priority 150\npreempt\npreempt_delay 5\npreempt_delay 9", "node1:12600ms")]
+    [InlineData("priority 150\npreempt\nnopreempt", "resource-stickiness=100000")]
+    [InlineData("priority 150\npreempt\npreempt_delay 9\nstrict_mode", "preempt-delay=3600ms op")]
+    public void Lines_ThatOverruleOthers_CountAsInKeepalived(string lines, string expected) =>
+        Assert.Contains(expected, Of(Instance(lines), Mirrored(Instance())).ClusterCrm);
+
+    [Theory]
+    [InlineData("preempt", "", "preempt-delay=3600ms,b:never op")]
+    [InlineData("", "preempt", "preempt-delay=3600ms,a:never op")]
+    [InlineData("", "", "resource-stickiness=100000")]
+    public void Nopreempt_OfThreeNodes_IsEachNodesOwn(string highest, string second, string expected)
+    {
+        string Text(string lines) => Instance(lines).Replace("unicast_", "# ", StringComparison.Ordinal);
+        Assert.Contains(expected, MigrateCommand.Plan(
+            [("a", Text($"priority 200\n{highest}")), ("b", Text($"priority 150\n{second}")), ("c", Text("preempt"))],
+            ["a=192.0.2.11", "b=192.0.2.12", "c=192.0.2.13"]).ClusterCrm);
+    }
+
+    [Fact]
+    public void AdvertInt_ThatDiffersBetweenTheFiles_IsNamed() => Assert.StartsWith("advert_int: 1 has another value",
+        Assert.Single(Of(Instance("advert_int 1"), Mirrored(Instance("advert_int 5"))).Left).Text);
 
     [Theory]
     [InlineData("follow b", "follow a", "params 3: rule #uname eq node2 on_passive=\"follow a\" op")]
@@ -350,9 +376,41 @@ public sealed class MigrateTests
         string start = $"virtual_server 192.0.2.20 {port} {{\nlb_algo rr\n", server = "real_server 10.0.0.1 {\n";
         var plan = Of($"{Instance()}{start}{server}}}\n}}\n{start}protocol UDP\n{line}\n{server}{check}\n}}\n}}\n");
         Assert.Contains($"-{port}-udp\n  dgram-bind 192.0.2.20:{port}\n  balance {lines}", plan.HaproxyCfg);
-        Assert.Contains($"server s1 10.0.0.1:{port} check\n", plan.HaproxyCfg);
+        Assert.Contains($"server s1 10.0.0.1:{port} check inter 60s rise 1 fall ", plan.HaproxyCfg);
         Assert.Equal([true, true], plan.Left.Select(static l => l.Text.Contains("not the client's address")));
         Assert.Contains("RADIUS", plan.Advice);
+    }
+
+    [Theory]
+    [InlineData("notify_down \"pkill keepalived\"", "rule -inf: not_defined port-3306 or port-3306 eq 0", 0)]
+    [InlineData("notify_down /bin/true", "rule -inf: not_defined port-3306 or port-3306 eq 0", 1)]
+    [InlineData("", "rule -25300: port-3306 eq 0", 0)]
+    public void VirtualServer_WhoseOnlyServerIsTheNode_BecomesTheCheckOfTheService(string down, string rule, int named)
+    {
+        string text = Instance() + $$"""
+            virtual_server 192.0.2.20 3306 {
+                delay_loop 2
+                lb_algo wrr
+                lb_kind DR
+                real_server 192.0.2.11 3306 {
+                    weight 3
+                    {{down}}
+                    TCP_CHECK {
+                        connect_timeout 10
+                        retry 3
+                        delay_before_retry 3
+                    }
+                }
+            }
+            """;
+        var plan = Of(text, Mirrored(text));
+        Assert.Equal(("", named), (plan.HaproxyCfg, plan.Left.Count()));
+        Assert.All(
+        [
+            "params 1: script=\"bash -c ': </dev/tcp/192.0.2.11/3306'\" timeout=10s fall=6 ", rule,
+            "rule #uname eq node2 script=\"bash -c ': </dev/tcp/192.0.2.12/3306'\" op monitor interval=2s",
+            "port-3306 meta check-kind=service",
+        ], part => Assert.Contains(part, plan.ClusterCrm));
     }
 
     [Fact]

@@ -17,6 +17,9 @@ internal sealed record TrackedCheck(string Id, int Weight, bool IsReversed)
 
     public bool IsLink { get; init; }
 
+    /// <inheritdoc cref="KeepalivedStatement.ChecksService"/>
+    public bool ChecksService { get; init; }
+
     /// <summary>The line that tracks it; null: keepalived watches that interface unasked.</summary>
     public KeepalivedStatement? Entry { get; init; }
 }
@@ -99,6 +102,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
                         Script = definition?.Find("script")?.Value,
                         Process = definition?.Find("process")?.Value,
                         IsLink = kind == "track_interface",
+                        ChecksService = definition?.ChecksService == true,
                         Entry = entry,
                     });
                 }
@@ -116,7 +120,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
         // A sync group has the timers of its instances.
         var members = tracker.Find("group")?.Inner.SelectMany(static e => e.Words) ?? [];
         tracker = file.Inner.Find(s => s.Name == "vrrp_instance" && members.Contains(s.Value)) ?? tracker;
-        int ms = tracker.Find("advert_int")?.Milliseconds() ?? 1000;
+        int ms = tracker.Last("advert_int")?.Milliseconds() ?? 1000;
         int skewMs = KeepalivedTimers.IsVersion3(file, tracker) ? ms : Math.Min(ms, 1000);
         return $" dampen={Time((2 * ms) + skewMs)}";
     }

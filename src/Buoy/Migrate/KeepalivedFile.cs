@@ -32,11 +32,17 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
     /// <summary>What the user should know, although it is carried over.</summary>
     public string? Remark { get; set; }
 
+    /// <summary>It is a vrrp_script that <see cref="KeepalivedOwnServers"/> has made, so its kind is known.</summary>
+    public bool ChecksService { get; init; }
+
     /// <summary>The statements within, at any depth.</summary>
     public IEnumerable<KeepalivedStatement> All() => Inner.SelectMany(static s => s.All().Prepend(s));
 
     /// <summary>The first statement within that has one of the keywords.</summary>
     public KeepalivedStatement? Find(params string[] names) => Inner.Find(s => names.Contains(s.Name));
+
+    /// <summary>The last such statement. Of most repeated lines, keepalived takes that.</summary>
+    public KeepalivedStatement? Last(params string[] names) => Inner.FindLast(s => names.Contains(s.Name));
 
     /// <summary>Finds a statement, and marks it as carried over.</summary>
     public KeepalivedStatement? Take(params string[] names) => Find(names)?.Mark();

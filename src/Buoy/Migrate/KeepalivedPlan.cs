@@ -25,6 +25,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         var file = files[0].Content;
         var nodes = KeepalivedNodes.Find([.. files.Select(static f => f.Content)], given);
         string ring = KeepalivedNodes.CorosyncConf(nodes), directory = Path.GetDirectoryName(files[0].Name) ?? "";
+        KeepalivedOwnServers.ReplaceWithChecks(nodes, haproxy, directory);
         HaproxyCfg = KeepalivedServices.HaproxyCfg(file, nodes);
         var resources = new KeepalivedResources(file, nodes, HaproxyCfg.Length > 0, haproxy, directory);
         InspectScripts(file, directory);
@@ -153,6 +154,12 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         static bool Counts(KeepalivedStatement s, KeepalivedStatement file) =>
             s.Name == "global_defs" ? s.Inner.Exists(i => Counts(i, file))
                 : !PerMachine.Contains(s.Name) && !KeepalivedSettings.IsHarmless(s, file);
+        if (first.Name == "vrrp_instance" && KeepalivedTimers.WaitMs(first) != KeepalivedTimers.WaitMs(other))
+        {
+            _left.Add(((first.Last("advert_int") ?? first).Line, $"advert_int: {name} has another value, but all nodes "
+                + "now wait equally long for a silent one, as this file says"));
+        }
+
         bool IsKept(KeepalivedStatement s) => _differences.Keeps(files.Other, first.Name, s.Name);
         foreach (var s in first.Inner.Where(s => s.Name == "global_defs" || Counts(s, files.First)))
         {

@@ -3,6 +3,7 @@ using Buoy.Cib;
 using Buoy.Service;
 using Buoy.Service.Guessing;
 using Buoy.Shell.Cluster;
+using static Buoy.Migrate.KeepalivedElection;
 
 namespace Buoy.Migrate;
 
@@ -36,7 +37,7 @@ internal sealed class KeepalivedResources
     {
         (_file, _nodes, _checks) = (file, nodes, new KeepalivedChecks(file, _crm, haproxy.IsKept));
         (_haproxy, _balances, _directory) = (haproxy, balances, directory);
-        (Timers, Services) = (new(file), new(directory, haproxy.Kinds ?? []));
+        (Timers, Services) = (new(file), new(directory, new(haproxy.Kinds ?? [])));
         string balancer = _crm.Id("haproxy");
 
         // keepalived needs no quorum either.
@@ -141,11 +142,11 @@ internal sealed class KeepalivedResources
         var checks = tracked.Except(ignored).Concat(others.Select(_checks.Link))
             .DistinctBy(static c => (c.Id, c.Weight, c.IsReversed)).ToList();
         bool hasWeights = checks.Exists(static c => c.Weight != 0);
-        var (priorities, preempts) = Priorities(lead, hasWeights);
+        var (priorities, rivals, preempts) = Priorities(lead, hasWeights);
         string routes = KeepalivedRoutes.Parameters(instances);
         string? noData = WhyNoData((group ?? lead).Value, _checks.Subjects[known..]);
         string meta = !preempts ? $" meta resource-stickiness={NoPreemption}"
-            : $" meta resource-stickiness=1 {Preemption.Attribute}={PreemptDelay(instances, hasWeights)}";
+            : $" meta resource-stickiness=1 {Preemption.Attribute}={Waits(instances, rivals)}";
         string timing = Timers.Parameters(lead, noData, routes.Length > 0 || trackers.Exists(static t =>
                 t.Find("notify", "notify_master", "notify_backup", "notify_fault", "notify_stop") is not null))
             + (noData is null || _balances || _checks.HaproxyChecks > before ? "" : Setup.OwnService.Drain);
@@ -214,21 +215,15 @@ internal sealed class KeepalivedResources
     }
 
     /// <summary>Each node keeps its own wait. Often only the preferred node's file has a long one.</summary>
-    private string PreemptDelay(List<KeepalivedStatement> instances, bool hasWeights)
+    private string Waits(List<KeepalivedStatement> instances, List<int> rivals)
     {
         var twins = _nodes.Select((node, n) => (node.Name, Own: instances.ConvertAll(i => Twins(i)[n] ?? i))).ToList();
-        var waits = twins.ConvertAll(t =>
-            (t.Name, Ms: t.Own.Max(Timers.PreemptMs), IsNever: hasWeights && !t.Own.Exists(Preempts)));
+        var waits = twins.Select((t, n) => (t.Name, Ms: t.Own.Max(i => Timers.PreemptMs(_nodes[n].File ?? _file, i)),
+            IsNever: rivals.Contains(n) && !t.Own.Exists(Preempts))).ToList();
         int shortest = waits.Min(static w => w.Ms);
         return KeepalivedChecks.Time(shortest) + string.Concat(waits.Where(w => w.Ms > shortest || w.IsNever)
             .Select(static w => $",{w.Name}:{(w.IsNever ? Preemption.Never : KeepalivedChecks.Time(w.Ms))}"));
     }
-
-    private static bool IsMaster(KeepalivedStatement instance) => instance.Find("state")?.Value == "MASTER";
-
-    /// <summary>keepalived ignores nopreempt in an instance that begins as the master.</summary>
-    private static bool Preempts(KeepalivedStatement instance) =>
-        instance.Find("nopreempt") is null || IsMaster(instance);
 
     /// <summary>The instance in each node's file; null where that is not given.</summary>
     private List<KeepalivedStatement?> Twins(KeepalivedStatement instance) => [.. _nodes.Select(n => n.File == _file
@@ -288,11 +283,13 @@ internal sealed class KeepalivedResources
         }
     }
 
-    /// <summary>Each node's priority, and whether any node takes the floating IP from another.</summary>
-    private (int[] Priorities, bool Preempts) Priorities(KeepalivedStatement instance, bool hasWeights)
+    /// <summary>
+    /// Each node's priority, the positions of the nodes that can outrank another, and whether any of those then takes
+    /// the floating IP.
+    /// </summary>
+    private (int[] Priorities, List<int> Rivals, bool Preempts) Priorities(
+        KeepalivedStatement instance, bool hasWeights)
     {
-        static int Priority(KeepalivedStatement i) =>
-            i.Inner.FindLast(static s => s.Name == "priority")?.Number(1, 255) ?? 100;
         var twins = Twins(instance);
 
         // Without a machine's file: it is the backup where this one is the master, or has its highest of several.
@@ -301,12 +298,12 @@ internal sealed class KeepalivedResources
         int guess = leads ? twins.OfType<KeepalivedStatement>().Min(Priority) - 1 : Priority(instance) + 1;
         int[] priorities = [.. twins.Select(t => t is null ? guess : Priority(t))];
 
-        // Without weights, only the highest node has a reason to.
-        var rivals = hasWeights ? twins : [twins[Array.IndexOf(priorities, priorities.Max())]];
-        bool preempts = rivals.Exists(twin => Preempts(twin ?? instance));
+        List<int> rivals = [.. Enumerable.Range(0, twins.Count)
+            .Where(n => hasWeights || priorities[n] > priorities.Min())];
+        bool preempts = rivals.DefaultIfEmpty(0).Any(n => Preempts(twins[n] ?? instance));
         if (!twins.Contains(null))
         {
-            return (priorities, preempts);
+            return (priorities, rivals, preempts);
         }
 
         if (preempts)
@@ -315,7 +312,7 @@ internal sealed class KeepalivedResources
                 $"another machine's is unknown, and {guess} is assumed; give each machine's keepalived.conf");
         }
 
-        return (preempts || hasWeights ? priorities : [], preempts);
+        return (preempts || hasWeights ? priorities : [], rivals, preempts);
     }
 
     private string Address(KeepalivedStatement instance, KeepalivedStatement entry, string meta)
@@ -400,7 +397,7 @@ internal sealed class KeepalivedResources
         ];
         bool isGroup = tracker.Name == "vrrp_sync_group";
         string arguments = $"{(isGroup ? "GROUP" : "INSTANCE")} {CrmText.ShellWord(tracker.Value)}";
-        string priority = isGroup ? "0" : CrmText.ShellWord(tracker.Find("priority")?.Value ?? "100");
+        string priority = isGroup ? "0" : $"{Priority(tracker)}";
 
         // Of two lines with one keyword, keepalived takes the first.
         foreach (var scripts in tracker.TakeAll([.. roles.Select(static r => r.Keyword), "notify"])

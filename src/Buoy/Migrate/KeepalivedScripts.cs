@@ -56,18 +56,24 @@ internal static partial class KeepalivedScripts
             statement.Refuse($"{program} is not executable. keepalived ignores it, but here it fails");
         }
 
-        var lines = ScriptFiles.Lines(statement.Value, "its command", directory, []).ToList();
-        if (lines.Find(static l => UsesKeepalived().IsMatch(Messages().Replace(l.Text, ""))).Place is { } place)
+        if (PlaceOfKeepalived(statement, directory) is { } place)
         {
             statement.Refuse($"{place} stops or queries keepalived, which will not run. To fail over, let a check "
                 + "without a weight exit with 1. That takes fall times interval; with fall 1 it is fastest");
         }
 
-        if (statement.Name == "notify" && lines.Find(static l => UsesPriority().IsMatch(l.Text)).Place is { } user)
+        if (statement.Name == "notify" && PlaceOf(statement, directory, UsesPriority().IsMatch) is { } user)
         {
             statement.Refuse($"{user} reads the priority, which is now the one in keepalived.conf, without weights");
         }
     }
+
+    /// <summary>Where a statement's command stops or queries keepalived; null: nowhere.</summary>
+    public static string? PlaceOfKeepalived(KeepalivedStatement statement, string directory) =>
+        PlaceOf(statement, directory, static line => UsesKeepalived().IsMatch(Messages().Replace(line, "")));
+
+    private static string? PlaceOf(KeepalivedStatement statement, string directory, Func<string, bool> isWanted) =>
+        ScriptFiles.Lines(statement.Value, "its command", directory, []).FirstOrDefault(l => isWanted(l.Text)).Place;
 
     [GeneratedRegex(QuotedText)]
     private static partial Regex Quoted();

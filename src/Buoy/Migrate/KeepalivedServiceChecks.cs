@@ -53,6 +53,7 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
     public void Add(
         string unit, List<TrackedCheck> tracked, bool hasNoData, bool hasBalancer, IEnumerable<string> onBackup)
     {
+        tracked.FindAll(static c => c.ChecksService).ForEach(c => corrections.TryAdd(c.Id, CheckKind.Service));
         var others = tracked.FindAll(c => c.Script is not null
             && ScriptSigns.AsksNoService(ScriptSigns.Body(TextOf(c))));
         _preferences.AddRange(others.Where(static c => !ScriptSigns.AsksNoService(c.Script!))

@@ -68,7 +68,6 @@ internal static class KeepalivedServices
         string[] kinds = isUdp && real.Exists(static r => r.Find(KeepalivedUdp.Checks) is not null)
             ? KeepalivedUdp.Checks : ["TCP_CHECK", "HTTP_GET", "SSL_GET"];
         text += SharedCheck(s, real, kinds);
-        var every = s.Take("delay_loop");
         int heaviest = real.Select(static r => Weight(r) ?? 1).Append(HighestWeight).Max();
         foreach (var (r, i) in real.Concat(s.TakeAll("sorry_server")).Select(static (r, i) => (r, i + 1)))
         {
@@ -82,7 +81,7 @@ internal static class KeepalivedServices
             int? weight = algorithm?.Value is "rr" or "lc" && Weight(r) != 0 ? null : Weight(r);
             text += $"  server s{i} {Endpoint(r.Address(r.Value), PortOf(r))}"
                 + (weight is { } w ? $" weight {((w * HighestWeight) + heaviest - 1) / heaviest}" : "")
-                + Check(r.Find(kinds), every) + (r.Name == "sorry_server" ? " backup\n" : "\n");
+                + Check(s, r, r.Find(kinds)) + (r.Name == "sorry_server" ? " backup\n" : "\n");
         }
 
         return text + "\n";
@@ -148,15 +147,21 @@ internal static class KeepalivedServices
             : text + $"  http-check expect status {CrmText.ShellWord(string.Join(',', code.Words.Skip(1)))}\n";
     }
 
-    private static string Check(KeepalivedStatement? check, KeepalivedStatement? every) =>
-        check is null ? "" : " check"
-            + (every is null ? "" : $" inter {KeepalivedChecks.Time(every.Milliseconds())}")
+    private static string Check(KeepalivedStatement service, KeepalivedStatement server, KeepalivedStatement? check)
+    {
+        service.Take("delay_loop");
+        if (check is null)
+        {
+            return "";
+        }
+
+        var times = KeepalivedCheckTimes.Of(service, server, check);
+        return $" check inter {KeepalivedChecks.Time(times.LoopMs)}"
             + (check.Name == "SSL_GET" ? " check-ssl verify none" : "")
             + (check.Take("connect_port") is { } port ? $" port {port.Number(1, 65535)}" : "")
             + (check.Take("connect_ip") is { } ip ? $" addr {ip.Address(ip.Value)}" : "")
-            + (check.Take("retry", "nb_get_retry") is { } retry ? $" fall {retry.Number(0, 1000) + 1}" : "")
-            + (check.Take("delay_before_retry")?.Milliseconds() is > 0 and var delay
-                ? $" fastinter {KeepalivedChecks.Time(delay)}" : "");
+            + $" rise 1 fall {times.Retries + 1} fastinter {KeepalivedChecks.Time(times.RetryMs)}";
+    }
 
     private static string Endpoint(IPAddress address, int port) => $"{new IPEndPoint(address, port)}";
 }

@@ -31,11 +31,11 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
         return MayBeEarly(instance, noData) ? $" reset_delay={Time(WaitMs(instance))}" : " early_takeover=false";
     }
 
-    /// <summary>For how long a backup hears a lower priority before it preempts. One that begins as the master
-    /// ignores its preempt_delay.</summary>
-    public int PreemptMs(KeepalivedStatement instance)
+    /// <summary>For how long a backup hears a lower priority before it preempts.</summary>
+    /// <param name="own">The file that has the instance.</param>
+    public int PreemptMs(KeepalivedStatement own, KeepalivedStatement instance)
     {
-        var delay = instance.Find("state")?.Value == "MASTER" ? null : instance.Find("preempt_delay");
+        var delay = KeepalivedElection.PreemptDelay(own, instance);
         if (delay?.TryMilliseconds() is null)
         {
             delay?.Refuse("expected a number of seconds");
@@ -52,8 +52,8 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
     public string WithToken(string corosyncConf) => TokenMs == DefaultTokenMs ? corosyncConf
         : corosyncConf.Replace("  version: 2\n", $"  version: 2\n  token: {TokenMs}\n", StringComparison.Ordinal);
 
-    private static int WaitMs(KeepalivedStatement instance) =>
-        3 * (instance.Find("advert_int")?.Milliseconds() is > 0 and <= 255_000 and var ms ? ms : 1000);
+    public static int WaitMs(KeepalivedStatement instance) =>
+        3 * (instance.Last("advert_int")?.Milliseconds() is > 0 and <= 255_000 and var ms ? ms : 1000);
 
     /// <summary>With data, VRRP's skew time counts too.</summary>
     private int LongestWaitMs(KeepalivedStatement instance, string? noData) =>

@@ -1,0 +1,36 @@
+namespace Buoy.Migrate;
+
+/// <summary>When keepalived checks a real server. The defaults are those of keepalived.conf(5).</summary>
+/// <param name="Retries">How often a failed check is repeated before the server is down.</param>
+/// <param name="RetryMs">The pause before each of those.</param>
+internal readonly record struct KeepalivedCheckTimes(int LoopMs, int Retries, int RetryMs)
+{
+    private const int DefaultLoopMs = 60_000, DefaultHttpRetryMs = 3000, DefaultRetryMs = 1000;
+
+    /// <summary>A line of the check wins over one of its real server, and that over one of the virtual server.
+    /// </summary>
+    public static KeepalivedCheckTimes Of(
+        KeepalivedStatement service, KeepalivedStatement server, KeepalivedStatement check)
+    {
+        KeepalivedStatement? Line(params string[] names) =>
+            ((KeepalivedStatement?[])[check.Take(names), server.Take(names), service.Take(names)])
+            .FirstOrDefault(static line => line is not null);
+        int Time(string name, int byDefault) => Line(name)?.Milliseconds() is > 0 and var ms ? ms : byDefault;
+
+        int loopMs = Time("delay_loop", DefaultLoopMs);
+        if (Line("delay_loop") is null)
+        {
+            service.Remark ??= "without a delay_loop, its servers are checked only once a minute, as by keepalived";
+        }
+
+        var (retries, retryMs) = check.Name switch
+        {
+            "HTTP_GET" or "SSL_GET" => (1, DefaultHttpRetryMs),
+            "DNS_CHECK" => (3, loopMs),
+            "MISC_CHECK" => (0, DefaultRetryMs),
+            _ => (1, DefaultRetryMs),
+        };
+        return new(loopMs, Line("retry", "nb_get_retry")?.Number(0, 1000) ?? retries,
+            Time("delay_before_retry", retryMs));
+    }
+}

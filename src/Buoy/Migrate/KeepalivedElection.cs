@@ -1,0 +1,27 @@
+namespace Buoy.Migrate;
+
+/// <summary>What counts of an instance's lines for the election. keepalived 2.2 ignores some beside others.</summary>
+internal static class KeepalivedElection
+{
+    public const int OwnerPriority = 255;
+
+    private const int DefaultPriority = 100;
+
+    /// <summary>A state BACKUP does not take a state MASTER back, whichever comes first.</summary>
+    public static bool IsMaster(KeepalivedStatement instance) =>
+        instance.Inner.Exists(static s => s is { Name: "state", Value: "MASTER" });
+
+    public static int Priority(KeepalivedStatement instance) =>
+        instance.Last("priority")?.Number(1, OwnerPriority) ?? (IsMaster(instance) ? OwnerPriority : DefaultPriority);
+
+    public static bool Preempts(KeepalivedStatement instance) => instance.Last("preempt", "nopreempt")?.Name
+        is not "nopreempt" || IsMaster(instance) || Priority(instance) == OwnerPriority;
+
+    /// <summary>Null: there is none, or it is ignored.</summary>
+    public static KeepalivedStatement? PreemptDelay(KeepalivedStatement file, KeepalivedStatement instance) =>
+        IsMaster(instance) || IsStrict(file, instance) ? null : instance.Last("preempt_delay");
+
+    private static bool IsStrict(KeepalivedStatement file, KeepalivedStatement instance) =>
+        instance.Last("strict_mode") is { } own ? own.Value is not ("off" or "no" or "false")
+            : file.Find("global_defs")?.Find("vrrp_strict") is not null;
+}
