@@ -62,7 +62,7 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
         _haproxy.ReloadAsked = (resource, isByOperator) => Reload(resource, isByOperator, static _ => { });
         _ipAddress.Begin();
         _check = new CheckAgent(loop, _options);
-        _notify = new NotifyAgent(loop, _options, _check.HasFailed);
+        _notify = new NotifyAgent(loop, _options, _check);
         _ocf = new OcfAgent(loop, _options);
         _systemd = new SystemdAgent(loop, _options);
         _lsb = new LsbAgent(loop, _options, _systemd);

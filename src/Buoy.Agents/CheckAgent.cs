@@ -17,6 +17,9 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
     /// <summary>Whether a check's attribute is 0 on this node.</summary>
     public bool HasFailed(string resource) => _states.GetValueOrDefault(resource)?.Results.IsGood == false;
 
+    /// <inheritdoc cref="CheckResults.IsUndecided"/>
+    public bool IsUndecided(string resource) => _states.GetValueOrDefault(resource)?.Results.IsUndecided == true;
+
     public static (Parameters Check, long DampenMs) Read(ParameterReader reader)
     {
         var p = new Parameters(reader.Given("script"), reader.Given("process"), reader.Number("rise", 1, MostInARow),
@@ -91,8 +94,13 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
             return;
         }
 
-        results.Count(outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done }, p.Rise, p.Fall, p.BeginsFailed);
+        // A node that serves is not starting, as when it is adopted from keepalived or gets a new check.
+        bool beginsFailed = p.BeginsFailed && results.IsGood is null && !HasFloatingIp();
+        results.Count(outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done }, p.Rise, p.Fall, beginsFailed);
     }
+
+    private bool HasFloatingIp() =>
+        options.Addresses is { } node && NotifyAgent.HasAnyOf(node.Plans.Values.Select(static plan => plan.Ip));
 
     private IRunningOperation? Look(AgentRequest request, Parameters p, Action<Outcome> end)
     {

@@ -4,11 +4,14 @@ using Buoy.Linux;
 namespace Buoy.Agents;
 
 /// <summary>ocf:buoy:Notify. A command runs only when its node's role changes.</summary>
-/// <param name="hasFailed">Whether a check has failed on this node.</param>
-internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, Func<string, bool> hasFailed) : IAgent
+internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, CheckAgent checks) : IAgent
 {
     private const string Active = "on_active", Standby = "on_passive", Fault = "on_fault", Stopped = "on_stop",
         Keepalived = "keepalived";
+
+    /// <summary>A start runs beside the checks' probes. Until those have a result, no command is the right one.
+    /// </summary>
+    private const string Undecided = "undecided";
 
     /// <summary>A background command gets so long before the next may begin, so quick ones keep their order.</summary>
     private const int HeadStartMs = 500;
@@ -53,6 +56,19 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         }
     }
 
+    /// <summary>Whether an interface of this node has one of these IP addresses.</summary>
+    public static bool HasAnyOf(IEnumerable<string?> addresses)
+    {
+        List<UdpAddress> wanted = [.. addresses.Select(static a => UdpAddress.Parse(a ?? "")).OfType<UdpAddress>()];
+        if (wanted.Count == 0)
+        {
+            return false;
+        }
+
+        using var stack = new Network.NetworkStack();
+        return stack.View.Interfaces().Any(i => wanted.Exists(ip => i.Address.IsSame(ip)));
+    }
+
     public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
     {
         var reader = new ParameterReader(BuiltInAgents.Notify, request.Attributes);
@@ -65,14 +81,15 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         }
 
         string before = _roles.GetValueOrDefault(request.ResourceId, Stopped);
-        bool isFound = request.Task == "monitor" && !_roles.ContainsKey(request.ResourceId) && HasAddress(reader);
+        bool isFound = request.Task == "monitor" && !_roles.ContainsKey(request.ResourceId)
+            && HasAnyOf([reader.Given("address")]);
         string role = request.Task switch
         {
             _ when isFound => Active,
             "promote" => Active,
             "stop" => Stopped,
-            "start" or "demote" => Passive(reader),
-            "monitor" when before is not (Active or Stopped) && request.IntervalMs > 0 => Passive(reader),
+            "start" or "demote" => Passive(reader, before),
+            "monitor" when before is not (Active or Stopped) && request.IntervalMs > 0 => Passive(reader, before),
             _ => before,
         };
         var outcome = request.Task switch
@@ -96,7 +113,16 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
             Mark(request.ResourceId, isActive: false);
         }
 
-        if ((before, role) == (Fault, Active) && reader.Given(Standby) is { } recovery)
+        if (role == Undecided)
+        {
+            if (before != Undecided)
+            {
+                AfterFirstResults(request, reader, _changes[request.ResourceId]);
+            }
+
+            end(outcome);
+        }
+        else if ((before, role) is (Fault or Undecided, Active) && reader.Given(Standby) is { } recovery)
         {
             // The promotion came before the monitor. As under keepalived, a database first catches up as a replica.
             Run(Standby, recovery, () => Activate(reader.Given(Active) ?? "true"));
@@ -154,24 +180,42 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         }
     }
 
-    private static bool HasAddress(ParameterReader reader) => UdpAddress.Parse(reader.Given("address") ?? "") is { } ip
-        && IsLocal(ip);
-
-    private static bool IsLocal(UdpAddress ip)
-    {
-        using var stack = new Network.NetworkStack();
-        return stack.View.Interfaces().Any(i => i.Address.IsSame(ip));
-    }
-
     /// <summary>The scheduler says so where the clone has notify=true.</summary>
     private static bool IsOnItsWayToStop(AgentRequest request) => request.Task == "demote"
         && request.Attributes.GetValueOrDefault("CRM_meta_notify_stop_uname", "").Split(' ')
             .Contains(request.Attributes.GetValueOrDefault("CRM_meta_on_node"));
 
-    private string Passive(ParameterReader reader) => (reader.Given("checks") ?? "").Split(' ').Any(hasFailed)
-        || (reader.Given("nic")?.Split(' ') ?? [])
-            .Any(static nic => KeptDrain.TextOf($"/sys/class/net/{nic}/operstate").Contains("down"))
-            ? Fault : Standby;
+    private string Passive(ParameterReader reader, string before)
+    {
+        string[] names = (reader.Given("checks") ?? "").Split(' ');
+        string[] awaited = before is Stopped or Undecided ? Array.FindAll(names, checks.IsUndecided) : [];
+        bool isLinkDown = (reader.Given("nic")?.Split(' ') ?? [])
+            .Any(static nic => KeptDrain.TextOf($"/sys/class/net/{nic}/operstate").Contains("down"));
+        if (isLinkDown || names.Except(awaited).Any(checks.HasFailed))
+        {
+            return Fault;
+        }
+
+        return awaited.Length > 0 ? Undecided : Standby;
+    }
+
+    /// <summary>It does what the next monitor would, since a resource need not have one.</summary>
+    private void AfterFirstResults(AgentRequest start, ParameterReader reader, int change) =>
+        loop.Schedule(PassiveLookMs, () =>
+        {
+            if (_changes[start.ResourceId] != change)
+            {
+                return;
+            }
+
+            if (Passive(reader, Undecided) == Undecided)
+            {
+                AfterFirstResults(start, reader, change);
+                return;
+            }
+
+            _ = Start(start, static _ => { });
+        });
 
     private void NotePassive(string resource, string role, int moreRunning)
     {

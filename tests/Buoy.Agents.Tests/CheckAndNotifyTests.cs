@@ -131,6 +131,23 @@ public sealed class CheckAndNotifyTests : IDisposable
         Assert.Equal("passive active Check=0 fault Check=1 passive stop", Told);
     }
 
+    [Theory]
+    [InlineData("true", "passive")]
+    [InlineData("false", "fault")]
+    public void Notify_ThatStartsBeforeACheckHasAResult_WaitsForIt(string result, string role)
+    {
+        (string, string)[] commands = [("checks", "Check"), .. ((string[])["passive", "fault"])
+            .Select(name => ($"on_{name}", $"echo {name} >>{In("ran")}"))];
+        string script = $"until [ -e {In("go")} ] || [ ! -e {In("told")} ]; do sleep .02; done; {result}";
+        _bench.Executor.Execute(
+            Bench.Request(Check, "monitor", id: "Check", attributes: [("script", script), Me]), static _ => { });
+        Assert.Equal(0, Run(Notify, "start", commands));
+        Assert.False(File.Exists(In("ran")));
+        File.WriteAllText(In("go"), "");
+        _bench.Loop.Until(() => File.Exists(In("ran")) && File.ReadAllText(In("ran")) != "");
+        Assert.Equal([role], File.ReadAllLines(In("ran")));
+    }
+
     [Fact]
     public void Notify_PromotedAfterAFault_IsPassiveFirst()
     {

@@ -16,6 +16,9 @@ internal sealed partial class CheckResults
     /// <summary>Null: no run has had a result yet.</summary>
     public bool? IsGood { get; private set; }
 
+    /// <summary>Not yet known to be good, and no run has failed. That can last with init_fail.</summary>
+    public bool IsUndecided { get; private set; } = true;
+
     /// <summary>
     /// Whether a run says nothing about the service. Either it could not be started, or it only asked systemd, which
     /// did not answer. systemctl exits with 1 while systemd executes itself again, and with 3 for an inactive unit.
@@ -50,6 +53,8 @@ internal sealed partial class CheckResults
         {
             (IsGood, _contrary) = (succeeded, 0);
         }
+
+        IsUndecided &= succeeded && IsGood == false;
     }
 
     [GeneratedRegex(@"\A\s*([\w./-]*/)?systemctl( +-[\w=-]+)* +(is-active|status)( +[\w.:@=-]+)+"

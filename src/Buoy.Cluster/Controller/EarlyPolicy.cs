@@ -47,6 +47,7 @@ public static class EarlyPolicy
                 plans[address.Id] = common with
                 {
                     NoEarly = isRingFaster ? "the token time-out is no longer than that wait" : refusal,
+                    Ip = address.Value("ip"),
                     IsRingFaster = isRingFaster,
                     IsDisabled = address.IsDisabled,
                     IsShared = address.IsSharedFloatingIp,

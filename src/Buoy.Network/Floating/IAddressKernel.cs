@@ -177,6 +177,9 @@ public sealed record AddressSettings(GuardParameters Guard, long DrainMs, long D
 /// <param name="NotNext">Why this node is not the one; null: it is.</param>
 public readonly record struct AddressPlan(string? Balancer, bool Drains, string? NoEarly, string? NotNext)
 {
+    /// <summary>Its parameter ip.</summary>
+    public string? Ip { get; init; }
+
     /// <summary>A cloud's resource agent is tied to it, and decides where its packets go.</summary>
     public bool HasCloudAgent { get; init; }
 
