@@ -6,6 +6,9 @@ public sealed record NodeEvidence(string Node, IReadOnlyList<BalancerEvidence> B
 {
     /// <summary>The daemon reads the scripts as root, so every user gets the same verdict.</summary>
     public IReadOnlyList<GuessedCheck>? Guesses { get; init; }
+
+    /// <summary>The checks of the kind role that this daemon has seen pass on several nodes for some time.</summary>
+    public IReadOnlyList<string>? SharedRoles { get; init; }
 }
 
 /// <summary>A failing check without a declared kind.</summary>
@@ -69,6 +72,9 @@ public sealed record MachineEvidence
 
     /// <summary>The units of the user's own service that systemd would not start.</summary>
     public IReadOnlyList<string>? DisabledServices { get; init; }
+
+    /// <summary>Those units that are inactive or have failed.</summary>
+    public IReadOnlyList<string>? StoppedServices { get; init; }
 
     /// <summary>Null: keepalived neither runs nor is enabled.</summary>
     public KeepalivedEvidence? Keepalived { get; init; }

@@ -111,6 +111,64 @@ public sealed class VerdictTests
         Assert.StartsWith("clients are served by a, and the floating IP follows the primary", Judge(cib).Headline);
     }
 
+    [Theory]
+    [InlineData("role", "start", true)]
+    [InlineData("role", "stop", false)]
+    [InlineData("service", "start", false)]
+    public void Role_ThatKeepsPassingOnTwoNodes_IsAWarning(string kind, string lastOnStandby, bool warns)
+    {
+        var (cib, roles) = (WithCheck(kind, "b"), new RoleChecks());
+        cib.SetTransientAttribute("2", "b", "well", "1");
+        foreach (var (state, operation) in cib.Root.Descendants("node_state").Zip(["start", lastOnStandby]).ToList())
+        {
+            var history = state.Descendants("lrm_resources").FirstOrDefault() ?? new XElement("lrm_resources");
+            state.Add(history.Parent is null ? new XElement("lrm", history) : null);
+            history.Add(XElement.Parse($"""
+                <lrm_resource id="well" class="ocf" provider="buoy" type="Check"><lrm_rsc_op id="well_last_0"
+                operation="{operation}" call-id="2" rc-code="0" op-status="0" interval="0"/></lrm_resource>
+                """));
+        }
+
+        IEnumerable<Reason> ReasonsAt(long ms) => Judge(cib, Pair with
+        {
+            Evidence = [new(Pair.NodeName, [], null) { SharedRoles = roles.Shared(cib.Root, ms) }],
+        }).Problems.Select(static p => p.Reason);
+        Assert.Empty(ReasonsAt(0));
+        Assert.Empty(ReasonsAt(9000));
+        Assert.Equal(warns ? [Reason.TwoPrimaries] : [], ReasonsAt(30_000));
+        cib.SetTransientAttribute("2", "b", "well", "0");
+        Assert.DoesNotContain(Reason.TwoPrimaries, ReasonsAt(31_000));
+    }
+
+    [Theory]
+    [InlineData("a", "ip", ServiceState.Critical, false)]
+    [InlineData("a", "none", ServiceState.Critical, false)]
+    [InlineData("b", "ip", ServiceState.Warning, true)]
+    [InlineData("b", "none", ServiceState.Ok, true)]
+    public void StoppedUnit_CountsBesideACheckThatPasses(string node, string mark, ServiceState state, bool served)
+    {
+        var cib = WithOwnService(mark);
+        cib.SetTransientAttribute("2", "b", "well", "1");
+        var verdict = Judge(cib, Pair with { Evidence = [new(node, [], new() { StoppedServices = ["x.service"] })] });
+        Assert.Equal((state, served), (verdict.State, verdict.Served));
+        Assert.Equal(state == ServiceState.Warning, verdict.FailoverReady == false);
+    }
+
+    [Fact]
+    public void StoppedUnit_ThatTheBalancerHasReplaced_IsNoProblem() => Assert.Empty(Judge(Plain(),
+        Pair with { Evidence = [new("a", [Healthy], new() { StoppedServices = ["haproxy.service"] })] }).Problems);
+
+    [Theory]
+    [InlineData("1", true)]
+    [InlineData(NodeLack.Nobody, false)]
+    public void Standby_ThatAloneReachesNoServer_IsToldAboutSnat(string reachedBy, bool isTold)
+    {
+        var cib = Plain();
+        cib.SetTransientAttribute("2", "b", NodeLack.NameOf("lb", "servers"), "no server of backend web passes");
+        cib.SetTransientAttribute("2", "b", NodeLack.FitterName("lb"), reachedBy);
+        Assert.Equal(isTold, Judge(cib).Problems[0].Advice!.EndsWith("line: source 192.0.2.9"));
+    }
+
     [Fact]
     public void Script_ThatTheCallerMayNotRead_RaisesNoAlarmOnAStandby()
     {

@@ -5,6 +5,7 @@ using Buoy.Cluster.Sharing;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
+using Buoy.Service;
 
 namespace Buoy.Cluster.Evidence;
 
@@ -25,6 +26,7 @@ internal sealed class EvidenceHost : IDisposable
     private readonly Action<byte[]> _send;
     private readonly FileWorker _worker;
     private readonly CheckSurvey _checks;
+    private readonly RoleChecks _roles = new();
     private readonly SortedDictionary<uint, NodeEvidence> _others = [];
 
     /// <summary>Only the worker uses it.</summary>
@@ -96,6 +98,7 @@ internal sealed class EvidenceHost : IDisposable
             select (State: new BalancerEvidence(instances.Key, state.Listens, state.StandbyError),
                 shared!.Processes.GetValueOrDefault(instances.Key)?.Inventory)).ToList();
         var guess = _checks.Prepare(_controller.Cib, EventLoop.Now);
+        var sharedRoles = _roles.Shared(_controller.Cib, EventLoop.Now);
         _isBusy = true;
         _worker.Run(Collect, evidence => _loop.Contain(Part, () => Publish(evidence)), why =>
         {
@@ -105,7 +108,7 @@ internal sealed class EvidenceHost : IDisposable
 
         NodeEvidence Collect() => new(node, balancers.ConvertAll(b => SurveyOf(b.State.Resource)
             .Complete(b.State, b.Inventory, DateTimeOffset.UtcNow.ToUnixTimeSeconds(), balancers.Count)),
-            _options.InspectMachine()) { Guesses = guess() };
+            _options.InspectMachine()) { Guesses = guess(), SharedRoles = sharedRoles };
     }
 
     private BalancerSurvey SurveyOf(string resource) =>

@@ -22,7 +22,7 @@ internal static class CheckFindings
         select $"; the check {check.Id} fails on {nodes}");
 
     public static IEnumerable<Finding> Of(ClusterOverview o) =>
-        o.Model.Checks.SelectMany(check => Failures(o, check).Concat(MissingResults(o, check)));
+        o.Model.Checks.SelectMany(check => Failures(o, check).Concat(MissingResults(o, check))).Concat(TwoPrimaries(o));
 
     private static bool IsActive(ClusterOverview o, HealthCheck check, string node) =>
         check.Addresses.Any(ip => o.Owners[ip].Contains(node));
@@ -34,6 +34,20 @@ internal static class CheckFindings
         select check.Kind is null && IsActive(o, check, node)
             ? Doubt(Reason.CheckFails, title, "", AskForKind(check.Id))
             : Warning(Reason.CheckFails, title, "", Advice(check.Id));
+
+    /// <summary>A check does not run on a node in maintenance, so its result there may be outdated.</summary>
+    private static IEnumerable<Finding> TwoPrimaries(ClusterOverview o) =>
+        from own in o.Facts.Membership.Evidence ?? []
+        where own.Node == o.Facts.Membership.NodeName
+        from check in own.SharedRoles ?? []
+        let nodes = RoleChecks.PassingNodes(o.Facts.Cib.Root, check)
+            .Intersect(o.View.Nodes.Where(static n => n is { Online: true, Maintenance: false })
+                .Select(static n => n.Name)).ToList()
+        where nodes.Count > 1
+        select Warning(Reason.TwoPrimaries, $"The check {check} passes on {And(nodes)}",
+            "Its kind is role, so there is more than one primary, or the kind is wrong.",
+            "Make the node without the floating IP a replica. If the check should pass on all nodes: "
+                + $"crm resource meta {check} set {CheckKinds.Attribute} service");
 
     private static IEnumerable<Finding> MissingResults(ClusterOverview o, HealthCheck check)
     {

@@ -20,6 +20,22 @@ public static class LackText
         _ => $"Correct that on {lack.Node}; it checks again by itself.",
     };
 
+    /// <summary>For a passive node. SNAT to the floating IP sends the responses to its checks to the active one.
+    /// </summary>
+    public static string StandbyAdvice(NodeLack lack, ServiceModel model)
+    {
+        if (lack is not { Kind: "servers", Fitter.Count: > 0 })
+        {
+            return Advice(lack);
+        }
+
+        var addresses = model.FloatingIps.Values.Where(ip => ip.Service.Any(s => s.Id == lack.Resource))
+            .Select(static ip => ip.Address).ToList();
+        return $"{Advice(lack)} If the nodes reach these servers by SNAT to the floating IP, that is the cause, and "
+            + "there is no failback. Then give the backend this line: "
+            + $"source {(addresses is [{ } only] ? only : "FLOATING-IP")}";
+    }
+
     public static string Sentence(NodeLack lack) => $"{Title(lack)} ({lack.Reason})";
 
     /// <summary>Why a node's attribute moves a floating IP, for the history. Null: it is none of Buoy's own.</summary>

@@ -4,7 +4,7 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>What would keep a node from serving after its next boot.</summary>
+/// <summary>What on a machine keeps its node from serving, now or after its next boot.</summary>
 internal static class MachineFindings
 {
     public static IEnumerable<Finding> Of(ClusterOverview o)
@@ -12,7 +12,44 @@ internal static class MachineFindings
         var machines = (from e in o.Facts.Membership.Evidence ?? []
                         where e.Machine is not null
                         select (e.Node, Machine: e.Machine!)).ToList();
-        return [.. machines.SelectMany(m => OfNode(o, m.Node, m.Machine)), .. DifferentKeys(machines)];
+        return
+        [
+            .. machines.SelectMany(m => OfNode(o, m.Node, m.Machine)), .. DifferentKeys(machines),
+            .. StoppedServices(o, machines),
+        ];
+    }
+
+    /// <summary>The user's own check can pass although the unit of <c>buoy init --service</c> does not run.</summary>
+    private static IEnumerable<Finding> StoppedServices(
+        ClusterOverview o, List<(string Node, MachineEvidence Machine)> machines)
+    {
+        // The built-in balancer may have replaced the unit, and a failed check has a finding of its own.
+        var stopped = (from m in machines
+                       where o.Balancers.Count == 0 && !o.Model.Lacks.Any(l => l.Node == m.Node && l.Check is not null)
+                       from unit in m.Machine.StoppedServices ?? []
+                       select (m.Node, Unit: unit)).ToList();
+        var standbys = o.View.Nodes.Where(static n => n.Absence is null).Select(static n => n.Name)
+            .Except(o.ActiveNames).ToList();
+        bool isOnAllStandbys = standbys.TrueForAll(node => stopped.Exists(s => s.Node == node));
+
+        // Without such a check, a notify script may stop the service on a standby.
+        bool runsEverywhere = o.Model.Checks.Any(static c => c.IsMarked);
+        foreach (var (node, unit) in stopped)
+        {
+            string title = $"The unit {unit} does not run on {node}";
+            string advice = $"On {node}: systemctl start {unit}. If it is no longer your service, remove it from "
+                + "/etc/systemd/system/buoy.service.d/own-service.conf";
+            if (o.ActiveNames.Contains(node))
+            {
+                // With several active nodes, the unit may belong to another node's floating IP.
+                yield return o.ActiveNames.Count == 1 ? Outage(Reason.UnitStopped, title, "", advice)
+                    : Doubt(Reason.UnitStopped, title, "", advice);
+            }
+            else if (runsEverywhere && standbys.Contains(node))
+            {
+                yield return Warning(isOnAllStandbys ? Reason.NoFailover : Reason.UnitStopped, title, "", advice);
+            }
+        }
     }
 
     private static IEnumerable<Finding> OfNode(ClusterOverview o, string node, MachineEvidence machine)

@@ -45,8 +45,10 @@ internal sealed class ResourceFindings(ClusterOverview o)
            let lack = same.First
            where o.Takeover.All(t => t.Quote != lack.Reason)
            let isStart = lack.Kind == NodeLack.Start
+           let advice = o.ActiveNames.Contains(lack.Node) ? LackText.Advice(lack)
+               : LackText.StandbyAdvice(lack, o.Model)
            select Warning(ReasonOf(lack), isStart ? $"{lack.Node} could not start {lack.Resource} now" : same.Title, "",
-               LackText.Advice(lack)) with { Quote = lack.Reason, IsCause = isStart && IsDown(lack.Resource) },
+               advice) with { Quote = lack.Reason, IsCause = isStart && IsDown(lack.Resource) },
     ];
 
     private static Reason ReasonOf(NodeLack lack) => lack.Check is null ? Reason.NodeImpaired : Reason.CheckFails;

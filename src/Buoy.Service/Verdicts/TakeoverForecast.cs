@@ -43,7 +43,8 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         if (fronts.Find(r => ClusterOverview.IsAddress(r) && after.NodesOf(r.Name).All(node => !Serves(r, node)))
             is { } unserved && after.LackOf(unserved.Name, after.NodesOf(unserved.Name).First()) is { } lack)
         {
-            return No($"{LackText.Title(lack)}.", LackText.Advice(lack)) with { Quote = lack.Reason };
+            return No($"{LackText.Title(lack)}.", LackText.StandbyAdvice(lack, _model))
+                with { Quote = lack.Reason };
         }
 
         if (stuck.Count > 0)

@@ -9,7 +9,8 @@ namespace Buoy.Status;
 internal static class BootUnits
 {
     public const string Daemon = "buoy.service";
-    private const string Links = "/etc/systemd/system", OwnGroups = "/proc/self/cgroup";
+    private const string Links = "/etc/systemd/system", OwnGroups = "/proc/self/cgroup",
+        Invocations = "/run/systemd/units";
 
     /// <summary>systemd has started this process as <see cref="Daemon"/>.</summary>
     public static bool RunsAsDaemon =>
@@ -27,6 +28,13 @@ internal static class BootUnits
     private static bool IsMasked(string unit) => new FileInfo(Path.Combine(Links, unit)).LinkTarget == "/dev/null";
 
     public static bool IsEnabled(string unit) => HasLink(unit) && Show(unit, "UnitFileState") == "enabled";
+
+    /// <summary>One that a socket starts on demand is not, and neither is one that no longer exists.</summary>
+    public static bool IsStopped(string unit) => Show(unit, "LoadState,ActiveState,TriggeredBy")
+        .Split('\n', StringSplitOptions.RemoveEmptyEntries) is ["loaded" or "masked", "inactive" or "failed"];
+
+    /// <summary>Changes when systemd starts or stops any unit.</summary>
+    public static DateTime LastChange => Directory.GetLastWriteTimeUtc(Invocations);
 
     /// <summary>Empty: systemd does not run, or does not respond.</summary>
     private static string Show(string unit, string properties)

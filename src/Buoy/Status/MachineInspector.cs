@@ -19,6 +19,8 @@ internal sealed class MachineInspector(string? path, string? authkey)
     private MachineEvidence _last = new();
     private string? _firstDigest;
     private long _neighboursAt;
+    private string[] _services = [];
+    private DateTime _unitsChangedAt;
     private (DateTime, DateTime) _writeTimes;
 
     /// <summary>Once a second. A list stays the same object while its content is the same.</summary>
@@ -39,6 +41,11 @@ internal sealed class MachineInspector(string? path, string? authkey)
             InspectUnits();
         }
 
+        if (_services.Length > 0 && (isDue || BootUnits.LastChange != _unitsChangedAt))
+        {
+            InspectServices();
+        }
+
         // In a switch, the drill follows keepalived's stop within seconds.
         if (isDue || _last.Keepalived is { Runs: true })
         {
@@ -55,12 +62,21 @@ internal sealed class MachineInspector(string? path, string? authkey)
 
     private void InspectUnits()
     {
-        List<string> disabled = [.. OwnService.Units.Where(BootUnits.IsDisabled)];
+        _services = OwnService.Units;
+        List<string> disabled = [.. _services.Where(BootUnits.IsDisabled)];
         _last = _last with
         {
             IsUnitDisabled = BootUnits.RunsAsDaemon && BootUnits.IsDisabled(BootUnits.Daemon),
             DisabledServices = disabled.SequenceEqual(_last.DisabledServices ?? []) ? _last.DisabledServices : disabled,
+            StoppedServices = _services.Length == 0 ? null : _last.StoppedServices,
         };
+    }
+
+    private void InspectServices()
+    {
+        _unitsChangedAt = BootUnits.LastChange;
+        List<string> stopped = [.. _services.Where(BootUnits.IsStopped)];
+        _last = stopped.SequenceEqual(_last.StoppedServices ?? []) ? _last : _last with { StoppedServices = stopped };
     }
 
     private void InspectKeepalived()

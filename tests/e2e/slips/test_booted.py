@@ -11,6 +11,12 @@ from lab.system import each, require, sh
 
 pytestmark = pytest.mark.prepare(call=with_package)
 INIT = f"{setups.INIT} --address {FLOATING}"
+OWN_UNIT = """[Service]
+ExecStart=/usr/bin/buoy balancer -db -f /etc/haproxy/haproxy.cfg
+RuntimeDirectory=haproxy
+[Install]
+WantedBy=multi-user.target
+"""
 
 
 def invitation(node):
@@ -32,6 +38,20 @@ def test_node_reboots_without_its_unit(scene):
     for node in scene.nodes:
         node.shell("systemctl disable buoy")
     scene.reboot(passive)
+
+
+@slip
+def test_unit_stops_beside_a_check_that_always_passes(scene):
+    first, second = setups.booted_first(scene)
+    scene.write("/etc/systemd/system/site.service", OWN_UNIT)
+    first.write("/root/cluster.crm", f"""property stonith-enabled=no serve-alone=true
+        primitive address IPaddr2 params ip={FLOATING} op monitor interval=20s
+        primitive alive ocf:buoy:Check params script=true op monitor interval=1s
+        clone alive-clone alive meta service-of=address
+        """)
+    each(lambda node: node.shell("systemctl enable --now site"), scene.nodes)
+    invite(first, "buoy init --service site --crm cluster.crm", second)
+    scene.await_ok()[0].shell("systemctl stop site")
 
 
 @slip

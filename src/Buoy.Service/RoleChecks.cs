@@ -1,0 +1,51 @@
+using System.Globalization;
+using System.Xml.Linq;
+using Buoy.Cib;
+
+namespace Buoy.Service;
+
+/// <summary>A check of the kind role should pass on one node only. No I/O.</summary>
+public sealed class RoleChecks
+{
+    /// <summary>In a switchover, the old primary gets so long to step down.</summary>
+    private const int DemotionMs = 10_000;
+
+    /// <summary>The checks that pass on several nodes, each with the time from which that is no switchover.</summary>
+    private Dictionary<string, long> _due = [];
+    private CibVersion? _seen;
+
+    /// <summary>A stopped check keeps its last result, so only the nodes count on which it runs.</summary>
+    public static List<string> PassingNodes(XElement cib, string check) =>
+    [
+        .. from state in cib.Elements("status").Elements("node_state")
+           where NodeLack.AttributesOf(state).GetValueOrDefault(check) == ServiceChecks.Passed
+           where LrmHistory.RanLast(state, check)
+           select (string?)state.Attribute("uname") ?? "",
+    ];
+
+    /// <summary>The checks that keep passing on several nodes. Call it about once a second.</summary>
+    public List<string> Shared(XElement cib, long now)
+    {
+        var version = CibDocument.Over(cib).Version;
+        if (version != _seen)
+        {
+            var resources = new CibResources(cib);
+            _seen = version;
+            _due = resources.Primitives.DistinctBy(static p => p.Id)
+                .Where(p => p.IsCheck && CheckKinds.Declared(resources, p) == CheckKind.Role)
+                .Where(p => PassingNodes(cib, p.Id).Count > 1)
+                .ToDictionary(static p => p.Id, p => _due.GetValueOrDefault(p.Id, now + DemotionMs + ReactionMs(p)));
+        }
+
+        return [.. _due.Where(due => now >= due.Value).Select(static due => due.Key)];
+    }
+
+    /// <summary>For so long the result can still be that of a primary that has stepped down.</summary>
+    private static long ReactionMs(CibPrimitive check)
+    {
+        long intervalMs = check.MonitorIntervals.Max(CibTime.Milliseconds) ?? 0;
+        int fall = check.Values("fall").Select(static p =>
+            int.TryParse(p.Value, CultureInfo.InvariantCulture, out int n) ? n : 1).DefaultIfEmpty(1).Max();
+        return CibTime.Scale(fall, intervalMs, CibTime.Milliseconds(check.Value("dampen")) ?? 0);
+    }
+}
