@@ -63,14 +63,35 @@ class Pair(dict):
             (Stack() if self.stack == "buoy" else Pacemaker()).start(node, CONF)
         require(180, lambda: "Online: [ n1 n2 ]" in self.tool("crm_mon", "-1", check=False), "both are online", 1)
 
-    def migrate(self, confs, *options):
+    def migrate(self, confs, *options, program=PROGRAM):
         """Gives both machines what `buoy migrate` makes of their keepalived.conf, and returns the lines for crm."""
         for name, conf in zip(NODES, confs):
             self["n1"].write(f"/root/{name}.conf", conf)
-        self.tool("migrate", "n1.conf", "n2.conf", "--into", "/etc/corosync", *options)
+        if program != PROGRAM:
+            self["n1"].write("/root/older", program.read_bytes(), 0o755)
+        self["n1"].shell(shlex.join(["buoy" if program == PROGRAM else "./older", "migrate", "n1.conf", "n2.conf",
+                                     "--into", "/etc/corosync", *options]))
         self["n1"].write(AUTHKEY, bytes(range(256)), 0o400)
         shutil.copytree(*(node.file("/etc/corosync") for node in self.values()), dirs_exist_ok=True)
         return self["n1"].file("/etc/corosync/cluster.crm").read_text()
+
+    def switch_from_keepalived(self, active, kills):
+        """
+        By the steps of own-service.md, after `migrate`. `kills` adds the line of keepalived.md that prevents the
+        script for STOP.
+        """
+        passive = next(node for node in self.values() if node is not active)
+        passive.shell("systemctl disable --now keepalived")
+        Stack().enable(active)
+        require(90, lambda: "Online" in active.attempt("buoy crm_mon -1")[1], f"{active.name} is online", 1)
+        active.shell("buoy crm --wait configure load update /etc/corosync/cluster.crm", 120)
+        if kills:
+            active.shell("rm /run/units/keepalived.wanted; pids=$(cat /run/keepalived.pid /run/vrrp.pid)\n"
+                         "kill -STOP $pids; kill -KILL $pids")
+        active.shell("systemctl disable --now keepalived")
+        Stack().enable(passive)
+        for node in self.values():
+            node.units.remove("keepalived")
 
     def configure(self, resources="", constraints="", attributes=None, topology=""):
         nodes = "".join(f'<node id="{n[1]}" uname="{n}">'

@@ -6,7 +6,7 @@ import pytest
 
 from lab.network import Host
 from lab.stack import Keepalived, Stack
-from lab.system import require
+from lab.system import each, require
 
 from .keepalived_shapes import BACKUPS, TRACKS, expand, instance, script
 from .pair import Pair
@@ -54,8 +54,8 @@ DATABASES = {"redis": (REDIS, 0), "postgresql": (POSTGRESQL, 6)}
 
 class Databases(Pair):
     def __init__(self, stack, program, delay):
-        super().__init__(stack)
-        self.written = 0
+        super().__init__("buoy", label=stack)
+        self.stack, self.written = stack, 0
         self.switch.plug(Host("neighbour"), "eth0", "192.0.2.9/24")
         self.conf = script("fall 3", command='script "/usr/bin/db check"; timeout 5') + instance(
             f'{TRACKS}; preempt_delay {delay}; notify_master "/usr/bin/db lead" root;'
@@ -127,6 +127,48 @@ def fail_back_three_times(pair, edit=lambda crm: crm):
 @pytest.mark.parametrize("database", DATABASES)
 def test_failback(database, stack):
     fail_back_three_times(Databases(stack, *DATABASES[database]))
+
+
+@pytest.mark.parametrize("database", DATABASES)
+def test_primary_takes_writes_after_the_switch_each_apply_and_a_cold_start(database):
+    program, delay = DATABASES[database]
+    pair = Databases("keepalived", program.replace("follow) ", "follow) sleep 2; "), delay)
+    first, second = pair.values()
+    # As under keepalived, the script for BACKUP must end within three advert_int of a cold start.
+    pair.conf = pair.conf.replace("advert_int 1", "advert_int 4")
+    start(pair)
+    pair.await_replica(second)
+
+    def confs():
+        return [expand(pair.conf, 1), expand(pair.conf, 2)]
+
+    def write_after_the_scripts():
+        time.sleep(6)
+        pair.write(first)
+
+    pair.stack = "buoy"
+    pair.migrate(confs(), "--node", "n1=192.0.2.11", "--node", "n2=192.0.2.12")
+    pair.switch_from_keepalived(first, kills=True)
+    write_after_the_scripts()
+    pair.await_replica(second)
+    for node in pair.values():
+        node.shell("ln -s db /usr/bin/database")
+    new_check = script(name="second", command="script /usr/bin/true") + "vrrp_instance web {; track_script {; second; }"
+    for old, new in (("150|100", "160|110"), ("/usr/bin/db lead", "/usr/bin/database lead"),
+                     ("vrrp_instance web {", new_check), ("fall 3", "fall 4")):
+        pair.conf = pair.conf.replace(old, new)
+        for name, conf in zip(pair, confs()):
+            first.write(f"/root/{name}.conf", conf)
+        assert "The change is applied." in pair.tool("migrate", "--apply", "n1.conf", "n2.conf")
+        write_after_the_scripts()
+
+    pair.await_replica(second)
+    each(lambda node: node.cut_power(), pair.values())
+    each(pair.boot, pair.values())
+    # Redis has its files in /run.
+    pair.written *= database != "redis"
+    pair.await_primary(first)
+    write_after_the_scripts()
 
 
 def test_failback_of_a_stored_cluster_waits_for_a_slow_script():

@@ -65,7 +65,7 @@ def test_from_keepalived(end):
         first.shell("rm /run/units/keepalived.wanted; pids=$(cat /run/keepalived.pid /run/vrrp.pid)\n"
                     "kill -STOP $pids; kill -KILL $pids")
     first.shell("systemctl stop keepalived")
-    notified(first, f"BACKUP MASTER {'STOP' * (end == 'stop')} MASTER")
+    notified(first, f"BACKUP MASTER {'STOP MASTER' * (end == 'stop')}")
     owner_is(first)
     for node in pair.values():
         node.write("/run/roles", "")

@@ -1,12 +1,14 @@
 """Which notify scripts run, and when a node takes the floating IP, after a conversion from keepalived."""
 import re
+import socket
 import time
 
 import pytest
 
 from lab.network import Host
-from lab.stack import Keepalived, Stack
-from lab.system import require, until
+from lab.releases import from_each
+from lab.stack import HAPROXY_CFG, Keepalived, Stack, release
+from lab.system import PROGRAM, require, until
 
 from .keepalived_shapes import BACKUPS, TRACKS, expand, instance, script
 from .pair import Pair
@@ -14,22 +16,34 @@ from .pair import Pair
 NOTIFY = "notify /usr/bin/role root"
 ROLE = '#!/bin/sh\n[ "$3" != BACKUP ] || sleep "$(cat /run/slow 2>/dev/null || echo 2)"\necho "$3" >>/run/ran\n'
 UPLINK = script("weight -60", "uplink", 'script "/usr/bin/test ! -e /run/cut"')
-STACKS = pytest.mark.parametrize("stack", ["buoy", "keepalived"])
+BEHIND_SNAT = """defaults
+ timeout connect 1s
+ timeout client 9s
+ timeout server 9s
+listen web
+ bind :80
+ server a 192.0.2.9:8080 check inter 1s
+"""
+# A revision stands for today's program with the cluster that this release has converted.
+STORED = from_each(["fd56a343", "d6e402c7"])
+STACKS = pytest.mark.parametrize("stack", ["buoy", "keepalived", *STORED])
 
 
 class Site(Pair):
     """n1 serves when it is made."""
 
-    def __init__(self, stack, conf, *options):
-        super().__init__(stack)
-        self.switch.plug(Host("neighbour"), "eth0", "192.0.2.9/24")
+    def __init__(self, stack, conf, *options, prepare=lambda node: None):
+        super().__init__("keepalived" if stack == "keepalived" else "buoy")
+        self.neighbour = Host("neighbour")
+        self.switch.plug(self.neighbour, "eth0", "192.0.2.9/24")
         self.power_on()
         self.first, self.second = self.values()
         for node in self.values():
             node.write("/usr/bin/role", ROLE, 0o755)
-        if stack == "buoy":
+            prepare(node)
+        if self.stack == "buoy":
             crm = self.migrate([expand(conf, 1), expand(conf, 2)], "--node", "n1=192.0.2.11", "--node", "n2=192.0.2.12",
-                               *options)
+                               *options, program=PROGRAM if stack == "buoy" else release(stack))
             for node in self.values():
                 Stack().enable(node)
             require(90, lambda: "Online: [ n1 n2 ]" in self.tool("crm_mon", "-1", check=False), "both are online")
@@ -46,6 +60,10 @@ class Site(Pair):
     def await_owner(self, node, seconds=60):
         require(seconds, lambda: self.has_address(node), f"{node.name} has the floating IP", 0.3)
 
+    def await_status(self, pattern):
+        return require(60, lambda: re.search(pattern, self.first.attempt("buoy status")[1], re.DOTALL),
+                       f"the status has '{pattern}'", 1)
+
     def await_scripts(self, node, *states):
         require(30, lambda: node.attempt("cat /run/ran")[1].split() == [*states], f"{node.name} has run {states}", 0.3)
 
@@ -53,6 +71,16 @@ class Site(Pair):
 @STACKS
 def test_master_has_the_last_word_in_a_cold_start(stack):
     site = Site(stack, instance(NOTIFY, states=BACKUPS))
+    site.await_scripts(site.first, "BACKUP", "MASTER")
+    site.await_scripts(site.second, "BACKUP")
+
+
+@pytest.mark.parametrize("stack", STORED)
+def test_changed_parameter_of_a_stored_cluster_runs_no_script(stack):
+    site = Site(stack, instance(NOTIFY, states=BACKUPS))
+    site.await_scripts(site.first, "BACKUP", "MASTER")
+    site.tool("crm", "--wait", "resource", "param", "web-notify", "set", "on_stop", "true")
+    time.sleep(4)
     site.await_scripts(site.first, "BACKUP", "MASTER")
     site.await_scripts(site.second, "BACKUP")
 
@@ -83,15 +111,17 @@ def test_changed_file_and_restarted_daemon_run_no_script():
 
 @STACKS
 def test_weights_decide_beside_a_check_that_fails_by_design(stack):
-    only_first = script("weight 2", "vpn", 'script "/usr/bin/test <x|y> = x"')
+    only_first = script("weight 2", "vpn", 'script "/usr/bin/test -e /run/vpn-n1"')
     site = Site(stack, only_first + UPLINK + instance(f"track_script {{; vpn; uplink; }}; {NOTIFY}", states=BACKUPS),
-                "--check", "vpn=service", "--check", "uplink=preference")
+                *["--check", "vpn=service", "--check", "uplink=preference"] * (stack != "fd56a343"),
+                prepare=lambda node: node.write(f"/run/vpn-{node.name}", ""))
     site.await_scripts(site.second, "BACKUP")
     site.first.shell("touch /run/cut")
     site.await_owner(site.second, 20)
 
 
-@STACKS
+# 0.6.0 did not convert preempt_delay.
+@pytest.mark.parametrize("stack", ["buoy", "keepalived", STORED[1]])
 def test_delay_counts_after_a_weighted_check(stack):
     site = Site(stack, UPLINK + instance("track_script {; uplink; }; <preempt_delay 15|>", states=BACKUPS))
     site.first.shell("touch /run/cut")
@@ -101,7 +131,7 @@ def test_delay_counts_after_a_weighted_check(stack):
     site.await_owner(site.first)
 
 
-@STACKS
+@pytest.mark.parametrize("stack", ["buoy", "keepalived"])
 def test_nopreempt_in_one_file(stack):
     site = Site(stack, UPLINK + instance("track_script {; uplink; }; <nopreempt|>", states=BACKUPS))
     site.first.shell("touch /run/cut")
@@ -112,10 +142,51 @@ def test_nopreempt_in_one_file(stack):
     site.await_owner(site.first)
 
 
-def test_stateless_service_waits_for_no_script():
-    site = Site("buoy", UPLINK + instance(f"track_script {{; uplink; }}; {NOTIFY}", states=BACKUPS), "--stateless",
-                "--check", "uplink=preference")
+@pytest.mark.parametrize("stack", ["buoy", *STORED])
+def test_stateless_service_waits_for_no_script(stack):
+    site = Site(stack, UPLINK + instance(f"track_script {{; uplink; }}; {NOTIFY}", states=BACKUPS), "--stateless",
+                *["--check", "uplink=preference"] * (stack != "fd56a343"))
     site.second.shell("echo 50 >/run/slow; systemctl restart buoy")
     site.tool("crm_resource", "--wait")
     site.first.shell("touch /run/cut")
     site.await_owner(site.second, 20)
+
+
+def test_virtual_server_of_the_node_itself_checks_the_service():
+    def serve(node):
+        node.enable("db", "exec redis-server --port 3306 --dir /run --protected-mode no")
+
+    site = Site("buoy", instance("nopreempt", states=BACKUPS) + """virtual_server 192.0.2.20 3306 {; delay_loop 2;
+        lb_kind DR; real_server <192.0.2.11|192.0.2.12> 3306 {; notify_down "pkill keepalived";
+        TCP_CHECK {; connect_timeout 3; }; }; }""", prepare=serve)
+    site.await_status("^OK: clients are served by n1, and a failover would work")
+    site.first.shell("systemctl stop db")
+    site.await_owner(site.second, 20)
+    site.await_status("^WARNING: clients are served by n2.*the check port-3306 fails on n1")
+
+
+def test_two_primaries_are_a_warning():
+    primary = script("weight 60", "primary", 'script "/usr/bin/test -e /run/primary"')
+    site = Site("buoy", primary + instance("track_script {; primary; }", states=BACKUPS), "--check", "primary=role")
+    site.first.shell("touch /run/primary")
+    site.await_status("^OK")
+    site.second.shell("touch /run/primary")
+    site.await_status("^WARNING.*cause: The check primary passes on n1 and n2")
+    site.second.shell("rm /run/primary")
+    site.await_status("^OK")
+
+
+def test_status_names_the_source_line_behind_snat():
+    def prepare(node):
+        node.write(HAPROXY_CFG, BEHIND_SNAT)
+        node.shell("nft 'add table ip site; add chain ip site out { type nat hook postrouting priority 100; };"
+                   "add rule ip site out tcp dport 8080 snat to 192.0.2.20'")
+
+    site = Site("buoy", instance(states=BACKUPS), prepare=prepare)
+    with site.neighbour.entered():
+        server = socket.create_server(("192.0.2.9", 8080), backlog=1000)
+    with server:
+        line = site.await_status("SNAT.*this line: (source 192.0.2.20)")[1]
+        site.first.write(HAPROXY_CFG, f"{BEHIND_SNAT} {line}\n")
+        site.first.attempt("buoy apply")
+        site.await_status("^OK")
