@@ -16,7 +16,7 @@ public sealed class SweepTests(ITestOutputHelper output)
 
     [Theory]
     [InlineData(1)]
-    [InlineData(1 + (FullSeeds / 2))]
+    [InlineData(1 + (FullSeeds / 2), Traits = [LongAttribute.Trait, "sweeps"])]
     public void Sweep_OfFullSeeds_KeepsEveryInvariant(int from) => Sweep(from, FullSeeds / 2, brief: false);
 
     private void Sweep(int from, int seeds, bool brief)

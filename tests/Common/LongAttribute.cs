@@ -14,6 +14,9 @@ public enum Tier
     /// <summary>It runs only the other program, to check our expectations. It is not counted as our test.</summary>
     Reference,
 
+    /// <summary>It simulates further fixed seeds of a kind that the default tier has too. The gate runs it.</summary>
+    Sweeps,
+
     /// <summary>It draws new seeds, runs for minutes, or boots machines.</summary>
     Soak,
 }

@@ -23,6 +23,7 @@ areas (their packages: .ci/run --long):
             Wants a machine that does nothing else.
   compare   Buoy beside HAProxy, Pacemaker, Corosync and crmsh. Reference tests
             run only those programs: they are not counted, but can fail the run.
+  sweeps    further fixed seeds of the simulations
   soak      tests that take minutes, and the default tier's properties and
             simulations with new seeds. BUOY_SEED_FROM=n repeats a run.
   promise   configurations times events; takes arguments of its own, see
@@ -79,7 +80,7 @@ def parse(words):
     parser.add_argument("--jobs", type=positive, default=len(os.sched_getaffinity(0)) + 1, metavar="N",
                         help="test programs side by side (default: CPUs + 1; one in realtime and compare)")
     parser.add_argument("--limit", type=positive, metavar="SECONDS",
-                        help="time limit of a test (default: 120; realtime and compare: 600; soak: 3600)")
+                        help="time limit of a test (default: 120; realtime, compare, sweeps: 600; soak: 3600)")
     options = parser.parse_intermixed_args(words)
     for name in options.projects:
         if not projects.find([name]):

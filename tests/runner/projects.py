@@ -16,7 +16,7 @@ ROOT = Path(__file__).resolve().parents[2]
 NATIVE = ROOT / "out" / "buoy"
 BALANCER = "Buoy.Balancer.Tests"
 LAB = "Buoy.Lab"
-TRAITS = ("realtime", "compare", "reference", "soak")
+TRAITS = ("realtime", "compare", "reference", "sweeps", "soak")
 LIST_SECONDS = 300
 
 # The longest start first, so that the short ones fill the gaps at the end.

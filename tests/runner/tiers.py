@@ -16,13 +16,14 @@ import summary
 from projects import BALANCER, LAB, NATIVE, ROOT
 from report import Result
 
-LONG = ["realtime", "compare", "soak"]
+LONG = ["realtime", "compare", "sweeps", "soak"]
 # The tiers that are programs of their own: those of the lab.
 SCRIPTS = sorted({"explore", "known", *(tier.name for tier in ROOT.glob("tests/e2e/[a-z]*") if tier.is_dir())})
 SCRIPT_SECONDS = 4 * 3600
 
 # Seconds for a test and for a program.
-LIMITS = {"default": (120, 1800), "realtime": (600, 3600), "compare": (600, 3600), "soak": (3600, 6 * 3600)}
+LIMITS = {"default": (120, 1800), "realtime": (600, 3600), "compare": (600, 3600), "sweeps": (600, 3600),
+          "soak": (3600, 6 * 3600)}
 
 
 def script(tier):
@@ -52,7 +53,7 @@ def jobs(tier, cases):
         found.append(replace(job, cases=marked, environment={**seed, "BUOY_LONG": "1"}, network=project.name != LAB))
         if project.mentions("SampleFixed", "BUOY_SEED_FROM"):
             found.append(replace(job, title=f"{project.name} (new seeds)", environment=seed,
-                                 cases=[case for case in listed if case.tier == "default"]))
+                                 cases=[case for case in listed if case.tier in ("default", "sweeps")]))
     return [job for job in found if job.cases]
 
 

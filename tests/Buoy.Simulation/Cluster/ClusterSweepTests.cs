@@ -10,9 +10,9 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
 
     [Theory]
     [InlineData(1)]
-    [InlineData(51)]
-    [InlineData(101)]
-    [InlineData(151)]
+    [InlineData(51, Traits = [LongAttribute.Trait, "sweeps"])]
+    [InlineData(101, Traits = [LongAttribute.Trait, "sweeps"])]
+    [InlineData(151, Traits = [LongAttribute.Trait, "sweeps"])]
     public void Stories_KeepEveryInvariant(int from)
     {
         var seeds = Enumerable.Range(from, Seeds).Except(KnownFailures()).ToList();

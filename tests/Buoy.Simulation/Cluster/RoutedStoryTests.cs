@@ -10,8 +10,8 @@ public sealed class RoutedStoryTests
 
     [Theory]
     [InlineData(1, 24)]
-    [InlineData(25, 23)]
-    [InlineData(48, 23)]
+    [InlineData(25, 23, Traits = [LongAttribute.Trait, "sweeps"])]
+    [InlineData(48, 23, Traits = [LongAttribute.Trait, "sweeps"])]
     public void Stories_KeepEveryInvariant(int from, int count) =>
         Assert.Empty(ClusterStory.Many(from, count, ClusterCommand.Routed).Failures);
 
