@@ -71,6 +71,8 @@ public static class CliCommands
         Reads("dump stats-file", "dump stats-file", "print the counters for 'stats-file'",
             CliLevel.User, (c, _) => new(Stats.StatsFile.Dump(c.Plane.State))),
         Reads("echo", "echo <text>", "print the text", CliLevel.User, (_, w) => new(string.Join(' ', w[1..]))),
+        Reads("show frontends", "show frontends", "list the addresses and backends of each frontend", CliLevel.User,
+            CliFrontends.Show),
         Reads("show ssl ocsp-updates", "show ssl ocsp-updates", "show how OCSP responses are renewed",
             CliLevel.User, CliStatuses.Updates),
         Reads("show ssl providers", "show ssl providers", "list the providers that OpenSSL has loaded",
