@@ -9,6 +9,9 @@ public sealed record NodeEvidence(string Node, IReadOnlyList<BalancerEvidence> B
 
     /// <summary>The checks of the kind role that this daemon has seen pass on several nodes for some time.</summary>
     public IReadOnlyList<string>? SharedRoles { get; init; }
+
+    /// <summary>The release of the node's running daemon. Null: 0.7.0, which does not report it.</summary>
+    public string? Version { get; init; }
 }
 
 /// <summary>A failing check without a declared kind.</summary>

@@ -19,6 +19,8 @@ internal sealed class EvidenceHost : IDisposable
     private const int LookMs = 1000;
     private const string Part = "evidence";
 
+    private static readonly string? Release = typeof(EvidenceHost).Assembly.GetName().Version?.ToString(3);
+
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
@@ -108,7 +110,7 @@ internal sealed class EvidenceHost : IDisposable
 
         NodeEvidence Collect() => new(node, balancers.ConvertAll(b => SurveyOf(b.State.Resource)
             .Complete(b.State, b.Inventory, DateTimeOffset.UtcNow.ToUnixTimeSeconds(), balancers.Count)),
-            _options.InspectMachine()) { Guesses = guess(), SharedRoles = sharedRoles };
+            _options.InspectMachine()) { Guesses = guess(), SharedRoles = sharedRoles, Version = Release };
     }
 
     private BalancerSurvey SurveyOf(string resource) =>
