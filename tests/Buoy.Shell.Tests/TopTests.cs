@@ -13,12 +13,61 @@ public sealed class TopTests
     {
         string file = Path.Combine(SharedData.Repository, "tests", "Buoy.Shell.Tests", "tools", "base.xml");
         using var shell = new OfflineShell(File.ReadAllText(file));
-        string screen = new ClusterTop(shell.Services).Screen(CibDocument.Parse(shell.CibText), colour: false);
+        string screen = new ClusterTop(shell.Services)
+            .Screen(new(CibDocument.Parse(shell.CibText), []), colour: false);
         Assert.Contains("three  ", screen);
         Assert.Contains("  node-c  OFFLINE (standby)  0 resources\n", screen);
         Assert.Contains("  192.0.2.10 (vip)  Started  node-a\n", screen);
         Assert.Contains("spare     FAILED", screen);
         Assert.Contains("failed: spare 10s-interval monitor on node-b", screen);
+    }
+
+    [Fact]
+    public void Screen_OfALiveCluster_BeginsWithTheStatus_AndHasRatesAndFailedServersFirst()
+    {
+        using var shell = new OfflineShell(CibDocument.Empty().ToXml());
+        ServiceSummary summary = new(ServiceState.Warning, "b is offline")
+        {
+            Problems = [new(ServiceState.Warning, "b is offline.", "Start it.", "node_offline")],
+        };
+        ClusterTop.Reading reading = new(CibDocument.Empty(),
+            [new("web", "one", "UP", 0, ""), new("web", "two", "DOWN", 0, "")], summary) { Rates = new(120.4, 0.5) };
+        Assert.Matches(@"(?s)^WARNING: b is offline\n[^\n]*  120 requests/s  0.5 errors/s\n\n"
+            + @"Warning   b is offline.\n  To do   Start it.\n.*web/two.*web/one",
+            new ClusterTop(shell.Services).Screen(reading, colour: false));
+    }
+
+    [Theory]
+    [InlineData(5, 5, "a\nb")]
+    [InlineData(4, 4, "2 more lines: buoy top --once")]
+    public void Screen_HigherThanTheTerminal_KeepsItsFirstLine(int width, int height, string end)
+    {
+        const string Top = "\e[1m1234\e[0m\n12345\n";
+        Assert.Equal(Top + end, ClusterTop.Fit(Top + "a\nb\n", width, height));
+    }
+
+    [Fact]
+    public void Rates_CountHttpAndTcp_AndNeedTwoReadings()
+    {
+        static IReadOnlyList<ServerRow> Totals(int n) => StatCsv.Rows($"""
+            # pxname,svname,stot,req_tot,hrsp_5xx,econ,eresp,
+            web,FRONTEND,{n},{20 * n},{4 * n},,,
+            app,BACKEND,{n},{20 * n},{4 * n},{4 * n},0,
+            db,FRONTEND,{6 * n},0,,,,
+            db,BACKEND,{6 * n},,,{n},{n},
+            """);
+        var meter = new TrafficMeter();
+        Assert.Null(meter.Read(Totals(1), 0));
+        Assert.Equal(new(13, 3), meter.Read(Totals(2), 2000));
+        Assert.Null(meter.Read(Totals(0), 3000));
+        Assert.Null(meter.Read(Totals(9), 60_000));
+    }
+
+    [Fact]
+    public void Rows_WithACommaInACheckResult_KeepTheirColumns()
+    {
+        var row = Assert.Single(StatCsv.Rows("# pxname,svname,last_chk,addr,\nweb,one,\"a, \"\"b\"\"\",[::1]:80,\n"));
+        Assert.Equal(("a, \"b\"", "[::1]:80"), (row.CheckText, row.Address));
     }
 
     [Fact]

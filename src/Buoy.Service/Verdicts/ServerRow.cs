@@ -14,4 +14,25 @@ public sealed record ServerRow(string Proxy, string Name, string State, int Sess
 
     /// <summary>False for a frontend, a backend and a listening socket.</summary>
     public bool IsServer { get; init; } = true;
+
+    /// <summary>The result of a server's last check in words.</summary>
+    public string CheckText { get; init; } = "";
+
+    /// <summary>A total: HTTP requests, or in <c>mode tcp</c> connections.</summary>
+    public long Requests { get; init; }
+
+    /// <summary>The total of responses with 5xx. Null: it is in <c>mode tcp</c>.</summary>
+    public long? Http5xx { get; init; }
+
+    /// <summary>The total of failed connects to servers, and of responses that failed.</summary>
+    public long ServerErrors { get; init; }
+
+    public bool IsFrontend => !IsServer && Name == "FRONTEND";
+
+    public bool IsBackend => !IsServer && Name == "BACKEND";
+
+    public bool IsUp => State is ['U', 'P', ..] or "no check";
+
+    /// <summary>A server in maintenance or in a drain is neither up nor down.</summary>
+    public bool IsDown => State.StartsWith("DOWN", StringComparison.Ordinal);
 }

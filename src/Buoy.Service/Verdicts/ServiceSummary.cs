@@ -58,6 +58,9 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
     /// <inheritdoc cref="Verdict.Problems"/>
     public IReadOnlyList<ServiceProblem> Problems { get; init; } = [];
 
+    /// <summary>The status, the console and <c>buoy top</c> begin with it.</summary>
+    public string FirstLine() => $"{State.ToString().ToUpperInvariant()}: {Summary}";
+
     /// <param name="rows">The statistics of this node's balancer.</param>
     public static ServiceSummary Of(ClusterOverview o, IReadOnlyList<ServerRow> rows)
     {
@@ -66,7 +69,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         // A server that several backends have counts once, and is up if it is up in any of them.
         var servers = rows.Where(static r => r.IsServer)
             .GroupBy(static r => r.Address.Contains(':') ? r.Address : $"{r.Proxy}/{r.Name}")
-            .Select(static same => same.Any(static s => s.State is ['U', 'P', ..] or "no check")).ToList();
+            .Select(static same => same.Any(static s => s.IsUp)).ToList();
         return new ServiceSummary(verdict.State, verdict.Headline)
         {
             Served = verdict.Served, FailoverReady = verdict.FailoverReady, ActiveNodes = o.Active,

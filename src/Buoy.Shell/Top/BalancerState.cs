@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
@@ -18,8 +19,16 @@ public static class BalancerState
 
     /// <summary>The same with frontends and backends.</summary>
     public static IReadOnlyList<ServerRow> AskAll(CibDocument cib) =>
-        Sockets(cib).Select(static s => Call(s, "show stat")).FirstOrDefault(static t => t is not null) is { } text
-            ? AllRows(text) : [];
+        StatCsv.Rows(Run(cib, "show stat") ?? "");
+
+    /// <summary>The response to a command that reads. Null: no balancer responds.</summary>
+    public static string? Run(CibDocument cib, string command) =>
+        Sockets(cib).Select(socket => Call(socket, command)).FirstOrDefault(static text => text is not null);
+
+    /// <summary>The nodes on which a balancer is started.</summary>
+    public static IReadOnlyList<string> Places(IEnumerable<ResourceView> primitives) =>
+        [.. primitives.Where(static r => r.Agent.EndsWith(":haproxy", StringComparison.Ordinal))
+            .SelectMany(static r => r.On).Select(static o => o.Node.Name)];
 
     /// <summary>The verdict needs the statistics only of a balancer that does not count its clients.</summary>
     public static IReadOnlyList<ServerRow> ForVerdict(ClusterFacts facts) =>
@@ -95,28 +104,5 @@ public static class BalancerState
     }
 
     /// <summary>The rows of servers in the CSV of "show stat".</summary>
-    public static IReadOnlyList<ServerRow> Rows(string csv) => [.. AllRows(csv).Where(r => r.IsServer)];
-
-    private static List<ServerRow> AllRows(string csv)
-    {
-        string[] lines = csv.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        if (lines.Length == 0)
-        {
-            return [];
-        }
-
-        List<string> names = [.. lines[0].TrimStart('#', ' ').Split(',')];
-        return [.. lines.Skip(1).Select(l => l.Split(',')).Where(f => Field(f, "svname") != "")
-            .Select(f => new ServerRow(Field(f, "pxname"), Field(f, "svname"), Field(f, "status"),
-                int.TryParse(Field(f, "scur"), out int n) ? n : 0, Field(f, "check_status"))
-            {
-                Rate = int.TryParse(Field(f, "rate"), out int rate) ? rate : 0,
-                Address = Field(f, "addr"),
-                Tracked = Field(f, "tracked"),
-                IsServer = Field(f, "svname") is not ("FRONTEND" or "BACKEND") && Field(f, "type") != "3",
-            })];
-
-        string Field(string[] fields, string name) => names.IndexOf(name) is >= 0 and var i && i < fields.Length
-            ? fields[i] : "";
-    }
+    public static IReadOnlyList<ServerRow> Rows(string csv) => [.. StatCsv.Rows(csv).Where(r => r.IsServer)];
 }

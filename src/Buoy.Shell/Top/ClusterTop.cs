@@ -1,20 +1,35 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Service;
+using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Top;
 
-/// <summary>buoy top: nodes, floating addresses, resources, servers and failures on one screen, drawn anew each second.
-/// q quits.</summary>
-public sealed class ClusterTop(ShellServices services)
+/// <summary>
+/// buoy top: the status, rates, nodes, floating IPs, resources, servers and failures on one screen, each second.
+/// </summary>
+public sealed partial class ClusterTop(ShellServices services)
 {
-    private const int IntervalMs = 1000;
+    private const int IntervalMs = 1000, MaxProblems = 5;
 
     private const string Bold = "\x1b[1m", Green = "\x1b[32m", Red = "\x1b[31m", Yellow = "\x1b[33m", Plain = "\x1b[0m";
+
+    private readonly TrafficMeter _meter = new();
+
+    /// <summary>What one screen shows.</summary>
+    /// <param name="Summary">Null: the CIB is a file, so there is no verdict.</param>
+    public sealed record Reading(CibDocument Cib, IReadOnlyList<ServerRow> Rows, ServiceSummary? Summary = null)
+    {
+        /// <summary>This node's balancer has clients, and responds.</summary>
+        public bool IsActive { get; init; }
+
+        public TrafficRates? Rates { get; init; }
+    }
 
     /// <summary>Without a terminal one screen is printed, without colours.</summary>
     public int Run(bool once, TextWriter output, TextWriter error)
@@ -31,13 +46,14 @@ public sealed class ClusterTop(ShellServices services)
         {
             while (true)
             {
-                string screen = Screen(source.Query(), !once);
+                var reading = Read(source, connection);
                 if (once)
                 {
-                    output.Write(screen);
+                    output.Write(Screen(reading.IsActive ? ReadAgain(source, connection) : reading, colour: false));
                     return 0;
                 }
 
+                string screen = Fit(Screen(reading, colour: true), services.Width(), Console.WindowHeight);
                 output.Write("\x1b[H" + screen.Replace("\n", "\x1b[K\n", StringComparison.Ordinal) + "\x1b[J");
                 output.Flush();
                 if (Ended())
@@ -63,6 +79,52 @@ public sealed class ClusterTop(ShellServices services)
         }
     }
 
+    /// <summary>Cuts a screen off at the terminal's last row, so that its first line does not scroll away.</summary>
+    /// <param name="height">0: unknown.</param>
+    public static string Fit(string screen, int width, int height)
+    {
+        string[] lines = screen.TrimEnd('\n').Split('\n');
+        int room = height - 1;
+        int fitting = lines.TakeWhile(line => (room -= RowsOf(line)) >= 0).Count();
+        if (height <= 0 || fitting == lines.Length)
+        {
+            return string.Join('\n', lines);
+        }
+
+        return string.Join('\n', [.. lines[..fitting], $"{lines.Length - fitting} more lines: buoy top --once"]);
+
+        int RowsOf(string line) => 1 + (Math.Max(0, Colours().Replace(line, "").Length - 1) / width);
+    }
+
+    [GeneratedRegex(@"\e\[\d+m")]
+    private static partial Regex Colours();
+
+    private Reading Read(ICibSource source, ControlConnection connection)
+    {
+        if (!source.IsLive)
+        {
+            var file = source.Query();
+            return new(file, BalancerState.AskAll(file));
+        }
+
+        var facts = LocalFacts.Ask(connection);
+        var primitives = services.Status(facts.Cib, services.Now()).Resources.SelectMany(static r => r.Primitives());
+        var rows = BalancerState.AskAll(facts.Cib);
+        bool isActive = rows.Count > 0 && BalancerState.Places(primitives).Contains(facts.Membership.NodeName);
+        var rates = _meter.Read(isActive ? rows : [], Environment.TickCount64);
+        return new(facts.Cib, rows, FaultFindings.Summarize(facts, services.Now(), rows))
+        {
+            IsActive = isActive, Rates = rates,
+        };
+    }
+
+    /// <summary>A rate needs two readings.</summary>
+    private Reading ReadAgain(ICibSource source, ControlConnection connection)
+    {
+        Thread.Sleep(IntervalMs);
+        return Read(source, connection);
+    }
+
     private bool Ended()
     {
         for (int waited = 0; waited < IntervalMs; waited += 50)
@@ -81,25 +143,34 @@ public sealed class ClusterTop(ShellServices services)
     }
 
     /// <summary>One screen.</summary>
-    public string Screen(CibDocument cib, bool colour)
+    public string Screen(Reading reading, bool colour)
     {
+        var cib = reading.Cib;
         IStatusView view = services.Status(cib, services.Now());
+        List<ResourceView> all = [.. view.Resources.SelectMany(r => r.Primitives())];
         var b = new StringBuilder();
+        if (reading.Summary is { } summary)
+        {
+            b.Append(Paint(summary.FirstLine(), Colour(summary.State)) + "\n");
+        }
+
         string name = cib.Property("cluster-name") ?? "cluster";
         b.Append($"{Paint(name, Bold)}  {services.Now().LocalDateTime:HH:mm:ss}  "
             + (view.Status.HasQuorum ? Paint("with quorum", Green) : Paint("WITHOUT QUORUM", Red))
-            + (view.Status.MaintenanceMode ? "  " + Paint("maintenance", Yellow) : "") + "\n\n");
+            + (view.Status.MaintenanceMode ? "  " + Paint("maintenance", Yellow) : "")
+            + Traffic(reading, BalancerState.Places(all)) + "\n\n");
+        Problems(reading.Summary?.Problems ?? []);
         Table("NODE", view.Nodes.Select(n => (n.Name, n.State, n.Online && !n.Standby ? Green : n.Online ? Yellow : Red,
             $"{n.ResourcesRunning} resources{(n.IsDc ? ", decides" : "")}")));
-        List<ResourceView> all = [.. view.Resources.SelectMany(r => r.Primitives())];
         Table("ADDRESS", all.Where(r => r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal)).Select(r =>
             (Address(cib, r.Id), r.Role, Colour(r), Places(r))));
         Table("RESOURCE", all.Where(r => !r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal)).Select(r =>
             (r.Id, r.Failed ? "FAILED" : r.PendingTask is { } t ? StatusPrinter.PendingWord(t) ?? r.Role : r.Role,
                 Colour(r),
                 Places(r))));
-        Table("SERVER", BalancerState.Ask(cib).Select(s => ($"{s.Proxy}/{s.Name}", s.State,
-            s.State.StartsWith("UP", StringComparison.Ordinal) ? Green : Red, $"{s.Sessions} sessions  {s.Check}")));
+        var servers = reading.Rows.Where(s => s.IsServer).OrderBy(s => !s.IsDown).ThenBy(s => s.IsUp);
+        Table("SERVER", servers.Select(s =>
+            ($"{s.Proxy}/{s.Name}", s.State, s.IsUp ? Green : Red, $"{s.Sessions} sessions  {s.Check}")));
         foreach (OperationView f in view.Failures)
         {
             b.Append(Paint("failed: ", Red) + StatusPrinter.Failure(f) + "\n");
@@ -108,6 +179,22 @@ public sealed class ClusterTop(ShellServices services)
         return b.ToString();
 
         string Paint(string text, string code) => colour ? code + text + Plain : text;
+
+        void Problems(IReadOnlyList<ServiceProblem> problems)
+        {
+            foreach (var problem in problems.Take(MaxProblems))
+            {
+                b.Append(Paint($"{problem.State,-10}", Colour(problem.State)) + problem.Text + "\n");
+                b.Append(problem.Advice is null ? "" : $"{"  To do",-10}{problem.Advice}\n");
+            }
+
+            if (problems.Count > MaxProblems)
+            {
+                b.Append($"and {problems.Count - MaxProblems} more problems: buoy status --json\n");
+            }
+
+            b.Append(problems.Count > 0 ? "\n" : "");
+        }
 
         void Table(string title, IEnumerable<(string Name, string State, string Colour, string More)> rows)
         {
@@ -128,6 +215,22 @@ public sealed class ClusterTop(ShellServices services)
             b.Append('\n');
         }
     }
+
+    private static string Traffic(Reading reading, IReadOnlyList<string> places) => reading switch
+    {
+        { Rates: { } rates } =>
+            $"  {TrafficRates.Text(rates.Requests)} requests/s  {TrafficRates.Text(rates.Errors)} errors/s",
+        { IsActive: false, Summary: not null, Rows.Count: > 0 } when places is [var node, ..] =>
+            $"  rates: run buoy top on {node}",
+        _ => "",
+    };
+
+    private static string Colour(ServiceState state) => state switch
+    {
+        ServiceState.Ok => Green,
+        ServiceState.Warning => Yellow,
+        _ => Red,
+    };
 
     private static string Colour(ResourceView r) => r.Failed ? Red : r.On.Count > 0 ? Green : Yellow;
 

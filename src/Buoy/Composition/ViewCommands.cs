@@ -16,8 +16,8 @@ internal static class ViewCommands
     public static Command Top()
     {
         var once = new Option<bool>("--once") { Description = "print one screen and exit" };
-        var root = new Command(
-            "top", "Shows nodes, floating IPs, resources, servers and failures, each second. q quits.") { once };
+        var root = new Command("top", "Shows the status, requests and errors a second, nodes, floating IPs, resources, "
+            + "servers and failures, each second. q quits.") { once };
         root.SetAction(p =>
             new Shell.Top.ClusterTop(new ShellServices()).Run(p.GetValue(once), Console.Out, Console.Error));
         return root;

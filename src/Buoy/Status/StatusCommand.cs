@@ -41,7 +41,7 @@ internal static class StatusCommand
 
     public static IEnumerable<string> Lines(ServiceSummary s)
     {
-        yield return $"{s.State.ToString().ToUpperInvariant()}: {s.Summary}";
+        yield return s.FirstLine();
         if (s.State == ServiceState.Unknown)
         {
             foreach (var cause in s.Problems)
@@ -150,12 +150,15 @@ internal static class StatusCommand
         }
         catch (CibException e)
         {
-            return new ServiceSummary(ServiceState.Unknown, ControlConnection.Explain(e))
-            {
-                Problems = e.Status == Control.ControlStatus.NotConnected && Obstacle() is { } cause ? [cause] : [],
-            };
+            return Unknown(e);
         }
     }
+
+    /// <summary>The answer if the daemon could not be asked.</summary>
+    public static ServiceSummary Unknown(CibException e) => new(ServiceState.Unknown, ControlConnection.Explain(e))
+    {
+        Problems = e.Status == Control.ControlStatus.NotConnected && Obstacle() is { } cause ? [cause] : [],
+    };
 
     /// <summary>Why the daemon would not start; null: corosync.conf is not the reason, or is not ours to read.
     /// </summary>
