@@ -104,22 +104,24 @@ public sealed class ConsoleTests
         Shows("[data-card=takeover]", $"{first} is in standby");
         Shows("[data-card=draining]", $"Keep {first} running");
         Shows("[data-card=last]", $"{c.World.Network.Vip} went to {second}");
-        Shows("#traffic", "kube-mast01");
+        Shows("#frontends", "kube-mast01");
+        Shows("#status", "WARNING: ");
+        Is("document.querySelector('.todo .copy').click(); getSelection().toString()", $"buoy node online {first}");
         Look("draining");
         Click($"node/online/{first}");
         Shows("#verdict", "Healthy");
         Look("healthy");
 
-        browser.Evaluate("window.entry = document.querySelector('details'); entry.open = false");
+        browser.Evaluate("window.entry = document.querySelector('#timeline details'); entry.open = false");
         c.World.Crash(first);
         c.World.CutServer(3, down: true);
         Shows("details[open]", $"{first} was lost");
         Is("entry.isConnected && !entry.open", "true");
-        Shows(".overview", "2 of 3 servers up");
+        Shows("#problems", "2 of 3 servers up");
         Look("crash");
 
         c.World.InNode(second, ["sh", "-c", "kill -9 $(cat /run/buoy/cluster.pid)"]).Require("kill");
-        Shows(".overview", "systemctl start buoy");
+        Shows("#problems", "systemctl start buoy");
         Look("no-daemon");
         c.World.Crash(second);
         Shows("#stale:not([hidden])", "out of date");

@@ -1,68 +1,107 @@
-using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Status;
+using Buoy.Shell.Top;
+using static Buoy.Web.PageParts;
 
 namespace Buoy.Web;
 
 /// <summary>The console's content. The browser fetches it each second and applies what has changed.</summary>
-internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traffic, bool actions)
+/// <param name="rows">The statistics of this node's balancer.</param>
+internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<ServerRow> rows, SiteFacts site, bool actions)
 {
+    private const int ShownProbes = 5, ShownResources = 10;
+
     private static readonly OverviewPanel Panel = new(quotes: true);
 
-    public static Html Unknown(CibException e) =>
-        Html.Of($"{Header("Buoy", Linux.HostName.Full, Health.Critical, "Unknown")}{Panel.Unknown(e)}");
+    /// <summary>The page if the daemon cannot be asked, or the scheduler fails.</summary>
+    public static Html WithoutOverview(ServiceSummary summary)
+    {
+        var problems = summary.Problems is [] ? [new(summary.State, summary.Summary, null, "")] : summary.Problems;
+        return Html.Of($"{Header("Buoy", Linux.HostName.Full, summary)}{ProblemSection.Of(problems)}");
+    }
 
-    public Html Main()
+    public Html Main(TrafficSection traffic)
     {
         var ring = overview.Facts.Membership;
-        var judged = new Verdict(overview, Shell.Top.BalancerState.ForVerdict(overview.Facts));
-        List<Finding> problems = [.. judged.Problems, .. traffic.Problems];
-        var (health, verdict) = judged.State switch
-        {
-            _ when judged.Problems is [{ Reason: Reason.NoAddress }] => (Health.Neutral, "No address"),
-            ServiceState.Ok => (Health.Good, "Healthy"),
-            ServiceState.Warning => (Health.Warning, "Degraded"),
-            _ => (Health.Critical, "Critical"),
-        };
+        var summary = ServiceSummary.Of(overview, rows);
+        bool isActive = BalancerState.Places(overview.Resources).Contains(ring.NodeName);
+        var frontends = new FrontendSection(rows, site, isActive, actions);
+        var reported = (ring.Traffic ?? []).SelectMany(static t => t.Down.Keys).ToHashSet();
+        var resources = overview.Resources.OrderByDescending(HealthOf).Select(Resource);
         return Html.Of($"""
-            {Header(ring.ClusterName is "" ? "Buoy" : ring.ClusterName, ring.NodeName, health, verdict)}
-            {Panel.Cards(overview, problems)}
-            <div class="columns"><div>
-            <section id="nodes"><h2>Nodes</h2><table>{overview.View.Nodes.Select(Node)}</table>
+            {Header(ring.ClusterName is "" ? "Buoy" : ring.ClusterName, ring.NodeName, summary)}
+            {ProblemSection.Of([.. summary.Problems, .. frontends.Problems(reported)])}
+            {Panel.Cards(overview, [])}
+            <div class="columns"><div>{traffic.Section(overview)}{Probes(summary)}{frontends.Section()}</div><div>
+            <section id="nodes"><h2>Nodes</h2>{Table(overview.View.Nodes.Select(Node))}
             <p class="note">Votes: {ring.TotalVotes} of {ring.ExpectedVotes}; quorum needs {ring.Quorum}.
             {(ring.Witness is { } w ? $"Witness {w.Host}: {WitnessText.Line(w, ring)}." : "")}</p></section>
-            <section id="resources"><h2>Resources</h2><table>{overview.Resources.Select(Resource)}</table>
-            {Note(overview.Resources.Count == 0, "No resource is configured: crm configure adds them.")}</section>
-            {traffic.Section(overview, actions)}
-            </div><div>{Protection(ring)}<section id="timeline"><h2>Failovers and moves</h2>
+            {CertificateSection.Of(overview, site.Names)}
+            <section id="resources"><h2>Resources</h2>{Fold(resources, ShownResources, "resources", Table)}
+            {Note("No resource is configured: crm configure adds them.", overview.Resources.Count == 0)}</section>
+            {Protection(ring)}<section id="timeline"><h2>Failovers and moves</h2>
             {overview.Facts.Failovers.Reverse().Select(Failover)}
             <p class="note">The outage is the time in which no node answered clients.
             The steps go on until the cluster is idle.</p></section></div></div>
             """);
     }
 
-    private static Html Header(string cluster, string node, Health health, string verdict) => Html.Of($"""
-        <header><h1>{cluster}</h1><b id="verdict" class="mark {health}">{verdict}</b>
-        <span>as seen by {node} at {DateTimeOffset.Now:HH:mm:ss 'UTC'zzz}</span></header>
-        """);
+    private static Html Header(string cluster, string node, ServiceSummary summary)
+    {
+        var (health, verdict) = summary switch
+        {
+            { Problems: [{ Reason: "no_address" }] } => (Health.Neutral, "No address"),
+            { State: ServiceState.Ok } => (Health.Good, "Healthy"),
+            { State: ServiceState.Warning } => (Health.Warning, "Degraded"),
+            { State: ServiceState.Critical } => (Health.Critical, "Critical"),
+            _ => (Health.Critical, "Unknown"),
+        };
+        return Html.Of($"""
+            {ProblemSection.FirstLine(summary)}
+            <header><h1>{cluster}</h1><b id="verdict" class="mark {health}">{verdict}</b>
+            <span>as seen by {node} at {DateTimeOffset.Now:HH:mm:ss 'UTC'zzz}</span></header>
+            """);
+    }
+
+    private static Html Probes(ServiceSummary summary)
+    {
+        const string None = "There is none. To have the nodes ask as a client does: buoy probe add URL";
+        return Html.Of($"""
+            <section id="probes"><h2>Probes</h2>{Fold(summary.Probes.Select(Probe), ShownProbes, "probes", Table)}
+            {Note(None, summary.Probes.Count == 0)}</section>
+            """);
+    }
+
+    private static Html Probe(ProbeSummary probe)
+    {
+        var (health, state) = probe switch
+        {
+            { FailsOn: [_, ..], PassesOn: [] } => (Health.Critical, "Fails"),
+            { FailsOn: [_, ..] } => (Health.Warning, "Fails"),
+            { PassesOn: [_, ..] } => (Health.Good, "Passes"),
+            _ => (Health.Neutral, "No result"),
+        };
+
+        // A query can hold a token, and any user of the node can read a console that has no password.
+        string url = probe.Url.Split('?') is [var path, _, ..] ? $"{path}?…" : probe.Url;
+        return Row(url, $"at {probe.Address}, expects {probe.Expected}", health, state, probe.Describe());
+    }
 
     private static Html Protection(MembershipReport ring)
     {
         var rows = (ring.Protection ?? []).Select(p => Row(p.Address, $"on {p.Node}",
             p.Protected == p.Open ? Health.Good : Health.Neutral, $"{p.Protected} of {p.Open} protected",
-            string.Join("; ", ProtectionSection.Reasons(ring, p).Select(ProtectionSection.Line)), default));
+            string.Join("; ", ProtectionSection.Reasons(ring, p).Select(ProtectionSection.Line))));
         return Html.Of($"""
             <section id="protection"><h2>Protected connections</h2><table>{rows}</table>
-            {(ring.ProtectionDetails?.Lacks ?? []).Select(static l => Note(true, ProtectionSection.Line(l) + "."))}
-            {Note(true, ring.Protection is null ? "Protection is off: connections end with their node."
+            {(ring.ProtectionDetails?.Lacks ?? []).Select(static l => Note(ProtectionSection.Line(l) + "."))}
+            {Note(ring.Protection is null ? "Protection is off: connections end with their node."
                 : ring.Protection.Count == 0 ? "No connection is open."
                 : "The protected ones go on if their node fails.")}</section>
             """);
     }
-
-    private static Html Note(bool shown, string text) => shown ? Html.Of($"<p class=\"note\">{text}</p>") : default;
 
     private Html Node(NodeView n)
     {
@@ -74,30 +113,35 @@ internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traff
         var button = n.Standby ? Button("Online", "node/online", n.Name, $"Bring {n.Name} back online?")
             : Button("Standby", "node/standby", n.Name, $"Put {n.Name} in standby? {risk}");
         return Row(n.Name, string.Join(", ", n.IsDc ? address.Append("DC") : address), health, n.State,
-            $"{n.ResourcesRunning} resource{(n.ResourcesRunning == 1 ? "" : "s")}", button);
+            $"{n.ResourcesRunning} resource{(n.ResourcesRunning == 1 ? "" : "s")}{Version(n)}", button);
     }
+
+    /// <summary>Nodes report evidence since 0.7.0, and their version in it since 0.8.0.</summary>
+    private string Version(NodeView node) =>
+        overview.Facts.Membership.Evidence?.FirstOrDefault(e => e.Node == node.Name) switch
+        {
+            _ when !node.Online => "",
+            null => ", version not reported",
+            var evidence => $", Buoy {evidence.Version ?? "0.7.0"}",
+        };
+
+    private static Health HealthOf(ResourceView resource) => resource switch
+    {
+        { Failed: true } => Health.Critical,
+        { On.Count: > 0, Managed: true } => Health.Good,
+        _ => Health.Warning,
+    };
 
     private Html Resource(ResourceView r)
     {
-        var health = r.Failed ? Health.Critical : r.On.Count > 0 && r.Managed ? Health.Good : Health.Warning;
         string state = (r.Failed ? "FAILED" : r.Role) + (!r.Managed ? ", unmanaged" : r.Disabled ? ", disabled" : "");
-        return Row(r.Id, r.Agent, health, state, string.Join(", ", r.On.Select(static o => o.Node.Name)),
+        return Row(r.Id, r.Agent, HealthOf(r), state, string.Join(", ", r.On.Select(static o => o.Node.Name)),
             overview.View.Failures.Any(f => f.Resource == r.Id)
                 ? Button("Clean up", "resource/cleanup", r.Id, $"Forget the failures of {r.Id}?") : default);
     }
 
-    /// <summary>A row of any of the page's tables.</summary>
-    public static Html Row(string name, string kind, Health health, string state, string detail, Html last) =>
-        Html.Of($"""
-            <tr><th scope="row">{name}<small>{kind}</small></th>
-            <td><b class="mark {health}">{state}</b><small>{detail}</small></td><td>{last}</td></tr>
-            """);
-
     private Html Button(string label, string action, string name, string question) =>
         actions ? ActionButton(label, action, name, question) : default;
-
-    public static Html ActionButton(string label, string action, string name, string question) => Html.Of(
-        $"<button data-action=\"{action}/{Uri.EscapeDataString(name)}\" data-ask=\"{question}\">{label}</button>");
 
     private Html Failover(FailoverRecord record, int age)
     {

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Cib;
+using Buoy.Service.Verdicts;
 using Buoy.Shell;
 using Buoy.Shell.Top;
 
@@ -14,12 +15,16 @@ internal sealed class ConsoleSite(string? password, bool actions)
     /// <summary>All browsers share one look at the cluster for so long, ms.</summary>
     private const int FreshMs = 900;
 
+    /// <summary>Only a reload or a new certificate changes the site, and thousands of names take a while.</summary>
+    private const int SiteFreshMs = 5000;
+
     private const string Headers = "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n"
         + "Content-Security-Policy: default-src 'self'; img-src data:; frame-ancestors 'none'\r\n";
 
     private readonly TrafficSection _traffic = new();
     private string _state = "";
-    private long _freshUntil;
+    private SiteFacts? _site;
+    private long _freshUntil, _siteFreshUntil;
 
     public WebReply Answer(WebRequest request) => Refusal(request) ?? request switch
     {
@@ -116,13 +121,31 @@ internal sealed class ConsoleSite(string? password, bool actions)
     {
         try
         {
-            var overview = OverviewPanel.Ask();
-            _traffic.Sample(overview);
-            return new ConsolePage(overview, _traffic, actions).Main();
+            return Look(OverviewPanel.AskFacts());
         }
         catch (CibException e)
         {
-            return ConsolePage.Unknown(e);
+            return ConsolePage.WithoutOverview(Status.StatusCommand.Unknown(e));
         }
+    }
+
+    private Html Look(ClusterFacts facts)
+    {
+        if (OverviewPanel.OverviewOf(facts) is not { } overview)
+        {
+            return ConsolePage.WithoutOverview(FaultFindings.Summarize(facts, DateTimeOffset.Now, []));
+        }
+
+        var rows = BalancerState.AskAll(facts.Cib);
+        long now = Environment.TickCount64;
+        bool isActive = BalancerState.Places(overview.Resources).Contains(facts.Membership.NodeName);
+        _traffic.Sample(isActive ? rows : [], now);
+        if (_site is null || now >= _siteFreshUntil)
+        {
+            _site = rows.Count > 0 ? SiteFacts.Ask(facts.Cib) : SiteFacts.Parse("", "");
+            _siteFreshUntil = rows.Count > 0 ? now + SiteFreshMs : 0;
+        }
+
+        return new ConsolePage(overview, rows, _site, actions).Main(_traffic);
     }
 }

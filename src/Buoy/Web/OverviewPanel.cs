@@ -14,14 +14,23 @@ internal sealed class OverviewPanel(bool quotes)
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     /// <summary>Asks this node's daemon. Throws <see cref="CibException"/>.</summary>
-    public static ClusterOverview Ask()
+    public static ClusterFacts AskFacts()
     {
         using var daemon = new ControlConnection(null, Patience);
         var facts = LocalFacts.Ask(daemon);
-        facts = facts with { Drains = KeptDrains.AddTo(facts.Drains, facts.Membership.NodeName) };
+        return facts with { Drains = KeptDrains.AddTo(facts.Drains, facts.Membership.NodeName) };
+    }
+
+    /// <inheritdoc cref="AskFacts"/>
+    public static ClusterOverview Ask() => OverviewOf(AskFacts())
+        ?? throw new CibException(1, "The scheduler fails, so nothing fails over: see buoy status");
+
+    /// <summary>Null: the scheduler fails.</summary>
+    public static ClusterOverview? OverviewOf(ClusterFacts facts)
+    {
         ClusterOverview? view = null;
-        return FaultFindings.SchedulerFailure(facts.Membership, () => view = new(facts, DateTimeOffset.Now)) is null
-            ? view! : throw new CibException(1, "The scheduler fails, so nothing fails over: see buoy status");
+        _ = FaultFindings.SchedulerFailure(facts.Membership, () => view = new(facts, DateTimeOffset.Now));
+        return view;
     }
 
     /// <summary>In place of the cards, where the daemon could not be asked.</summary>

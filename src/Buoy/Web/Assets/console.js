@@ -1,5 +1,7 @@
 "use strict";
 const main = document.querySelector("main"), stale = document.querySelector("#stale");
+const copied = document.querySelector("#copied");
+let copiedTimer;
 
 // fetch refuses a relative address where the page's own has a password in it.
 const address = path => new URL(path, location.origin + location.pathname);
@@ -43,7 +45,23 @@ async function refresh() {
   setTimeout(refresh, 1000);
 }
 
+// Browsers offer navigator.clipboard only with HTTPS and on localhost. If all fails, the text stays selected.
+async function copy(element) {
+  getSelection().selectAllChildren(element);
+  let done;
+  try {
+    await navigator.clipboard.writeText(element.textContent);
+    done = true;
+  } catch {
+    done = document.execCommand("copy");
+  }
+  copied.textContent = done ? `Copied: ${element.textContent}` : "The text is selected. Copy it with your browser.";
+  clearTimeout(copiedTimer);
+  copiedTimer = setTimeout(() => copied.replaceChildren(), 3000);
+}
+
 main.addEventListener("click", async ({ target }) => {
+  if (target.matches(".copy")) return copy(target.previousElementSibling);
   const { action, ask } = target.dataset;
   if (!action || !confirm(ask)) return;
   try {

@@ -1,0 +1,69 @@
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Service.Verdicts;
+using static Buoy.Web.PageParts;
+
+namespace Buoy.Web;
+
+/// <summary>The certificates that the nodes' balancers have loaded: problems first, and then by their end.</summary>
+internal static class CertificateSection
+{
+    private const int ShownCertificates = 5, ShownNames = 10, SecondsPerDay = 86_400;
+
+    /// <param name="names">By file, as this node's balancer has them.</param>
+    public static Html Of(ClusterOverview overview, ILookup<string, string> names)
+    {
+        long now = overview.Now.ToUnixTimeSeconds();
+        int reporters = overview.Balancers.Where(static b => b.Balancer.Certificates is not null)
+            .DistinctBy(static b => b.Node).Count();
+        var loaded = overview.Balancers
+            .SelectMany(static b => b.Balancer.Certificates ?? [], static (b, certificate) => (b.Node, certificate));
+        var rows = (
+            from same in loaded.GroupBy(static c => (c.certificate.File, c.certificate.NotAfter))
+            let certificate = same.Select(static c => c.certificate).MaxBy(static c => c.RenewalError is not null)
+            let nodes = same.Select(static c => c.Node).Distinct().ToList()
+            let health = HealthOf(certificate, now)
+            let place = nodes.Count < reporters ? $", only on {string.Join(" and ", nodes)}" : ""
+            orderby health descending, certificate.NotAfter, certificate.File
+            select Row(Title(certificate, names), certificate.File + place, health, State(certificate, now),
+                Detail(certificate))).ToList();
+        return rows.Count == 0 ? default : Html.Of($"""
+            <section id="certificates"><h2>Certificates</h2>
+            {Fold(rows, ShownCertificates, "certificates", Table)}</section>
+            """);
+    }
+
+    private static Health HealthOf(CertificateEvidence certificate, long now)
+    {
+        if (!certificate.IsValid(now))
+        {
+            return Health.Critical;
+        }
+
+        return certificate.NeedsAttention(now) || certificate.RenewalError is not null ? Health.Warning : Health.Good;
+    }
+
+    private static string Title(CertificateEvidence certificate, ILookup<string, string> names) =>
+        (certificate.Part, names[certificate.File].Distinct().ToList()) switch
+        {
+            (CertificateEvidence.ClientAuthority, _) => "The clients' CA",
+            (CertificateEvidence.RevocationList, _) => "A revocation list",
+            (_, []) => Path.GetFileName(certificate.File),
+            (_, { Count: > ShownNames } all) =>
+                $"{string.Join(", ", all.Take(ShownNames))} and {all.Count - ShownNames} more",
+            (_, var all) => string.Join(", ", all),
+        };
+
+    private static string State(CertificateEvidence certificate, long now) => (certificate.NotAfter - now) switch
+    {
+        _ when now < certificate.NotBefore => "not valid yet",
+        < 0 => "expired",
+        < 2 * SecondsPerDay and var left => $"{left / 3600} h left",
+        var left => $"{left / SecondsPerDay} days left",
+    };
+
+    private static string Detail(CertificateEvidence certificate) =>
+        $"{CibTime.FromUnix(certificate.NotAfter):yyyy-MM-dd HH:mm} UTC"
+        + (certificate.Part == CertificateEvidence.Intermediate ? ", the end of its intermediate" : "")
+        + (certificate.RenewalError is null ? "" : "; its renewal fails");
+}

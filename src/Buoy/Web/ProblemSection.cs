@@ -1,0 +1,59 @@
+using System.Text.RegularExpressions;
+using Buoy.Service.Verdicts;
+
+namespace Buoy.Web;
+
+/// <summary>The top of the console: the first line of the status, and its problems with what to do.</summary>
+internal static partial class ProblemSection
+{
+    private const int ShownProblems = 5;
+
+    public static Html FirstLine(ServiceSummary summary) => Html.Of(
+        $"<p id=\"status\" role=\"status\" class=\"mark {HealthOf(summary.State)}\">{summary.FirstLine()}</p>");
+
+    public static Html Of(IEnumerable<ServiceProblem> problems) => Html.Of($"""
+        <div id="problems">{PageParts.Fold(problems.Select(Problem), ShownProblems, "problems", PageParts.Join)}</div>
+        """);
+
+    /// <summary>Gives each command in some sentences its own button, so that a shell gets no prose.</summary>
+    public static Html WithCommands(string text) => PageParts.Join(Command().Split(text).Select(
+        static (part, i) => i % 2 == 0 ? Html.Of($"{part}") : Copyable(Html.Of($"<code>{part}</code>"))));
+
+    private static Health HealthOf(ServiceState state) => state switch
+    {
+        ServiceState.Ok => Health.Good,
+        ServiceState.Warning => Health.Warning,
+        _ => Health.Critical,
+    };
+
+    private static Html Problem(ServiceProblem problem)
+    {
+        // Without advice, the problem's own text says what to do.
+        var text = problem.Advice is null ? WithCommands(problem.Text) : Html.Of($"{problem.Text}");
+        var health = HealthOf(problem.State);
+        return Html.Of($"""
+            <div class="problem {health}" data-reason="{problem.Reason}">
+            <b class="mark {health}">{problem.State.ToString()}</b><p>{text}</p>{ToDo(problem.Advice)}</div>
+            """);
+    }
+
+    private static Html ToDo(string? advice)
+    {
+        if (advice is null)
+        {
+            return default;
+        }
+
+        var text = Command().IsMatch(advice) ? WithCommands(advice) : Copyable(Html.Of($"<span>{advice}</span>"));
+        return Html.Of($"<b>To do</b><p class=\"todo\">{text}</p>");
+    }
+
+    /// <summary>The script copies the text of the element before the button.</summary>
+    private static Html Copyable(Html element) => Html.Of($"{element}<button class=\"copy\">Copy</button>");
+
+    /// <summary>A command begins a clause. It ends with the clause, or before the verb of which it is the subject.
+    /// </summary>
+    [GeneratedRegex(@"(?<=^|[:;.] |\bthen |\bwith )((?:buoy|crm|systemctl|corosync-\w+) (?:\\'|'[^']*'|[^'])+?)"
+        + @"(?=\.?$|[.,;] | (?:has|shows|lists|ends|removes|tries) )")]
+    private static partial Regex Command();
+}

@@ -1,0 +1,100 @@
+using System.Net;
+using System.Text.RegularExpressions;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Service.Verdicts;
+using Buoy.Shell.Cluster;
+using Buoy.Web;
+using static Buoy.Tests.Memberships;
+
+namespace Buoy.LabTests;
+
+/// <summary>What the console makes of given facts. <see cref="ConsoleTests"/> has real clusters and a browser.
+/// </summary>
+public sealed class ConsolePageTests
+{
+    private const int Day = 86_400;
+
+    private const string Cib = """
+        <cib have-quorum="1"><configuration><crm_config/>
+        <nodes><node id="1" uname="a"/><node id="2" uname="b"/></nodes>
+        <resources><primitive id="lb" class="ocf" provider="heartbeat" type="haproxy"/></resources><constraints/>
+        </configuration><status>
+        <node_state id="1" uname="a" in_ccm="true" crmd="online" join="member" expected="member"/>
+        <node_state id="2" uname="b" in_ccm="true" crmd="online" join="member" expected="member"/>
+        </status></cib>
+        """;
+
+    private static readonly ServerRow Frontend = new("https", "FRONTEND", "OPEN", 0, "") { IsServer = false };
+
+    [Theory]
+    [InlineData("buoy node online lb2", "buoy node online lb2")]
+    [InlineData("On lb2: systemctl start buoy. If it is gone: buoy node remove lb2 --force",
+        "systemctl start buoy|buoy node remove lb2 --force")]
+    [InlineData("Check the servers; buoy top has each check's result.", "buoy top")]
+    [InlineData("On a: buoy report, then systemctl restart buoy", "buoy report|systemctl restart buoy")]
+    [InlineData("Correct it with crm configure edit p.1, or delete it.", "crm configure edit p.1")]
+    [InlineData(@"Then: buoy probe remove 'http://a/b. c'\''d' --address 192.0.2.1",
+        @"buoy probe remove 'http://a/b. c'\''d' --address 192.0.2.1")]
+    [InlineData("If this is intended: crm configure colocation c inf: a b", "crm configure colocation c inf: a b")]
+    [InlineData("The unit buoy is not enabled.", "")]
+    public void ToDo_OffersItsCommandsWithoutProse(string advice, string commands) => Assert.Equal(commands,
+        string.Join('|', Regex.Matches(ProblemSection.WithCommands(advice).Text!, "<code>(.*?)</code><button")
+            .Select(m => WebUtility.HtmlDecode(m.Groups[1].Value))));
+
+    [Fact]
+    public void Page_BeginsWithTheFirstLineOfTheStatus_AndHasItsAdvice()
+    {
+        var summary = ServiceSummary.Of(Overview(Pair), []);
+        string text = WebUtility.HtmlDecode(Regex.Replace(Page(Pair, []), "<[^>]*>", ""));
+        Assert.StartsWith(Status.StatusCommand.Lines(summary).First() + "\n", text);
+        Assert.Contains($"To do{summary.Problems.Single(p => p.Reason == "no_address").Advice}", text);
+    }
+
+    [Fact]
+    public void LargeSite_HasAllServersAndCertificates_AndItsProblemsFirst()
+    {
+        var servers = Enumerable.Range(0, 500)
+            .Select(i => new ServerRow("web", $"s{i}", i == 499 ? "DOWN" : "UP", 0, ""));
+        var certificates = Enumerable.Range(0, 200)
+            .Select(i => new CertificateEvidence($"/{i}.pem", 0, 90 * Day, false))
+            .Append(new("/renewed.pem", 0, 99 * Day, false, "refused")).ToList();
+        var ring = Pair with { Evidence = [new("a", [new("lb", true) { Certificates = certificates }], null)] };
+        var site = SiteFacts.Parse("#\nhttps\tbind\t0.0.0.0:443 ssl\nhttps\tbackend\tweb\n",
+            "#\nhttps/f:1\twww.example.com\t-\trsa\t/renewed.pem\t-\t-\n");
+        string page = Page(ring, [Frontend, .. servers], site);
+
+        Assert.Matches("(?s)0.0.0.0:443 ssl.*499 of 500 up</span></h4>\n<table><tr><th scope=\"row\">s499<", page);
+        Assert.Contains("Certificates</h2>\n<table><tr><th scope=\"row\">www.example.com<small>/renewed.pem", page);
+        Assert.Equal((500, 200), (Regex.Count(page, @">s\d+<"), Regex.Count(page, @">/\d+\.pem<")));
+        Assert.Contains("495 more servers", page);
+    }
+
+    [Fact]
+    public void Names_OfUsers_StayText()
+    {
+        const string Name = "\"><i>";
+        BalancerEvidence balancer = new("lb", true) { Certificates = [new(Name, 0, Day, true, Name)] };
+        var ring = Pair with { ClusterName = Name, Evidence = [new("a", [balancer], null) { Version = Name }] };
+        var site = SiteFacts.Parse(
+            $"#\n{Name}\tbind\t{Name}\n{Name}\tbackend\t{Name}\n", $"#\n-\t{Name}\t-\t-\t{Name}\n");
+        string page = Page(ring, [Frontend with { Proxy = Name }, new(Name, Name, "DOWN", 0, Name)], site);
+        Assert.Contains(WebUtility.HtmlEncode(Name), page);
+        Assert.DoesNotContain("<i>", page);
+    }
+
+    [Fact]
+    public void NodeOfRelease070_HasItsVersion_AndItsServers()
+    {
+        var ring = Pair with { Evidence = [new("a", [], null), new("b", [], null) { Version = "0.8.1" }] };
+        var site = SiteFacts.Parse("Unknown command, but maybe one of these:\n  show fd [num] : list\n", "");
+        string page = Page(ring, [Frontend, new("web", "web1", "UP", 0, "")], site);
+        Assert.Matches("(?s)>web1<.*Buoy 0.7.0.*Buoy 0.8.1", page);
+    }
+
+    private static ClusterOverview Overview(MembershipReport ring) =>
+        new(new(ring, CibDocument.Parse(Cib), [], [], [], LocalFacts.Readers), DateTimeOffset.UnixEpoch);
+
+    private static string Page(MembershipReport ring, ServerRow[] rows, SiteFacts? site = null) =>
+        new ConsolePage(Overview(ring), rows, site ?? SiteFacts.Parse("", ""), actions: true).Main(new()).Text!;
+}
