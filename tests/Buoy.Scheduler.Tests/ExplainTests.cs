@@ -25,6 +25,7 @@ public sealed class ExplainTests
 
         Assert.Equal("virtual-ip-resource runs on hapx-node01 and stays there.", ip.Headline);
         Assert.Contains("it must be where haproxy-resource is, and that is hapx-node01", ip.Why);
+        Assert.Equal("to see why haproxy-resource is there: buoy explain haproxy-resource", ip.Why[^1]);
         Assert.Equal("impossible", ip.Nodes.Single(n => n.Node == "hapx-node02").Verdict);
         Assert.Empty(ip.Blocks);
     }

@@ -119,7 +119,13 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
         }
 
         int others = leaf.Scores.Entries.Count(e => e.Node != node && e.Node.Available && e.Score >= 0);
-        if (others == 0)
+        var leader = ColocationLists.With(leaf).FirstOrDefault(c => c.Score >= Score.Infinity && c.Primary.IsLeaf);
+        if (others == 0 && leader is not null)
+        {
+            // The other nodes are ruled out only for as long as the leader stays.
+            yield return $"to see why {Display(leader.Primary)} is there: buoy explain {leader.Primary.XmlId}";
+        }
+        else if (others == 0)
         {
             yield return $"{node.Name} is the only node that can run it";
         }
