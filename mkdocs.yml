@@ -44,6 +44,7 @@ nav:
       - docs/routed.md
       - docs/clouds.md
   - Balancer:
+      - docs/recipes.md
       - docs/reference/differences.md
       - docs/tls.md
       - docs/http3.md
@@ -56,6 +57,8 @@ nav:
       - docs/reference/haproxy-keywords.md
       - docs/reference/small-differences.md
       - docs/reference/limits.md
+      - docs/reference/balancer.md
+      - docs/reference/routing.md
       - docs/reference/failover.md
       - docs/reference/protection.md
       - docs/reference/runtime-state.md
@@ -70,6 +73,7 @@ nav:
       - ARCHITECTURE.md
       - CONTRIBUTING.md
       - docs/dev/testing.md
+      - tests/README.md
       - docs/dev/lab.md
       - docs/dev/figures.md
       - bench/README.md
