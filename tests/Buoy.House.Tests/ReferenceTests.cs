@@ -4,6 +4,7 @@ using Buoy.Catalog;
 using Buoy.Composition;
 using Buoy.Control;
 using Buoy.Metrics;
+using Buoy.Service.Verdicts;
 using Buoy.Tests;
 
 namespace Buoy.House.Tests;
@@ -13,6 +14,10 @@ public sealed class ReferenceTests
 {
     private const BindingFlags Hidden = BindingFlags.Static | BindingFlags.NonPublic;
     private static readonly string Page = Path.Combine(SharedData.Repository, "docs/reference/commands.md");
+
+    /// <summary>The last one has no finding, because there is no verdict without the scheduler.</summary>
+    private static IEnumerable<string> Reasons => Enum.GetValues<Reason>().Where(r => r != Reason.None)
+        .Select(r => Finding.Warning(r, "").Label).Append("scheduler_fails");
 
     [Fact]
     public void Tables_OfCommandsAgentsAndMetrics_AreThoseOfTheProgram()
@@ -27,6 +32,7 @@ public sealed class ReferenceTests
                     Row($"`{p.Name}`", p.IsRequired ? "required" : p.Default ?? "", p.Explanation))))),
             ["metrics"] = Table(["metric", "type", "labels", "meaning"], AllMetrics().Select(m =>
                 Row($"`{m.Name}`", m.Kind.ToString().ToLowerInvariant(), Code(m.Labels), m.Help))),
+            ["reasons"] = Table(["reason", "meaning"], Reasons.Select(r => Row($"`{r}`", MeaningOf(r)))),
         };
         string wanted = Regex.Replace(File.ReadAllText(Page), @"(?s)(<!-- generated: (\w+) -->\n).*?(?=<!-- end)",
             m => $"{m.Groups[1]}\n{tables[m.Groups[2].Value]}\n");
@@ -37,6 +43,9 @@ public sealed class ReferenceTests
 
         Assert.True(wanted == File.ReadAllText(Page), "commands.md is out of date: BUOY_REWRITE=reference");
     }
+
+    [Fact]
+    public void Reasons_OfTheStatus_HaveAMeaning() => Assert.Equal([], Reasons.Where(r => MeaningOf(r) == ""));
 
     [Theory]
     [InlineData("reference/settings", "Environment", @"""(BUOY_[A-Z_]+)(?<!_FDS?)""", "`{0}`")]
@@ -59,6 +68,11 @@ public sealed class ReferenceTests
     public void ExitCodes_OfTheDaemonsAnswers_AreListed() =>
         Lists("reference/commands", "Exit codes",
             typeof(ControlStatus).GetFields().Select(f => $"\n| {f.GetRawConstantValue()} |"));
+
+    /// <summary>The code has only the names, so a meaning is written on the page and kept from there.</summary>
+    private static string MeaningOf(string reason) => Regex.Match(
+        File.ReadAllText(Page).Split("<!-- generated: reasons")[1].Split("<!-- end")[0],
+        $@"\| `{reason}` \| (.*) \|").Groups[1].Value;
 
     private static void Lists(string page, string chapter, IEnumerable<string> entries)
     {
