@@ -121,6 +121,7 @@ def test_add_and_remove(site):
         on(third, "! systemctl is-enabled buoy")
         invite(first, invitation, third)
         await_status(first, "lb1, lb2, lb3 online")
+        on(first, "buoy node standby lb3", "buoy status --wait", "buoy node online lb3")
         on(site.nodes[1], "echo '# by hand' >>/etc/corosync/corosync.conf")
         status, said = first.attempt(remove[0])
         assert status == 2, said
