@@ -30,6 +30,16 @@ STACKS = {"Buoy": (stack.Stack, ""),
           "keepalived, tuned (advert_int 0.1)": (stack.Keepalived, "version 3\nadvert_int 0.1"),
           "keepalived": (stack.Keepalived, ""),
           "Pacemaker": (stack.Pacemaker, "")}
+SITE = f"""
+frontend https
+  mode http
+  bind :443 ssl crt /etc/haproxy/site.pem
+  default_backend web
+backend web
+  mode http
+  server web1 {SERVERS[0]}:8080 check
+  server web2 {SERVERS[1]}:8080 check
+"""
 
 
 class Pair:
@@ -116,9 +126,20 @@ def chart():
     figure.savefig(IMAGES / "failover.png", dpi=110)
 
 
+def add_site(pair):
+    """A web site with TLS, a probe, and a client that requests it."""
+    node = pair.active()
+    node.write(stack.HAPROXY_CFG, (EXAMPLE / "haproxy.cfg").read_text() + SITE)
+    node.shell("""openssl req -x509 -newkey rsa:2048 -nodes -days 90 -subj /CN=www.example.com -keyout - \\
+            -addext subjectAltName=DNS:www.example.com,DNS:example.com >/etc/haproxy/site.pem
+        buoy apply && buoy probe add --insecure https://www.example.com/""")
+    pair.client.spawn("sh", "-c", f"exec curl -sk --noproxy '*' --rate 20/s $(yes https://{FLOATING}/ | head -9000)")
+
+
 def screenshot():
     pair = Pair("Buoy")
     pair.power_cut()
+    add_site(pair)
     active, client = pair.active(), traffic.Client(pair.client, [f"tcp@{FLOATING}"], 0.1)
     client.open(["watch"] * 24)
     active.enable("console", "exec buoy console")
