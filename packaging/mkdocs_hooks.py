@@ -8,8 +8,8 @@ from mkdocs.structure.files import File, Files
 
 def on_files(files, config):
     root = Path(config["config_file_path"]).parent
-    paths = [*root.glob("*.md"), root / "bench/README.md", *root.glob("src/*/*/LIFECYCLE.md"),
-             *root.glob("docs/**/*.*"), *root.glob("examples/*/*.cfg")]
+    paths = [*root.glob("*.md"), root / "bench/README.md", root / "tests/README.md",
+             *root.glob("src/*/*/LIFECYCLE.md"), *root.glob("docs/**/*.*"), *root.glob("examples/*/*.cfg")]
     theme = [file for file in files if not Path(file.abs_src_path).is_relative_to(config["docs_dir"])]
     return Files(theme + [File(str(path.relative_to(root)), str(root), config["site_dir"], config["use_directory_urls"])
                           for path in sorted(paths)])
