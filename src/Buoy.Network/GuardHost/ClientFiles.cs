@@ -13,12 +13,13 @@ namespace Buoy.Network.GuardHost;
 /// </code>
 /// A record has 8 bytes, or 32 with IPv6, so none crosses a sector. The file is overwritten in place and never synced:
 /// the kernel writes it about twice a minute, however often it changes. After a power cut each record is old, new or
-/// zero, and an old one does no harm. A thread of its own keeps a slow disk away from the daemon's loop.
+/// zero, and an old one does no harm. Records of zeros fill its last page. A thread of its own keeps a slow disk away
+/// from the daemon's loop.
 /// </summary>
 /// <param name="problem">Called on any thread.</param>
 public sealed class ClientFiles(string folder, Action<string> problem) : IClientStore, IDisposable
 {
-    private const int HeaderBytes = 32, TryAgainMs = 5000, HangMs = 10_000;
+    private const int HeaderBytes = 32, PageBytes = 4096, TryAgainMs = 5000, HangMs = 10_000;
     private readonly ConcurrentDictionary<string, Contents> _waiting = [];
     private readonly AutoResetEvent _wake = new(false);
     private Thread? _thread;
@@ -138,6 +139,11 @@ public sealed class ClientFiles(string folder, Action<string> problem) : IClient
             file.Write(record);
         }
 
-        file.SetLength(file.Position);
+        // Setting the length costs a commit of the file system's journal, also if it stays the same.
+        file.Write(new byte[(PageBytes - (file.Position % PageBytes)) % PageBytes]);
+        if (file.Length > file.Position)
+        {
+            file.SetLength(file.Position);
+        }
     }
 }

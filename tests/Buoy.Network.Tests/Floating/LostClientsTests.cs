@@ -55,6 +55,21 @@ public sealed class LostClientsTests : IDisposable
         Assert.Empty(Directory.GetFiles(_folder));
     }
 
+    [Theory]
+    [InlineData("192.0.2.20", 508)]
+    [InlineData("2001:db8::20", 127)]
+    public void File_KeepsItsLength_WhileItsClientsFitItsPages(string text, int inFirstPage)
+    {
+        var address = IPAddress.Parse(text);
+        foreach (var (count, length) in new[] { (2, 4096), (inFirstPage, 4096), (inFirstPage + 1, 8192), (1, 4096) })
+        {
+            FlowKey[] flows = [.. Enumerable.Range(1000, count).Select(static n => new FlowKey(1, (ushort)n, 80))];
+            Save(address, flows);
+            Assert.Equal(length, new FileInfo($"{_folder}/vip").Length);
+            Assert.Equal(flows, Load(address));
+        }
+    }
+
     [Fact]
     public void Format1_AfterAPowerCut_GivesItsWholeRecords()
     {
