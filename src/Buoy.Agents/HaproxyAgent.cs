@@ -25,7 +25,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         _launcher = new BalancerLauncher(loop, options);
         Readiness = new HaproxyAgentReadiness(loop, (request, p, end) => Check(request, p, end, quiet: true))
         {
-            IsInstalling = resource => _options.Balancers?.Installations.IsUnderWay(resource) == true,
+            IsInstalling = resource => _options.Balancers?.Installations.IsExpectedOrUnderWay(resource) == true,
         };
         _options.Balancers?.Outdated = (resource, isOnlyTouched) => SupervisorOf(resource).Renew(isOnlyTouched);
         _options.Balancers?.Tune = (resource, tuning) => SupervisorOf(resource).Tune(tuning);

@@ -67,6 +67,19 @@ public sealed class HaproxyReloadTests
     }
 
     [Fact]
+    public void Edit_WhileAnApplyChecksIt_IsJudgedOnlyIfNoInstallationFollows()
+    {
+        var shared = new BalancerContext();
+        using var bench = new Bench(Balancer, balancers: shared);
+        var (told, at) = (Told(bench), Configuration(bench, "good"));
+        Assert.Equal(7, Run(bench, "monitor", at).Rc);
+        shared.Installations.Expect("r", withinMs: 800);
+        File.WriteAllText(at.Value, "bad");
+        bench.Loop.Until(() => told.Count == 1);
+        Assert.Equal((("r", "line 1: bad"), false), (told[0], shared.Installations.IsExpectedOrUnderWay("r")));
+    }
+
+    [Fact]
     public void Reload_OfAWrongFile_KeepsTheFormerBalancerAndSaysWhy()
     {
         using var bench = new Bench(Balancer);

@@ -8,13 +8,17 @@ namespace Buoy.Agents.OneBalancer;
 /// </summary>
 public sealed class Installations
 {
-    private readonly Dictionary<string, long> _until = [];
+    private readonly Dictionary<string, long> _until = [], _expectedUntil = [];
     private readonly HashSet<string> _checked = [];
+
+    /// <summary>An apply is checking the files, and may install them within this time. 0: it will not.</summary>
+    public void Expect(string resource, int withinMs) => _expectedUntil[resource] = EventLoop.Now + withinMs;
 
     /// <param name="limitMs">An installation that never ends must not stop the checks for ever.</param>
     public void Begin(string resource, int limitMs)
     {
         _until[resource] = EventLoop.Now + limitMs;
+        _expectedUntil.Remove(resource);
         _checked.Remove(resource);
     }
 
@@ -24,6 +28,9 @@ public sealed class Installations
     public void End(string resource) => _until.Remove(resource);
 
     public bool IsUnderWay(string resource) => EventLoop.Now < _until.GetValueOrDefault(resource);
+
+    public bool IsExpectedOrUnderWay(string resource) =>
+        EventLoop.Now < _expectedUntil.GetValueOrDefault(resource) || IsUnderWay(resource);
 
     public bool IsChecked(string resource) => IsUnderWay(resource) && _checked.Contains(resource);
 }

@@ -17,7 +17,7 @@ namespace Buoy.Cluster.Sharing;
 /// </summary>
 internal sealed class SharingHost : IDisposable
 {
-    private const int LookMs = 1000, PruneMs = 60_000, ResultLookMs = 20;
+    private const int LookMs = 1000, PruneMs = 60_000, ResultLookMs = 20, NextStepMs = 1000;
 
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
@@ -157,9 +157,26 @@ internal sealed class SharingHost : IDisposable
             return true;
         }
 
-        Run(r.Command, request!, request!.File is null ? setups[0] : null, responses => answer(new ControlResponse(
-            ControlStatus.Ok, JsonSerializer.Serialize(responses, FileJson.Default.ListFileResponse))));
+        var setup = request!.File is null ? setups[0] : null;
+        bool preparesApply = r.Command is FileCommand.Pack or FileCommand.Stage && request.WithKeys;
+        ExpectInstallation(FileExchange.PatienceMs);
+        Run(r.Command, request, setup, responses =>
+        {
+            bool goesOn = !request.IsDryRun && responses.TrueForAll(static response => response.Error is null);
+            ExpectInstallation(goesOn ? NextStepMs : 0);
+            answer(new ControlResponse(
+                ControlStatus.Ok, JsonSerializer.Serialize(responses, FileJson.Default.ListFileResponse)));
+        });
         return true;
+
+        // The edit before an apply would set off the agent's own check of the same files.
+        void ExpectInstallation(int withinMs)
+        {
+            if (preparesApply && setup is not null)
+            {
+                _context.Installations.Expect(setup.Resource, withinMs);
+            }
+        }
     }
 
     /// <inheritdoc/>
