@@ -25,16 +25,33 @@ internal sealed record FileItem(
     /// <summary>Its digest and mode, without its content.</summary>
     public static FileItem Of(string path)
     {
-        if (Directory.Exists(path) || !File.Exists(path))
+        var (item, bytes) = Stat(path);
+        if (item.Kind != FileKind.File)
         {
-            return new FileItem(path, Directory.Exists(path) ? FileKind.Directory : FileKind.Absent);
+            return item;
         }
 
         // Devices and pipes have no length, and no end either.
-        var target = new FileInfo(FilePaths.Real(path));
-        using var file = target is { Exists: true, Length: > 0 } ? File.OpenRead(path) : Stream.Null;
-        return !target.Exists ? new FileItem(path, FileKind.Absent)
-            : new FileItem(path, FileKind.File, Convert.ToHexStringLower(SHA256.HashData(file)), target.UnixFileMode);
+        using var file = bytes > 0 ? File.OpenRead(path) : Stream.Null;
+        return item with { Digest = Convert.ToHexStringLower(SHA256.HashData(file)) };
+    }
+
+    /// <summary>Its kind, mode and length. Most paths that a loader looks for are absent.</summary>
+    public static (FileItem Item, long Bytes) Stat(string path)
+    {
+        if (!System.IO.Path.Exists(path))
+        {
+            return (new FileItem(path, FileKind.Absent), 0);
+        }
+
+        if (Directory.Exists(path))
+        {
+            return (new FileItem(path, FileKind.Directory), 0);
+        }
+
+        var target = new FileInfo(FilePaths.LinkOf(path) is null ? path : FilePaths.Real(path));
+        return target.Exists ? (new FileItem(path, FileKind.File, Mode: target.UnixFileMode), target.Length)
+            : (new FileItem(path, FileKind.Absent), 0);
     }
 
     public static bool HoldsKeys(ReadOnlySpan<byte> content) => content.IndexOf("PRIVATE KEY"u8) >= 0
@@ -64,8 +81,9 @@ internal sealed record FileSet(IReadOnlyList<FileItem> Items)
     /// <summary>Reads the files. Throws <see cref="IOException"/>, at once if they exceed a limit.</summary>
     public static FileSet Pack(IReadOnlyCollection<string> paths, bool withKeys)
     {
-        var sizes = paths.Where(File.Exists).Select(static path => (Path: path, Bytes:
-            new FileInfo(FilePaths.Real(path)) is { Exists: true } target ? target.Length : 0)).ToList();
+        var stats = paths.Select(FileItem.Stat).ToList();
+        var sizes = stats.Where(static s => s.Item.Kind == FileKind.File).Select(static s => (s.Item.Path, s.Bytes))
+            .ToList();
         if (sizes.Count > MaxFiles || sizes.Sum(static s => s.Bytes) > MaxBytes)
         {
             throw new IOException($"{sizes.Count} files with {sizes.Sum(static s => s.Bytes) >> 20} MiB, the largest "
@@ -74,7 +92,7 @@ internal sealed record FileSet(IReadOnlyList<FileItem> Items)
         }
 
         var filled = sizes.Where(static s => s.Bytes > 0).Select(static s => s.Path).ToHashSet();
-        var found = paths.Select(FileItem.Of).ToList();
+        var found = stats.ConvertAll(static s => s.Item);
         var set = new FileSet(found) { Layout = PathFacts.Of(found) };
         return set with { Items = found.ConvertAll(Filled) };
 

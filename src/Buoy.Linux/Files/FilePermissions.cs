@@ -9,8 +9,20 @@ public sealed record FilePermissions(UnixFileMode Mode, string User, string Grou
     public const UnixFileMode UserBits = (UnixFileMode)0b111_000_000, GroupBits = (UnixFileMode)0b111_000,
         OtherBits = (UnixFileMode)0b111, AllBits = UserBits | GroupBits | OtherBits;
 
+    private static readonly LastAnswer<uint, string> UserNames =
+        new(static id => ProcessAccounts.FindAccount(id)?.Name ?? $"{id}");
+
+    private static readonly LastAnswer<uint, string> GroupNames =
+        new(static id => ProcessAccounts.GroupName(id) ?? $"{id}");
+
+    private static readonly LastAnswer<string, int?> UserIds =
+        new(static name => ProcessAccounts.FindUser(name) ?? Number(name));
+
+    private static readonly LastAnswer<string, int?> GroupIds =
+        new(static name => ProcessAccounts.FindGroup(name) ?? Number(name));
+
     public static FilePermissions Of(string path) => FileIdentity.OwnerOf(path) is var (user, group)
-        ? new(File.GetUnixFileMode(path), NameOfUser(user), NameOfGroup(group))
+        ? new(File.GetUnixFileMode(path), UserNames.Of(user), GroupNames.Of(group))
         : throw new IOException($"cannot read the owner of {path}");
 
     /// <summary>With this process as the owner.</summary>
@@ -19,8 +31,8 @@ public sealed record FilePermissions(UnixFileMode Mode, string User, string Grou
     /// <summary>This process stands in for an account that this machine lacks. Its group gains no access.</summary>
     public FilePermissions OnThisMachine() => new(
         GroupId() is null ? Mode & (~GroupBits | (UnixFileMode)((int)Mode << 3)) : Mode,
-        UserId() is { } user ? NameOfUser((uint)user) : Own(0).User,
-        GroupId() is { } group ? NameOfGroup((uint)group) : Own(0).Group);
+        UserId() is { } user ? UserNames.Of((uint)user) : Own(0).User,
+        GroupId() is { } group ? GroupNames.Of((uint)group) : Own(0).Group);
 
     public void SetOn(string path)
     {
@@ -36,13 +48,32 @@ public sealed record FilePermissions(UnixFileMode Mode, string User, string Grou
     /// <inheritdoc/>
     public override string ToString() => $"{Convert.ToString((int)Mode, 8)} {User}:{Group}";
 
-    private static string NameOfUser(uint id) => ProcessAccounts.FindAccount(id)?.Name ?? $"{id}";
-
-    private static string NameOfGroup(uint id) => ProcessAccounts.GroupName(id) ?? $"{id}";
-
     private static int? Number(string name) => uint.TryParse(name, out uint id) ? (int)id : null;
 
-    private int? UserId() => ProcessAccounts.FindUser(User) ?? Number(User);
+    private int? UserId() => UserIds.Of(User);
 
-    private int? GroupId() => ProcessAccounts.FindGroup(Group) ?? Number(Group);
+    private int? GroupId() => GroupIds.Of(Group);
+
+    /// <summary>Each look-up reads the account files, and thousands of certificates have the same owner.</summary>
+    private sealed class LastAnswer<TKey, TValue>(Func<TKey, TValue> lookUp)
+        where TKey : IEquatable<TKey>
+    {
+        private const int ValidMs = 100;
+        private volatile Answer? _last;
+
+        public TValue Of(TKey key)
+        {
+            long now = Environment.TickCount64;
+            if (_last is { } last && last.Key.Equals(key) && now - last.At < ValidMs)
+            {
+                return last.Value;
+            }
+
+            var value = lookUp(key);
+            _last = new Answer(key, value, now);
+            return value;
+        }
+
+        private sealed record Answer(TKey Key, TValue Value, long At);
+    }
 }
