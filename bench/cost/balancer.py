@@ -106,7 +106,7 @@ def paused(setup: Setup) -> list[Row]:
     tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
     tls.set_alpn_protocols(["h2"])
     serve_downloads()
-    return by_turns(setup, min(setup.rounds, 3), measure)
+    return by_turns(setup, min(setup.rounds, 2), measure)
 
 
 def download(setup: Setup) -> list[Row]:
@@ -166,5 +166,5 @@ def checks(setup: Setup) -> list[Row]:
 
     title, duration = "1000 servers with TLS checks", 6
     with running(setup, [large.HAPROXY, "-q"], SERVER_HEAD + "  bind :9443 ssl crt site.pem\n", 9443):
-        rows = by_turns(setup, min(setup.rounds, 3), measure, shares_openssl=False)
+        rows = by_turns(setup, min(setup.rounds, 2), measure, shares_openssl=False)
     return [row._replace(has_ratios=False) for row in rows]
