@@ -366,11 +366,12 @@ public sealed class MigrateTests
 
     [Theory]
     [InlineData(53, "", "DNS_CHECK {\ntype A\nname a.bc\n}", "roundrobin\n  proxy-requests 1\n  proxy-responses 1\n"
-        + "  option udp-check\n  udp-check send-binary B0010100000100000000000001610262630000010001\n")]
-    [InlineData(514, "ops", "TCP_CHECK {\n}", "roundrobin\n  proxy-requests 1\n  proxy-responses 0\n  server")]
+        + "  timeout check 5s\n  option udp-check\n"
+        + "  udp-check send-binary B0010100000100000000000001610262630000010001\n")]
+    [InlineData(514, "ops", "TCP_CHECK {\n}", "roundrobin\n  proxy-requests 1\n  proxy-responses 0\n  timeout check")]
     [InlineData(1812, "persistence_timeout 60", "UDP_CHECK {\npayload 0c01\nrequire_reply 02XX\n}",
-        "source\n  hash-type consistent\n  timeout client 5m\n  option udp-check\n  udp-check send-binary 0C01\n"
-        + "  udp-check expect rbinary ^02..\n")]
+        "source\n  hash-type consistent\n  timeout client 5m\n  timeout check 5s\n  option udp-check\n"
+        + "  udp-check send-binary 0C01\n  udp-check expect rbinary ^02..\n")]
     public void VirtualServer_ForUdp_BecomesASectionBesideThatForTcp(int port, string line, string check, string lines)
     {
         string start = $"virtual_server 192.0.2.20 {port} {{\nlb_algo rr\n", server = "real_server 10.0.0.1 {\n";
@@ -383,7 +384,8 @@ public sealed class MigrateTests
 
     [Theory]
     [InlineData("notify_down \"pkill keepalived\"", "rule -inf: not_defined port-3306 or port-3306 eq 0", 0)]
-    [InlineData("notify_down /bin/true", "rule -inf: not_defined port-3306 or port-3306 eq 0", 1)]
+    [InlineData("notify_down /nowhere/down.sh", "rule -inf: not_defined port-3306 or port-3306 eq 0", 1)]
+    [InlineData("notify_down \"logger down\"", "rule -25300: port-3306 eq 0", 1)]
     [InlineData("", "rule -25300: port-3306 eq 0", 0)]
     public void VirtualServer_WhoseOnlyServerIsTheNode_BecomesTheCheckOfTheService(string down, string rule, int named)
     {
@@ -412,6 +414,36 @@ public sealed class MigrateTests
             "port-3306 meta check-kind=service",
         ], part => Assert.Contains(part, plan.ClusterCrm));
     }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("192.0.2.11")]
+    public void VirtualServer_OfOnlyOneNode_BecomesNoCheck(string? otherServer)
+    {
+        string[] files = [Instance() + OwnServer("192.0.2.11"), Mirrored(Instance()) + OwnServer(otherServer)];
+        var plan = Of(otherServer is null ? files[..1] : files);
+        Assert.DoesNotContain("port-3306", plan.ClusterCrm);
+        Assert.Contains(plan.Left, static l => l.Text.Contains("give each machine's file", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void VirtualServer_BesideABalancer_StaysTheCheckThatItWas(bool wasCheck)
+    {
+        string text = Instance() + OwnServer("192.0.2.11");
+        var plan = MigrateCommand.Plan([("a", text), ("b", Mirrored(text))], [],
+            new(HasListener: true) { HasOwnServerCheck = wasCheck });
+        Assert.Equal(wasCheck, plan.ClusterCrm.Contains("primitive port-3306", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("", "", "5s")]
+    [InlineData("connect_timeout 7", "", "7s")]
+    [InlineData("connect_timeout 7", "connect_timeout 2", "2s")]
+    public void RealServer_HasKeepalivedsTimeLimit(string ofService, string ofCheck, string limit) => Assert.Contains(
+        $"  timeout check {limit}\n", Of(Instance() + $"virtual_server 192.0.2.20 80 {{\n{ofService}\n"
+            + $"real_server 10.0.0.1 80 {{ TCP_CHECK {{ {ofCheck} }} }}\n}}\n").HaproxyCfg);
 
     [Fact]
     public void VirtualServer_WhoseServersAreTheNodes_IsLeftOutAndNamed()
@@ -675,6 +707,9 @@ public sealed class MigrateTests
             directory.Delete(recursive: true);
         }
     }
+
+    private static string OwnServer(string? address) =>
+        $"virtual_server 192.0.2.20 3306 {{\nreal_server {address} 3306 {{\nTCP_CHECK {{ }}\n}}\n}}\n";
 
     private static string Script(string lines) => $"vrrp_script c {{\n{lines}\n}}\n";
 

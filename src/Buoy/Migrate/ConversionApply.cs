@@ -63,6 +63,8 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         options = options with
         {
             IsKept = !resources.Any(static r => r.IsBalancer),
+            HasOwnServerCheck = resources.Any(static r =>
+                r.IsCheck && r.Id.StartsWith(KeepalivedOwnServers.Prefix, StringComparison.Ordinal)),
             IsStateless = options.IsStateless || (o.Model.FloatingIps.Count > 0
                 && o.Model.FloatingIps.Values.All(static ip => Preemption.IsStateless(ip.Resource))),
         };

@@ -11,6 +11,9 @@ internal readonly record struct HaproxyService(bool HasListener, string? Config 
     /// <summary>The user's own service stays with systemd, and the cluster only checks it.</summary>
     public bool IsKept { get; init; }
 
+    /// <summary>An earlier conversion has made a check with <see cref="KeepalivedOwnServers"/>.</summary>
+    public bool HasOwnServerCheck { get; init; }
+
     /// <summary>The user says that no service behind the floating IPs has data.</summary>
     public bool IsStateless { get; init; }
 

@@ -3,9 +3,9 @@ namespace Buoy.Migrate;
 /// <summary>When keepalived checks a real server. The defaults are those of keepalived.conf(5).</summary>
 /// <param name="Retries">How often a failed check is repeated before the server is down.</param>
 /// <param name="RetryMs">The pause before each of those.</param>
-internal readonly record struct KeepalivedCheckTimes(int LoopMs, int Retries, int RetryMs)
+internal readonly record struct KeepalivedCheckTimes(int LoopMs, int Retries, int RetryMs, int TimeoutMs)
 {
-    private const int DefaultLoopMs = 60_000, DefaultHttpRetryMs = 3000, DefaultRetryMs = 1000;
+    private const int DefaultLoopMs = 60_000, DefaultHttpRetryMs = 3000, DefaultRetryMs = 1000, DefaultTimeoutMs = 5000;
 
     /// <summary>A line of the check wins over one of its real server, and that over one of the virtual server.
     /// </summary>
@@ -31,6 +31,6 @@ internal readonly record struct KeepalivedCheckTimes(int LoopMs, int Retries, in
             _ => (1, DefaultRetryMs),
         };
         return new(loopMs, Line("retry", "nb_get_retry")?.Number(0, 1000) ?? retries,
-            Time("delay_before_retry", retryMs));
+            Time("delay_before_retry", retryMs), Time("connect_timeout", DefaultTimeoutMs));
     }
 }

@@ -9,7 +9,10 @@ namespace Buoy.Migrate;
 /// </summary>
 internal static class KeepalivedOwnServers
 {
-    private const int DefaultTimeoutMs = 5000, MostFailures = 1000;
+    /// <summary>Of the name of each such check.</summary>
+    public const string Prefix = "port-";
+
+    private const int MostFailures = 1000;
 
     /// <summary>Any node that passes outranks one that fails, and the floating IP stays if none passes.</summary>
     private const int LowestWeight = -253;
@@ -24,42 +27,49 @@ internal static class KeepalivedOwnServers
     public static void ReplaceWithChecks(IReadOnlyList<KeepalivedNode> nodes, HaproxyService haproxy, string directory)
     {
         // That server is then the built-in balancer, which the cluster watches itself.
-        if (haproxy is { HasListener: true, IsKept: false } && !nodes.Any(static n => HasChecks(n.File)))
+        bool isBalancer = haproxy is { HasListener: true, IsKept: false, HasOwnServerCheck: false }
+            && !nodes.Any(static n => HasChecks(n.File));
+        if (isBalancer)
         {
             return;
         }
 
-        foreach (var node in nodes.Where(static n => n.File is not null))
+        // A node that got another node's check would fail together with that node.
+        var found = nodes.SelectMany(Find).ToList();
+        foreach (var same in found.GroupBy(static own => (own.Service.Value, own.Service.Words[2])))
         {
-            Replace(node, directory);
+            if (same.DistinctBy(static own => own.Node).Count() == nodes.Count)
+            {
+                same.ToList().ForEach(own => Replace(own, directory));
+            }
         }
     }
 
     private static bool HasChecks(KeepalivedStatement? file) =>
         file?.All().Any(static s => s.Name is "track_script" or "track_process") == true;
 
-    private static void Replace(KeepalivedNode node, string directory)
+    private static IEnumerable<Own> Find(KeepalivedNode node) =>
+        from service in node.File?.Inner ?? []
+        where service is { Name: "virtual_server", Words.Count: > 2 }
+        let instance = node.File!.Inner.Find(i => i.Name == "vrrp_instance" && HasAddress(i, service.Value))
+        let server = OwnServer(service, node)
+        let check = server?.Find(Checks)
+        where instance is not null && check is not null
+        select new Own(node, instance, service, server, check);
+
+    private static void Replace(Own own, string directory)
     {
-        var file = node.File!;
-        foreach (var service in file.Inner.FindAll(static s => s is { Name: "virtual_server", Words.Count: > 2 }))
-        {
-            var instance = file.Inner.Find(i => i.Name == "vrrp_instance" && HasAddress(i, service.Value));
-            if (instance is null || OwnServer(service, node) is not { } server || server.Find(Checks) is not { } check)
-            {
-                continue;
-            }
+        var (file, service) = (own.Node.File!, own.Service);
+        string stem = $"{Prefix}{service.Number(1, 65535, service.Words[2])}";
+        string name = Enumerable.Range(1, int.MaxValue).Select(n => n == 1 ? stem : $"{stem}-{n}")
+            .First(free => file.Inner.TrueForAll(s => s.Value != free));
+        file.Inner.Remove(service);
 
-            string stem = $"port-{service.Number(1, 65535, service.Words[2])}";
-            string name = Enumerable.Range(1, int.MaxValue).Select(n => n == 1 ? stem : $"{stem}-{n}")
-                .First(free => file.Inner.TrueForAll(s => s.Value != free));
-            file.Inner.Remove(service);
-
-            // keepalived ignores a script that is defined after its instance.
-            file.Inner.Insert(0, Script(name, service, server, check, directory));
-            var tracking = At(service, "track_script");
-            tracking.Inner.Add(At(service, name));
-            instance.Inner.Add(tracking);
-        }
+        // keepalived ignores a script that is defined after its instance.
+        file.Inner.Insert(0, Script(name, own, directory));
+        var tracking = At(service, "track_script");
+        tracking.Inner.Add(At(service, name));
+        own.Instance.Inner.Add(tracking);
     }
 
     private static bool HasAddress(KeepalivedStatement instance, string address) => instance.Inner
@@ -83,28 +93,31 @@ internal static class KeepalivedOwnServers
         return isHere && (server.Words.ElementAtOrDefault(2) ?? service.Words[2]) == service.Words[2] ? server : null;
     }
 
-    private static KeepalivedStatement Script(string name,
-        KeepalivedStatement service, KeepalivedStatement server, KeepalivedStatement check, string directory)
+    private static KeepalivedStatement Script(string name, Own own, string directory)
     {
+        var (_, _, service, server, check) = own;
+
         // A vrrp_script has one interval. It must fail for as long as keepalived's retries would take.
         var times = KeepalivedCheckTimes.Of(service, server, check);
         int intervalMs = times.Retries == 0 ? times.LoopMs : Math.Min(times.LoopMs, times.RetryMs);
         long fall = Math.Min(MostFailures, 1 + ((((long)times.Retries * times.RetryMs) + intervalMs - 1) / intervalMs));
-        var timeout = check.Take("connect_timeout", "misc_timeout") ?? server.Take("connect_timeout")
-            ?? service.Take("connect_timeout");
-        int timeoutMs = timeout?.Milliseconds() ?? (check.Name == "MISC_CHECK" ? times.LoopMs : DefaultTimeoutMs);
+        int timeoutMs = check.Name == "MISC_CHECK" ? check.Take("misc_timeout")?.Milliseconds() ?? times.LoopMs
+            : times.TimeoutMs;
 
         var down = server.Find("notify_down");
         bool endsKeepalived = down is not null && KeepalivedScripts.PlaceOfKeepalived(down, directory) is not null;
+
+        // Nearly all such scripts end keepalived, so one that cannot be read is taken to do that.
+        bool isFault = endsKeepalived || (down is not null && KeepalivedScripts.IsMissing(down, directory));
         var script = At(service, "vrrp_script", name) with { ChecksService = true };
-        script.Remark = "the only real server is this node, so its check becomes that of the service. "
-            + (endsKeepalived ? "notify_down no longer runs: the floating IP leaves a node while the check fails there"
-                : "The floating IP prefers a node that passes it");
+        script.Remark = $"{name} is made from this virtual_server, whose only real server is the node itself. "
+            + (isFault ? "notify_down no longer runs: the floating IP leaves a node while the check fails there"
+                : "It is the check of the service, with the lowest weight");
         script.Inner.AddRange(
         [
             At(check, "script", Command(service, server, check)), At(check, "interval", Seconds(intervalMs)),
             At(check, "timeout", Seconds(timeoutMs)), At(check, "fall", $"{fall}"),
-            .. down is null ? [At(check, "weight", $"{LowestWeight}")] : Array.Empty<KeepalivedStatement>(),
+            .. isFault ? Array.Empty<KeepalivedStatement>() : [At(check, "weight", $"{LowestWeight}")],
         ]);
 
         if (check.Name != "MISC_CHECK")
@@ -136,4 +149,8 @@ internal static class KeepalivedOwnServers
 
     private static KeepalivedStatement At(KeepalivedStatement place, params string[] words) =>
         new(words, place.Line) { IncludedFile = place.IncludedFile };
+
+    /// <summary>A virtual server in one node's file, and the instance that has its address.</summary>
+    private sealed record Own(KeepalivedNode Node, KeepalivedStatement Instance, KeepalivedStatement Service,
+        KeepalivedStatement Server, KeepalivedStatement Check);
 }

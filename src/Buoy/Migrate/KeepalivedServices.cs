@@ -45,7 +45,8 @@ internal static class KeepalivedServices
         if (real.Find(r => PortOf(r) == port && nodes.Any(n => n.Address == $"{r.Address(r.Value)}")) is { } own)
         {
             return Refuse($"{own.Value} is a node, so the balancer and its server would both need port {port}. The "
-                + "active node's own server answers now. To balance, bind each server to its node's address");
+                + "active node's own server answers now. To balance, bind each server to its node's address. To "
+                + "make it a check, give each machine's file, with that machine as the only real server");
         }
 
         var kind = s.Take("lb_kind", "lvs_method");
@@ -108,15 +109,33 @@ internal static class KeepalivedServices
         };
     }
 
-    /// <summary>A backend has one request and one time-out. Where a server's own differs, it stays unmarked.</summary>
+    /// <summary>A backend has one. Without it, a check of a silent server would last as long as its interval.</summary>
+    private static string SharedTimeout(KeepalivedStatement service, List<KeepalivedStatement> servers, string[] kinds)
+    {
+        var times = (from server in servers
+                     let check = server.Find(kinds)
+                     where check is not null
+                     select (Line: check.Find("connect_timeout") ?? server.Find("connect_timeout"),
+                         Ms: KeepalivedCheckTimes.Of(service, server, check).TimeoutMs)).ToList();
+        if (times.Count == 0)
+        {
+            return "";
+        }
+
+        // The first line that is written wins over a default.
+        int ms = times.OrderBy(static t => t.Line is null).First().Ms;
+        times.FindAll(t => t.Ms != ms).ForEach(static t => t.Line?.Refuse("a backend has one time limit for all"));
+        return $"  timeout check {KeepalivedChecks.Time(ms)}\n";
+    }
+
+    /// <summary>A backend has one request. Where a server's own differs, it stays unmarked.</summary>
     private static string SharedCheck(KeepalivedStatement service, List<KeepalivedStatement> servers, string[] kinds)
     {
         var checks = servers.Select(r => r.Take(kinds)).OfType<KeepalivedStatement>().ToList();
         static KeepalivedStatement? Common(IEnumerable<KeepalivedStatement> blocks, string name) =>
             blocks.Select(b => b.Find(name)).OfType<KeepalivedStatement>().GroupBy(static s => s.Value)
                 .FirstOrDefault()?.Select(static s => s.Mark()).ToList()[0];
-        string text = Common(checks, "connect_timeout") is { } timeout
-            ? $"  timeout check {KeepalivedChecks.Time(timeout.Milliseconds())}\n" : "";
+        string text = SharedTimeout(service, servers, kinds);
         if (kinds == KeepalivedUdp.Checks)
         {
             return text + KeepalivedUdp.Check(checks);
