@@ -152,6 +152,7 @@ public sealed class VerdictTests
         var verdict = Judge(cib, Pair with { Evidence = [new(node, [], new() { StoppedServices = ["x.service"] })] });
         Assert.Equal((state, served), (verdict.State, verdict.Served));
         Assert.Equal(state == ServiceState.Warning, verdict.FailoverReady == false);
+        Assert.Equal(state == ServiceState.Ok ? 0 : 1, verdict.Problems.Count);
     }
 
     [Fact]

@@ -46,8 +46,8 @@ internal static class CheckFindings
         where nodes.Count > 1
         select Warning(Reason.TwoPrimaries, $"The check {check} passes on {And(nodes)}",
             "Its kind is role, so there is more than one primary, or the kind is wrong.",
-            "Make the node without the floating IP a replica. If the check should pass on all nodes: "
-                + $"crm resource meta {check} set {CheckKinds.Attribute} service");
+            $"If it should pass on all nodes, as with Galera: crm resource meta {check} set {CheckKinds.Attribute} "
+                + "service. Otherwise make the node without the floating IP a replica.");
 
     private static IEnumerable<Finding> MissingResults(ClusterOverview o, HealthCheck check)
     {

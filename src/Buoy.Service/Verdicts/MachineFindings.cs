@@ -15,41 +15,37 @@ internal static class MachineFindings
         return
         [
             .. machines.SelectMany(m => OfNode(o, m.Node, m.Machine)), .. DifferentKeys(machines),
-            .. StoppedServices(o, machines),
+            .. machines.SelectMany(m => StoppedServices(o, m.Node)),
         ];
     }
 
     /// <summary>The user's own check can pass although the unit of <c>buoy init --service</c> does not run.</summary>
-    private static IEnumerable<Finding> StoppedServices(
-        ClusterOverview o, List<(string Node, MachineEvidence Machine)> machines)
+    public static IEnumerable<Finding> StoppedServices(ClusterOverview o, string node)
     {
         // The built-in balancer may have replaced the unit, and a failed check has a finding of its own.
-        var stopped = (from m in machines
-                       where o.Balancers.Count == 0 && !o.Model.Lacks.Any(l => l.Node == m.Node && l.Check is not null)
-                       from unit in m.Machine.StoppedServices ?? []
-                       select (m.Node, Unit: unit)).ToList();
-        var standbys = o.View.Nodes.Where(static n => n.Absence is null).Select(static n => n.Name)
-            .Except(o.ActiveNames).ToList();
-        bool isOnAllStandbys = standbys.TrueForAll(node => stopped.Exists(s => s.Node == node));
+        bool isExplained = o.Balancers.Count > 0 || o.Model.Lacks.Any(l => l.Node == node && l.Check is not null);
 
-        // Without such a check, a notify script may stop the service on a standby.
-        bool runsEverywhere = o.Model.Checks.Any(static c => c.IsMarked);
-        foreach (var (node, unit) in stopped)
+        // Without a marked check, a notify script may stop the service on a standby.
+        bool isActive = o.ActiveNames.Contains(node);
+        bool shouldRun = isActive || (o.Model.Checks.Any(static c => c.IsMarked)
+            && o.View.Nodes.Any(n => n.Name == node && n.Absence is null));
+        if (isExplained || !shouldRun)
         {
-            string title = $"The unit {unit} does not run on {node}";
-            string advice = $"On {node}: systemctl start {unit}. If it is no longer your service, remove it from "
-                + "/etc/systemd/system/buoy.service.d/own-service.conf";
-            if (o.ActiveNames.Contains(node))
-            {
-                // With several active nodes, the unit may belong to another node's floating IP.
-                yield return o.ActiveNames.Count == 1 ? Outage(Reason.UnitStopped, title, "", advice)
-                    : Doubt(Reason.UnitStopped, title, "", advice);
-            }
-            else if (runsEverywhere && standbys.Contains(node))
-            {
-                yield return Warning(isOnAllStandbys ? Reason.NoFailover : Reason.UnitStopped, title, "", advice);
-            }
+            return [];
         }
+
+        var units = o.Facts.Membership.Evidence?.FirstOrDefault(e => e.Node == node)?.Machine?.StoppedServices ?? [];
+        return units.Select(unit => Stopped($"The unit {unit} does not run on {node}",
+            $"On {node}: systemctl start {unit}. If it is no longer your service, remove it from "
+                + "/etc/systemd/system/buoy.service.d/own-service.conf"));
+
+        // With several active nodes, the unit may belong to another node's floating IP.
+        Finding Stopped(string title, string advice) => (isActive, o.ActiveNames.Count) switch
+        {
+            (true, 1) => Outage(Reason.UnitStopped, title, "", advice),
+            (true, _) => Doubt(Reason.UnitStopped, title, "", advice),
+            _ => Warning(Reason.UnitStopped, title, "", advice),
+        };
     }
 
     private static IEnumerable<Finding> OfNode(ClusterOverview o, string node, MachineEvidence machine)

@@ -64,7 +64,7 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         string failing = string.Concat(_model.FailedChecks.Where(c => heirs.Contains(c.Node)).Take(1)
             .Select(static c => $", but the check {c.Check} fails on {c.Node}"));
         List<(string Id, string Node)> starts = [.. after.Actions["start"]];
-        return WithoutBalancer(starts, heirs) ?? WithUnknownCheck(starts)
+        return WithoutBalancer(starts, heirs) ?? WithStoppedUnit(heirs) ?? WithUnknownCheck(starts)
             ?? new(Health.Good, $"{Finding.And(heirs)} {(heirs.Count == 1 ? "is" : "are")} ready",
                 $"to take over if {holder} fails{failing}");
     }
@@ -109,6 +109,10 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
                       select No($"{t.Node} has no waiting balancer.", null) with { Quote = t.Obstacle };
         return failed.Concat(missing).FirstOrDefault();
     }
+
+    private Finding? WithStoppedUnit(List<string> heirs) => heirs.Except(overview.ActiveNames)
+        .SelectMany(node => MachineFindings.StoppedServices(overview, node))
+        .Select(static stopped => No(stopped.Sentence, stopped.Advice)).FirstOrDefault();
 
     private Finding? WithUnknownCheck(List<(string Id, string Node)> starts) => (
         from check in _model.Checks

@@ -29,9 +29,15 @@ internal static class BootUnits
 
     public static bool IsEnabled(string unit) => HasLink(unit) && Show(unit, "UnitFileState") == "enabled";
 
-    /// <summary>One that a socket starts on demand is not, and neither is one that no longer exists.</summary>
-    public static bool IsStopped(string unit) => Show(unit, "LoadState,ActiveState,TriggeredBy")
-        .Split('\n', StringSplitOptions.RemoveEmptyEntries) is ["loaded" or "masked", "inactive" or "failed"];
+    /// <summary>Not one that a socket starts on demand, that no longer exists, or whose single command has ended.
+    /// </summary>
+    public static bool IsStopped(string unit) =>
+        Show(unit, "LoadState,ActiveState,TriggeredBy").Split('\n', StringSplitOptions.RemoveEmptyEntries) switch
+        {
+            ["loaded" or "masked", "failed"] => true,
+            ["loaded" or "masked", "inactive"] => Show(unit, "Type,RemainAfterExit") != "oneshot\nno",
+            _ => false,
+        };
 
     /// <summary>Changes when systemd starts or stops any unit.</summary>
     public static DateTime LastChange => Directory.GetLastWriteTimeUtc(Invocations);

@@ -6,7 +6,7 @@ import pytest
 from lab.container import with_package
 from lab.manual.site import FLOATING, invite
 from lab.slips import setups
-from lab.slips.judge import looming, slip
+from lab.slips.judge import healthy, looming, slip
 from lab.system import each, require, sh
 
 pytestmark = pytest.mark.prepare(call=with_package)
@@ -17,6 +17,7 @@ RuntimeDirectory=haproxy
 [Install]
 WantedBy=multi-user.target
 """
+ONE_SHOT = "Type=oneshot\nKillMode=process\nExecStartPre=mkdir -p /run/haproxy"
 
 
 def invitation(node):
@@ -40,10 +41,10 @@ def test_node_reboots_without_its_unit(scene):
     scene.reboot(passive)
 
 
-@slip
-def test_unit_stops_beside_a_check_that_always_passes(scene):
+def own_service(scene, unit):
+    """Its check always passes. Returns the nodes."""
     first, second = setups.booted_first(scene)
-    scene.write("/etc/systemd/system/site.service", OWN_UNIT)
+    scene.write("/etc/systemd/system/site.service", unit)
     first.write("/root/cluster.crm", f"""property stonith-enabled=no serve-alone=true
         primitive address IPaddr2 params ip={FLOATING} op monitor interval=20s
         primitive alive ocf:buoy:Check params script=true op monitor interval=1s
@@ -51,7 +52,17 @@ def test_unit_stops_beside_a_check_that_always_passes(scene):
         """)
     each(lambda node: node.shell("systemctl enable --now site"), scene.nodes)
     invite(first, "buoy init --service site --crm cluster.crm", second)
-    scene.await_ok()[0].shell("systemctl stop site")
+    return scene.await_ok()
+
+
+@slip
+def test_unit_stops_beside_a_check_that_always_passes(scene):
+    own_service(scene, OWN_UNIT)[0].shell("systemctl stop site")
+
+
+@healthy
+def test_unit_only_starts_its_service(scene):
+    own_service(scene, OWN_UNIT.replace("-db", "-D").replace("RuntimeDirectory=haproxy", ONE_SHOT))
 
 
 @slip
