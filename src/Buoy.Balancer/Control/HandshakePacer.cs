@@ -10,16 +10,17 @@ internal sealed class HandshakePacer(EventLoop loop)
 {
     private const int MicrosPerTurn = 4000, BeginsPerTurn = 4;
 
-    private readonly Queue<Action> _due = new();
+    private readonly Queue<Action> _due = new(), _urgent = new();
 
     /// <summary>When this turn's first handshake began, in microseconds.</summary>
     private long? _busySince;
     private bool _isBehind, _isScheduled;
 
     /// <summary>Begins a check when the loop has time for it, and in the order of these calls.</summary>
-    public void Admit(Action begin)
+    /// <param name="isUrgent">It goes ahead of the others.</param>
+    public void Admit(Action begin, bool isUrgent = false)
     {
-        _due.Enqueue(begin);
+        (isUrgent ? _urgent : _due).Enqueue(begin);
         AwaitEndOfTurn();
     }
 
@@ -46,12 +47,12 @@ internal sealed class HandshakePacer(EventLoop loop)
     {
         int begins = _isBehind ? 0 : BeginsPerTurn;
         (_busySince, _isBehind, _isScheduled) = (null, false, false);
-        if (_due.Count > begins)
+        if (_urgent.Count + _due.Count > begins)
         {
             AwaitEndOfTurn();
         }
 
-        while (begins-- > 0 && _due.TryDequeue(out var begin))
+        while (begins-- > 0 && (_urgent.TryDequeue(out var begin) || _due.TryDequeue(out begin)))
         {
             begin();
         }

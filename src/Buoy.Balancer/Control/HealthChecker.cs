@@ -174,7 +174,7 @@ public sealed partial class HealthChecker : IDisposable
             {
                 Begin(c);
             }
-        });
+        }, isUrgent: c.Server.Health.IsInDoubt);
     }
 
     private CheckScript Script(ServerCheck c)

@@ -148,6 +148,9 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
         return (int)Math.Clamp(((16 * seconds) + slow) / slow, 1, 16);
     }
 
+    /// <summary>It gets clients, although it has lately failed a check or has not had one.</summary>
+    public bool IsInDoubt => Usable && Health < Full;
+
     /// <summary>Time in ms until the next check is due after this one.</summary>
     public int NextInterval(int inter, int? fastInter, int? downInter) =>
         State == OperationalState.Stopped && Health == 0 ? downInter ?? inter

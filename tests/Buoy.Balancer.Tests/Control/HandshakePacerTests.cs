@@ -24,4 +24,15 @@ public sealed class HandshakePacerTests
         loop.RunOnce(30_000);
         Assert.Equal([0, 1, 2, 3, 4, 5], begun);
     }
+
+    [Fact]
+    public void UrgentCheck_GoesAheadOfThoseThatWait()
+    {
+        using var loop = new EventLoop();
+        var pacer = new HandshakePacer(loop);
+        List<int> begun = [];
+        Enumerable.Range(0, 6).ToList().ForEach(i => pacer.Admit(() => begun.Add(i), isUrgent: i == 5));
+        loop.RunOnce(30_000);
+        Assert.Equal([5, 0, 1, 2], begun.Take(4));
+    }
 }
