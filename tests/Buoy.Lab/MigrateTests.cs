@@ -384,7 +384,7 @@ public sealed class MigrateTests
 
     [Theory]
     [InlineData("notify_down \"pkill keepalived\"", "rule -inf: not_defined port-3306 or port-3306 eq 0", 0)]
-    [InlineData("notify_down /nowhere/down.sh", "rule -inf: not_defined port-3306 or port-3306 eq 0", 1)]
+    [InlineData("notify_down \"sh /nowhere/down\"", "rule -inf: not_defined port-3306 or port-3306 eq 0", 1)]
     [InlineData("notify_down \"logger down\"", "rule -25300: port-3306 eq 0", 1)]
     [InlineData("", "rule -25300: port-3306 eq 0", 0)]
     public void VirtualServer_WhoseOnlyServerIsTheNode_BecomesTheCheckOfTheService(string down, string rule, int named)
@@ -425,6 +425,16 @@ public sealed class MigrateTests
         Assert.DoesNotContain("port-3306", plan.ClusterCrm);
         Assert.Contains(plan.Left, static l => l.Text.Contains("give each machine's file", StringComparison.Ordinal));
     }
+
+    [Fact]
+    public void VirtualServer_OnLoopback_NeedsOnlyOneFile() => Assert.Contains("</dev/tcp/127.0.0.1/3306", Of(Instance()
+        + OwnServer("127.0.0.1").Replace("real_", "lb_kind DR\nreal_", StringComparison.Ordinal)).ClusterCrm);
+
+    [Fact]
+    public void VirtualServer_BesideACheckOfOneNode_StillChecksEachNodesOwn() => Assert.Contains(
+        "rule #uname eq node2 script=\"bash -c ': </dev/tcp/192.0.2.12/3306'\"",
+        Of(Script("script /bin/true") + Instance("track_script { c }") + OwnServer("192.0.2.11"),
+            Mirrored(Instance() + OwnServer("192.0.2.11"))).ClusterCrm);
 
     [Theory]
     [InlineData(true)]

@@ -63,8 +63,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         options = options with
         {
             IsKept = !resources.Any(static r => r.IsBalancer),
-            HasOwnServerCheck = resources.Any(static r =>
-                r.IsCheck && r.Id.StartsWith(KeepalivedOwnServers.Prefix, StringComparison.Ordinal)),
+            HasOwnServerCheck = OwnServerChecks(resources).Any(),
             IsStateless = options.IsStateless || (o.Model.FloatingIps.Count > 0
                 && o.Model.FloatingIps.Values.All(static ip => Preemption.IsStateless(ip.Resource))),
         };
@@ -83,6 +82,11 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
 
         return MigrateCommand.Plan(files, nodes, options with { Kinds = kinds });
     }
+
+    private static IEnumerable<string> OwnServerChecks(IEnumerable<CibPrimitive> resources) =>
+        from resource in resources
+        where resource.IsCheck && resource.Id.StartsWith(KeepalivedOwnServers.Prefix, StringComparison.Ordinal)
+        select resource.Id;
 
     private static string Show(CibDocument cib)
     {
@@ -137,6 +141,13 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         if (!force && gone.Concat(stopped).FirstOrDefault() is { } lost)
         {
             throw Refusal($"{lost} would run on no node afterwards. If you want that: --force");
+        }
+
+        var dropped = OwnServerChecks(o.Model.Resources.Primitives).Except(OwnServerChecks(resources));
+        if (!force && dropped.FirstOrDefault() is { } check)
+        {
+            throw Refusal($"the check {check} would be deleted. It needs each node's file, with that node as the only "
+                + "real server. If you want it deleted: --force");
         }
 
         var interfaces = resources.Select(NicHere).Except(o.Model.Resources.Primitives.Select(NicHere));

@@ -34,6 +34,12 @@ internal sealed partial class KeepalivedDifferences(string firstCrm)
                 _kept.Add((node.File!, ours.Key));
                 _others.AddRange(ours.Zip(theirs[ours.Key], (our, their) => (our.Id, node.Name, their.Pairs)));
             }
+            else if (ours.Key == Check)
+            {
+                // The difference is named. The checks that both have must still look at their own node.
+                _others.AddRange(ours.Join(theirs[Check], static p => p.Key, static p => p.Key,
+                    (our, their) => (our.Id, node.Name, their.Pairs)));
+            }
         }
     }
 

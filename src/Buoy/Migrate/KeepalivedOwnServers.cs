@@ -38,7 +38,9 @@ internal static class KeepalivedOwnServers
         var found = nodes.SelectMany(Find).ToList();
         foreach (var same in found.GroupBy(static own => (own.Service.Value, own.Service.Words[2])))
         {
-            if (same.DistinctBy(static own => own.Node).Count() == nodes.Count)
+            bool suitsAnyNode = same.All(static own => own.IsLoopback);
+            int needed = nodes.Count(n => n.File is not null || !suitsAnyNode);
+            if (same.DistinctBy(static own => own.Node).Count() == needed)
             {
                 same.ToList().ForEach(own => Replace(own, directory));
             }
@@ -108,7 +110,7 @@ internal static class KeepalivedOwnServers
         bool endsKeepalived = down is not null && KeepalivedScripts.PlaceOfKeepalived(down, directory) is not null;
 
         // Nearly all such scripts end keepalived, so one that cannot be read is taken to do that.
-        bool isFault = endsKeepalived || (down is not null && KeepalivedScripts.IsMissing(down, directory));
+        bool isFault = endsKeepalived || (down is not null && KeepalivedScripts.NamesMissingFile(down, directory));
         var script = At(service, "vrrp_script", name) with { ChecksService = true };
         script.Remark = $"{name} is made from this virtual_server, whose only real server is the node itself. "
             + (isFault ? "notify_down no longer runs: the floating IP leaves a node while the check fails there"
@@ -152,5 +154,9 @@ internal static class KeepalivedOwnServers
 
     /// <summary>A virtual server in one node's file, and the instance that has its address.</summary>
     private sealed record Own(KeepalivedNode Node, KeepalivedStatement Instance, KeepalivedStatement Service,
-        KeepalivedStatement Server, KeepalivedStatement Check);
+        KeepalivedStatement Server, KeepalivedStatement Check)
+    {
+        public bool IsLoopback =>
+            (Check.Find("connect_ip") ?? Server) is var line && IPAddress.IsLoopback(line.Address(line.Value));
+    }
 }

@@ -43,8 +43,8 @@ internal static partial class KeepalivedScripts
     /// <param name="directory">That of keepalived.conf: a copy from another machine may have its scripts there.</param>
     public static void Inspect(KeepalivedStatement statement, string directory)
     {
-        string program = ProgramOf(statement);
-        if (IsMissing(statement, directory))
+        string program = statement.Value.Trim().Split(' ')[0];
+        if (IsMissing(program, directory))
         {
             statement.Remark = $"{program} is not on this machine, so it was not read. It must be on every node, "
                 + "and must not stop or query keepalived";
@@ -68,14 +68,16 @@ internal static partial class KeepalivedScripts
         }
     }
 
-    public static bool IsMissing(KeepalivedStatement statement, string directory) =>
-        ProgramOf(statement) is ['/', ..] program && ScriptFiles.Locate(program, directory) is null;
+    /// <summary>A script can also stand behind its interpreter.</summary>
+    public static bool NamesMissingFile(KeepalivedStatement statement, string directory) =>
+        statement.Value.Split(' ').Any(word => IsMissing(word, directory));
 
     /// <summary>Where a statement's command stops or queries keepalived; null: nowhere.</summary>
     public static string? PlaceOfKeepalived(KeepalivedStatement statement, string directory) =>
         PlaceOf(statement, directory, static line => UsesKeepalived().IsMatch(Messages().Replace(line, "")));
 
-    private static string ProgramOf(KeepalivedStatement statement) => statement.Value.Trim().Split(' ')[0];
+    private static bool IsMissing(string word, string directory) =>
+        word.StartsWith('/') && ScriptFiles.Locate(word, directory) is null;
 
     private static string? PlaceOf(KeepalivedStatement statement, string directory, Func<string, bool> isWanted) =>
         ScriptFiles.Lines(statement.Value, "its command", directory, []).FirstOrDefault(l => isWanted(l.Text)).Place;

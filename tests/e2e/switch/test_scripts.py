@@ -160,6 +160,8 @@ def test_virtual_server_of_the_node_itself_checks_the_service():
         lb_kind DR; real_server <192.0.2.11|192.0.2.12> 3306 {; notify_down "pkill keepalived";
         TCP_CHECK {; connect_timeout 3; }; }; }""", prepare=serve)
     site.await_status("^OK: clients are served by n1, and a failover would work")
+    assert "the check port-3306 would be deleted" in site.first.attempt("buoy migrate --apply n1.conf")[1]
+    assert "Nothing differs." in site.tool("migrate", "--apply", "n1.conf", "n2.conf")
     site.first.shell("systemctl stop db")
     site.await_owner(site.second, 20)
     site.await_status("^WARNING: clients are served by n2.*the check port-3306 fails on n1")
