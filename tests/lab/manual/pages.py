@@ -8,13 +8,15 @@ from .site import on
 
 PAGES = "recover", "maintenance", "upgrade", "own-service", "web-site", "scale-out", "tls"
 STATUS = "buoy status"
+# A here-document, or a line with its continuations.
+COMMAND = r".*<<'END'\n(?:.*\n)*?END|(?:.*\\\n)*.+"
 
 
 def blocks(heading: str) -> list[list[str]]:
-    """The lines of each indented block up to the next heading. Unpack them all, so that a new one fails the test."""
+    """The commands of each indented block up to the next heading. Unpack them all, so that a new one fails the test."""
     text = "\n".join((REPOSITORY / f"docs/{page}.md").read_text() for page in PAGES)
     section, = re.findall(rf"(?ms)^#+ {re.escape(heading)}\n(.*?)(?=^#|\Z)", text)
-    return [re.split(r"(?<!\\)\n", textwrap.dedent(block).strip())
+    return [re.findall(COMMAND, textwrap.dedent(block).strip())
             for block in re.findall(r"(?m)(?:^    .*\n)+", section)]
 
 
