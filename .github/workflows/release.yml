@@ -19,7 +19,11 @@ jobs:
       NuGetAudit: "true"
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git gh jq rpm skopeo gcc libc6-dev gcc-aarch64-linux-gnu
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
+      # For an old C library, once Debian 11 has left the mirror.
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
       - run: git config --global --add safe.directory "$PWD"
       - run: test "$(./buoy --version)" = "buoy ${GITHUB_REF_NAME#v}"
       - run: packaging/release.sh out/release

@@ -18,7 +18,7 @@ jobs:
       NuGetAudit: "true"
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git mkdocs
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
       - run: mkdocs build --strict
       - run: .ci/run
