@@ -21,7 +21,7 @@ finish() {
   rm -rf "$copy"
 }
 trap finish EXIT
-[ -n "${BUOY_FUZZ_BUILD:-}" ] || dotnet build "$root/tests/Buoy.Balancer.Tests" -c Release -p:RunAnalyzers=false -v q
+[ -n "${BUOY_FUZZ_BUILD:-}" ] || dotnet build "$root/tests/Buoy.Balancer.Tests" -c Release -v q
 cp -r "${BUOY_FUZZ_BUILD:-$root/tests/Buoy.Balancer.Tests/bin/Release/net10.0}/." "$copy"
 tool="$root/out/sharpfuzz"
 [ -x "$tool/sharpfuzz" ] || dotnet tool install SharpFuzz.CommandLine --version 2.3.0 --tool-path "$tool"

@@ -78,7 +78,7 @@ def files(top):
 
 
 def find(parts):
-    found = [Project(file.stem, (str(file.parent / "bin/Debug/net10.0" / file.stem),))
+    found = [Project(file.stem, (str(file.parent / "bin/Release/net10.0" / file.stem),))
              for file in sorted(ROOT.glob("tests/*/*.csproj")) if "<IsTestProject>false" not in file.read_text()]
     found.sort(key=lambda project: (LONGEST + [project.name]).index(project.name))
     return [project for project in found + [RUNNER]
@@ -116,7 +116,7 @@ def build(chosen, everything):
     for target in [ROOT / "Buoy.slnx"] if everything else [project.directory for project in old]:
         # To a file: the compiler's server stays, and would keep a pipe open.
         with tempfile.TemporaryFile("w+", errors="replace") as log:
-            if subprocess.run(["dotnet", "build", target, "--tl:off", "-v", "q", "-clp:ErrorsOnly"],
+            if subprocess.run(["dotnet", "build", target, "-c", "Release", "--tl:off", "-v", "q", "-clp:ErrorsOnly"],
                               stdin=subprocess.DEVNULL, stdout=log, stderr=log).returncode != 0:
                 log.seek(0)
                 raise Failure(log.read())

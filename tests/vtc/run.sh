@@ -19,7 +19,7 @@ if [ -n "$original" ]; then
   HAPROXY_PROGRAM="$root/tests/newest.sh"
 else
   program="${BUOY_PROGRAM:-$root/out/buoy}"
-  [ -x "$program" ] || program="$root/src/Buoy/bin/Debug/net10.0/buoy"
+  [ -x "$program" ] || program="$root/src/Buoy/bin/Release/net10.0/buoy"
   ln -s "$program" "$TMPDIR/haproxy"
   HAPROXY_PROGRAM="$TMPDIR/haproxy"
 fi

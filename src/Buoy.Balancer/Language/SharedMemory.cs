@@ -1,4 +1,5 @@
-using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Language;
 
@@ -20,19 +21,26 @@ internal enum SharedAccess
 }
 
 /// <summary>
-/// Counts each thread's shared accesses in debug builds, since a test cannot measure contention on few cores.
+/// Counts each thread's shared accesses in tests, since a test cannot measure contention on few cores. The native
+/// compiler removes the calls, as it does all that depends on <see cref="GuardPages.IsOn"/>.
 /// </summary>
 internal static class SharedMemory
 {
     [ThreadStatic]
     private static Counts t_counts;
 
-    [Conditional("DEBUG")]
-    public static void Count(SharedAccess access, int times = 1) => OfThisThread(access) += times;
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static void Count(SharedAccess access, int times = 1)
+    {
+        if (GuardPages.IsOn)
+        {
+            OfThisThread(access) += times;
+        }
+    }
 
     public static ref long OfThisThread(SharedAccess access) => ref t_counts[(int)access];
 
-    [System.Runtime.CompilerServices.InlineArray((int)SharedAccess.Message + 1)]
+    [InlineArray((int)SharedAccess.Message + 1)]
     private struct Counts
     {
         private long _first;

@@ -58,7 +58,7 @@ internal static class VtcRuns
             return native;
         }
 
-        string built = Path.Combine(SharedData.Repository, "src", "Buoy", "bin", "Debug", "net10.0", "buoy");
+        string built = Path.Combine(SharedData.Repository, "src", "Buoy", "bin", "Release", "net10.0", "buoy");
         Assert.SkipUnless(File.Exists(built), "the program is not built: ./buoy build, dotnet build, or BUOY_PROGRAM");
         return built;
     }

@@ -19,19 +19,13 @@ internal sealed unsafe class LinkSlab(int size) : IDisposable
     private readonly int _size = size;
 
     /// <summary>
-    /// From one to the next. With assertions on, what its connections must not touch is there and watched.
+    /// From one to the next. With guard pages, what its connections must not touch is there and watched.
     /// </summary>
-    private readonly int _stride =
-#if DEBUG
-        sizeof(Stream);
-#else
-        size;
-#endif
+    private readonly int _stride = GuardPages.IsOn ? sizeof(Stream) : size;
     private Link* _free;
-#if DEBUG
+
     /// <summary>Stands where a connection has no memory: as a pointer it is none.</summary>
     private const byte Forbidden = 0xA5;
-#endif
 
     /// <summary>Connections in use.</summary>
     public int Used { get; private set; }
@@ -54,9 +48,11 @@ internal sealed unsafe class LinkSlab(int size) : IDisposable
         int index = c->Index;
         int generation = c->Generation + 1;
         Unsafe.InitBlockUnaligned(c, 0, (uint)_size);
-#if DEBUG
-        new Span<byte>((byte*)c + _size, _stride - _size).Fill(Forbidden);
-#endif
+        if (GuardPages.IsOn)
+        {
+            new Span<byte>((byte*)c + _size, _stride - _size).Fill(Forbidden);
+        }
+
         c->Index = index;
         c->Generation = generation;
         c->Kind = kind;
@@ -78,13 +74,12 @@ internal sealed unsafe class LinkSlab(int size) : IDisposable
 
     public void Return(Link* c)
     {
-#if DEBUG
-        if (new ReadOnlySpan<byte>((byte*)c + _size, _stride - _size).ContainsAnyExcept(Forbidden))
+        if (GuardPages.IsOn && new ReadOnlySpan<byte>((byte*)c + _size, _stride - _size).ContainsAnyExcept(Forbidden))
         {
             throw new InvalidOperationException(
                 "a server connection was used as a client's, or one that is never kept as one that is");
         }
-#endif
+
         if (_size == sizeof(Stream))
         {
             ((Stream*)c)->DropExtras();
