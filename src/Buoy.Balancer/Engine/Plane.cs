@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Balance;
@@ -257,6 +258,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     public bool NumbersRequests { get; private set; }
 
     /// <summary>%rt: counts requests (HTTP) and sessions (TCP) from 0, if a log or a rule can ask.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public uint NextRequestNumber()
     {
         SharedMemory.Count(SharedAccess.CommonWrite);
@@ -305,6 +307,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     public int ActiveConnections => Clients.Total;
 
     /// <inheritdoc/>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int Connections(int server)
     {
         if (!_counted[server])

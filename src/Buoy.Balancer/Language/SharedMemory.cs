@@ -22,7 +22,8 @@ internal enum SharedAccess
 
 /// <summary>
 /// Counts each thread's shared accesses in tests, since a test cannot measure contention on few cores. The native
-/// compiler removes the calls, as it does all that depends on <see cref="GuardPages.IsOn"/>.
+/// compiler removes the calls, as it does all that depends on <see cref="GuardPages.IsOn"/>. A call still counts
+/// towards the size up to which a method is inlined, so small callers ask for that.
 /// </summary>
 internal static class SharedMemory
 {

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Buoy.Balancer.Language;
 
@@ -176,6 +177,7 @@ public sealed unsafe class Counters : IDisposable
     public long* Block(int shard, int entity) => _cells + ((((long)shard * _entities) + entity) * (int)Counter.Count);
 
     /// <summary>Sum over the shards. For the …Max counters of times use <see cref="Max"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public long Sum(int entity, Counter counter)
     {
         SharedMemory.Count(SharedAccess.ThreadRead, Shards - 1);

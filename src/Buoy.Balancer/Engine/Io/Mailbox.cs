@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Buoy.Balancer.Language;
 using static Buoy.Linux.DataSyscalls;
 
@@ -28,6 +29,7 @@ internal sealed unsafe class Mailbox : IMailbox, IDisposable
     public int Descriptor { get; }
 
     /// <inheritdoc/>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Post(in Command command)
     {
         SharedMemory.Count(SharedAccess.Message);
