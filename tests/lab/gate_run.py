@@ -39,7 +39,7 @@ def _prepare() -> None:
     sh(f"'{BARE_ROOT}' true", seconds=3600)
     plain()
     with_nginx()
-    images.prepare([next(iter(images.SUITES))])
+    images.prepare([(next(iter(images.SUITES)), images.AMD64)])
     release(RELEASES[-1])
 
 

@@ -1,5 +1,7 @@
 """Buoy on one or two guests, seen through the tools that an operator has."""
 import contextlib
+import functools
+import os
 import re
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -8,8 +10,9 @@ from pathlib import Path
 from lab.network import Host, Switch
 from lab.protection.peers import PORT, Peers, transfer
 from lab.qemu.guest import PATIENCE, Guest, Hardware
+from lab.qemu.images import ARM64
 from lab.stack import HAPROXY_CFG, Stack, corosync_conf
-from lab.system import LOGS, Failure, each
+from lab.system import LOGS, REPOSITORY, Failure, each, sh
 
 from .streams import Stream, require_unbroken
 
@@ -21,6 +24,15 @@ HOSTS = {"server": "192.168.4.21", "client": "192.168.4.29", "no-timestamps": "1
 TOTEM = "token: 8000\nhold: 100\nconsensus: 1000"
 STATE = ("crm status; ps; ip -br address; bpftool net show; tc -s filter show dev lan ingress; conntrack -L; "
          "nft list ruleset")
+
+
+@functools.cache
+def arm64_program() -> Path:
+    """The build fetches files, so call this outside a sandbox first."""
+    if given := os.environ.get("BUOY_ARM64"):
+        return Path(given).resolve()
+    sh(f"'{REPOSITORY}/packaging/portable.sh' arm64", seconds=1800)
+    return REPOSITORY / "out/arm64/buoy"
 
 
 def wait(node: Guest, problem: Callable[[], str | None]) -> None:
@@ -45,6 +57,8 @@ class Cluster:
         self.nodes = [Guest(f"node{n}", n, kind, switch, f"192.168.4.1{n}/27", stack.layers())
                       for n, kind in enumerate(hardware, 1)]
         for node in self.nodes:
+            if node.hardware.processor == ARM64:
+                node.write("/usr/bin/buoy", arm64_program().read_bytes(), 0o755)
             for path in HAPROXY_CFG, "/etc/nftables.conf":
                 node.write(path, (HERE / Path(path).name).read_text())
             node.write("/etc/default/buoy", "BUOY_SPLICE=on\n")

@@ -9,7 +9,7 @@ from lab.system import Failure
 from lab.verdicts import logged_bugs
 
 from . import checks
-from .cluster import Cluster
+from .cluster import Cluster, arm64_program
 
 # Images need the machine's network, and the checks of a pair share one boot.
 pytestmark = pytest.mark.outside
@@ -19,6 +19,7 @@ PAIRS = [
     (Hardware("5.10", "e1000", "vlan"), Hardware("6.1", "virtio", "bond")),
     (Hardware("6.1", "e1000", "bridge"), Hardware("6.12", "virtio", "vlan")),
     (Hardware("6.12", "e1000", "bond"), Hardware("5.10", "virtio", "bridge")),
+    (Hardware("6.1", "virtio", "card", images.ARM64), Hardware("6.12", "virtio", "card", images.ARM64)),
 ]
 # A check, and the index of the node that is active when it begins.
 STEPS = [*((check, node) for node in (0, 1) for check in checks.ON_EACH_NODE), (checks.power_cut, 0), (checks.stop, 1)]
@@ -63,7 +64,9 @@ def failures(hardware, steps, wants_logs):
 
     logs = RESULTS / "kernels" / "+".join(map(str, hardware))
     try:
-        images.prepare(each.kernel for each in hardware)
+        images.prepare((each.kernel, each.processor) for each in hardware)
+        if any(each.processor == images.ARM64 for each in hardware):
+            arm64_program()
         return Sandbox(work, 3600).result()
     except Failure as failure:
         return dict.fromkeys(steps, f"the guests have not run the checks: {failure}")

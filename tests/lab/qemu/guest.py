@@ -17,8 +17,10 @@ PATIENCE = 120
 CARDS = {"e1000": ("e1000", "e1000"), "virtio": ("virtio-net-pci", "virtio_net")}
 # With -icount a guest's clock counts instructions. Without it a busy host makes every timer of the cluster expire.
 # KVM is not used: in a virtual machine it may open and yet never start these kernels.
-MACHINE = "-M q35 -accel tcg -icount shift=0,sleep=on -cpu Nehalem -m 768 -nodefaults -display none -no-reboot"
-COMMAND_LINE = "console=ttyS0 quiet panic=-1 mitigations=off cryptomgr.notests no_timer_check tsc=reliable audit=0"
+MACHINE = "-accel tcg -icount shift=0,sleep=on -m 768 -nodefaults -display none -no-reboot"
+# The board, and its serial port. The Cortex-A53 has the oldest instruction set of arm64.
+BOARDS = {images.AMD64: ("-M q35 -cpu Nehalem", "ttyS0"), images.ARM64: ("-M virt -cpu cortex-a53", "ttyAMA0")}
+COMMAND_LINE = "quiet panic=-1 mitigations=off cryptomgr.notests no_timer_check tsc=reliable audit=0"
 
 
 @dataclass(frozen=True)
@@ -26,9 +28,11 @@ class Hardware:
     kernel: str
     card: str
     link: str  # what has the addresses: card, vlan, bond or bridge
+    processor: images.Processor = images.AMD64
 
     def __str__(self) -> str:
-        return f"{self.kernel}-{self.card}-{self.link}"
+        name = f"{self.kernel}-{self.card}-{self.link}"
+        return name if self.processor == images.AMD64 else f"{self.processor.name}-{name}"
 
 
 class Guest(Machine):
@@ -37,8 +41,8 @@ class Guest(Machine):
     def __init__(self, name: str, number: int, hardware: Hardware, switch: Switch, cidr: str,
                  layers: Sequence[Path] = ()) -> None:
         self.hardware, self.cidr, self.address = hardware, cidr, cidr.split("/")[0]
-        self.kernel, self.console = images.kernel(hardware.kernel), LOGS / f"{name}-console.log"
-        super().__init__(name, number, lambda _: None, [*layers, self.kernel / "root"], images.tools())
+        self.kernel, self.console = images.kernel(hardware.kernel, hardware.processor), LOGS / f"{name}-console.log"
+        super().__init__(name, number, lambda _: None, [*layers, self.kernel / "root"], images.tools(hardware.processor))
         self.switch = trunk(switch) if hardware.link == "vlan" else switch
         self.taps = [f"{name}-{card}" for card in range(2 if hardware.link == "bond" else 1)]
         for tap in self.taps:
@@ -55,11 +59,14 @@ class Guest(Machine):
         if self.is_on():
             return
         # Uncompressed: emulation copies much faster than it inflates.
-        sh(f"chroot {self.root} /bin/sh -c 'find . | cpio -o -H newc' >{self.disk}/initramfs")
+        processor = self.hardware.processor
+        sh(f"cd {self.root}; find . | {processor.loader_of(self.root)} usr/bin/busybox cpio -o -H newc "
+           f">{self.disk}/initramfs")
+        board, serial = BOARDS[processor]
         device, driver = CARDS[self.hardware.card]
         self._shell, port = socket.socketpair()
         # The serial ports come first, so the guest's name for them does not depend on the cards.
-        options = f"""{MACHINE} -kernel {self.kernel}/vmlinux -initrd {self.disk}/initramfs
+        options = f"""{board} {MACHINE} -kernel {self.kernel}/vmlinux -initrd {self.disk}/initramfs
             -device virtio-serial-pci -device virtio-rng-pci
             -chardev socket,id=shell,fd={port.fileno()} -device virtserialport,chardev=shell,nr=1
             -chardev file,id=log,append=on,path={self.log} -device virtconsole,chardev=log,nr=0
@@ -69,8 +76,9 @@ class Guest(Machine):
                 -device {device},netdev={tap},romfile=,mac=02:00:00:00:0{card}:{self.number:02x}"""
         with port, self.console.open("a") as console, self.switch.entered():
             self.process = subprocess.Popen(
-                ["qemu-system-x86_64", *options.split(), "-append",
-                 f"{COMMAND_LINE} node={self.name} cidr={self.cidr} driver={driver} link={self.hardware.link}"],
+                [f"qemu-system-{processor.qemu}", *options.split(), "-append",
+                 f"console={serial} {COMMAND_LINE} node={self.name} cidr={self.cidr} driver={driver} "
+                 f"link={self.hardware.link}"],
                 pass_fds=[port.fileno()], stdin=subprocess.DEVNULL, stdout=console, stderr=console, text=True)
         if not (release := self.shell("uname -r", 300)).startswith(f"{self.hardware.kernel}."):
             raise Failure(f"{self.name} runs Linux {release}")

@@ -10,22 +10,23 @@ import struct
 import subprocess
 import tempfile
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from pathlib import Path
 
 from .. import system
 from ..system import Failure
 
 CACHE = system.CACHE / "kernels"
-NEEDED = {"qemu-system-x86_64": "qemu-system-x86", "apt-get": "apt", "dpkg-deb": "dpkg", "depmod": "kmod",
-          "ethtool": "ethtool", "zstd": "zstd"}
+NEEDED = {"apt-get": "apt", "dpkg-deb": "dpkg", "depmod": "kmod", "ethtool": "ethtool", "zstd": "zstd"}
 KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
 SUITES = {"5.10": "bullseye", "6.1": "bookworm", "6.12": "trixie"}
 # The bpftool of older releases does not show tcx attachments.
 TOOLS_SUITE = "trixie"
 PACKAGES = "bpftool busybox conntrack dash iproute2 ipvsadm kmod libpcre2-8-0 libssl3t64 nftables"
 PROGRAMS = ["bpftool", "busybox", "conntrack", "dash", "ip", "ipvsadm", "kmod", "nft", "tc"]
-# What Buoy loads and those programs may not.
-LIBRARIES = ["libm.so.6", "libssl.so.3", "libcrypto.so.3", "libpcre2-8.so.0", "libz.so.1"]
+# What Buoy loads and those programs may not. The last three are for a program that is linked with an old glibc.
+LIBRARIES = ["libm.so.6", "libssl.so.3", "libcrypto.so.3", "libpcre2-8.so.0", "libz.so.1",
+             "libdl.so.2", "libpthread.so.0", "librt.so.1"]
 MODULES = re.compile(r"e1000|virtio_(pci|net|console)|virtio-rng|8021q|bonding|bridge|dummy|veth|crc32c_generic"
                      r"|sch_ingress|cls_(bpf|u32)|act_(gact|bpf)|(inet|tcp|udp|unix)_diag"
                      r"|nf_tables|nft_.*|nfnetlink.*|nf_conntrack(_netlink)?|nf_nat|ip_vs(_rr)?")
@@ -33,26 +34,50 @@ MODULES = re.compile(r"e1000|virtio_(pci|net|console)|virtio-rng|8021q|bonding|b
 sh = functools.partial(system.sh, seconds=1800)
 
 
-def prepare(versions: Iterable[str]) -> None:
+@dataclass(frozen=True)
+class Processor:
+    name: str  # Debian's
+    qemu: str
+    package: str  # of qemu
+    loader: str
+    emulator: str = ""  # for a single program
+
+    @property
+    def libraries(self) -> str:
+        return f"/usr/lib/{self.qemu}-linux-gnu"
+
+    def loader_of(self, root: Path) -> str:
+        """The words that run a program of that root on this machine."""
+        return f"{self.emulator} {root}{self.loader} --library-path {root}{self.libraries}"
+
+
+AMD64 = Processor("amd64", "x86_64", "qemu-system-x86", "/usr/lib64/ld-linux-x86-64.so.2")
+ARM64 = Processor("arm64", "aarch64", "qemu-system-arm", "/usr/lib/ld-linux-aarch64.so.1", "qemu-aarch64")
+
+
+def prepare(kernels: Iterable[tuple[str, Processor]]) -> None:
     """Makes the images that are missing. A sandbox has no network, so call this before."""
     if os.geteuid():
         raise Failure("booting guests needs root")
-    missing = {package for tool, package in NEEDED.items() if not shutil.which(tool)}
-    if missing := missing | (set() if KEYRING.exists() else {"debian-archive-keyring"}):
-        raise Failure(f"install these Debian packages first: {' '.join(sorted(missing))}")
-    tools()
-    for version in versions:
-        kernel(version)
+    for version, processor in kernels:
+        needed = NEEDED | {f"qemu-system-{processor.qemu}": processor.package, processor.emulator: "qemu-user"}
+        missing = {package for tool, package in needed.items() if tool and not shutil.which(tool)}
+        if missing := missing | (set() if KEYRING.exists() else {"debian-archive-keyring"}):
+            raise Failure(f"install these Debian packages first: {' '.join(sorted(missing))}")
+        tools(processor)
+        kernel(version, processor)
 
 
-def kernel(version: str) -> Path:
+def kernel(version: str, processor: Processor) -> Path:
     """A directory with `vmlinux`, and the layer `root` with its modules."""
-    return _cached(f"kernel-{version}", MODULES.pattern, lambda work, out: _make_kernel(version, work, out))
+    return _cached(f"kernel-{version}-{processor.name}", MODULES.pattern,
+                   functools.partial(_make_kernel, version, processor))
 
 
-def tools() -> Path:
-    """The root that all guests share."""
-    return _cached("base", f"{TOOLS_SUITE} {PACKAGES} {PROGRAMS} {LIBRARIES}", _make_tools) / "root"
+def tools(processor: Processor) -> Path:
+    """The root that all guests with that processor share."""
+    return _cached(f"base-{processor.name}", f"{TOOLS_SUITE} {PACKAGES} {PROGRAMS} {LIBRARIES}",
+                   functools.partial(_make_tools, processor)) / "root"
 
 
 def _cached(name: str, recipe: str, make: Callable[[Path, Path], None]) -> Path:
@@ -70,7 +95,7 @@ def _cached(name: str, recipe: str, make: Callable[[Path, Path], None]) -> Path:
     return image
 
 
-def _apt(suite: str, work: Path) -> str:
+def _apt(suite: str, processor: Processor, work: Path) -> str:
     """Options that point apt to one suite at this machine's Debian mirror, and leave the machine's state alone."""
     mirrors = sh("apt-get indextargets --format '$(REPO_URI)' 'Label: Debian'").split()
     if not mirrors:
@@ -80,20 +105,21 @@ def _apt(suite: str, work: Path) -> str:
     options = " ".join(f"-o {option}" for option in [
         f"Dir::Etc::SourceList={work}/sources.list", "Dir::Etc::SourceParts=-", f"Dir::State::Lists={work}/lists",
         "Dir::State::status=/dev/null", f"Dir::Cache={work}", "Acquire::Languages=none", "APT::Sandbox::User=root",
-        "APT::Architecture=amd64", "APT::Architectures=amd64"])
+        f"APT::Architecture={processor.name}", f"APT::Architectures={processor.name}"])
     sh(f"apt-get {options} -qq --error-on=any update")
     return options
 
 
-def _make_kernel(version: str, work: Path, out: Path) -> None:
-    apt = _apt(SUITES[version], work)
+def _make_kernel(version: str, processor: Processor, work: Path, out: Path) -> None:
+    apt = _apt(SUITES[version], processor, work)
     found = re.search(rf"Depends: linux-image-({re.escape(version)}\.\S+)",
-                      sh(f"apt-cache {apt} depends linux-image-amd64"))
+                      sh(f"apt-cache {apt} depends linux-image-{processor.name}"))
     if not found:
         raise Failure(f"Debian {SUITES[version]} has no Linux {version}")
     release, unpacked, root = found[1], work / "unpacked", out / "root"
     sh(f"cd {work}; apt-get {apt} -qq download linux-image-{release}; dpkg-deb -x linux-image-*.deb {unpacked}")
-    (out / "vmlinux").write_bytes(_decompress((unpacked / f"boot/vmlinuz-{release}").read_bytes()))
+    image = (unpacked / f"boot/vmlinuz-{release}").read_bytes()
+    (out / "vmlinux").write_bytes(_decompress(image) if processor == AMD64 else image)
 
     source, target = next(unpacked.glob(f"**/modules/{release}")), root / "usr/lib/modules" / release
     target.mkdir(parents=True)
@@ -119,23 +145,24 @@ def _decompress(image: bytes) -> bytes:
     return subprocess.run(["zstd", "-dc"], input=payload, stdout=subprocess.PIPE, check=True).stdout
 
 
-def _make_tools(work: Path, out: Path) -> None:
-    apt, unpacked, root = _apt(TOOLS_SUITE, work), work / "unpacked", out / "root"
-    libraries, loader = "/usr/lib/x86_64-linux-gnu", "ld-linux-x86-64.so.2"
+def _make_tools(processor: Processor, work: Path, out: Path) -> None:
+    apt, unpacked, root = _apt(TOOLS_SUITE, processor, work), work / "unpacked", out / "root"
+    libraries, loader = processor.libraries, processor.loader
     sh(f"""apt-get {apt} -qq --download-only --no-install-recommends install {PACKAGES}
         for package in {work}/archives/*.deb; do dpkg-deb -x "$package" {unpacked}; done
-        ln -s usr/lib64 {unpacked}/lib64; ln -s usr/lib {unpacked}/lib
         mkdir -p {root}/usr/bin {root}/usr/sbin {root}/usr/lib64 {root}{libraries}
         cd {root}; ln -s usr/bin usr/sbin usr/lib usr/lib64 .
-        cp {unpacked}{libraries}/{loader} usr/lib64; ln -s dash usr/bin/sh; ln -s ../bin/kmod usr/sbin/modprobe""")
-    programs = {f"/usr/{folder}/{name}": "/usr/bin" for name in PROGRAMS for folder in ("bin", "sbin")
+        cp {unpacked}{loader} .{loader}; ln -s dash usr/bin/sh; ln -s ../bin/kmod usr/sbin/modprobe""")
+    programs = {file: "/usr/bin" for name in PROGRAMS for folder in ("bin", "sbin")
                 if (file := unpacked / "usr" / folder / name).is_file() and not file.is_symlink()}
-    files = programs | {f"{libraries}/{name}": libraries for name in LIBRARIES}
-    for path in list(files):
-        needed = re.findall(r"=> (/\S+)", sh(f"chroot {unpacked} {libraries}/{loader} --list {path}"))
-        files |= dict.fromkeys(needed, libraries)
-    for path, folder in files.items():
-        shutil.copy(f"{unpacked}{path}", f"{root}{folder}")
-    for applet in sh(f"chroot {root} busybox --list").split():
+    files = programs | {Path(f"{unpacked}{libraries}/{name}"): libraries for name in LIBRARIES}
+    for file in list(files):
+        needed = re.findall(r"\.so\S* => (/\S+)", sh(f"{processor.loader_of(unpacked)} --list {file}"))
+        files |= dict.fromkeys(map(Path, needed), libraries)
+    for file, folder in files.items():
+        if not file.is_relative_to(unpacked):
+            raise Failure(f"{PACKAGES} lack {file.name}")
+        shutil.copy(file, f"{root}{folder}")
+    for applet in sh(f"{processor.loader_of(root)} {root}/usr/bin/busybox --list").split():
         if applet != "modprobe" and not (link := root / "usr/bin" / applet).exists():
             link.symlink_to("busybox")
