@@ -133,6 +133,35 @@ public sealed class PackageTests
             AssertHardened($"{root}/out/{arch}/buoy");
             LabProcess.Run([$"{root}/tests/Buoy.Lab/Images/emulated.sh", made[4], qemu], null, 200_000)
                 .Require("emulation");
+
+            // Beside this machine's own image, a client gets the one for its processor.
+            string layout = Path.Combine(folder, "layout"), own = Make(Path.Combine(folder, "own"))[4];
+            LabProcess.Run([$"{root}/packaging/image-index.sh", layout, own, made[4]]).Require("index");
+            Assert.Equal($"{arch}\n", LabProcess.Run([SharedData.RequireProgram("skopeo"), "--override-arch", arch,
+                "inspect", "--format", "{{.Architecture}}", $"oci:{layout}"]).Require("skopeo").Output);
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    [Theory]
+    [InlineData("amd64")]
+    [InlineData("arm64")]
+    [Long(Tier.Soak)]
+    public void OldCLibrary_WithoutDebian11OnTheMirror_ComesFromCondaForge(string arch)
+    {
+        _ = SharedData.RequireProgram("micromamba");
+        string folder = Directory.CreateTempSubdirectory("buoy-package-").FullName;
+        try
+        {
+            string script = Path.Combine(SharedData.Repository, "packaging", "old-libc.sh");
+            string sysroot = LabProcess.Run(
+                ["env", $"XDG_CACHE_HOME={folder}", $"BUOY_MIRROR=file:{folder}", script, arch], null, 600_000)
+                .Require("old-libc.sh").Output.TrimEnd();
+            Assert.True(File.Exists(Path.Combine(sysroot, "lib64", "libc-2.28.so")), sysroot);
+            Assert.True(File.Exists(Path.Combine(sysroot, "usr", "lib64", "Scrt1.o")), sysroot);
         }
         finally
         {
