@@ -64,7 +64,8 @@ public sealed class EarlyPolicyTests
         var lb = cib.Descendants("primitive").Single(static p => (string?)p.Attribute("id") == "lb");
         lb.ReplaceWith(new XElement("clone", new XAttribute("id", "lbs"), lb,
             XElement.Parse($"<meta_attributes><nvpair name='{option}' value='true'/></meta_attributes>")));
-        Assert.Equal(new("lb", true, expected, null) { MovesToFittest = expected is null, IsShared = false, Ip = "192.0.2.1" },
+        Assert.Equal(
+            new("lb", true, expected, null) { MovesToFittest = expected is null, IsShared = false, Ip = "192.0.2.1" },
             EarlyPolicy.Plans(cib, 3000, hasWitness: false)["vip"]);
     }
 
