@@ -25,7 +25,9 @@ public sealed class ReplicaProperties
     [InlineData(false, 0, 3)]
     [InlineData(false, 1, 3)]
     [InlineData(false, 2, 3)]
-    [InlineData(true, 0, 1)]
+    [InlineData(true, 0, 3)]
+    [InlineData(true, 1, 3, Traits = [LongAttribute.Trait, "sweeps"])]
+    [InlineData(true, 2, 3, Traits = [LongAttribute.Trait, "sweeps"])]
     public void RandomLife_OfThreeNodes_ReplicasAreEqualAndAtRest(bool realScheduler, int part, int parts)
     {
         int from = Number("BUOY_SEED_FROM", 0);

@@ -10,9 +10,14 @@ public sealed class SweepTests(ITestOutputHelper output)
     private const int Seeds = 500;
     private const int FullSeeds = 100;
 
-    [Fact]
-    public void Sweep_OfSeeds_KeepsEveryInvariant() =>
-        Sweep(SeedRun.Number("BUOY_SEED_FROM", 1), SeedRun.Number("BUOY_SEEDS", Seeds), brief: true);
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 5, Traits = [LongAttribute.Trait, "sweeps"])]
+    public void Sweep_OfSeeds_KeepsEveryInvariant(int fromFifth, int toFifth)
+    {
+        int seeds = SeedRun.Number("BUOY_SEEDS", Seeds), skipped = seeds * fromFifth / 5;
+        Sweep(SeedRun.Number("BUOY_SEED_FROM", 1) + skipped, (seeds * toFifth / 5) - skipped, brief: true);
+    }
 
     [Theory]
     [InlineData(1)]

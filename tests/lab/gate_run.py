@@ -21,7 +21,7 @@ HARMLESS = {"BUOY_ORIGINALS", "BUOY_CASES", "BUOY_SDK_SCRIPT", "BUOY_PROGRAM"}
 
 def commands() -> dict[str, list[str]]:
     return {"default": [BARE_ROOT, LAUNCHER, "test"],
-            "sweeps": [LAUNCHER, "test", "--area", "sweeps", "Simulation"],
+            "sweeps": [LAUNCHER, "test", "--area", "sweeps", "Simulation", "Cluster.Tests"],
             "compare": [LAUNCHER, "test", "--area", "compare", "--once", "Balancer.Tests", "Scheduler"],
             **{part: [sys.executable, "-um", "lab", "gate", part] for part in gate.load()}}
 

@@ -30,6 +30,7 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Long(Tier.Sweeps)]
     public void Scenarios_WithChangesOnAllSides_LoseNone()
     {
         var (totals, failures) = ClusterStory.Many(1, 30, ClusterCommand.Changing);

@@ -14,9 +14,11 @@ public sealed class ImpairedScenarioTests
 
     private static readonly ClusterSetup Three = ClusterSetup.ThreeNodes with { TokenMs = 3000 };
 
-    [Fact]
-    public void DrawnScenarios_KeepEveryInvariant() =>
-        Assert.Empty(ClusterStory.Many(1, 30, ClusterCommand.Impaired).Failures);
+    [Theory]
+    [InlineData(1, 10)]
+    [InlineData(11, 20, Traits = [LongAttribute.Trait, "sweeps"])]
+    public void DrawnScenarios_KeepEveryInvariant(int from, int seeds) =>
+        Assert.Empty(ClusterStory.Many(from, seeds, ClusterCommand.Impaired).Failures);
 
     [Theory]
     [InlineData(441)] // clients were reset while the node had no route
