@@ -49,6 +49,14 @@ public sealed class OverviewTests
     public void Takeover_ByConstraints_IsForecast(string constraints, string title, string why) =>
         Says(Of(Cluster(constraints)), title, why);
 
+    [Fact]
+    public void Takeover_ThatLeavesAResourceBehind_NamesTheBan()
+    {
+        var verdict = Judge(Cluster("""<rsc_location id="l" rsc="lb" node="b" score="-INFINITY"/>"""));
+        Assert.EndsWith("crm configure delete l",
+            verdict.Problems.Single(static p => p.Title == "Partly ready").Advice);
+    }
+
     [Theory]
     [InlineData("standby", "on", "b is in standby")]
     [InlineData("fail-count-ip#start_0", "INFINITY", "fail")]

@@ -33,6 +33,7 @@ internal sealed class AddressFindings(ClusterOverview o)
     private Finding Owner(ResourceView r)
     {
         string address = o.AddressOf(r.Id), nodes = And(r.On.Select(static at => at.Node.Name));
+        string explain = $"For the reason: buoy explain {r.Id}";
         return r.On switch
         {
             _ when o.Unconfirmed(r) is { } serving => new(Health.Good, serving, $"holds {address}"),
@@ -40,14 +41,14 @@ internal sealed class AddressFindings(ClusterOverview o)
                 Outage(Reason.AddressDown, "Unknown", $"{address} was on {nodes}, which is lost."),
             [_] when r.Failed => Outage(Reason.AddressDown, "Failed", $"{address} has failed on {nodes}."),
             [_] => new(Health.Good, nodes, $"holds {address}"),
-            [_, ..] => Outage(Reason.SplitBrain, nodes, $"hold {address} at the same time."),
+            [_, ..] => Outage(Reason.SplitBrain, nodes, $"hold {address} at the same time.", explain),
             _ when o.Facts.Drains.FirstOrDefault(d => d.Resource == r.Id && d.Answers) is { } former =>
-                Warning(Reason.AddressDown, former.Node, $"still answers for {address}: no successor is ready."),
+                Warning(Reason.AddressDown, former.Node, $"still answers for {address}: no successor is ready.",
+                    explain),
             _ when r.Disabled => Doubt(
                 Reason.AddressDown, "Stopped", $"{address} has target-role=Stopped.", $"crm resource start {r.Name}")
                 with { Impact = o.Clients.AreServed ? Impact.None : Impact.Doubt },
-            _ => Outage(Reason.AddressDown, "No node", $"holds {address}. For the reason: buoy explain {r.Id}",
-                Pause() ?? FailingChecks()),
+            _ => Outage(Reason.AddressDown, "No node", $"holds {address}. {explain}", Pause() ?? FailingChecks()),
         };
     }
 

@@ -49,7 +49,8 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
 
         if (stuck.Count > 0)
         {
-            return Finding.Warning(Reason.NoFailover, "Partly ready", Why(after, stuck, holder));
+            return Finding.Warning(Reason.NoFailover, "Partly ready", Why(after, stuck, holder),
+                Release(stuck, holder));
         }
 
         List<string> heirs = shared.Count == 0 ? [.. needed.SelectMany(r => after.NodesOf(r.Name)).Distinct()]
