@@ -84,7 +84,10 @@ internal static class ServerCommand
             // A line that was not named keeps a maintenance of its own, from haproxy.cfg, the socket or a person.
             bool mayBeOurs = held.Contains(line.Name) || line.IsDnsSlot;
             bool hasOwnMaintenance = line.State == "MAINT" && !(mayBeOurs && isInMaintenance);
-            return order.Has(line.Name) || (!hasOwnMaintenance && (mayBeOurs || !order.IsReady));
+
+            // With a state of its own, a tracking line would stay out when the socket makes its server ready.
+            bool follows = !order.IsReady && lines.Exists(other => other.Name == line.Tracked);
+            return order.Has(line.Name) || (!follows && !hasOwnMaintenance && (mayBeOurs || !order.IsReady));
         }
 
         string[] changed = [.. lines.Where(Changes).Select(static s => s.Name).Union(held.Where(order.Has))];

@@ -72,6 +72,23 @@ def test_ready_on_the_socket_ends_a_drain_for_good():
     assert "Taken out" not in first.shell("buoy status")
 
 
+def test_tracking_line_follows_its_server_back():
+    site = Site(more="backend leader\n  server l 127.0.0.1:80 check\n  server m 127.0.0.2:80\n"
+                "listen follower\n  bind :81\n  server t 127.0.0.3:80 track leader/l\n")
+    first, _ = site.nodes
+
+    def await_follower(state):
+        require(20, lambda: all(statistics(node)["follower", "t"]["status"].startswith(state) for node in site.nodes),
+                f"the tracking line is {state}")
+
+    for state in "drain", "maint":
+        first.shell(f"buoy server {state} leader/l --wait && buoy reload")
+        await_follower(state.upper())
+        runtime(first, "set server leader/l state ready")
+        await_follower("UP")
+    assert "Taken out" not in first.shell("buoy status --wait")
+
+
 def test_apply_that_repairs_no_backend_does_not_end_with_ok():
     site = Site()
     first, _ = site.nodes
