@@ -71,6 +71,20 @@ public sealed class ConsolePageTests
     }
 
     [Fact]
+    public void Backend_WhoseServersAreTakenOut_HasTheCommandThatBringsThemBack()
+    {
+        Dictionary<string, string> held = new() { ["web/a"] = "maint", ["web/b"] = "drain", ["api/c"] = "maint" };
+        string page = Page(Pair with { Sharing = new([], 0, [], []) { HeldServers = held } },
+        [
+            new("web", "a", "MAINT", 0, ""), new("web", "b", "DRAIN", 0, ""),
+            new("api", "c", "MAINT", 0, ""), new("api", "d", "UP", 0, ""),
+        ]);
+        Assert.Contains("<code>buoy server ready web/a web/b</code>", page);
+        Assert.DoesNotContain("Backend api has", page);
+        Assert.Equal(3, Regex.Count(page, "until buoy server ready"));
+    }
+
+    [Fact]
     public void Names_OfUsers_StayText()
     {
         const string Name = "\"><i>";

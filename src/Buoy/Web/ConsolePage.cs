@@ -27,7 +27,7 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
         var ring = overview.Facts.Membership;
         var summary = ServiceSummary.Of(overview, rows);
         bool isActive = BalancerState.Places(overview.Resources).Contains(ring.NodeName);
-        var frontends = new FrontendSection(rows, site, isActive, actions);
+        var frontends = new FrontendSection(rows, site, isActive, actions, summary.HeldServers.Keys.ToHashSet());
         var reported = (ring.Traffic ?? []).SelectMany(static t => t.Down.Keys).ToHashSet();
         var resources = overview.Resources.OrderByDescending(HealthOf).Select(Resource);
         return Html.Of($"""

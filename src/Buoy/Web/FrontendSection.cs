@@ -7,7 +7,9 @@ namespace Buoy.Web;
 /// <param name="rows">The statistics of this node's balancer.</param>
 /// <param name="isActive">A passive node's balancer has the same servers in the same states, but no clients.</param>
 /// <param name="actions">Servers get buttons.</param>
-internal sealed class FrontendSection(IReadOnlyList<ServerRow> rows, SiteFacts site, bool isActive, bool actions)
+/// <param name="held">The servers that <c>buoy server</c> keeps out, as BACKEND/SERVER.</param>
+internal sealed class FrontendSection(
+    IReadOnlyList<ServerRow> rows, SiteFacts site, bool isActive, bool actions, IReadOnlySet<string> held)
 {
     private const int ShownFrontends = 8, ShownBackends = 4, ShownServers = 5, NamedServers = 3;
 
@@ -20,14 +22,17 @@ internal sealed class FrontendSection(IReadOnlyList<ServerRow> rows, SiteFacts s
     private readonly ILookup<string, ServerRow> _servers = rows.Where(static r => r.IsServer).ToLookup(r => r.Proxy);
 
     /// <summary>Backends that have lost servers. The status stays OK while another server serves.</summary>
-    /// <param name="reported">The backends that the status names already.</param>
+    /// <param name="reported">The backends that the status names already, without saying what is taken out.</param>
     public IEnumerable<ServiceProblem> Problems(IReadOnlySet<string> reported) =>
         from backend in _servers
         let down = backend.Where(static s => s.IsDown).ToList()
-        where (down.Count > 0 || !backend.Any(static s => s.IsUp)) && !reported.Contains(backend.Key)
+        let hasNone = !backend.Any(static s => s.IsUp)
+        let missed = backend.Select(NameOf).Where(name => hasNone && held.Contains(name)).ToList()
+        where missed.Count > 0 || ((down.Count > 0 || hasNone) && !reported.Contains(backend.Key))
         select new ServiceProblem(ServiceState.Warning,
             $"Backend {backend.Key} has {backend.Count(static s => s.IsUp)} of {backend.Count()} servers up.",
-            Advice(down), "");
+            missed.Count > 0 ? $"To bring back what was taken out: buoy server ready {string.Join(' ', missed)}"
+                : Advice(down), "");
 
     public Html Section()
     {
@@ -51,6 +56,8 @@ internal sealed class FrontendSection(IReadOnlyList<ServerRow> rows, SiteFacts s
             {Fold(frontends, ShownFrontends, "frontends", Join)}{(restIsWorse ? default : rest)}</section>
             """);
     }
+
+    private static string NameOf(ServerRow server) => $"{server.Proxy}/{server.Name}";
 
     private static string Advice(List<ServerRow> down) => down switch
     {
@@ -131,7 +138,8 @@ internal sealed class FrontendSection(IReadOnlyList<ServerRow> rows, SiteFacts s
         string[] facts = [server.Address, Load(server)];
         string check = server.IsDown && server.CheckText != "" ? server.CheckText : server.Check;
         return Row(server.Name, string.Join(" · ", facts.Where(static fact => fact != "")), HealthOf(server),
-            server.State, check, actions ? Buttons(server) : default);
+            server.State, held.Contains(NameOf(server)) ? "until buoy server ready" : check,
+            actions ? Buttons(server) : default);
     }
 
     private static Html Buttons(ServerRow s) => Join(States.Where(state => state.Word != StateOf(s)).Select(state =>
