@@ -56,7 +56,7 @@ public sealed class ConsoleTests
         Assert.Contains("401 Unauthorized", Get(panel.Replace("admin:admin@", "")));
 
         c.World.InNode(other, ["sh", "-c", "echo ' secret-typo' >>/etc/haproxy/haproxy.cfg"]).Require("edit");
-        Shows(panel, $"{other} cannot run haproxy-resource");
+        Shows(panel, $"{other} could not start haproxy-resource");
         Assert.DoesNotContain("secret-typo", Get(panel));
         Shows(console, "secret-typo");
 
