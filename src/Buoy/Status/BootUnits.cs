@@ -10,19 +10,25 @@ internal static class BootUnits
 {
     public const string Daemon = "buoy.service";
     private const string Links = "/etc/systemd/system", OwnGroups = "/proc/self/cgroup",
-        Invocations = "/run/systemd/units";
+        RuntimeLinks = "/run/systemd/system", Invocations = "/run/systemd/units";
 
     /// <summary>systemd has started this process as <see cref="Daemon"/>.</summary>
     public static bool RunsAsDaemon =>
         File.Exists(OwnGroups) && File.ReadLines(OwnGroups).Any(static line => line.Split('/').Contains(Daemon));
 
-    public static bool HasLink(string unit) => Directory.Exists(Links) && !IsMasked(unit)
-        && Directory.EnumerateDirectories(Links).Any(wanter => File.Exists(Path.Combine(wanter, unit)));
+    public static bool HasLink(string unit) => !IsMasked(unit) && HasLinkIn(Links, unit);
 
-    /// <summary>A socket or another unit may start one that is not enabled itself.</summary>
+    /// <summary>
+    /// A socket or another unit may start one that is not enabled itself. A generator's link also shows as
+    /// enabled-runtime, but each boot makes it again, as for Debian's postgresql@.service.
+    /// </summary>
     public static bool IsDisabled(string unit) => IsMasked(unit) || (!HasLink(unit)
         && Show(unit, "UnitFileState,WantedBy,RequiredBy,TriggeredBy") is var state
-        && (state is "disabled" or "masked" || state.Split().Contains("enabled-runtime")));
+        && (state is "disabled" or "masked"
+            || (state.Split().Contains("enabled-runtime") && HasLinkIn(RuntimeLinks, unit))));
+
+    private static bool HasLinkIn(string directory, string unit) => Directory.Exists(directory)
+        && Directory.EnumerateDirectories(directory).Any(wanter => File.Exists(Path.Combine(wanter, unit)));
 
     /// <summary>Masking leaves the link that has enabled the unit.</summary>
     private static bool IsMasked(string unit) => new FileInfo(Path.Combine(Links, unit)).LinkTarget == "/dev/null";

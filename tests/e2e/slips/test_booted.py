@@ -17,6 +17,10 @@ RuntimeDirectory=haproxy
 [Install]
 WantedBy=multi-user.target
 """
+GENERATOR = """#!/bin/sh
+mkdir -p "$1/multi-user.target.wants"
+ln -s /etc/systemd/system/site.service "$1/multi-user.target.wants"
+"""
 ONE_SHOT = "Type=oneshot\nKillMode=process\nExecStartPre=mkdir -p /run/haproxy"
 
 
@@ -63,6 +67,16 @@ def test_unit_stops_beside_a_check_that_always_passes(scene):
 @healthy
 def test_unit_only_starts_its_service(scene):
     own_service(scene, OWN_UNIT.replace("-db", "-D").replace("RuntimeDirectory=haproxy", ONE_SHOT))
+
+
+@healthy
+def test_generator_enables_the_unit(scene):
+    """Debian starts each instance of PostgreSQL in this way."""
+    for node in own_service(scene, OWN_UNIT):
+        node.write("/etc/systemd/system-generators/site", GENERATOR, 0o755)
+        node.shell("systemctl disable site && systemctl is-enabled site | grep enabled-runtime")
+    scene.reboot(*scene.nodes)
+    scene.await_service()
 
 
 @slip
