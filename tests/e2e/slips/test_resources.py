@@ -1,5 +1,5 @@
 """Slips in the cluster's configuration, and what an operator forgets to take back."""
-from lab.manual.site import FLOATING, SERVERS
+from lab.manual.site import FLOATING, SERVERS, wait
 from lab.slips import setups
 from lab.slips.advice import Knowledge
 from lab.slips.judge import slip
@@ -30,6 +30,8 @@ def test_foreign_address_is_corrected(scene):
 @slip
 def test_address_changes_without_its_bind_line(scene):
     setups.start_web(scene, WEB.replace("bind :", f"bind {FLOATING}:"))
+    # A new balancer reports its bind lines together with its certificates.
+    wait(scene.nodes[0], "buoy metrics | grep ^buoy_certificate_expiry")
     is_changed = scene.attempt(scene.nodes[0], f"crm resource param address set ip {setups.SECOND}")
     scene.clients.visit(f"https://{setups.SECOND}:443" if is_changed else URL)
 
