@@ -426,6 +426,17 @@ public sealed class MigrateTests
         Assert.Contains(plan.Left, static l => l.Text.Contains("give each machine's file", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("192.0.2.20 0", "192.0.2.11 0")]
+    [InlineData("fwmark 1", "db.example 3306")]
+    public void VirtualServer_WithoutAPort_IsOnlyNamed(string service, string server)
+    {
+        string file = Instance()
+            + $"virtual_server {service} {{\nreal_server {server} {{\nTCP_CHECK {{\nconnect_port 3306\n}}\n}}\n}}\n";
+        Assert.Contains(Of(file, Mirrored(file)).Left,
+            static l => l.Text.Contains("expected an address and a port", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void VirtualServer_OnLoopback_NeedsOnlyOneFile() => Assert.Contains("</dev/tcp/127.0.0.1/3306", Of(Instance()
         + OwnServer("127.0.0.1").Replace("real_", "lb_kind DR\nreal_", StringComparison.Ordinal)).ClusterCrm);

@@ -19,10 +19,12 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
 
     private string CfgPath => Path.Combine(directory, "haproxy.cfg");
 
+    private string EarlierCfg => File.Exists(CfgPath) ? File.ReadAllText(CfgPath) : "";
+
     public void Run(List<(string Name, string Text)> files, string[] nodes, HaproxyService options)
     {
         var o = task.LookAtRest();
-        var plan = Convert(o, files, nodes, options);
+        var plan = Convert(o, files, nodes, options with { ConvertedCfg = EarlierCfg });
         var next = OwnParsers.Read(plan);
         var earlier = File.Exists(CrmPath) ? OwnParsers.ReadCrm(File.ReadAllText(CrmPath)) : null;
         if (earlier is null && !force)
@@ -110,12 +112,15 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
     {
         foreach (var routes in new CibResources(cib).Primitives.Where(p => p is { Provider: "buoy", Type: "Notify" }
             && p.Value("background") is null && o.Model.Resources.Find(p.Id) is { } before
-            && before.Value("on_active") != p.Value("on_active")))
+            && !before.Values("on_active").SequenceEqual(p.Values("on_active"))))
         {
             var parameters = routes.Element.Elements("instance_attributes").ToList();
             parameters.Elements("nvpair").Where(static p => (string?)p.Attribute("name") == "revision").Remove();
-            parameters.LastOrDefault()?.Add(new XElement("nvpair", new XAttribute("id", $"{routes.Id}-revision"),
-                new XAttribute("name", "revision"), new XAttribute("value", o.Facts.Cib.Version.Epoch)));
+
+            // A set with a rule holds for only some nodes.
+            parameters.FindLast(static set => set.Element("rule") is null)?.Add(new XElement("nvpair",
+                new XAttribute("id", $"{routes.Id}-revision"), new XAttribute("name", "revision"),
+                new XAttribute("value", o.Facts.Cib.Version.Epoch)));
         }
     }
 
@@ -165,7 +170,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
     /// <summary>haproxy.cfg with the new virtual servers in place of the old ones. Null: they are the same.</summary>
     private string? ChangedBalancerFile(string next)
     {
-        string earlier = File.Exists(CfgPath) ? File.ReadAllText(CfgPath) : "";
+        string earlier = EarlierCfg;
         string live = File.Exists(NodeFiles.Balancer) ? File.ReadAllText(NodeFiles.Balancer) : "";
         if (next == earlier)
         {

@@ -14,6 +14,9 @@ internal readonly record struct HaproxyService(bool HasListener, string? Config 
     /// <summary>An earlier conversion has made a check with <see cref="KeepalivedOwnServers"/>.</summary>
     public bool HasOwnServerCheck { get; init; }
 
+    /// <summary>The listeners that an earlier conversion has made from virtual servers.</summary>
+    public string? ConvertedCfg { get; init; }
+
     /// <summary>The user says that no service behind the floating IPs has data.</summary>
     public bool IsStateless { get; init; }
 

@@ -35,7 +35,7 @@ internal static class KeepalivedOwnServers
         }
 
         // A node that got another node's check would fail together with that node.
-        var found = nodes.SelectMany(Find).ToList();
+        var found = nodes.SelectMany(Find).Where(own => !IsForwarded(own, haproxy.ConvertedCfg ?? "")).ToList();
         foreach (var same in found.GroupBy(static own => (own.Service.Value, own.Service.Words[2])))
         {
             bool suitsAnyNode = same.All(static own => own.IsLoopback);
@@ -47,22 +47,30 @@ internal static class KeepalivedOwnServers
         }
     }
 
+    /// <summary>Its server has been bound to loopback for that listener, so clients reach it in no other way.</summary>
+    private static bool IsForwarded(Own own, string cfg) => own.IsLoopback && cfg.Contains(
+        $" bind {new IPEndPoint(own.Service.Address(own.Service.Value), Port(own.Service))}\n",
+        StringComparison.Ordinal);
+
+    private static int Port(KeepalivedStatement service) => service.Number(1, 65535, service.Words[2]);
+
     private static bool HasChecks(KeepalivedStatement? file) =>
         file?.All().Any(static s => s.Name is "track_script" or "track_process") == true;
 
     private static IEnumerable<Own> Find(KeepalivedNode node) =>
         from service in node.File?.Inner ?? []
-        where service is { Name: "virtual_server", Words.Count: > 2 }
+        where service is { Name: "virtual_server", Words: [_, _, not "0", ..] }
         let instance = node.File!.Inner.Find(i => i.Name == "vrrp_instance" && HasAddress(i, service.Value))
+        where instance is not null
         let server = OwnServer(service, node)
         let check = server?.Find(Checks)
-        where instance is not null && check is not null
+        where check is not null
         select new Own(node, instance, service, server, check);
 
     private static void Replace(Own own, string directory)
     {
         var (file, service) = (own.Node.File!, own.Service);
-        string stem = $"{Prefix}{service.Number(1, 65535, service.Words[2])}";
+        string stem = $"{Prefix}{Port(service)}";
         string name = Enumerable.Range(1, int.MaxValue).Select(n => n == 1 ? stem : $"{stem}-{n}")
             .First(free => file.Inner.TrueForAll(s => s.Value != free));
         file.Inner.Remove(service);
@@ -142,7 +150,7 @@ internal static class KeepalivedOwnServers
         }
 
         var (ip, port) = (check.Take("connect_ip") ?? server, check.Take("connect_port"));
-        int number = port?.Number(1, 65535) ?? service.Number(1, 65535, service.Words[2]);
+        int number = port?.Number(1, 65535) ?? Port(service);
         check.Find("url")?.Refuse("the check now only connects. For a request, give it a script with curl");
         return $"bash -c ': </dev/tcp/{ip.Address(ip.Value)}/{number}'";
     }

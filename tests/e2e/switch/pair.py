@@ -63,14 +63,14 @@ class Pair(dict):
             (Stack() if self.stack == "buoy" else Pacemaker()).start(node, CONF)
         require(180, lambda: "Online: [ n1 n2 ]" in self.tool("crm_mon", "-1", check=False), "both are online", 1)
 
-    def migrate(self, confs, *options, program=PROGRAM):
+    def migrate(self, confs, *options, program=PROGRAM, status=0):
         """Gives both machines what `buoy migrate` makes of their keepalived.conf, and returns the lines for crm."""
         for name, conf in zip(NODES, confs):
             self["n1"].write(f"/root/{name}.conf", conf)
         if program != PROGRAM:
             self["n1"].write("/root/older", program.read_bytes(), 0o755)
         self["n1"].shell(shlex.join(["buoy" if program == PROGRAM else "./older", "migrate", "n1.conf", "n2.conf",
-                                     "--into", "/etc/corosync", *options]))
+                                     "--into", "/etc/corosync", *options]) + f"; [ $? = {status} ]")
         self["n1"].write(AUTHKEY, bytes(range(256)), 0o400)
         shutil.copytree(*(node.file("/etc/corosync") for node in self.values()), dirs_exist_ok=True)
         return self["n1"].file("/etc/corosync/cluster.crm").read_text()

@@ -32,7 +32,7 @@ STACKS = pytest.mark.parametrize("stack", ["buoy", "keepalived", *STORED])
 class Site(Pair):
     """n1 serves when it is made."""
 
-    def __init__(self, stack, conf, *options, prepare=lambda node: None):
+    def __init__(self, stack, conf, *options, prepare=lambda node: None, status=0):
         super().__init__("keepalived" if stack == "keepalived" else "buoy")
         self.neighbour = Host("neighbour")
         self.switch.plug(self.neighbour, "eth0", "192.0.2.9/24")
@@ -43,8 +43,10 @@ class Site(Pair):
             prepare(node)
         if self.stack == "buoy":
             crm = self.migrate([expand(conf, 1), expand(conf, 2)], "--node", "n1=192.0.2.11", "--node", "n2=192.0.2.12",
-                               *options, program=PROGRAM if stack == "buoy" else release(stack))
+                               *options, program=PROGRAM if stack == "buoy" else release(stack), status=status)
             for node in self.values():
+                if (listeners := node.file("/etc/corosync/haproxy.cfg")).exists():
+                    node.write(HAPROXY_CFG, listeners.read_text())
                 Stack().enable(node)
             require(90, lambda: "Online: [ n1 n2 ]" in self.tool("crm_mon", "-1", check=False), "both are online")
             self.tool("crm", "configure", text=crm)
@@ -83,6 +85,21 @@ def test_changed_parameter_of_a_stored_cluster_runs_no_script(stack):
     time.sleep(4)
     site.await_scripts(site.first, "BACKUP", "MASTER")
     site.await_scripts(site.second, "BACKUP")
+
+
+def test_changed_route_that_differs_between_the_nodes_is_added():
+    def conf(network):
+        return instance(f"virtual_routes {{; {network}/24 via 192.0.2.9 src <192.0.2.11|192.0.2.12>; }}")
+
+    def apply(number, network, node):
+        site.first.write(f"/root/n{number}.conf", expand(conf(network), number))
+        site.tool("migrate", "--apply", "n1.conf", "n2.conf")
+        assert f"{network}/24 via 192.0.2.9" in node.run("ip", "route")
+
+    site = Site("buoy", conf("198.51.100.0"))
+    apply(1, "203.0.113.0", site.first)
+    site.tool("node", "standby", "n1")
+    apply(2, "198.18.0.0", site.second)
 
 
 def test_changed_file_and_restarted_daemon_run_no_script():
@@ -165,6 +182,26 @@ def test_virtual_server_of_the_node_itself_checks_the_service():
     site.first.shell("systemctl stop db")
     site.await_owner(site.second, 20)
     site.await_status("^WARNING: clients are served by n2.*the check port-3306 fails on n1")
+
+
+@pytest.mark.parametrize("stack", from_each(["d6e402c7"]))
+def test_stored_listener_for_a_server_on_loopback_stays(stack):
+    def conf(priorities):
+        return script() + instance(TRACKS, priorities=priorities) + """virtual_server 192.0.2.20 80 {; delay_loop 2;
+            lb_kind DR; real_server 127.0.0.1 80 {; TCP_CHECK {; connect_timeout 3; }; }; }"""
+
+    def is_served():
+        return site.neighbour.run("curl", "-sm2", "--noproxy", "*", "192.0.2.20", check=False)
+
+    def serve(node):
+        node.enable("web", "exec python3 -m http.server -b 127.0.0.1 -d /mnt 80")
+
+    site = Site(stack, conf("150|100"), prepare=serve, status=2)
+    require(30, is_served, "clients are served")
+    for number in 1, 2:
+        site.first.write(f"/root/n{number}.conf", expand(conf("160|110"), number))
+    site.tool("migrate", "--apply", "n1.conf", "n2.conf")
+    require(10, is_served, "clients are still served")
 
 
 def test_two_primaries_are_a_warning():
