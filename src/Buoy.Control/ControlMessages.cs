@@ -263,6 +263,7 @@ public sealed record TakeoverReport(string Resource, string Node, int Ms, string
         null => TakeoverObstacle.None,
         _ when Obstacle.StartsWith(NoTarget, StringComparison.Ordinal) => TakeoverObstacle.NoTarget,
         ["no", "heartbeats", ..] => TakeoverObstacle.NoHeartbeats,
+        ["no", "other", "host", ..] => TakeoverObstacle.NoNeighbour,
         ["its", "balancer", _, "fails:", ..] or ["its", "balancer", _, "is", "not", "ready"] when !IsConfigured =>
             TakeoverObstacle.NoBalancer,
         _ => TakeoverObstacle.Other,
@@ -271,7 +272,7 @@ public sealed record TakeoverReport(string Resource, string Node, int Ms, string
 
 public enum TakeoverObstacle
 {
-    None, NoTarget, NoHeartbeats, NoBalancer, Other,
+    None, NoTarget, NoHeartbeats, NoBalancer, NoNeighbour, Other,
 }
 
 /// <summary>Open connections of a floating address.</summary>

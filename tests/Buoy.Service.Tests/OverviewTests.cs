@@ -201,6 +201,15 @@ public sealed class OverviewTests
     }
 
     [Theory]
+    [InlineData("no heartbeats are exchanged with the active node", "Open UDP port 5415")]
+    [InlineData("no other host on the segment responds", "Give the nodes a gateway")]
+    public void Failover_ThatWouldBeSlow_SaysWhatToDo(string obstacle, string advice)
+    {
+        var ring = Pair with { Takeovers = [new("ip", "b", 3000, obstacle, false)] };
+        Assert.StartsWith(advice, Judge(Cluster(), ring).Problems.Single(static p => p.Title.EndsWith("slow")).Advice);
+    }
+
+    [Theory]
     [InlineData("offline", "On b: systemctl start buoy.", "and then: buoy crm node delete b")]
     [InlineData("deleted", "vote back: buoy node remove b", "take it out of the manifest on all nodes.")]
     [InlineData("offline", "for good: buoy node remove b --force", "see that Buoy's pod runs")]

@@ -20,6 +20,12 @@ public static class SlowTakeovers
             && o.Takeover.All(static f => f.Forecast is Forecast.Impossible or Forecast.FollowsRole)
         where !isKnown
         select Warning(Reason.SlowFailover, $"A failover of {o.AddressOf(t.Resource)} would be slow", $"{Wait(t)}.",
-            t.Kind == TakeoverObstacle.NoHeartbeats ? "Open UDP port 5415 in the firewall of each node." : null)
-            with { Quote = t.Obstacle };
+            Advice(t.Kind)) with { Quote = t.Obstacle };
+
+    private static string? Advice(TakeoverObstacle obstacle) => obstacle switch
+    {
+        TakeoverObstacle.NoHeartbeats => "Open UDP port 5415 in the firewall of each node.",
+        TakeoverObstacle.NoNeighbour => "Give the nodes a gateway that responds to ARP or neighbour discovery.",
+        _ => null,
+    };
 }
