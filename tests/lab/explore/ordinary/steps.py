@@ -3,6 +3,7 @@ import contextlib
 import re
 import select
 import socket
+import time
 from collections.abc import Callable, Iterator
 
 from ...machine import Machine
@@ -88,6 +89,8 @@ class Operator:
 
     def crash(self) -> None:
         self._await_standby()
+        # The other node learns of a connection up to 15 ms after it opens. Before that, chance decides in each version.
+        time.sleep(0.2)
         self.active.cut_power()
         self._await_owner(self.passive)
         self.afterwards.callback(self._await_standby)
