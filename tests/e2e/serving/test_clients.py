@@ -11,6 +11,7 @@ from lab.explore.site import FRONT, MINOR_PORT, MINOR_SERVER_PORT, OUTSIDE, SERV
 from lab.explore.untidy import repeating
 from lab.explore.verdict import Run, Situation
 from lab.faults import FAULTS
+from lab.known import Broken
 from lab.network import Host
 from lab.stack import HAPROXY_CFG, RUNTIME_API, Stack
 from lab.system import require, until
@@ -161,11 +162,28 @@ def test_address_conflict_is_reported_and_prevents_no_failover():
     require(20, lambda: "Started " + standby.name in standby.shell("crm status"), "the standby takes over")
 
 
+def await_end_of_start(site):
+    """A node that has started waits for its checks. The end of that wait is a change of the cluster."""
+    require(20, lambda: "#fitter" not in site.nodes[0].shell("cibadmin -Q"), "no node waits")
+
+
+def test_change_during_a_pause_moves_nothing():
+    _, site, active, standby = start()
+    await_end_of_start(site)
+    for _ in FAULTS["pause_machine"](site, active):
+        require(5, lambda: site.floating[0] in standby.run("ip", "address"), "the standby takes over", 0.02)
+        standby.spawn(*standby.inside("attrd_updater", "-n", "note", "-U", "1"))
+        time.sleep(0.5)
+    if not until(20, lambda: "took over until it returned" in active.shell("buoy history")):
+        raise Broken({"moved": active.shell("buoy history")})
+
+
 @pytest.mark.parametrize("addressing, protocol", [("ipv4", "http"), ("ipv6", "h2"), ("ipv4", "h3")])
 def test_pause_ends_no_connection(addressing, protocol):
     run, site, active, standby = start(addressing=addressing, protocol=protocol)
     # Longer than the default, so that a busy machine changes nothing.
     active.shell("crm resource param address set reset_delay 5s; crm_resource --wait")
+    await_end_of_start(site)
     for _ in FAULTS["pause_machine"](site, active):
         require(5, lambda: site.floating[0] in standby.run("ip", "address"), "the standby takes over")
         time.sleep(0.5)
