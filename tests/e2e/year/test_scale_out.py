@@ -53,7 +53,9 @@ def test_from_a_pair_to_three_and_back(form, pytestconfig):
             await_status(first, "lb3 .*: buoy scale out IP")
             scale_out(grow.replace("192.168.4.26", "10.9.8.3") if cluster.is_routed else grow)
             with cluster.clients("clients of three nodes", UNNOTICED):
-                print(await_status(third, r"(?s)\AOK: .*(lb\d serves [1-9]\d? % of the new clients; a crash.*){3}")[0])
+                # The router's hash may give a node none of the long connections.
+                node = r"lb\d serves [1-9]\d? % of the new clients; (a crash would end|it has no open connection).*"
+                print(await_status(third, rf"(?s)\AOK: (?=.*a crash would end).*({node}){{3}}")[0])
                 follow(first, watch)
                 shows(first, "buoy check", "web: server maxconn 500")
                 assert len(re.findall(r"(?m)^buoy_node_serves\S+ 1$", on(second, "buoy metrics"))) == 3
