@@ -10,10 +10,10 @@ public sealed class WebServerTests
     [Fact]
     public async Task Request_BesideAThousandSilentClients_IsAnswered()
     {
-        using var free = new TcpListener(IPAddress.Loopback, 0);
-        free.Start();
-        var at = (IPEndPoint)free.LocalEndpoint;
-        free.Stop();
+        // A socket that does not listen reserves the port, and still lets the server bind it.
+        using var reserved = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        reserved.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var at = (IPEndPoint)reserved.LocalEndPoint!;
         using var server = new WebServer(at);
         new Thread(() => server.Run(static _ => new WebReply("200 OK", "here"))) { IsBackground = true }.Start();
         var clients = Enumerable.Range(0, 1000).Select(_ => new TcpClient("127.0.0.1", at.Port)).ToList();

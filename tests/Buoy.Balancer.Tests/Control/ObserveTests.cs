@@ -19,10 +19,7 @@ public sealed class ObserveTests
         using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         using var good = new TestServer();
-        using var free = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        free.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        int port = ((IPEndPoint)free.LocalEndPoint!).Port, dead = ((IPEndPoint)closed.LocalEndPoint!).Port;
-        free.Dispose();
+        int port = Engine.Harness.FreePort(), dead = ((IPEndPoint)closed.LocalEndPoint!).Port;
         using var pair = new ConfigPair(_ => $"""
             frontend f
               bind 127.0.0.1:{port}

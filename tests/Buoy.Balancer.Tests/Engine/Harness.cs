@@ -363,7 +363,9 @@ internal sealed class Backend : IDisposable
         }
     });
 
-    public void StopAccepting() => _listener.Dispose();
+    /// <summary>A close would not do: a child process that another test is starting holds the socket until its exec.
+    /// </summary>
+    public void StopAccepting() => _listener.Shutdown(SocketShutdown.Both);
 
     public void Dispose()
     {

@@ -26,7 +26,9 @@ public sealed class StartCheckTests : IDisposable
             [$"Binding [{_folder}/cfg:5] for frontend f: cannot bind socket (Address already in use) for "
                 + $"[{other.LocalEndPoint}]"],
             StartCheck.Problems(config));
-        other.Dispose();
+
+        // A close would not do: a child process that another test is starting holds the socket until its exec.
+        other.Shutdown(SocketShutdown.Both);
         Assert.Empty(StartCheck.Problems(config));
     }
 
