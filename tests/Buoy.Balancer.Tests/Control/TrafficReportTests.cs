@@ -33,6 +33,7 @@ public sealed class TrafficReportTests
     [InlineData("", Backend + "retries 0\ndispatch 127.0.0.1:CLOSED", 10, false)]
     [InlineData("", "stats uri /stats", 10, false)]
     [InlineData("", "monitor-uri /health", 10, false)]
+    [InlineData("mode tcp", "", 10, false)]
     [InlineData("", "http-request use-service prometheus-exporter if { path /metrics }", 10, false)]
     public void BackendWithoutServers_IsDownWhileClientsMissIt(string defaults, string lines, int seconds, bool isDown)
     {

@@ -56,8 +56,12 @@ internal sealed class TrafficReporter
     private static IEnumerable<int> BackendsOf(ProxyConfig frontend) => (frontend.Rules?.Backends ?? [])
         .Select(static r => r.Backend).Append(frontend.DefaultBackend ?? frontend.Index);
 
-    /// <summary>A maintenance page needs none, and neither does a <c>listen</c> that is used as a frontend.</summary>
-    private static bool NeedsServers(ProxyConfig proxy) => proxy.Rules?.MonitorUri is null
+    /// <summary>
+    /// A maintenance page needs none, and neither does a <c>listen</c> that is used as a frontend. In <c>mode tcp</c> a
+    /// port check looks like a client, and a port may exist only for that.
+    /// </summary>
+    private static bool NeedsServers(ProxyConfig proxy) =>
+        proxy.Mode == ProxyMode.Http && proxy.Rules?.MonitorUri is null
         && proxy is { HasBackend: true, Disabled: false, HasOwnPage: false, SwitchesBackends: false };
 
     private List<int> KubernetesPorts()
