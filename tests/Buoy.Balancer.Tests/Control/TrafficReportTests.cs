@@ -34,6 +34,8 @@ public sealed class TrafficReportTests
     [InlineData("", "stats uri /stats", 10, false)]
     [InlineData("", "monitor-uri /health", 10, false)]
     [InlineData("mode tcp", "", 10, false)]
+    [InlineData("mode tcp", "use_backend b if TRUE\nbackend b", 10, false)]
+    [InlineData("mode tcp", Backend, 3, true)]
     [InlineData("", "http-request use-service prometheus-exporter if { path /metrics }", 10, false)]
     public void BackendWithoutServers_IsDownWhileClientsMissIt(string defaults, string lines, int seconds, bool isDown)
     {

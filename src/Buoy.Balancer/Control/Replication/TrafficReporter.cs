@@ -56,13 +56,13 @@ internal sealed class TrafficReporter
     private static IEnumerable<int> BackendsOf(ProxyConfig frontend) => (frontend.Rules?.Backends ?? [])
         .Select(static r => r.Backend).Append(frontend.DefaultBackend ?? frontend.Index);
 
-    /// <summary>
-    /// A maintenance page needs none, and neither does a <c>listen</c> that is used as a frontend. In <c>mode tcp</c> a
-    /// port check looks like a client, and a port may exist only for that.
-    /// </summary>
-    private static bool NeedsServers(ProxyConfig proxy) =>
-        proxy.Mode == ProxyMode.Http && proxy.Rules?.MonitorUri is null
+    /// <summary>A maintenance page needs none, and neither does a <c>listen</c> that is used as a frontend.</summary>
+    private bool NeedsServers(ProxyConfig proxy) => proxy.Rules?.MonitorUri is null && !MayExistForPortChecks(proxy)
         && proxy is { HasBackend: true, Disabled: false, HasOwnPage: false, SwitchesBackends: false };
+
+    /// <summary>In <c>mode tcp</c> a port check looks like a client, and it ends in a catch-all backend.</summary>
+    private bool MayExistForPortChecks(ProxyConfig proxy) =>
+        proxy.Mode == ProxyMode.Tcp && (proxy.HasFrontend || !Sole.Contains(proxy.Index));
 
     private List<int> KubernetesPorts()
     {
@@ -127,7 +127,7 @@ internal sealed class TrafficReporter
     /// <summary>Many backends have no servers by design, so one is only named while clients miss it.</summary>
     private IEnumerable<DownBackend> Empty()
     {
-        foreach (var backend in _plane.Proxies.Where(static p => p.Servers.Count == 0 && NeedsServers(p.Config)))
+        foreach (var backend in _plane.Proxies.Where(p => p.Servers.Count == 0 && NeedsServers(p.Config)))
         {
             bool isEssential = Sole.Contains(backend.Config.Index) && !backend.Config.HasRules;
             if (NoteDemand(backend, Sum(backend, Counter.FoundNoServer), isEssential))
