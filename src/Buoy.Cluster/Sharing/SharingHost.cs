@@ -133,6 +133,11 @@ internal sealed class SharingHost : IDisposable
     /// <summary>False: it is no request about files.</summary>
     public bool Handle(ControlRequest r, Action<ControlResponse> answer)
     {
+        if (r.Command == ControlCommand.ReloadResource)
+        {
+            _worker.Contain(EndOverruledHolds);
+        }
+
         if (r.Command is not (FileCommand.Pack or FileCommand.Previous or FileCommand.Compare or FileCommand.Stage
             or FileCommand.Commit or FileCommand.Copy))
         {

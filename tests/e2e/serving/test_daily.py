@@ -62,14 +62,18 @@ def test_server_stays_out():
     assert "Taken out" not in second.shell("buoy status --wait")
 
 
-def test_ready_on_the_socket_ends_a_drain_for_good():
+@pytest.mark.parametrize("reload", [f"echo 'backend b{{}}' >> {HAPROXY_CFG}; buoy apply", "buoy reload"],
+                         ids=["apply", "reload"])
+def test_ready_on_the_socket_ends_a_drain_for_good(reload):
     site = Site(more=SERVERS)
     first, second = site.nodes
-    first.shell("buoy server drain web/a --only")
-    runtime(first, "set server web/a state ready")
-    second.shell(f"sed -i s/former/next/ {HAPROXY_CFG}; buoy apply")
-    await_states(site, "no check", "no check")
-    assert "Taken out" not in first.shell("buoy status")
+    # The daemon also looks once a second, which can hide the fault in one round.
+    for round_number, node in enumerate([second, first] * 3):
+        first.shell("buoy server drain web/a --only")
+        runtime(first, "set server web/a state ready")
+        node.shell(reload.format(round_number))
+        await_states(site, "no check", "no check")
+        assert "Taken out" not in first.shell("buoy status")
 
 
 def test_tracking_line_follows_its_server_back():
