@@ -110,9 +110,11 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
     /// <summary>A changed parameter of ocf:buoy:Notify runs no command. Routes must be replaced all the same.</summary>
     private static void RestartChangedRoutes(ClusterOverview o, XElement cib)
     {
+        // The kernel deletes an interface's routes with its last address.
+        string[] causes = ["on_active", "address"];
         foreach (var routes in new CibResources(cib).Primitives.Where(p => p is { Provider: "buoy", Type: "Notify" }
             && p.Value("background") is null && o.Model.Resources.Find(p.Id) is { } before
-            && !before.Values("on_active").SequenceEqual(p.Values("on_active"))))
+            && causes.Any(name => !before.Values(name).SequenceEqual(p.Values(name)))))
         {
             var parameters = routes.Element.Elements("instance_attributes").ToList();
             parameters.Elements("nvpair").Where(static p => (string?)p.Attribute("name") == "revision").Remove();

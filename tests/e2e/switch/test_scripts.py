@@ -102,6 +102,23 @@ def test_changed_route_that_differs_between_the_nodes_is_added():
     apply(2, "198.18.0.0", site.second)
 
 
+def test_route_outlasts_a_change_of_its_interfaces_only_address():
+    def conf(address):
+        return instance("virtual_routes {; 198.18.0.0/24 via 10.9.0.1; }",
+                        addresses=f"{address}/24 dev eth1; 192.0.2.20/24")
+
+    def await_route():
+        require(10, lambda: "198.18.0.0/24 via 10.9.0.1" in site.first.run("ip", "route"), "n1 has the route")
+
+    site = Site("buoy", conf("10.9.0.20"), prepare=lambda node: node.ip(
+        "link add eth1 type veth peer name far", "link set eth1 up", "link set far up"))
+    await_route()
+    for number in 1, 2:
+        site.first.write(f"/root/n{number}.conf", expand(conf("10.9.0.21"), number))
+    site.tool("migrate", "--apply", "--force", "n1.conf", "n2.conf")
+    await_route()
+
+
 def test_changed_file_and_restarted_daemon_run_no_script():
     def conf(priorities, route, more=""):
         return script() + instance(f"{NOTIFY}; {more}; virtual_routes {{; {route} via 192.0.2.9; }}", states=BACKUPS,
