@@ -110,11 +110,15 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
     /// <summary>A changed parameter of ocf:buoy:Notify runs no command. Routes must be replaced all the same.</summary>
     private static void RestartChangedRoutes(ClusterOverview o, XElement cib)
     {
+        var next = new CibResources(cib);
+
         // The kernel deletes an interface's routes with its last address.
-        string[] causes = ["on_active", "address"];
-        foreach (var routes in new CibResources(cib).Primitives.Where(p => p is { Provider: "buoy", Type: "Notify" }
+        bool LosesAddress(CibPrimitive routes) =>
+            AddressesBeside(routes, o.Model.Resources).Except(AddressesBeside(routes, next)).Any();
+
+        foreach (var routes in next.Primitives.Where(p => p is { Provider: "buoy", Type: "Notify" }
             && p.Value("background") is null && o.Model.Resources.Find(p.Id) is { } before
-            && causes.Any(name => !before.Values(name).SequenceEqual(p.Values(name)))))
+            && (!before.Values("on_active").SequenceEqual(p.Values("on_active")) || LosesAddress(before))))
         {
             var parameters = routes.Element.Elements("instance_attributes").ToList();
             parameters.Elements("nvpair").Where(static p => (string?)p.Attribute("name") == "revision").Remove();
@@ -125,6 +129,13 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
                 new XAttribute("value", o.Facts.Cib.Version.Epoch)));
         }
     }
+
+    private static IEnumerable<(string?, string?, string?)> AddressesBeside(CibPrimitive routes, CibResources all) =>
+        from colocation in all.Section.Ancestors("configuration").Descendants("rsc_colocation")
+        where routes.IsWithin((string?)colocation.Attribute("rsc"))
+        from address in all.Primitives
+        where address.IsFloatingIp && address.IsWithin((string?)colocation.Attribute("with-rsc"))
+        select (address.Value("ip"), address.Value("cidr_netmask"), address.Value("nic"));
 
     private static void PrintDifference(string before, string after)
     {

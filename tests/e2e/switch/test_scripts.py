@@ -102,20 +102,24 @@ def test_changed_route_that_differs_between_the_nodes_is_added():
     apply(2, "198.18.0.0", site.second)
 
 
-def test_route_outlasts_a_change_of_its_interfaces_only_address():
+@pytest.mark.parametrize("addresses, changed", [
+    ("{} dev eth1; 192.0.2.20/24", "10.9.0.21/24"), ("192.0.2.20/24; {} dev eth1", "10.9.0.21/24"),
+    ("192.0.2.20/24; {} dev eth1", "10.9.0.20/25")], ids=["first", "second", "netmask"])
+def test_route_outlasts_a_change_of_its_interfaces_only_address(addresses, changed):
     def conf(address):
-        return instance("virtual_routes {; 198.18.0.0/24 via 10.9.0.1; }",
-                        addresses=f"{address}/24 dev eth1; 192.0.2.20/24")
+        return instance("virtual_routes {; 198.18.0.0/24 via 10.9.0.1; }", addresses=addresses.format(address))
 
     def await_route():
         require(10, lambda: "198.18.0.0/24 via 10.9.0.1" in site.first.run("ip", "route"), "n1 has the route")
 
-    site = Site("buoy", conf("10.9.0.20"), prepare=lambda node: node.ip(
+    site = Site("buoy", conf("10.9.0.20/24"), prepare=lambda node: node.ip(
         "link add eth1 type veth peer name far", "link set eth1 up", "link set far up"))
     await_route()
     for number in 1, 2:
-        site.first.write(f"/root/n{number}.conf", expand(conf("10.9.0.21"), number))
+        site.first.write(f"/root/n{number}.conf", expand(conf(changed), number))
     site.tool("migrate", "--apply", "--force", "n1.conf", "n2.conf")
+    require(10, lambda: re.findall(r"inet (\S+)", site.first.run("ip", "address", "show", "eth1")) == [changed],
+            "n1 has only the new address")
     await_route()
 
 
