@@ -95,7 +95,11 @@ internal sealed class DrillRun(
             return fault;
         }
 
-        if (!check.IsReturn && plan.Facts.Membership.Traffic?.Any(t => t.Node == plan.From) != true)
+        // A node that has only just become active has not reported its traffic yet.
+        var ring = plan.Facts.Membership;
+        bool canProbe = ring.Evidence?.Any(e => e.Node == plan.From) == true
+            || ring.Traffic?.Any(t => t.Node == plan.From) == true;
+        if (!check.IsReturn && !canProbe)
         {
             say($"{plan.From} runs 0.3.0 or older and cannot probe, so the way to {node} is not checked");
             return "";
@@ -104,7 +108,7 @@ internal sealed class DrillRun(
         try
         {
             return check.IsReturn ? "" : daemon.Call(ControlCommand.Probe, check.ToJson(),
-                ("node", $"{plan.Facts.Membership.Members.First(m => m.Name == plan.From).NodeId}"));
+                ("node", $"{ring.Members.First(m => m.Name == plan.From).NodeId}"));
         }
         catch (CibException e)
         {

@@ -76,6 +76,12 @@ def test_ready_on_the_socket_ends_a_drain_for_good(reload):
         assert "Taken out" not in first.shell("buoy status")
 
 
+def test_drill_after_a_move_checks_the_way_to_this_node():
+    first, _ = Site().nodes
+    for _ in range(3):
+        assert "cannot probe" not in first.shell("buoy move lb2 && buoy drill --yes && buoy move lb1")
+
+
 def test_tracking_line_follows_its_server_back():
     site = Site(more="backend leader\n  server l 127.0.0.1:80 check\n  server m 127.0.0.2:80\n"
                 "listen follower\n  bind :81\n  server t 127.0.0.3:80 track leader/l\n")
