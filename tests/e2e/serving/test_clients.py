@@ -175,6 +175,7 @@ def test_change_during_a_pause_moves_nothing():
         standby.spawn(*standby.inside("attrd_updater", "-n", "note", "-U", "1"))
         time.sleep(0.5)
     if not until(20, lambda: "took over until it returned" in active.shell("buoy history")):
+        assert site.floating[0] in standby.run("ip", "address"), active.shell("buoy history")
         raise Broken({"moved": active.shell("buoy history")})
 
 
