@@ -112,9 +112,9 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
     {
         var next = new CibResources(cib);
 
-        // The kernel deletes an interface's routes with its last address.
-        bool LosesAddress(CibPrimitive routes) =>
-            AddressesBeside(routes, o.Model.Resources).Except(AddressesBeside(routes, next)).Any();
+        // The kernel deletes an interface's routes with its last address. One that changes its place restarts too.
+        bool LosesAddress(CibPrimitive routes) => AddressesBeside(routes, o.Model.Resources).ToList() is var earlier
+            && !AddressesBeside(routes, next).Take(earlier.Count).SequenceEqual(earlier);
 
         foreach (var routes in next.Primitives.Where(p => p is { Provider: "buoy", Type: "Notify" }
             && p.Value("background") is null && o.Model.Resources.Find(p.Id) is { } before

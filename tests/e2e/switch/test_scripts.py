@@ -123,6 +123,25 @@ def test_route_outlasts_a_change_of_its_interfaces_only_address(addresses, chang
     await_route()
 
 
+def test_route_outlasts_a_new_address_in_front_of_its_own():
+    def conf(new=""):
+        return instance("virtual_routes {; 198.18.0.0/24 via 10.9.0.1; }",
+                        addresses=f"192.0.2.20/24; {new}; 10.9.0.20/24 dev eth1")
+
+    def await_route():
+        require(10, lambda: "198.18.0.0/24 via 10.9.0.1" in site.first.run("ip", "route"), "n1 has the route")
+
+    site = Site("buoy", conf(), prepare=lambda node: node.ip(
+        "link add eth1 type veth peer name far", "link set eth1 up", "link set far up"))
+    await_route()
+    for number in 1, 2:
+        site.first.write(f"/root/n{number}.conf", expand(conf("192.0.2.21/24"), number))
+    site.tool("migrate", "--apply", "n1.conf", "n2.conf")
+    assert "192.0.2.21/24" in site.first.run("ip", "address")
+    await_route()
+    assert "Nothing differs." in site.tool("migrate", "--apply", "n1.conf", "n2.conf")
+
+
 def test_changed_file_and_restarted_daemon_run_no_script():
     def conf(priorities, route, more=""):
         return script() + instance(f"{NOTIFY}; {more}; virtual_routes {{; {route} via 192.0.2.9; }}", states=BACKUPS,
