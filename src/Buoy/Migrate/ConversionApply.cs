@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Catalog;
 using Buoy.Cib;
 using Buoy.Daily;
 using Buoy.Service;
@@ -112,9 +113,9 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
     {
         var next = new CibResources(cib);
 
-        // The kernel deletes an interface's routes with its last address. One that changes its place restarts too.
-        bool LosesAddress(CibPrimitive routes) => AddressesBeside(routes, o.Model.Resources).ToList() is var earlier
-            && !AddressesBeside(routes, next).Take(earlier.Count).SequenceEqual(earlier);
+        // The kernel deletes an interface's routes with its last address, also if that only restarts.
+        bool LosesAddress(CibPrimitive routes) => AddressesBeside(routes, o.Model.Resources)
+            .Any(address => next.Find(address.Id) is not { } changed || Restarts(address, changed));
 
         foreach (var routes in next.Primitives.Where(p => p is { Provider: "buoy", Type: "Notify" }
             && p.Value("background") is null && o.Model.Resources.Find(p.Id) is { } before
@@ -130,12 +131,15 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         }
     }
 
-    private static IEnumerable<(string?, string?, string?)> AddressesBeside(CibPrimitive routes, CibResources all) =>
+    private static IEnumerable<CibPrimitive> AddressesBeside(CibPrimitive routes, CibResources all) =>
         from colocation in all.Section.Ancestors("configuration").Descendants("rsc_colocation")
         where routes.IsWithin((string?)colocation.Attribute("rsc"))
         from address in all.Primitives
         where address.IsFloatingIp && address.IsWithin((string?)colocation.Attribute("with-rsc"))
-        select (address.Value("ip"), address.Value("cidr_netmask"), address.Value("nic"));
+        select address;
+
+    private static bool Restarts(CibPrimitive address, CibPrimitive changed) => BuiltInAgents.IpAddress.Parameters
+        .Any(p => !p.IsReloadable && !address.Values(p.Name).SequenceEqual(changed.Values(p.Name)));
 
     private static void PrintDifference(string before, string after)
     {

@@ -104,7 +104,8 @@ def test_changed_route_that_differs_between_the_nodes_is_added():
 
 @pytest.mark.parametrize("addresses, changed", [
     ("{} dev eth1; 192.0.2.20/24", "10.9.0.21/24"), ("192.0.2.20/24; {} dev eth1", "10.9.0.21/24"),
-    ("192.0.2.20/24; {} dev eth1", "10.9.0.20/25")], ids=["first", "second", "netmask"])
+    ("192.0.2.20/24; {} dev eth1", "10.9.0.20/25"), ("192.0.2.20/24; {} dev eth1", "10.9.0.20/24 label eth1:db")],
+    ids=["first", "second", "netmask", "label"])
 def test_route_outlasts_a_change_of_its_interfaces_only_address(addresses, changed):
     def conf(address):
         return instance("virtual_routes {; 198.18.0.0/24 via 10.9.0.1; }", addresses=addresses.format(address))
@@ -118,8 +119,8 @@ def test_route_outlasts_a_change_of_its_interfaces_only_address(addresses, chang
     for number in 1, 2:
         site.first.write(f"/root/n{number}.conf", expand(conf(changed), number))
     site.tool("migrate", "--apply", "--force", "n1.conf", "n2.conf")
-    require(10, lambda: re.findall(r"inet (\S+)", site.first.run("ip", "address", "show", "eth1")) == [changed],
-            "n1 has only the new address")
+    require(10, lambda: re.findall(r"inet (\S+)", site.first.run("ip", "address", "show", "eth1"))
+            == changed.split()[:1], "n1 has only the new address")
     await_route()
 
 
