@@ -37,7 +37,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         var (draft, merge) = (new CibDraft(o), new ConversionMerge { Overrules = force });
         draft.Edit(live => merge.Merge(earlier?.Root.Element("configuration"), next.Root.Element("configuration")!,
             live.Element("configuration")!));
-        draft.Edit(live => RestartChangedRoutes(o, live));
+        draft.Edit(live => RestartChangedRoutes(o, live, new CibResources(next.Root)));
         string? balancerFile = ChangedBalancerFile(plan.HaproxyCfg);
         PrintDifference(Show(o.Facts.Cib), Show(draft.Query()));
         PrintDifference(balancerFile is null ? "" : File.ReadAllText(NodeFiles.Balancer), balancerFile ?? "");
@@ -109,16 +109,23 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
     }
 
     /// <summary>A changed parameter of ocf:buoy:Notify runs no command. Routes must be replaced all the same.</summary>
-    private static void RestartChangedRoutes(ClusterOverview o, XElement cib)
+    private static void RestartChangedRoutes(ClusterOverview o, XElement cib, CibResources converted)
     {
         var next = new CibResources(cib);
 
-        // The kernel deletes an interface's routes with its last address, also if that only restarts.
-        bool LosesAddress(CibPrimitive routes) => AddressesBeside(routes, o.Model.Resources)
-            .Any(address => next.Find(address.Id) is not { } changed || Restarts(address, changed));
+        // The kernel deletes an interface's routes with its last address, also if that only restarts. In a group, a new
+        // member restarts those after it.
+        bool LosesAddress(CibPrimitive routes)
+        {
+            var later = AddressesBeside(routes, next).ToList();
+            return AddressesBeside(routes, o.Model.Resources).Where((address, place) =>
+                later.ElementAtOrDefault(place)?.Id != address.Id || Restarts(address, later[place])).Any();
+        }
 
-        foreach (var routes in next.Primitives.Where(p => p is { Provider: "buoy", Type: "Notify" }
-            && p.Value("background") is null && o.Model.Resources.Find(p.Id) is { } before
+        bool HasRoutes(CibPrimitive p) => p is { Provider: "buoy", Type: "Notify" } && p.Value("background") is null
+            && converted.Find(p.Id) is not null;
+
+        foreach (var routes in next.Primitives.Where(p => HasRoutes(p) && o.Model.Resources.Find(p.Id) is { } before
             && (!before.Values("on_active").SequenceEqual(p.Values("on_active")) || LosesAddress(before))))
         {
             var parameters = routes.Element.Elements("instance_attributes").ToList();

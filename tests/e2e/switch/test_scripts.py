@@ -124,10 +124,14 @@ def test_route_outlasts_a_change_of_its_interfaces_only_address(addresses, chang
     await_route()
 
 
-def test_route_outlasts_a_new_address_in_front_of_its_own():
+@pytest.mark.parametrize("shape", ["instance", "sync-group"])
+def test_route_outlasts_a_new_address_in_front_of_its_own(shape):
     def conf(new=""):
-        return instance("virtual_routes {; 198.18.0.0/24 via 10.9.0.1; }",
-                        addresses=f"192.0.2.20/24; {new}; 10.9.0.20/24 dev eth1")
+        routes, own = "virtual_routes {; 198.18.0.0/24 via 10.9.0.1; }", "10.9.0.20/24 dev eth1"
+        if shape == "instance":
+            return instance(routes, addresses=f"192.0.2.20/24; {new}; {own}")
+        return ("vrrp_sync_group both {; group {; web; api; }; };" + instance(addresses=f"192.0.2.20/24; {new}")
+                + instance(routes, "api", 21, addresses=own))
 
     def await_route():
         require(10, lambda: "198.18.0.0/24 via 10.9.0.1" in site.first.run("ip", "route"), "n1 has the route")
@@ -141,6 +145,20 @@ def test_route_outlasts_a_new_address_in_front_of_its_own():
     assert "192.0.2.21/24" in site.first.run("ip", "address")
     await_route()
     assert "Nothing differs." in site.tool("migrate", "--apply", "n1.conf", "n2.conf")
+
+
+def test_changed_address_runs_no_command_of_a_resource_made_by_hand():
+    site = Site("buoy", instance())
+    site.tool("crm", "-w", "configure", text="""primitive own ocf:buoy:Notify params on_active="echo >>/run/own"
+        clone own-clone own meta promotable=true
+        location own-anywhere own-clone rule $role=Promoted 10: defined #uname
+        colocation own-with-address inf: own-clone:Promoted web""")
+    require(20, site.first.file("/run/own").exists, "the command has run")
+    for number in 1, 2:
+        site.first.write(f"/root/n{number}.conf", expand(instance(addresses="192.0.2.20/24 label eth0:1"), number))
+    site.tool("migrate", "--apply", "--force", "n1.conf", "n2.conf")
+    assert "eth0:1" in site.first.run("ip", "address")
+    assert site.first.file("/run/own").read_text() == "\n"
 
 
 def test_changed_file_and_restarted_daemon_run_no_script():
