@@ -38,6 +38,9 @@ internal sealed class BalancerLink(string path, int fd, SpliceOutbox outbox)
 public static class BalancerSockets
 {
     private const string Prefix = "splice-";
+
+    /// <summary>Between its bind and its listen a socket refuses, so another thread would remove it.</summary>
+    private static readonly Lock Listening = new();
     private static int s_made;
 
     /// <summary>A listener for a balancer that is about to start; the caller's to close. Null: none.</summary>
@@ -46,7 +49,11 @@ public static class BalancerSockets
         string name = string.Create(
             CultureInfo.InvariantCulture, $"{Prefix}{EventLoop.Now:x}-{Interlocked.Increment(ref s_made)}");
         string path = Path.Combine(folder, name);
-        int fd = ControlSocket.ListenUnix(path, 8, packets: true);
+        int fd;
+        lock (Listening)
+        {
+            fd = ControlSocket.ListenUnix(path, 8, packets: true);
+        }
 
         // Whoever connects can make the balancer hand its clients over.
         if (fd >= 0 && ControlSocket.ChangeMode(path, 0b110_000_000) != 0)
@@ -64,7 +71,13 @@ public static class BalancerSockets
         var found = new List<(string, int)>();
         try
         {
-            foreach (string path in Directory.GetFiles(folder, Prefix + "*").Where(p => !known(p)))
+            string[] paths;
+            lock (Listening)
+            {
+                paths = Directory.GetFiles(folder, Prefix + "*");
+            }
+
+            foreach (string path in paths.Where(p => !known(p)))
             {
                 int fd = ControlSocket.ConnectUnix(path, packets: true);
                 if (fd >= 0)
