@@ -3,7 +3,7 @@ from ..booted.network import GATEWAY
 from ..machine import Machine
 from ..manual.site import EXAMPLE, FLOATING, IDLE, SERVERS, invite, wait
 from ..stack import COROSYNC_CONF, HAPROXY_CFG, RUNTIME_API, Stack, corosync_conf
-from ..system import WORK
+from ..system import WORK, require
 from . import authority
 from .scene import NIC, Scene
 
@@ -65,7 +65,10 @@ def start_web(scene: Scene, cfg: str = WEB, pem: str = "", options: str = "") ->
 def web(scene: Scene, cfg: str = WEB, pem: str = "") -> list[Machine]:
     start_web(scene, cfg, pem)
     scene.clients.visit(URL)
-    return scene.await_ok()
+    nodes = scene.await_ok()
+    # A reload loses the counts of its last second, so a younger site would pass for one that has never responded.
+    require(10, lambda: ":443 served" in nodes[0].attempt("buoy status")[1], "a response is counted", 0.3)
+    return nodes
 
 
 def example(scene: Scene) -> list[Machine]:
