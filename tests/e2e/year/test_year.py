@@ -15,6 +15,9 @@ from lab.year.pair import Pair, Runner
 from lab.year.restore import restore_both
 from lab.year.ways import WAYS
 
+# This way keeps Debian 12's HAProxy 2.6, whose former worker can crash as it exits, also without Buoy.
+MARKS = {"pcs": [pytest.mark.logs(r"haproxy\[\d+\]: .* Former worker \(\d+\) exited with code 139")]}
+
 
 def prepare(name):
     Pair.prepare(WAYS[name].suite)
@@ -31,7 +34,8 @@ def uses_io_uring(node):
 
 @pytest.mark.limit(2400)
 @pytest.mark.parametrize("name", [
-    pytest.param(name, marks=pytest.mark.prepare(call=functools.partial(prepare, name))) for name in WAYS])
+    pytest.param(name, marks=[pytest.mark.prepare(call=functools.partial(prepare, name)), *MARKS.get(name, [])])
+    for name in WAYS])
 def test_year(name, request, record_property):
     is_gate = bool(request.config.option.gate)
     seed = int(os.environ.get("BUOY_SEED_FROM", 0 if is_gate else random.randrange(1, 10**6)))
