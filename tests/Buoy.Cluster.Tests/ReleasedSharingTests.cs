@@ -20,6 +20,7 @@ public sealed class ReleasedSharingTests
     [InlineData("f1068cb9", Fourth, 1798832086053325782, 4)]
     [InlineData("fd56a343", Fourth, 1798899153252161427, 4)]
     [InlineData("d6e402c7", Fourth, 1799000402916998736, 4)]
+    [InlineData("bc45cb08", Fourth, 1799088025417662003, 4)]
     public void Journal_OpensWhole(string release, string version, long? packed, int events = 3)
     {
         using var loop = new EventLoop();
@@ -44,6 +45,7 @@ public sealed class ReleasedSharingTests
     [InlineData("f1068cb9", Fourth, true)]
     [InlineData("fd56a343", Fourth, true)]
     [InlineData("d6e402c7", Fourth, true)]
+    [InlineData("bc45cb08", Fourth, true)]
     public void Files_OpenWhole(string release, string version, bool hasLayout)
     {
         var set = FileSet.Read(File.ReadAllBytes(Stored(release, $"files/{version}")));

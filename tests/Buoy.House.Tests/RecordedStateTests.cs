@@ -10,6 +10,7 @@ using Buoy.Membership.Host;
 using Buoy.Membership.Witness;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
+using Buoy.Service;
 using Buoy.Tls.Sharing;
 using Buoy.Witness;
 
@@ -243,5 +244,26 @@ public abstract class RecordedStateTests : IDisposable
         [Fact]
         public Task AcmeState_OfABalancerWithoutACluster_GivesItTheStoredCertificate() =>
             AssertCertificateIsTaken("acme-alone.cfg", "account.key.state", null);
+    }
+
+    /// <summary>Its journal, files and run directory are opened in the cluster's tests.</summary>
+    public sealed class NinthRelease() : RecordedStateTests(
+        new("bc45cb08", ["vip", "lb"], 69, "ZTkhIZtPUCF0bahWdCT/t0g/H8EMeaKX9fTIEAD9mOU=", 1_799_088_021))
+    {
+        [Fact]
+        public void Clients_OpenWhole() => AssertClientIsKnown();
+
+        [Fact]
+        public Task AcmeState_OfABalancerWithoutACluster_GivesItTheStoredCertificate() =>
+            AssertCertificateIsTaken("acme-alone.cfg", "account.key.state", null);
+
+        [Fact]
+        public void Probe_OpensWhole()
+        {
+            var probes = new ProbeSettings(XElement.Load(Copy("cib/cib.xml")));
+            Assert.Empty(probes.Errors);
+            var probe = Assert.Single(probes.Valid.Values);
+            Assert.Equal("http://www.example.com/a 10.9.0.20 200", $"{probe.Url} {probe.Address} {probe.Status}");
+        }
     }
 }

@@ -16,8 +16,8 @@ public sealed class ReleasedTests
 
     private static readonly string[] Later =
     [
-        .. ((string[])["6d3d760d", "b901071d", "44f5f870", "33c0b20d", "f1068cb9", "fd56a343", "d6e402c7"])
-            .Select(static r => Path.Combine(Folder, r)),
+        .. ((string[])["6d3d760d", "b901071d", "44f5f870", "33c0b20d", "f1068cb9", "fd56a343", "d6e402c7",
+            "bc45cb08"]).Select(static r => Path.Combine(Folder, r)),
     ];
 
     private static readonly string[] Releases = [Folder, .. Later];

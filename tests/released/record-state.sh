@@ -64,6 +64,9 @@ if "$program" apply --help >/dev/null 2>&1; then
   on 1 crm_resource --wait
   socat -u TCP:10.9.0.20:80,sourceport=40000 /dev/null &
   await test -s node2/clients/vip
+  if "$program" --help | grep '^ *\(buoy \)\?probe' >/dev/null; then
+    on 1 probe add http://www.example.com/a --status 200
+  fi
 fi
 
 # Releases with "buoy kubernetes" also have formats in the run directory, and those of a pod. The pod's watchdog is a

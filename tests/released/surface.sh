@@ -17,7 +17,7 @@ for tool in $tools; do
 done
 for command in cluster check history drain explain demo install top console metrics reload init invite join migrate \
   witness cloud-init uninstall apply diff status drill 'kubernetes manifest' 'kubernetes run' \
-  move node server address backup restore; do
+  move node server address backup restore probe; do
   "$program" $command --help 2>&1 | grep -oE -- '(^| )--?[a-z0-9][a-z0-9-]*' | tr -d ' ' | sort -u | sed "s/^/option buoy $command /"
 done
 for level in '' assist cib cibstatus cluster configure corosync history maintenance node options ra report resource \

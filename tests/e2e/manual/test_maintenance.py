@@ -156,7 +156,7 @@ def test_drained_server(site):
     assert site.responds()
 
 
-@pytest.mark.parametrize("revision", from_each(["33c0b20d", "f1068cb9", "fd56a343", "d6e402c7"]))
+@pytest.mark.parametrize("revision", from_each(["33c0b20d", "f1068cb9", "fd56a343", "d6e402c7", "bc45cb08"]))
 def test_go_back(site, revision):
     def check(version):
         for node in site.nodes:
@@ -166,7 +166,8 @@ def test_go_back(site, revision):
         site.settle()
 
     leave, (drain,), install = blocks("Go back")
-    earlier = {"33c0b20d": "0.4.0", "f1068cb9": "0.5.0", "fd56a343": "0.6.0", "d6e402c7": "0.7.0"}[revision]
+    earlier = {"33c0b20d": "0.4.0", "f1068cb9": "0.5.0", "fd56a343": "0.6.0", "d6e402c7": "0.7.0",
+               "bc45cb08": "0.8.0"}[revision]
     upgrade, = blocks("Upgrade without downtime")
     first, second = open_shop(site)
     # The changelog asks for this before the way back to 0.4.0.
