@@ -4,6 +4,7 @@
 #   run.sh figures [NAME…]                                                    writes the tables of docs/dev/figures.md
 #   run.sh outages | chart                                                    outages of booted pairs; beside the rivals
 #   run.sh site [--workloads NAME,…] [--rate N] …                             the same with logs, rules, TLS and gzip
+#   run.sh site --lasting [ROW…] [--before PROGRAM]                           only its rows with 70 s of load over real links
 #   run.sh pair [--rounds N] [--only TEXT] …                                  a whole pair, and HAProxy with keepalived
 #   run.sh large [--before PROGRAM] [--only TEXT] …                           large maps, many certificates and servers
 #   run.sh costs [--before PROGRAM] [CASE…]                                   rest, applies and checks, beside the last release
@@ -55,6 +56,8 @@ if [ "${1:-}" = table ]; then
   set -- -w conn,down,h100,h10k,h1m,handshake,tls100,tls1m,h2x10,h2x1,h2-10k,h2-1m,h2-h2,rate100,rate10k \
     -t 1 -t 2 -r 5 -s 0.6 "$@"
 fi
+if [ "$*" = site ]; then "$BUOY_LAB" bench site "${newest[@]}"; set -- site --lasting; fi
+[ "${1:-} ${2:-}" != "site --lasting" ] || BUOY="$BUOY_PROGRAM" exec python3 -B -m lab.busy.bench "${@:3}"
 [ "${1:-}" != site ] || exec "$BUOY_LAB" bench "$@" "${newest[@]}"
 [ $# != 0 ] || [ -n "${BUOY_BENCH:-}" ] || "$BUOY_LAB" bench site "${newest[@]}"
 [ -n "${BUOY_BENCH:-}" ] || exec "$BUOY_LAB" bench "${newest[@]}" "$@"

@@ -1,5 +1,5 @@
 """
-Runs benchmarks and writes their tables into docs/dev/figures.md. All of them take about 55 minutes, and need root and a
+Runs benchmarks and writes their tables into docs/dev/figures.md. All of them take about 70 minutes, and need root and a
 machine that does nothing else.
 """
 import argparse
@@ -35,7 +35,8 @@ BENCHMARKS = {
     "outages": Benchmark("outages", BY_KERNEL, ALL_CORES),
     "chart": Benchmark("chart", BY_KERNEL, ALL_CORES),
     "pair": Benchmark("pair", threads=ALL_CORES),
-    "site": Benchmark("site"),
+    "site": Benchmark("site --table site"),
+    "site-lasting": Benchmark("site --lasting", BY_KERNEL),
     "site-uring": Benchmark("site --table site-uring -w empty,site -r 5", "io_uring"),
     "site-threads": Benchmark("site --table site-threads -w empty,site -r 5 -t 16", threads="16 threads"),
     "table": Benchmark("table", threads="1 and 2 threads"),

@@ -29,6 +29,8 @@ ROWS = {
 RIVAL, NOISE, PLAIN, PROTECTED, SLOW_RIVAL = "HAProxy with keepalived", "noise", "Buoy", "protected", "advert_int 1"
 # The rows of README's table, by their rates.
 HEADLINES = {5000: PLAIN, 1500: PLAIN, 30: PROTECTED, 500: PLAIN}
+# In a shorter time, one pause of 10 ms would decide p99.9.
+TAIL_SECONDS = 60
 
 
 def at_once(traffic: Traffic) -> int:
@@ -131,7 +133,7 @@ def measure(options: argparse.Namespace) -> None:
         if not any(text in title for text in options.only or [""]):
             continue
         sides = [Side(*item) for item in clusters.items() if item[0] != PROTECTED or traffic.port == TCP]
-        seconds = options.seconds or max(2, 30 * one_in(traffic) / traffic.per_second / options.rounds)
+        seconds = options.seconds or max(TAIL_SECONDS, 30 * one_in(traffic) / traffic.per_second) / options.rounds
         size = 1 if options.by_turns else at_once(traffic)
         groups = [sides[first:first + size] for first in range(0, len(sides), size)]
         for number in range(options.rounds):
@@ -143,7 +145,7 @@ def measure(options: argparse.Namespace) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser("./buoy bench pair", description=__doc__)
     parser.add_argument("-r", "--rounds", type=int, default=5)
-    parser.add_argument("-s", "--seconds", type=float, help="of each round (default: for 30 requests beyond the tail)")
+    parser.add_argument("-s", "--seconds", type=float, help="of each round (default: 60 s or more in all rounds)")
     parser.add_argument("--only", action="append", default=[], metavar="TEXT", help="the rows whose title has this")
     parser.add_argument("--before", type=Path, metavar="PROGRAM", help="adds another build of Buoy, unprotected")
     parser.add_argument("--default-timers", action="store_true",

@@ -1,0 +1,75 @@
+"""The tutorial's pair under 150 s of mixed load, with an apply, a move and a full link."""
+import time
+
+from lab.busy import traffic
+from lab.busy.site import URL, Site, ports_in_time_wait
+from lab.scale.site import cpu_seconds, megabytes, processes
+from lab.stack import HAPROXY_CFG
+from lab.system import now
+
+LOAD = {"new clients": ("new", 600, "/"), "kept clients that POST": ("posting", 100, "/"),
+        "HTTP/2 clients": ("http2", 100, "/"), "an HTTP/2 server": ("new", 20, "/http2"),
+        "a server that closes": ("posting", 10, "/closing")}
+# HAProxy leaves none under this load.
+MAX_TIME_WAIT, MAX_GROWTH = 100, 1.5
+
+
+class Run:
+    def __init__(self):
+        self.site = Site()
+        self.first_moves = self.site.moves()
+        self.clients = {name: traffic.clients(self.site.client, kind, number, URL + path)
+                        for name, (kind, number, path) in LOAD.items()}
+        self.began, self.statuses, self.time_wait = now(), set(), 0
+
+    def go_on_until(self, second, watches_status=True):
+        while (left := self.began + second - now()) > 0:
+            time.sleep(min(left, 5))
+            for node in self.site.nodes:
+                self.time_wait = max(self.time_wait, ports_in_time_wait(node))
+                if watches_status:
+                    self.statuses.add(node.attempt("buoy status")[1].partition("\n")[0])
+
+    def requests(self):
+        return sum(sum(clients.counts().values()) for clients in self.clients.values())
+
+    def cost_at(self, second):
+        """Of the active node, over the ten seconds before."""
+        self.go_on_until(second - 10)
+        active = self.site.nodes[:1]
+        cpu, requests, descriptors = cpu_seconds(active), self.requests(), []
+        for step in range(1, 6):
+            self.go_on_until(second - 10 + 2 * step, watches_status=step == 5)
+            descriptors.append(sum(len(list(process.glob("fd/*"))) for process in processes(active)))
+        return {"µs of CPU time a request": 1e6 * (cpu_seconds(active) - cpu) / (self.requests() - requests),
+                "descriptors": sorted(descriptors)[2], "MB": megabytes(active)}
+
+
+def test_endurance(record_property):
+    run = Run()
+    site, first = run.site, run.site.nodes[0]
+    early, late = run.cost_at(15), run.cost_at(65)
+    run.go_on_until(70)
+    commands = [first.attempt(f"echo '# a change' >>{HAPROXY_CFG}; buoy apply")]
+    run.go_on_until(90)
+    commands.append(first.attempt("buoy move lb2"))
+    run.go_on_until(100)
+    site.limit_links(100)
+    run.clients["downloads"] = traffic.clients(site.client, "downloading", 300, URL + "/download")
+    run.go_on_until(150, watches_status=False)
+    for clients in run.clients.values():
+        clients.stop()
+    results = {name: clients.result() for name, clients in run.clients.items()}
+    served = {name: counts.pop("served", 0) for name, counts in results.items()}
+    record_property("figures", f"{sum(served.values())} requests, {run.time_wait} ports in TIME_WAIT; "
+                    + ", ".join(f"{early[what]:.0f} and then {late[what]:.0f} {what}" for what in early))
+
+    faults = {
+        "failed requests": {name: errors for name, errors in results.items() if errors or not served[name]},
+        "failed commands": [output for status, output in commands if status],
+        "POSTs that ran twice": site.servers.counts(),
+        "further moves": site.moves() - run.first_moves - 1,
+        "statuses": [line for line in run.statuses if not line.startswith("OK")],
+        "ports in TIME_WAIT": run.time_wait > MAX_TIME_WAIT and run.time_wait,
+        "growth": {what: (early[what], late[what]) for what in early if late[what] > MAX_GROWTH * early[what]}}
+    assert not any(faults.values()), "\n".join(f"{what}: {found}" for what, found in faults.items() if found)

@@ -1,0 +1,1 @@
+"""Load that lasts, between hosts with the kernel's default settings."""
