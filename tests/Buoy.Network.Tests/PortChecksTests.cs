@@ -54,6 +54,29 @@ public sealed class PortChecksTests
         Assert.Equal((isHeavy, isLight), (loss.IsHeavy, loss.IsLight));
     }
 
+    [Theory]
+    [InlineData(true, 30_000, true)]
+    [InlineData(false, 30_000, false)]
+    [InlineData(true, 700_000, false)]
+    public void Loss_HasFollowed_IfTheAddressLeftALossyNodeNotLongAgo(bool wasLossy, int laterMs, bool hasFollowed)
+    {
+        var origin = new LossOrigin();
+        origin.Look(hasAddress: false, () => true, now: 0);
+        origin.Look(hasAddress: true, () => wasLossy, now: 1000);
+        origin.Look(hasAddress: true, () => !wasLossy, now: 2000);
+        Assert.Equal(hasFollowed, origin.HasFollowed(laterMs));
+    }
+
+    [Fact]
+    public void Loss_ThatComesInWaves_KeepsFollowingUntilTheAddressLeaves()
+    {
+        var origin = new LossOrigin();
+        origin.Look(hasAddress: true, () => true, now: 0);
+        Assert.All([500_000, 1_000_000, 1_500_000], now => Assert.True(origin.HasFollowed(now)));
+        origin.Look(hasAddress: false, () => true, now: 1_500_001);
+        Assert.False(origin.HasFollowed(1_500_002));
+    }
+
     private int[] Closed() => [.. Enumerable.Range(0, 3).Where(n => _nodes[n].Closed(_now).Any())];
 
     private void Run(int count, int ms, Func<int, int, bool> isOpen)

@@ -13,6 +13,9 @@ public sealed unsafe partial class PacketSocket : IDisposable
     /// <summary>Ethernet protocols (linux/if_ether.h).</summary>
     public const ushort ProtocolIPv4 = 0x0800, ProtocolArp = 0x0806, ProtocolIPv6 = 0x86DD;
 
+    /// <summary>ENOBUFS from <see cref="Send"/>: the interface's queue has dropped the packet.</summary>
+    public const int DroppedByQueue = 105;
+
     private const byte OtherHost = 3;
     private const int AttachFilter = 26;
     private const int AfPacket = 17, SockDgram = 2, SockCloexec = 0x80000, SockNonblock = 0x800, Eagain = 11, Eintr = 4;
@@ -23,6 +26,9 @@ public sealed unsafe partial class PacketSocket : IDisposable
 
     /// <summary>The descriptor, for an event loop.</summary>
     public int Fd { get; private set; }
+
+    /// <summary>A packet that it has sent still waits in the interface's queue (SIOCOUTQ).</summary>
+    public bool HasUnsent => TcpNumbers.Unacknowledged(Fd) > 0;
 
     /// <summary>The firewall mark of what it sends (SO_MARK). Throws <see cref="LinuxException"/>.</summary>
     public uint Mark

@@ -31,4 +31,8 @@ public enum Certainty
 
     /// <summary>It is reported in any case.</summary>
     Certain,
+
+    /// <summary>It is reported in any case, but it has followed the floating IP, so no other node would do better.
+    /// </summary>
+    Follows,
 }

@@ -54,7 +54,7 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     private long Now => clock().Now;
 
     private IEnumerable<KeyValuePair<Need, Lack>> Reported =>
-        _lacks.Where(static l => l.Value.Certainty == Certainty.Certain || l.Value.Fitter.Count > 0);
+        _lacks.Where(static l => l.Value.Certainty >= Certainty.Certain || l.Value.Fitter.Count > 0);
 
     /// <summary>By floating IP and balancer.</summary>
     public Dictionary<string, ClientEvidence> Clients { get; } = [];
@@ -115,6 +115,9 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     public bool HasFailed(uint node, Need need, int withinMs) =>
         _theirs.TryGetValue((node, need), out long until) && until > Now - withinMs;
 
+    /// <summary>Whether some other node fails a check now.</summary>
+    public bool FailsElsewhere(Need need) => _theirs.Any(t => t.Value == long.MaxValue && t.Key.Need == need);
+
     /// <summary>Whether another node fails any check of that kind now.</summary>
     public bool Fails(uint node, string resource, string kind) => _theirs.Any(t =>
         t.Value == long.MaxValue && (t.Key.Node, t.Key.Need.Resource, t.Key.Need.Kind) == (node, resource, kind));
@@ -146,7 +149,7 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
         where !same.Any(IsTotal)
         select (same.Key.Resource, same.Key.Kind, same.SelectMany(l =>
             l.Key.Kind == Need.Clients ? [uint.Parse(l.Key.Item, CultureInfo.InvariantCulture)]
-            : l.Value.Fitter.Where(n => (l.Key.Kind == Need.Loss || Hurts(l.Key)) && HasSameFiles(n))).Distinct());
+            : l.Value.Fitter.Where(n => IsWorthMove(l.Key, l.Value) && HasSameFiles(n))).Distinct());
 
     /// <summary>A check has passed just now.</summary>
     public void Pass(Need need)
@@ -346,6 +349,9 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
 
         Flush(asks: compared.Count > 0);
     }
+
+    private bool IsWorthMove(Need need, Lack lack) =>
+        need.Kind == Need.Loss ? lack.Certainty != Certainty.Follows : Hurts(need);
 
     private bool Hurts(Need need) => Clients.GetValueOrDefault(need.Resource)?.FailAt.Contains(need.Item) == true;
 

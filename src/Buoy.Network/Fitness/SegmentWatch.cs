@@ -21,15 +21,20 @@ public sealed class SegmentWatch : IDisposable
     /// </summary>
     private const int SuspectMisses = 3, GatewayMisses = 8, SegmentMisses = 12, UrgentMisses = 30, GoneMisses = 150;
 
+    /// <summary>A queue that lets none of so many requests in a row pass is no longer just busy.</summary>
+    private const int MaxExcused = 20;
+
     private readonly ILoopClock _loop;
     private readonly AddressNode _node;
     private readonly (int Link, AddressFamily Family) _place;
     private readonly ISegmentProbe _probe;
     private readonly Responses _gateway = new(), _segment = new();
     private readonly PacketLoss _loss = new();
+    private readonly LossOrigin _lossOrigin = new();
     private List<(AddressHost Host, ISegmentAddress Kernel)> _addresses = [];
     private ILoopTimer _timer;
     private long _askedAt;
+    private int _excused;
     private bool _hadRoute, _hadAddress;
 
     public SegmentWatch(EventLoop loop, NetworkStack stack, AddressNode node, int link, AddressFamily family)
@@ -97,6 +102,8 @@ public sealed class SegmentWatch : IDisposable
             // A start brings up an interface that is down, so nothing can be said of one.
             if (_addresses is [var (_, first), ..] && first.Link.IsUp)
             {
+                _lossOrigin.Look(_addresses.Exists(static a => a.Host.Answers), IsLossyElsewhere, _loop.Now);
+                ExcuseOwnQueue(first.Link, awaited);
                 Judge(first.Link);
                 _probe.Ask(first.Link);
                 _gateway.Misses = _probe.Gateways.Count > 0 ? _gateway.Misses + 1 : 0;
@@ -113,6 +120,22 @@ public sealed class SegmentWatch : IDisposable
         }
 
         Plan(CalmMs);
+    }
+
+    private bool IsLossyElsewhere() =>
+        _addresses.Exists(a => _node.Fitness.FailsElsewhere(new(a.Host.Resource, Need.Loss)));
+
+    /// <summary>A request that has not left this node says nothing of its cable. Any node's queue can be full.
+    /// </summary>
+    private void ExcuseOwnQueue(LinkInfo link, Responses awaited)
+    {
+        bool mayExcuse = awaited.Misses > 0 && link.HasCarrier && _excused < MaxExcused;
+        if (mayExcuse && _probe.IsHeldByOwnQueue)
+        {
+            _excused++;
+            _gateway.Withdraw();
+            _segment.Withdraw();
+        }
     }
 
     private void Judge(LinkInfo link)
@@ -181,6 +204,7 @@ public sealed class SegmentWatch : IDisposable
 
         if (isAwaited)
         {
+            _excused = 0;
             _loss.OnResponse(misses);
             Plan(CalmMs - (_loop.Now % CalmMs));
         }
@@ -200,8 +224,7 @@ public sealed class SegmentWatch : IDisposable
             }
             else if (_loss.IsHeavy)
             {
-                _node.Fitness.Fail(new(host.Resource, Need.Loss), $"many packets on {kernel.Link.Name} are lost",
-                    Certainty.Relative);
+                ReportLoss(host, kernel.Link);
             }
 
             if (misses > SuspectMisses)
@@ -216,12 +239,29 @@ public sealed class SegmentWatch : IDisposable
         }
     }
 
+    private void ReportLoss(AddressHost host, LinkInfo link)
+    {
+        var need = new Need(host.Resource, Need.Loss);
+        string reason = $"many packets on {link.Name} are lost";
+        if (_lossOrigin.HasFollowed(_loop.Now))
+        {
+            _node.Fitness.Fail(need, $"{reason}, as on the previous active node: the link may be full",
+                Certainty.Follows);
+            return;
+        }
+
+        _node.Fitness.Fail(need, reason, Certainty.Relative);
+    }
+
     private sealed class Responses
     {
         /// <summary>Requests since the last response.</summary>
         public int Misses { get; set; }
 
         public bool HasResponded { get; private set; }
+
+        /// <summary>The last request does not count.</summary>
+        public void Withdraw() => Misses = Math.Max(0, Misses - 1);
 
         /// <summary>A response has come. Returns how many requests it took.</summary>
         public int End()

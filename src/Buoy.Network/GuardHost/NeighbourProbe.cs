@@ -37,6 +37,7 @@ public sealed class NeighbourProbe(
     private LinkAddress? _first;
     private IPAddress? _responder;
     private long _refreshAt, _watchAt;
+    private bool _wasDropped;
     private (IReadOnlyList<NeighbourInfo> All, long LookAt) _table = ([], 0);
 
     /// <summary>Hosts that other nodes know.</summary>
@@ -52,6 +53,8 @@ public sealed class NeighbourProbe(
 
     /// <summary>Hosts for the other nodes' <see cref="Hints"/>. The list changes seldom.</summary>
     public IReadOnlyList<IPAddress> Neighbours { get; private set; } = [];
+
+    bool ISegmentProbe.IsHeldByOwnQueue => _wasDropped || _sockets.Values.Any(static s => s.HasUnsent);
 
     bool ISegmentProbe.HasDefaultRoute(AddressFamily family)
     {
@@ -84,6 +87,7 @@ public sealed class NeighbourProbe(
 
         var asked = _known.FindAll(k => k.Mac == _first && _first is not null) is [var one, ..] ? [one] : _known;
         (_first, _responder) = (null, null);
+        _wasDropped = false;
         foreach (var (address, last) in asked)
         {
             // A gateway that does not respond may have another MAC address by now.
@@ -91,10 +95,11 @@ public sealed class NeighbourProbe(
             bool v4 = address.AddressFamily == AddressFamily.InterNetwork;
             if (v4 || _ownV6 is not null)
             {
-                _ = SocketOf(Announcer.ProtocolFor(address)).Send(
+                int error = SocketOf(Announcer.ProtocolFor(address)).Send(
                     v4 ? (ArpPacket.Probe(link.Mac, address) with { SenderAddress = SenderFor(address) }).ToBytes()
                         : NeighbourSolicitation.ToBytes(link.Mac, _ownV6!, address),
                     mac?.ToBytes() ?? (v4 ? ArpPacket.BroadcastMac : NeighbourSolicitation.Everybody(address)));
+                _wasDropped |= error == PacketSocket.DroppedByQueue;
             }
         }
     }
