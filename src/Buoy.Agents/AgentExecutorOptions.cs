@@ -90,4 +90,10 @@ public sealed record AgentExecutorOptions
 
     /// <summary>Gets the lines that agents write, on the loop; at most 1000 of one operation.</summary>
     public Action<AgentLogLine> Log { get; init; } = static _ => { };
+
+    /// <summary>
+    /// Gets a balancer's resource, and lines of its output that are no warnings. The list is valid only during the
+    /// call. Null: each goes to <see cref="Log"/>.
+    /// </summary>
+    public Action<string, IReadOnlyList<string>>? Relay { get; init; }
 }

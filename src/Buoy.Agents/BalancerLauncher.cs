@@ -116,7 +116,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         List<string> part = [.. p.BinPath is { } program ? [program] : FirstArguments, .. p.FileArguments()];
         return [.. files.SelectMany(static file => KeptDrain.TextOf(file).Split('\n'))
             .Select(static line => int.TryParse(line, CultureInfo.InvariantCulture, out int pid) ? pid : 0).Distinct()
-            .Select(pid => BalancerProcess.Adopt(loop, options, pid, part, LogOf(resource)))
+            .Select(pid => BalancerProcess.Adopt(loop, options, pid, part, new BalancerOutput(options, resource)))
             .OfType<BalancerProcess>()];
     }
 
@@ -170,13 +170,10 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         }
     }
 
-    private Action<string> LogOf(string resource) => line => options.Log(
-        new AgentLogLine(resource, "balancer", !line.StartsWith("[NOTICE]", StringComparison.Ordinal), line));
-
     private BalancerProcess Spawn(string resource, HaproxyParameters p, LaunchTerms terms)
     {
         var environment = AgentEnvironment.ForBalancer();
-        var log = LogOf(resource);
+        var log = new BalancerOutput(options, resource);
         if (p.BinPath is { } program)
         {
             return BalancerProcess.Start(
@@ -190,7 +187,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         environment["BUOY_FLOATING_IPS"] = string.Join(',',
             options.Addresses?.Hosts.Select(static h => h.Kernel?.Address).OfType<System.Net.IPAddress>() ?? []);
         Directory.CreateDirectory(options.StateDirectory);
-        AddQuicTerms(environment, log);
+        AddQuicTerms(environment, log.Warn);
         return BalancerProcess.Start(
             loop, options, options.BalancerCommand[0],
             [.. FirstArguments, .. p.FileArguments(), "-db", .. terms.Inherits ? (string[])["-x", socket] : []],

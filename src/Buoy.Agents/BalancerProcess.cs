@@ -16,17 +16,19 @@ namespace Buoy.Agents;
 /// </remarks>
 internal sealed class BalancerProcess : IDisposable
 {
-    private const int KeptLines = 12;
+    /// <summary>
+    /// A reload waits so long at most for the kept clients. Idle ones take half of it, and a download may never end.
+    /// </summary>
+    private const int MaxLeaveMs = 2500;
+
     private readonly EventLoop _loop;
     private readonly PidFd _process;
     private readonly AgentExecutorOptions _options;
     private readonly byte[] _buffer = new byte[4096];
-    private readonly Queue<string> _errors = new();
     private readonly HangWatch _heart;
-    private readonly LineBuffer _lines;
-    private readonly Action<string> _log;
+    private readonly BalancerOutput _log;
     private readonly List<int> _listeners = [];
-    private EventLoop.LoopTimer? _watch;
+    private EventLoop.LoopTimer? _watch, _leaving;
     private SpawnPipe? _output;
     private long _internalErrors;
     private int _channel = -1;
@@ -34,23 +36,13 @@ internal sealed class BalancerProcess : IDisposable
     private string? _draining;
     private bool _hasTooManyListeners;
 
-    private BalancerProcess(EventLoop loop, PidFd process, AgentExecutorOptions options, Action<string> log)
+    private BalancerProcess(EventLoop loop, PidFd process, AgentExecutorOptions options, BalancerOutput log)
     {
         _loop = loop;
         _process = process;
         _log = log;
         _heart = new HangWatch(options.HeartbeatLimitMs);
         _options = options;
-        _lines = new LineBuffer(line =>
-        {
-            _errors.Enqueue(line);
-            if (_errors.Count > KeptLines)
-            {
-                _errors.Dequeue();
-            }
-
-            log(line);
-        });
         _loop.Add(process.Fd, PollEvents.Readable, _ => OnExit());
     }
 
@@ -69,6 +61,12 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>It has closed its listening sockets for a soft stop.</summary>
     public event Action? StoppedListening;
 
+    /// <summary><see cref="HasKeptClients"/> has become false.</summary>
+    public event Action? ClientsLeft;
+
+    /// <summary>It was retired, and kept HTTP clients may still send it a request.</summary>
+    public bool HasKeptClients => _leaving is not null;
+
     /// <summary>It was sent SIGUSR2, perhaps while no daemon ran.</summary>
     public event Action? ReloadRequested;
 
@@ -81,12 +79,12 @@ internal sealed class BalancerProcess : IDisposable
     public long? HangsForMs => _heart.Hangs ? _heart.SilentMs(EventLoop.Now) : null;
 
     /// <summary>The last lines it wrote.</summary>
-    public string LastWords => BalancerWords.Reason(_errors);
+    public string LastWords => BalancerWords.Reason(_log.LastLines);
 
     /// <param name="terms">Null: it is a real HAProxy, which gets only a pipe for its output.</param>
     public static BalancerProcess Start(
         EventLoop loop, AgentExecutorOptions options, string path, IReadOnlyList<string> arguments,
-        Dictionary<string, string> environment, LaunchTerms? terms, Action<string> log)
+        Dictionary<string, string> environment, LaunchTerms? terms, BalancerOutput log)
     {
         var output = SpawnPipe.Create();
         List<int> given = [];
@@ -133,7 +131,7 @@ internal sealed class BalancerProcess : IDisposable
         result.ReadOutput(output);
         if (result.Use(channel) && SupervisorSockets.Name(options.StateDirectory, process.Pid) is { } problem)
         {
-            log($"the next daemon will not reach process {process.Pid}: {problem}");
+            log.Warn($"the next daemon will not reach process {process.Pid}: {problem}");
         }
 
         return result;
@@ -150,7 +148,7 @@ internal sealed class BalancerProcess : IDisposable
     /// is none.
     /// </summary>
     public static BalancerProcess? Adopt(
-        EventLoop loop, AgentExecutorOptions options, int pid, IReadOnlyList<string> arguments, Action<string> log)
+        EventLoop loop, AgentExecutorOptions options, int pid, IReadOnlyList<string> arguments, BalancerOutput log)
     {
         if (pid <= 1 || PidFd.Open(pid) is not { } process)
         {
@@ -181,6 +179,19 @@ internal sealed class BalancerProcess : IDisposable
 
     /// <summary>Asks it to end, or makes it end; false: it has ended already.</summary>
     public bool Signal(int signal) => _process.Fd >= 0 && _process.Signal(signal);
+
+    /// <summary>Begins its soft stop, or kills it if it hangs.</summary>
+    public void Retire()
+    {
+        if (HangsForMs is not null)
+        {
+            Signal(ProcessControl.SigKill);
+        }
+        else if (Signal(ProcessControl.SigUsr1) && IsAttached)
+        {
+            _leaving ??= _loop.Schedule(MaxLeaveMs, OnClientsLeft);
+        }
+    }
 
     /// <summary>Copies of its listening sockets, which are the caller's to close.</summary>
     public IReadOnlyList<int> TakeListeners()
@@ -222,6 +233,7 @@ internal sealed class BalancerProcess : IDisposable
         _listeners.ForEach(ProcessControl.Close);
         _listeners.Clear();
         _watch?.Cancel();
+        _leaving?.Cancel();
         CloseOutput();
         if (_process.Fd >= 0)
         {
@@ -237,7 +249,7 @@ internal sealed class BalancerProcess : IDisposable
             && (2L * _listeners.Count > DescriptorBudget.Optional || DescriptorBudget.IsReserved(last)))
         {
             _hasTooManyListeners = true;
-            _log($"the daemon's limit of {ControlSocket.DescriptorLimit()} open files is too low to hold the "
+            _log.Warn($"the daemon's limit of {ControlSocket.DescriptorLimit()} open files is too low to hold the "
                 + "listening sockets: if this balancer crashes, new clients are refused until the next one listens");
         }
 
@@ -322,7 +334,17 @@ internal sealed class BalancerProcess : IDisposable
             case SupervisorPacket.Stopped:
                 StoppedListening?.Invoke();
                 break;
+            case SupervisorPacket.ClientsLeft:
+                OnClientsLeft();
+                break;
         }
+    }
+
+    private void OnClientsLeft()
+    {
+        _leaving?.Cancel();
+        _leaving = null;
+        ClientsLeft?.Invoke();
     }
 
     private void CloseChannel()
@@ -350,12 +372,7 @@ internal sealed class BalancerProcess : IDisposable
         _loop.Add(pipe.ReadFd, PollEvents.Readable, _ => ReadLines());
     }
 
-    private bool ReadLines()
-    {
-        int n = Math.Max(0, _output?.Read(_buffer) ?? 0);
-        _lines.Add(_buffer.AsSpan(0, n));
-        return n > 0;
-    }
+    private bool ReadLines() => _output is { } pipe && _log.ReadFrom(pipe);
 
     private void CloseOutput()
     {
@@ -379,7 +396,7 @@ internal sealed class BalancerProcess : IDisposable
             // What it wrote last is still in its pipe.
         }
 
-        _lines.End();
+        _log.End();
         string how = end switch
         {
             { Signalled: true } => $"signal {end.Code}",
@@ -394,8 +411,9 @@ internal sealed class BalancerProcess : IDisposable
         }
 
         Dispose();
-        string words = end.Signalled ? BalancerWords.Trace(_errors) : LastWords;
+        string words = end.Signalled ? BalancerWords.Trace(_log.LastLines) : LastWords;
         Ended?.Invoke($"balancer process {Pid} exited ({how}){(words.Length > 0 ? ": " : "")}{words}");
+        OnClientsLeft();
     }
 
     private void OnBeat()
@@ -417,7 +435,7 @@ internal sealed class BalancerProcess : IDisposable
         if (hangs || (!known && _heart.Seen is not null))
         {
             string verdict = hangs ? "it hangs" : "the machine holds it up, so it gets more time";
-            _log($"process {Pid} has sent no heartbeat for {_heart.SilentMs(now)} ms: {verdict} "
+            _log.Warn($"process {Pid} has sent no heartbeat for {_heart.SilentMs(now)} ms: {verdict} "
                 + $"({_heart.Seen})");
         }
 

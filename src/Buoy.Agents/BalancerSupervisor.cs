@@ -224,7 +224,14 @@ internal sealed class BalancerSupervisor(
                 Follow();
             }
 
-            end(outcome);
+            if (anew)
+            {
+                AfterClientsLeft(step, () => end(outcome));
+            }
+            else
+            {
+                end(outcome);
+            }
         }
     }
 
@@ -249,7 +256,11 @@ internal sealed class BalancerSupervisor(
         {
             ReloadStandby();
             bool isTried = _launching is not null;
-            AfterLaunch(step, end, () => end(new Outcome(Ocf.NotRunning, isTried ? _problem ?? "" : "")));
+            AfterLaunch(step, end, () =>
+            {
+                var outcome = new Outcome(Ocf.NotRunning, isTried ? _problem ?? "" : "");
+                AfterClientsLeft(step, () => end(outcome));
+            });
         });
         return step;
     }
@@ -483,6 +494,32 @@ internal sealed class BalancerSupervisor(
         };
     }
 
+    /// <summary>A reload is over when no later request can meet the previous rules. An abort only ends the wait.
+    /// </summary>
+    private void AfterClientsLeft(OperationStep step, Action end)
+    {
+        if (_older.Find(static o => o.HasKeptClients) is not { } process)
+        {
+            end();
+            return;
+        }
+
+        process.ClientsLeft += OnLeft;
+        step.OnAbort = () =>
+        {
+            process.ClientsLeft -= OnLeft;
+            step.OnAbort = null;
+            end();
+        };
+
+        void OnLeft()
+        {
+            process.ClientsLeft -= OnLeft;
+            step.OnAbort = null;
+            AfterClientsLeft(step, end);
+        }
+    }
+
     private void Launch(
         AgentRequest request, HaproxyParameters p, bool isStandby, bool isReload, OperationStep step,
         Action<Outcome> end)
@@ -582,7 +619,7 @@ internal sealed class BalancerSupervisor(
             _older.Remove(process);
             WriteList();
         };
-        process.Signal(process.HangsForMs is null ? ProcessControl.SigUsr1 : ProcessControl.SigKill);
+        process.Retire();
     }
 
     private void OnEnded(BalancerProcess process, string words)

@@ -13,19 +13,17 @@ internal sealed class LineBuffer(Action<string> line)
 
     public void Add(ReadOnlySpan<byte> data)
     {
-        foreach (byte b in data)
+        while (!data.IsEmpty)
         {
-            if (b == (byte)'\n')
+            var fitting = data[..Math.Min(data.Length, MaxLine - _length)];
+            int end = fitting.IndexOf((byte)'\n');
+            var part = end < 0 ? fitting : fitting[..end];
+            part.CopyTo(_buffer.AsSpan(_length));
+            _length += part.Length;
+            data = data[(end < 0 ? part.Length : end + 1)..];
+            if (end >= 0 || _length == MaxLine)
             {
                 Flush(always: true);
-            }
-            else
-            {
-                _buffer[_length++] = b;
-                if (_length == MaxLine)
-                {
-                    Flush(always: true);
-                }
             }
         }
     }

@@ -43,6 +43,9 @@ public sealed record PortReport(int Port, PortState State, long Arrived, long Ac
 
     /// <summary>Null: about as many clients get a response as before.</summary>
     public ShareDrop? Drop { get; init; }
+
+    /// <summary>The maxconn that keeps its clients from being accepted, in words. Null: none is the cause.</summary>
+    public string? Limit { get; init; }
 }
 
 /// <summary>Clients a second, as the mean of so many seconds.</summary>
@@ -81,6 +84,12 @@ public sealed record TrafficReport(
 
     /// <summary>Null: not looked for, as up to release 0.6.0.</summary>
     public IReadOnlyList<PortRefusal>? Refusals { get; init; }
+
+    /// <summary>The backends for which the node has no free local port. Null: there is none.</summary>
+    public IReadOnlyList<string>? WithoutPorts { get; init; }
+
+    /// <summary>While clients fail: the backends whose servers are at their maxconn. Null: there is none.</summary>
+    public IReadOnlyList<string>? Queueing { get; init; }
 
     [JsonIgnore]
     public bool IsServed => Ports?.Any(static p => p.State == PortState.Served) == true;

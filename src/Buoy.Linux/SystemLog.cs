@@ -19,13 +19,27 @@ public sealed class SystemLog(string program, string path = "/dev/log") : IDispo
     /// Sends a line. False: nobody takes it, or its buffer is full; a datagram log loses lines then, by nature.
     /// </summary>
     /// <param name="priority">Facility times eight, and severity.</param>
-    public bool Write(int priority, string line)
+    public bool Write(int priority, string line) => WriteEach(priority, line, [""]);
+
+    /// <summary>Sends a line for each text, behind the same prefix. False: not all of them were taken.</summary>
+    public bool WriteEach(int priority, string prefix, IReadOnlyList<string> texts)
     {
         // "Dec  2 09:08:07": the day has a blank where it has one digit (RFC 3164, 4.1.2).
         var now = DateTime.Now;
         string time = string.Create(CultureInfo.InvariantCulture, $"{now:MMM} {now.Day,2} {now:HH:mm:ss}");
-        byte[] datagram = Encoding.UTF8.GetBytes($"<{priority}>{time} {_tag}{line}");
-        return (_socket is not null && TrySend(datagram)) || (TryConnect() && TrySend(datagram));
+        string head = $"<{priority}>{time} {_tag}{prefix}";
+        bool areAllTaken = true;
+        foreach (string text in texts)
+        {
+            byte[] datagram = Encoding.UTF8.GetBytes(head + text);
+            areAllTaken &= (_socket is not null && TrySend(datagram)) || (TryConnect() && TrySend(datagram));
+            if (_socket is null)
+            {
+                return false;
+            }
+        }
+
+        return areAllTaken;
     }
 
     /// <inheritdoc/>
@@ -37,20 +51,13 @@ public sealed class SystemLog(string program, string path = "/dev/log") : IDispo
 
     private bool TrySend(byte[] datagram)
     {
-        try
+        _socket!.Send(datagram, SocketFlags.None, out var error);
+        if (error is not (SocketError.Success or SocketError.WouldBlock))
         {
-            _socket!.Send(datagram);
-            return true;
+            Dispose();
         }
-        catch (SocketException e)
-        {
-            if (e.SocketErrorCode is not SocketError.WouldBlock)
-            {
-                Dispose();
-            }
 
-            return false;
-        }
+        return error == SocketError.Success;
     }
 
     private bool TryConnect()

@@ -38,4 +38,7 @@ public enum SupervisorPacket : byte
 
     /// <summary>From a balancer that has closed its listening sockets.</summary>
     Stopped = (byte)'X',
+
+    /// <summary>From a balancer that has stopped: its kept HTTP clients can send it no further request.</summary>
+    ClientsLeft = (byte)'K',
 }

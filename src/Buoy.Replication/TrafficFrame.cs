@@ -28,6 +28,22 @@ public readonly record struct DownBackend(string Name, bool IsMissed)
     public bool IsEmpty { get; init; }
 }
 
+/// <summary>A port at which a limit on connections keeps the balancer from accepting.</summary>
+/// <param name="Limit">The limit in words, such as "the global maxconn 100".</param>
+public readonly record struct FullPort(int Port, string Limit);
+
+/// <summary>The balancer's own limits that hold clients up now.</summary>
+/// <param name="WithoutPorts">The backends for which a connect has found no free local port.</param>
+/// <param name="Queueing">The backends whose requests wait, because the servers are at their maxconn.</param>
+public sealed record ReachedLimits(
+    IReadOnlyList<FullPort> Full, IReadOnlyList<string> WithoutPorts, IReadOnlyList<string> Queueing)
+{
+    public static ReachedLimits None { get; } = new([], [], []);
+
+    public bool IsSameAs(ReachedLimits other) => Full.SequenceEqual(other.Full)
+        && WithoutPorts.SequenceEqual(other.WithoutPorts) && Queueing.SequenceEqual(other.Queueing);
+}
+
 /// <summary>What a balancer tells its daemon of its clients, once a second while there is news.</summary>
 /// <param name="Ports">Of its binds, in the first frame only.</param>
 public sealed record TrafficFrame(
@@ -35,6 +51,8 @@ public sealed record TrafficFrame(
 {
     /// <summary>Those of <see cref="Ports"/> that lead to Kubernetes API servers.</summary>
     public IReadOnlyList<int> KubernetesPorts { get; init; } = [];
+
+    public ReachedLimits Limits { get; init; } = ReachedLimits.None;
 
     public static TrafficFrame Read(ReadOnlyMemory<byte> body)
     {
@@ -52,10 +70,17 @@ public sealed record TrafficFrame(
         };
 
         // Likewise with 0.7.0.
-        return r.BaseStream.Position == body.Length ? frame : frame with
+        frame = r.BaseStream.Position == body.Length ? frame : frame with
         {
             Down = [.. frame.Down.Select(d => d with { IsEmpty = r.ReadBoolean() })],
             KubernetesPorts = List(r.ReadInt32),
+        };
+
+        // Likewise with 0.8.0.
+        return r.BaseStream.Position == body.Length ? frame : frame with
+        {
+            Limits = new(
+                List(() => new FullPort(r.ReadInt32(), r.ReadString())), List(r.ReadString), List(r.ReadString)),
         };
 
         List<T> List<T>(Func<T> read) => [.. Enumerable.Range(0, r.ReadInt32()).Select(_ => read())];
@@ -93,6 +118,17 @@ public sealed record TrafficFrame(
         Down.ToList().ForEach(d => w.Write(d.IsEmpty));
         w.Write(KubernetesPorts.Count);
         KubernetesPorts.ToList().ForEach(w.Write);
+        w.Write(Limits.Full.Count);
+        foreach (var full in Limits.Full)
+        {
+            w.Write(full.Port);
+            w.Write(full.Limit);
+        }
+
+        w.Write(Limits.WithoutPorts.Count);
+        Limits.WithoutPorts.ToList().ForEach(w.Write);
+        w.Write(Limits.Queueing.Count);
+        Limits.Queueing.ToList().ForEach(w.Write);
         return bytes.ToArray();
     }
 }

@@ -6,6 +6,7 @@ import sys
 import operation
 import tables
 from accepted import DIFFERENCES, reason_for
+from closes import table as closes
 from endings import table as endings
 from engine import PROGRAMS, RESULTS, prepare
 from limits import table as limits
@@ -18,6 +19,7 @@ GROUPS = {
 GROUPS |= {name: getattr(operation, name) for name in "changes settings options places commands".split()}
 GROUPS["endings"] = lambda: RESULTS.append(endings.compare(**PROGRAMS))
 GROUPS["limits"] = lambda: RESULTS.append(limits.compare(**PROGRAMS))
+GROUPS["closes"] = lambda: RESULTS.append(closes.compare(**PROGRAMS))
 GROUPS["probes"] = lambda: RESULTS.append(probes.compare())
 
 

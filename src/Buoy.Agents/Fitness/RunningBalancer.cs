@@ -20,12 +20,15 @@ public sealed class RunningBalancer
     /// <summary>Its backends without a server.</summary>
     public IReadOnlyList<DownBackend> Down { get; private set; } = [];
 
+    public ReachedLimits Limits { get; private set; } = ReachedLimits.None;
+
     /// <summary>What it has counted since somebody emptied this list.</summary>
     public List<ClientCounts> Counts { get; } = [];
 
     internal void Note(TrafficFrame frame)
     {
         (Ports, Down) = (frame.Ports.Count > 0 ? frame.Ports.ToHashSet() : Ports, frame.Down);
+        Limits = frame.Limits;
         KubernetesPorts.UnionWith(frame.KubernetesPorts);
         Counts.AddRange(frame.Counts);
     }

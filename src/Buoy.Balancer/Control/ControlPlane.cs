@@ -63,6 +63,8 @@ public sealed partial class ControlPlane : IDisposable
             name => new LogBackend(state, name));
         state.Events = _logs.Event;
         state.Alerts = text => _logs.Message(-1, level: 1, text.Split('\n')[0]);
+        state.PortShortage.Log = backend => Report(
+            backend, level: 3, $"Connect() failed for backend {state.Config.Proxies[backend].Name}: no free ports.");
         state.Guards.Write = text =>
         {
             state.Console?.Invoke(Language.Severity.Warning, text);

@@ -26,6 +26,7 @@ public sealed partial class HealthChecker : IDisposable
     private readonly EventLoop _loop;
     private readonly HandshakePacer _pacer;
     private readonly BalancerConfig _config;
+    private readonly PortShortage _ports;
     private readonly Action<ServerRuntime, CheckReport, long> _checked;
     private readonly Action<ServerRuntime, CheckReport, long> _answered;
     private readonly Func<ServerRuntime, string> _stateHeader;
@@ -45,6 +46,7 @@ public sealed partial class HealthChecker : IDisposable
     {
         (_loop, _pacer) = (loop, new HandshakePacer(loop));
         _config = state.Config;
+        _ports = state.PortShortage;
         _scope = new SampleScope { Config = state.Config, State = state, ProcessVariables = state.Variables };
         _checked = whenChecked;
         _answered = answered;
@@ -349,6 +351,13 @@ public sealed partial class HealthChecker : IDisposable
             : !c.IsAgent && s.Backend.Config.Udp is { HasUdpChecks: true }
                 ? ControlSocket.ConnectUdp(to, Source(s), reportsIcmp: true)
             : ControlSocket.ConnectTcp(proxy ?? to, s.Config.Namespace, Source(s), out refused, holdAck: unseen);
+        bool mayLackPort = c.Fd == -DataSyscalls.EADDRNOTAVAIL && !refused && to is not null;
+        if (mayLackPort && _ports.Confirm(s.Config, proxy ?? to!))
+        {
+            Postpone(c);
+            return null;
+        }
+
         if (c.Fd < 0)
         {
             string errno = ControlSocket.ErrorText(-c.Fd);
@@ -606,6 +615,15 @@ public sealed partial class HealthChecker : IDisposable
             Plan(c, Spread(c.IsAgent ? Interval(c)
                 : Next(s)));
         }
+    }
+
+    /// <summary>The check could not be made, for a reason of this node. The server keeps its state.</summary>
+    private void Postpone(ServerCheck c)
+    {
+        c.Fd = -1;
+        Close(c);
+        Mark(c, false);
+        Plan(c, Spread(Interval(c)));
     }
 
     /// <summary>An interval, made longer or shorter by chance (<c>spread-checks</c>).</summary>

@@ -217,6 +217,25 @@ public sealed class DataPlane : IDataPlane
         PostAll(new Command(CommandKind.DrainAddresses, Flag: closesIdle, Payload: moved));
 
     /// <inheritdoc/>
+    public void FindKeptClients(Action<bool> answer)
+    {
+        bool isFound = false;
+        var answered = AfterAll(() => answer(Volatile.Read(ref isFound)));
+        PostAll(new Command(CommandKind.FindKeptClients, Payload: (Action<bool>)(isHere =>
+        {
+            if (isHere)
+            {
+                Volatile.Write(ref isFound, true);
+            }
+
+            answered();
+        })));
+    }
+
+    /// <inheritdoc/>
+    public string? ReachedLimit(BindConfig bind) => _plane.Admissions.ReachedLimit(bind);
+
+    /// <inheritdoc/>
     public void StopListening()
     {
         if (_stopped)

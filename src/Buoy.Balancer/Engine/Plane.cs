@@ -18,8 +18,11 @@ internal enum CommandKind
     ShutdownSessions,
     StopListening,
 
-    /// <summary>The payload has the floating IPs that have moved away. With the flag, idle clients end now.</summary>
+    /// <summary>The payload has the floating IPs that have moved away. With the flag, idle clients end too.</summary>
     DrainAddresses,
+
+    /// <summary>The payload gets whether a dismissed client could still send a request.</summary>
+    FindKeptClients,
     SetFrontend,
     Ping,
 

@@ -500,6 +500,9 @@ internal sealed unsafe class Shard<TPoller> : IShard
                 case CommandKind.DrainAddresses:
                     DrainAddresses((System.Net.IPAddress[])m.Payload!, closesIdle: m.Flag);
                     break;
+                case CommandKind.FindKeptClients:
+                    ((Action<bool>)m.Payload!)(_shard.Leaving.MayAnySendRequest());
+                    break;
                 case CommandKind.SetFrontend:
                     _acceptor.Set(m.A, m.Flag);
                     _transport?.SetFrontend(m.A, m.Flag);
@@ -580,7 +583,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     }
 
     /// <summary>
-    /// Takes what the kernel has already accepted for us, so that closing resets nobody; then kept clients end.
+    /// Takes what the kernel has already accepted for us, so that closing resets nobody; then kept clients leave.
     /// </summary>
     private void StopListening()
     {
@@ -594,7 +597,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _acceptor.Close(watched: true);
         _transport?.StopListening();
         _shard.Draining = true;
-        _flow.EndKeptClients();
+        _flow.DismissKeptClients();
         Array.ForEach(_udp, static section => section.Stop());
     }
 
@@ -604,7 +607,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _transport?.DrainAddresses();
         if (closesIdle && !_shard.Draining)
         {
-            _flow.EndKeptClients();
+            _flow.DismissKeptClients();
         }
     }
 

@@ -20,6 +20,9 @@ internal sealed class BalancerProcess : IDisposable
     private const int DrainInterval = 50;
     private const int Warning = 4;
 
+    /// <summary>No daemon waits longer for the kept clients to leave.</summary>
+    private const int MaxLeaveMs = 5000;
+
     /// <summary>
     /// Clients that connect before any server has an address would be turned away: they wait in the listeners' queues,
     /// in ms at most as long as a nameserver is given for its answer.
@@ -43,6 +46,9 @@ internal sealed class BalancerProcess : IDisposable
     private bool _stopping;
     private bool _drained;
     private bool _isSuperseded;
+
+    /// <summary>The shards will post an answer to the loop, so that must not end yet.</summary>
+    private bool _awaitsShards;
     private long _hardStopAt = long.MaxValue;
     private int _endedBy;
     private WorkerRole? _worker;
@@ -252,7 +258,35 @@ internal sealed class BalancerProcess : IDisposable
             _messages.Write(Severity.Warning, $"Proxy {p.Name} stopped (cumulated conns: FE: {front}, BE: {back}).");
         }
 
+        if (_supervisor.IsListening && _plane.ActiveConnections > 0)
+        {
+            AwaitKeptClients(until: EventLoop.Now + MaxLeaveMs);
+        }
+        else
+        {
+            _supervisor.ReportClientsLeft();
+        }
+
         Drain();
+    }
+
+    private void AwaitKeptClients(long until)
+    {
+        _awaitsShards = true;
+        _plane.FindKeptClients(isAnyLeft => _loop.Post(() => OnKeptClients(isAnyLeft, until)));
+    }
+
+    private void OnKeptClients(bool isAnyLeft, long until)
+    {
+        _awaitsShards = false;
+        if (!isAnyLeft)
+        {
+            _supervisor.ReportClientsLeft();
+        }
+        else if (EventLoop.Now < until)
+        {
+            _loop.Schedule(DrainInterval, () => AwaitKeptClients(until));
+        }
     }
 
     private void Drain()
@@ -262,7 +296,7 @@ internal sealed class BalancerProcess : IDisposable
             return;
         }
 
-        if (_plane.ActiveConnections == 0 && !_control.HasLogSenders)
+        if (_plane.ActiveConnections == 0 && !_control.HasLogSenders && !_awaitsShards)
         {
             _drained = true;
             _loop.Stop();

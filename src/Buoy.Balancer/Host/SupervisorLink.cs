@@ -19,7 +19,7 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
     /// <summary>A daemon up to 0.3.0 starts this program during an upgrade, with a connected socket.</summary>
     private const string FormerVariable = "BUOY_SUPERVISOR_FD";
 
-    /// <summary>Busy clients leave within this time of a move, so a close crosses none of their requests.</summary>
+    /// <summary>A daemon that only restarts is mostly back within this time.</summary>
     private const int LeaveMs = 1000;
 
     private readonly byte[] _packet = new byte[64 << 10];
@@ -76,6 +76,8 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
         _owesStopped = true;
         Flush();
     }
+
+    public void ReportClientsLeft() => Send(SupervisorPacket.ClientsLeft);
 
     public void Flush()
     {

@@ -24,6 +24,8 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
 
     internal ClientTallies Tallies { get; } = new();
 
+    internal PortShortage PortShortage { get; } = new(Config.Proxies.Count);
+
     /// <summary>Sends a line to the global log targets, from any thread.</summary>
     internal Action<string>? Alerts { get; set; }
 
@@ -151,10 +153,16 @@ public interface IDataPlane : IDisposable
     void StopListening();
 
     /// <summary>From now on, the HTTP clients of just these addresses leave after their next response.</summary>
-    /// <param name="closesIdle">Those between two requests are closed now, as in a soft stop.</param>
+    /// <param name="closesIdle">Those that stay idle are closed, as in a soft stop.</param>
     void DrainAddresses(IPAddress[] moved, bool closesIdle)
     {
     }
+
+    /// <summary>After a soft stop: whether a kept HTTP client could still send a request. Any thread answers.</summary>
+    void FindKeptClients(Action<bool> answer) => answer(false);
+
+    /// <summary>Names the limit on connections that keeps a bind from accepting; null if none does.</summary>
+    string? ReachedLimit(BindConfig bind) => null;
 
     /// <summary>Pauses or resumes one proxy's listeners (disable/enable frontend).</summary>
     void SetFrontend(int proxy, bool enabled);

@@ -28,6 +28,12 @@ public sealed class LineLogger(Action<LogLevel, string> write, LogLevel lowest =
             return;
         }
 
+        write(logLevel, Prefix(logLevel, eventId) + formatter(state, exception).Replace('\n', ' '));
+    }
+
+    /// <summary>What stands before the text of a message that is logged now.</summary>
+    public string Prefix(LogLevel logLevel, EventId eventId)
+    {
         string level = logLevel switch
         {
             LogLevel.Trace or LogLevel.Debug => "debug",
@@ -36,10 +42,9 @@ public sealed class LineLogger(Action<LogLevel, string> write, LogLevel lowest =
             LogLevel.Error => "error",
             _ => "crit",
         };
-        string text = formatter(state, exception).Replace('\n', ' ');
         string time = timestamp
             ? DateTimeOffset.Now.ToString("MMM dd HH:mm:ss.fff ", CultureInfo.InvariantCulture)
             : "";
-        write(logLevel, $"{time}buoy cluster [{eventId.Id}] {level}: {text}");
+        return $"{time}buoy cluster [{eventId.Id}] {level}: ";
     }
 }

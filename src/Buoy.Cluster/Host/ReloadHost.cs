@@ -137,7 +137,7 @@ internal sealed class ReloadHost(
 
                 (r.Rc is Ok or NotRunning ? good : bad).Add($"{node}: " + r.Rc switch
                 {
-                    Ok => $"{r.Resource} has loaded its configuration; no connection was ended",
+                    Ok => $"{r.Resource} has loaded its configuration; {ReloadText.Connections}",
                     NotRunning when r.Reason.Length > 0 => $"{r.Resource} does not run here",
                     NotRunning => $"{r.Resource} does not run here; its configuration is good",
                     _ => $"{r.Resource} keeps its previous configuration: {r.Reason}",

@@ -184,7 +184,7 @@ internal sealed class TrafficHost(
             bool IsKubernetes(int port) => behind.Exists(p => p.Value.KubernetesPorts.Contains(Mapped(port)));
             var ports = behind.Count == 0 ? null : traffic.Look(
                 Listens, syns[address], counts[address], EventLoop.Now, _changes.IsReloaded, IsKubernetes);
-            var report = reports[host.Resource] = new(host.Resource, $"{address}", controller.NodeName, ports,
+            var report = new TrafficReport(host.Resource, $"{address}", controller.NodeName, ports,
 
                 // The addresses of one balancer name its backends once.
                 behind.Where(p => !evidence.ContainsKey(p.Key)).SelectMany(static p => p.Value.Down)
@@ -195,6 +195,8 @@ internal sealed class TrafficHost(
                 Refusals = ports is null ? null : traffic.Refusals.Look(ports,
                     new(Listens, IsOpen, hasHadClients, _changes.At), syns[address], counts[address], EventLoop.Now),
             };
+            report = LimitCauses.AddTo(report, behind.ConvertAll(static p => p.Value.Limits), Mapped);
+            reports[host.Resource] = report;
             evidence[host.Resource] = new(report.IsServed, [.. traffic.Closed.Select(static port => $"{port}")]);
             foreach (var (name, process) in behind)
             {
@@ -276,8 +278,9 @@ internal sealed class TrafficHost(
     {
         string states = string.Concat(reports.Select(static r =>
             $"{r.Resource} {r.Address} {r.Stranger} {string.Concat(r.Down)} {string.Concat(r.Refusals ?? [])} "
+            + $"{string.Concat(r.WithoutPorts ?? [])} {string.Concat(r.Queueing ?? [])} "
             + string.Concat(r.Ports?.Select(static p =>
-                $"{p.Port} {p.State} {p.Accepted > 0} {p.Answered > 0} {p.Drop is null},") ?? ["-"])));
+                $"{p.Port} {p.State} {p.Accepted > 0} {p.Answered > 0} {p.Drop is null} {p.Limit},") ?? ["-"])));
         long numbers = reports.SelectMany(static r => r.Ports ?? []).Sum(static p => p.Arrived + p.Answered)
             + (long)Math.Ceiling(reports.Sum(static r => r.ClientRate ?? 0));
         if (controller.AllKnow

@@ -37,7 +37,8 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
         .. Ports.Where(static p => p.Counts.Drop is not null).Select(static p => Warning(Reason.ClientsFail,
             $"Many clients of {Name(p.At, p.Counts.Port)} get no response",
             $"{p.Counts.Drop!.Now} % got one from {p.At.Node} in the last 10 s, and {p.Counts.Drop.Before} % before.",
-            $"Try each server from {p.At.Node}. One can pass its check and still fail clients.")),
+            LimitAdvice(p.At) ?? $"Try each server from {p.At.Node}. One can pass its check and still fail clients.")),
+        .. reports.Where(static r => r.WithoutPorts is not null).Select(PortShortage).Distinct(),
         .. from backend in reports.SelectMany(static r => r.Down).GroupBy(static d => d.Key, static d => d.Value)
            let title = $"Backend {backend.Key} has no server up"
            select backend.Contains(true)
@@ -63,13 +64,50 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
         _ => "idle",
     };
 
-    private static Finding Failure(TrafficReport at, PortReport port) => port.State == PortState.NotAccepted
-        ? Outage(Reason.ClientsFail, $"Clients of {Name(at, port.Port)} are not accepted",
+    private static Finding Failure(TrafficReport at, PortReport port)
+    {
+        string clients = $"Clients of {Name(at, port.Port)}";
+        if (port.State != PortState.NotAccepted)
+        {
+            return Outage(Reason.ClientsFail, $"{clients} get no response", $"{at.Node} accepts them.",
+                LimitAdvice(at) ?? "Check the servers, their firewall, and the path's MTU.");
+        }
+
+        if (port.Limit is { } limit)
+        {
+            return Outage(Reason.ClientsFail, $"{clients} are not accepted",
+                $"They arrive at {at.Node}, where the balancer has reached {limit}.",
+                "Raise that limit in haproxy.cfg, or shorten the time-outs of idle clients. Then: buoy apply");
+        }
+
+        return Outage(Reason.ClientsFail, $"{clients} are not accepted",
             $"They arrive at {at.Node}, and the balancer gets none of them.",
             $"On {at.Node}, check the firewall, the route to the clients, maxconn and the frontend. "
-                + $"If another node is ready, let it serve meanwhile: buoy node standby {at.Node}")
-        : Outage(Reason.ClientsFail, $"Clients of {Name(at, port.Port)} get no response", $"{at.Node} accepts them.",
-            "Check the servers, their firewall, and the path's MTU.");
+                + $"If another node is ready, let it serve meanwhile: buoy node standby {at.Node}");
+    }
+
+    private static Finding PortShortage(TrafficReport at) => Doubt(Reason.NoFreePorts,
+        $"{at.Node} has no free local port towards the servers of backend {And(at.WithoutPorts!)}",
+        "Requests that need a new connection fail, or go to another server. The servers are not the cause.",
+        LimitAdvice(at)) with { IsCause = true };
+
+    /// <summary>What to do if a limit of the balancer keeps clients from their servers. Null: none does.</summary>
+    private static string? LimitAdvice(TrafficReport at)
+    {
+        if (at.WithoutPorts is not null)
+        {
+            return $"On {at.Node}, widen net.ipv4.ip_local_port_range or set net.ipv4.tcp_tw_reuse=1; ss -tan shows "
+                + "what holds the ports.";
+        }
+
+        if (at.Queueing is { } backends)
+        {
+            return $"Requests wait in the queue of backend {And(backends)}, whose servers are at their maxconn. Find "
+                + "out why they are slow, add servers, or raise that limit.";
+        }
+
+        return null;
+    }
 
     private static Finding Refusal(TrafficReport at, PortRefusal refusal)
     {

@@ -15,7 +15,7 @@ public enum Reason
     // The service.
     ResourceStopped, ResourceFailed, NodeImpaired, CheckFails, CheckMissing, NoListener, ForeignListener,
     FrontendPaused, BackendDown, ClientsFail, CertificateInvalid, CertificateExpiring, RenewalFails, DamagedPem,
-    ProbeFails, ProbeUnusable, UnitStopped, TwoPrimaries,
+    ProbeFails, ProbeUnusable, UnitStopped, TwoPrimaries, NoFreePorts,
 
     // A failover.
     NoFailover, SlowFailover, StandbyFails, FilesDiffer, NotReplicated, NoProtection,

@@ -42,7 +42,8 @@ public sealed class FileApply(ControlConnection daemon, TextWriter output, TextW
         bool isRecorded = isIdle && packed.IsApplied && _files.Offline(request, staged) is [];
         var loaded = isRecorded ? staged : Load(request, staged, packed.IsApplied);
         output.Write(isIdle ? "Nothing differs, so nothing was written or reloaded.\n" : "");
-        output.Write($"{request.Resource} has the files on {Names(loaded)}; no connection was ended.\n");
+        string connections = isIdle ? ReloadText.NoneEnded : ReloadText.Connections;
+        output.Write($"{request.Resource} has the files on {Names(loaded)}; {connections}.\n");
         foreach (string node in _files.Offline(request, loaded))
         {
             output.Write($"{node} is offline and gets them when it returns.\n");

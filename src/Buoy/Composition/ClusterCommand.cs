@@ -105,8 +105,9 @@ internal static class ClusterCommand
 
         DescriptorBudget.Raise();
         using var log = new DaemonLog(config.Logging);
-        using var logger = new RepeatLimiter(new LineLogger(log.Write,
-            config.Logging.Debug ? LogLevel.Debug : LogLevel.Information, config.Logging.Timestamp != "off"));
+        var lines = new LineLogger(log.Write,
+            config.Logging.Debug ? LogLevel.Debug : LogLevel.Information, config.Logging.Timestamp != "off");
+        using var logger = new RepeatLimiter(lines);
         string? fatal = null;
         var addresses = new Network.Floating.AddressNode();
         using var network = new Network.NetworkStack();
@@ -178,6 +179,8 @@ internal static class ClusterCommand
                     Splice = splice,
                     Balancers = balancers,
                     Log = line => LogAgent(logger, loop, line),
+                    Relay = (resource, texts) => log.WriteEach(LogLevel.Information,
+                        $"{lines.Prefix(LogLevel.Information, RingLog.AgentEvent)}{resource} balancer: ", texts),
                 }),
                 new ClusterScheduler());
             FirstProcess.AwaitDrains(text => RingLog.Stopping(logger, text));
@@ -291,7 +294,9 @@ internal static partial class RingLog
     [LoggerMessage(EventId = 900, Message = "ring: {text}")]
     public static partial void Line(ILogger logger, LogLevel level, string text);
 
-    [LoggerMessage(EventId = 901, Message = "{resource} {task}: {text}")]
+    public const int AgentEvent = 901;
+
+    [LoggerMessage(EventId = AgentEvent, Message = "{resource} {task}: {text}")]
     public static partial void Agent(ILogger logger, LogLevel level, string resource, string task, string text);
 
     [LoggerMessage(902, LogLevel.Warning, "the statistics page cannot show the cluster's state: {text}")]

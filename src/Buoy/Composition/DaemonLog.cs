@@ -62,12 +62,17 @@ internal sealed class DaemonLog : IDisposable
     }
 
     /// <summary>Writes a line to every target.</summary>
-    public void Write(LogLevel level, string line)
+    public void Write(LogLevel level, string line) => WriteEach(level, line, [""]);
+
+    /// <summary>Writes a line for each text. The file and standard error get all of them in one write.</summary>
+    public void WriteEach(LogLevel level, string prefix, IReadOnlyList<string> texts)
     {
+        string lines = prefix + string.Join('\n' + prefix, texts);
+
         // A container's log file ends with it, and it has no syslog.
         if (_settings.ToStderr || FirstProcess.IsThis)
         {
-            WriteError(line);
+            WriteError(lines);
         }
 
         int severity = level switch
@@ -78,16 +83,16 @@ internal sealed class DaemonLog : IDisposable
             LogLevel.Information => 6,
             _ => 7,
         };
-        if (Passes(severity, _settings.LogfilePriority) && _disk?.Run(() => WriteFile(line), OnFileFailed) == false)
+        if (Passes(severity, _settings.LogfilePriority) && _disk?.Run(() => WriteFile(lines), OnFileFailed) == false)
         {
-            Interlocked.Increment(ref _dropped);
+            Interlocked.Add(ref _dropped, texts.Count);
         }
 
         if (_syslog is not null && Passes(severity, _settings.SyslogPriority))
         {
             // The system's log has its own time before each line.
-            _ = _syslog.Write((_facility * 8) + severity,
-                line[Math.Max(0, line.IndexOf("buoy cluster [", StringComparison.Ordinal))..]);
+            string untimed = prefix[Math.Max(0, prefix.IndexOf("buoy cluster [", StringComparison.Ordinal))..];
+            _ = _syslog.WriteEach((_facility * 8) + severity, untimed, texts);
         }
     }
 

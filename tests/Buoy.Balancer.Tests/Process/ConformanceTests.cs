@@ -39,6 +39,14 @@ public sealed class ConformanceTests
 
     [Fact]
     [Long(Tier.Compare)]
+    public void Table_OfCloses_HasOnlyAcceptedDifferences() => Compare("closes");
+
+    [Fact]
+    [Long(Tier.Soak)]
+    public void Table_OfCloses_WithEpoll_HasOnlyAcceptedDifferences() => Compare(["closes"], ("BUOY_POLLER", "epoll"));
+
+    [Fact]
+    [Long(Tier.Compare)]
     public void Probes_HaveOnlyAcceptedDifferences() => Compare("probes");
 
     [Fact]

@@ -15,11 +15,15 @@ internal sealed class TrafficReporter
     /// <summary>The same for one that this process has never seen up. It may be down by design, and scanned.</summary>
     private const int AskedSecondsIfNeverUp = 10;
 
+    /// <summary>So many backends are named for each limit that they have reached.</summary>
+    private const int MaxNamedBackends = 5;
+
     private readonly ControlPlane _plane;
 
     /// <summary>Each backend's sessions, and a bit for each second with new ones.</summary>
     private readonly Dictionary<ProxyRuntime, (long? Sessions, uint Asked, bool WasUp)> _demand = [];
     private List<DownBackend>? _down;
+    private ReachedLimits _limits = ReachedLimits.None;
 
     public TrafficReporter(ControlPlane plane) => (_plane, plane.State.Tallies.AreWanted) = (plane, true);
 
@@ -41,16 +45,41 @@ internal sealed class TrafficReporter
     public Frame? Report()
     {
         var (counts, down, config) = (Counts().ToList(), Down().Concat(Empty()).ToList(), _plane.State.Config);
-        if (counts.Count == 0 && _down?.SequenceEqual(down) == true)
+        var limits = Limits();
+        if (counts.Count == 0 && _down?.SequenceEqual(down) == true && limits.IsSameAs(_limits))
         {
             return null;
         }
 
         List<int> ports = _down is not null ? [] : [.. config.Binds.Where(b => !config.Proxies[b.Proxy].Disabled)
             .Select(static b => b.EndPoint?.Port).OfType<int>()];
-        TrafficFrame frame = new(ports, counts, down) { KubernetesPorts = _down is null ? KubernetesPorts() : [] };
+        TrafficFrame frame = new(ports, counts, down)
+        {
+            KubernetesPorts = _down is null ? KubernetesPorts() : [], Limits = limits,
+        };
         _down = down;
+        _limits = limits;
         return new(FrameKind.Traffic, Body: frame.Write());
+    }
+
+    private ReachedLimits Limits()
+    {
+        var config = _plane.State.Config;
+        List<FullPort> full = [];
+        foreach (var bind in config.Binds)
+        {
+            if (bind.EndPoint is { } at && _plane.DataPlane?.ReachedLimit(bind) is { } limit)
+            {
+                full.Add(new FullPort(at.Port, limit));
+            }
+        }
+
+        var withoutPorts = _plane.Proxies.Where(p => _plane.State.PortShortage.Affects(p.Config.Index));
+        var queueing = _plane.Proxies.Where(p => p.Servers.Count > 0 && Sum(p, Counter.QueueCurrent) > 0);
+        return new ReachedLimits(full, Names(withoutPorts), Names(queueing));
+
+        static List<string> Names(IEnumerable<ProxyRuntime> backends) =>
+            [.. backends.Take(MaxNamedBackends).Select(static p => p.Config.Name)];
     }
 
     private static IEnumerable<int> BackendsOf(ProxyConfig frontend) => (frontend.Rules?.Backends ?? [])

@@ -102,6 +102,26 @@ internal sealed class Admissions(Plane plane)
     /// <summary>Whether a limit is not reached yet. It reserves nothing.</summary>
     public bool HasRoom(int bind, long now) => Room(bind, default, now) > 0;
 
+    /// <inheritdoc cref="State.IDataPlane.ReachedLimit"/>
+    public string? ReachedLimit(BindConfig bind)
+    {
+        int global = Volatile.Read(ref plane.MaxConn);
+        if (global > 0 && plane.ActiveConnections >= global)
+        {
+            return $"the global maxconn {global}";
+        }
+
+        string name = _config.Proxies[bind.Proxy].Name;
+        int frontend = Volatile.Read(ref plane.FrontendMaxConn[bind.Proxy]);
+        if (plane.Clients.OfFrontend(bind.Proxy) >= frontend)
+        {
+            return $"maxconn {frontend} of frontend {name}";
+        }
+
+        bool isBindFull = bind.MaxConn > 0 && plane.Clients.OfBind(bind.Index) >= bind.MaxConn;
+        return isBindFull ? $"maxconn {bind.MaxConn} of a bind line of {name}" : null;
+    }
+
     /// <summary>There may be more room: it goes to those who wait.</summary>
     public void Offer(long now)
     {

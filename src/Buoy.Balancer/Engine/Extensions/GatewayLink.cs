@@ -14,8 +14,6 @@ internal sealed unsafe class GatewayLink(ShardServices shard, Link* link, ISocke
 
     public nint Send(byte* data, nint length) => inner?.Send(data, length, false) ?? socket.Send(data, length, false);
 
-    public void ResetAtClose() => Sockets.ResetAtClose(link->Fd);
-
     /// <summary>In place of a socket's event: the channel may have bytes, or room.</summary>
     public void Wake()
     {

@@ -147,6 +147,15 @@ internal enum LinkFlags : uint
 
     /// <summary>It may carry a login, so it is kept for as long as its client stays.</summary>
     Authenticated = 0x800000,
+
+    /// <summary>It was upgraded, or has accepted a CONNECT, and speaks no HTTP any more.</summary>
+    Tunnel = 0x10000000,
+
+    /// <summary>
+    /// The server may not have read all of the last request's body, even if its kernel has acknowledged it. Many
+    /// servers drop what they have buffered when a reset comes without a FIN before it.
+    /// </summary>
+    MayHaveUnreadBody = 0x20000000,
 }
 
 /// <summary>

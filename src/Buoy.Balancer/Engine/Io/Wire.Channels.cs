@@ -167,6 +167,7 @@ internal sealed unsafe partial class Wire<TPoller>
 
     private void CloseDescriptor(Link* link)
     {
+        bool isReset = ServerClose.AppliesTo(link) && ServerClose.Prepare(link);
         if (link->Has(LinkFlags.Channeled))
         {
             if (_channels[link].IsFlooded)
@@ -175,6 +176,10 @@ internal sealed unsafe partial class Wire<TPoller>
             }
 
             _channels.Close(link);
+            if (isReset)
+            {
+                ServerClose.SendWaitingBytes(link);
+            }
         }
 
         if (link->Fd >= 0 && !link->Has(LinkFlags.Stream))

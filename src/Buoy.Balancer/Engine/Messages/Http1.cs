@@ -470,6 +470,13 @@ internal sealed unsafe class Http1<TPoller>(
             s->Flags |= LinkFlags.CloseAfter;
         }
 
+        // A server that is about to close has read what it wants. Its FIN would cross ours, and leave a TIME_WAIT.
+        bool isEarly = c->Client.Mode != InMode.Done || s->OutLength > 0 || c->Client.PipeBytes > 0;
+        if (s->Has(LinkFlags.CloseAfter | LinkFlags.Gateway) && !isEarly)
+        {
+            s->Flags &= ~LinkFlags.MayHaveUnreadBody;
+        }
+
         // A rule changed the method: one of the two sides may take what follows for a tunnel. And HTTP/1.0 knows no
         // chunks: who is behind us may see another end (RFC 9112, 6.1).
         if (c->Has(StreamFlags.ConnectRequest) != c->Has(StreamFlags.AskedConnect)
@@ -598,6 +605,7 @@ internal sealed unsafe class Http1<TPoller>(
     private Outcome StartTunnel(Stream* c, Link* s, byte* data, int length)
     {
         c->Flags |= StreamFlags.Tunnel;
+        s->Flags |= LinkFlags.Tunnel;
         c->Client.Mode = s->Mode = InMode.Raw;
         if (!_wire.Send(&c->Client, data, length))
         {

@@ -58,6 +58,9 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     /// </summary>
     public bool IsSurplus { get; set; }
 
+    /// <summary>A server's: it has left the pool, and stays open until the server has the end of an upload.</summary>
+    public bool IsFinishingUpload { get; set; }
+
     /// <summary>It is for one stream only: it may carry a login, or was made with its client's address.</summary>
     public bool IsSingle { get; init; }
 

@@ -23,6 +23,12 @@ internal sealed unsafe class Http2Streams<TPoller>(
     /// <summary>A server counts as silent after so many ms, since clients may not wait for its time-out.</summary>
     private const int LongestQuiet = 1000;
 
+    /// <summary>More bytes than this on their way to a server are no control frames, but the end of an upload.</summary>
+    private const int MaxControlBytes = 256;
+
+    /// <summary>A connection with the end of an upload is closed once its server has been quiet for so long.</summary>
+    private const int UploadQuietMs = 1000;
+
     private readonly ShardContext _shard = shard;
     private readonly Workspace _work = work;
     private readonly byte* _scratch = work.Scratch;
@@ -149,7 +155,8 @@ internal sealed unsafe class Http2Streams<TPoller>(
     public void ExpireServer(Link* s)
     {
         var session = Of(s);
-        long due = s->LastActivity + _shard.Config.Servers[s->Server].PoolPurgeDelay;
+        int limit = session.IsFinishingUpload ? UploadQuietMs : _shard.Config.Servers[s->Server].PoolPurgeDelay;
+        long due = s->LastActivity + limit;
         if (session.Live > 0)
         {
             return;
@@ -190,9 +197,45 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
     private void CloseIdle(Http2Session session)
     {
+        if (AwaitsUpload(session))
+        {
+            return;
+        }
+
         session.Connection.Close(ErrorCode.NoError);
         _runQueue.Add(session.Carrier);
         session.Touch();
+    }
+
+    /// <summary>
+    /// After an early response, a stream is over while the end of its body is still on the way. The server's next
+    /// WINDOW_UPDATE would meet a closed socket, whose reset discards those bytes. True: the close is put off.
+    /// </summary>
+    private bool AwaitsUpload(Http2Session session)
+    {
+        var carrier = session.Carrier;
+        long undelivered = (long)session.Connection.Output.Length + carrier->OutLength
+            + Linux.TcpNumbers.Unacknowledged(carrier->Fd);
+        if (session.IsOver || session.HasEnded || undelivered <= MaxControlBytes)
+        {
+            return false;
+        }
+
+        if (!session.IsFinishingUpload)
+        {
+            _pool.Remove(session);
+            session.IsFinishingUpload = true;
+            carrier->LastActivity = _shard.Now;
+        }
+
+        var backend = _shard.Config.Proxies[_shard.Config.Servers[carrier->Server].Proxy];
+        if (_shard.Now - carrier->LastActivity >= backend.Timeouts.Server)
+        {
+            return false;
+        }
+
+        _wheel.FileNoLaterThan(carrier, _shard.Now + UploadQuietMs);
+        return true;
     }
 
     // Both.
@@ -521,6 +564,11 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
         if (!client && !session.IsOver && (_shard.IsShortOfDescriptors || !_pool.Keep(session)))
         {
+            if (AwaitsUpload(session))
+            {
+                return;
+            }
+
             session.Connection.Close(ErrorCode.NoError);
         }
 

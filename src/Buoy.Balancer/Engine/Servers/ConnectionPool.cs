@@ -478,7 +478,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         for (var s = (Link*)_idle[loan.Server]; s != null; s = s->ListNext)
         {
             bool fits = s->Owner == 0 && !_names.HasKey(s) && !_sockets.IsRetired(s)
-                && (!loan.Proven || s->Has(LinkFlags.Reused)) && s->LastActivity > loan.StaleUntil;
+                && (!loan.Proven || s->Has(LinkFlags.Reused));
             bool isUsable = fits && (!TPoller.ReleasesWhileWaiting || Loan.IsQuiet(s->Fd));
             if (!isUsable || !_wire.Release(s))
             {
@@ -495,7 +495,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         return false;
     }
 
-    /// <summary>The answer to what this shard asked for; null = nobody had one.</summary>
+    /// <summary>The answer to what this shard asked for; null = nobody had one that suits the request.</summary>
     public Link* Borrowed(Loan loan)
     {
         if (loan.Fd < 0)
@@ -510,7 +510,9 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         _sockets.SetEpoch(s, loan.Epoch);
         s->Flags = LinkFlags.Connected | LinkFlags.WriteReady | LinkFlags.Reused | LinkFlags.Spoke;
         s->Set(LinkFlags.Hurries, loan.HasNoDelay);
-        if (_wire.Watch(s))
+
+        // A stale one is closed as in Take, or it would keep a worker of the server from the new connection.
+        if (loan.IdleSince > loan.StaleUntil && _wire.Watch(s))
         {
             return s;
         }

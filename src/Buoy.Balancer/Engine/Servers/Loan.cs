@@ -19,7 +19,7 @@ internal sealed class Loan
     /// </summary>
     public bool Proven { get; set; }
 
-    /// <summary>Only a connection that was last used after this time, ms.</summary>
+    /// <summary>A connection that was last used at this time or before is closed by the borrower, ms.</summary>
     public long StaleUntil { get; set; }
 
     /// <summary>When the connection was last used, ms.</summary>

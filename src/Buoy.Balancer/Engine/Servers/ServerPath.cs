@@ -365,6 +365,12 @@ internal sealed unsafe class ServerPath<TPoller>(
             return ConnectSoon(c);
         }
 
+        if (fd == ServerSockets.NoFreePort)
+        {
+            // Ports are counted for each destination, so another server may still be reached.
+            return RetryOrFail(c, cause: 'R');
+        }
+
         if (fd < 0)
         {
             c->Retries = resources ? NoMore : c->Retries;
@@ -414,6 +420,17 @@ internal sealed unsafe class ServerPath<TPoller>(
             return Next.Wait;
         }
 
+        if (timedOut)
+        {
+            return RetryOrFail(c, cause: 's');
+        }
+
+        return RetryOrFail(c, cause: resources ? 'R' : 'S');
+    }
+
+    /// <param name="cause">As the log has it: a time-out (s), a refusal (S), or a lack of resources here (R).</param>
+    private Outcome RetryOrFail(Stream* c, char cause)
+    {
         Settle(c, _shard.Now);
         var proxy = _config.Proxies[c->Backend];
         c->Retries++;
@@ -421,8 +438,8 @@ internal sealed unsafe class ServerPath<TPoller>(
         {
             c->ServerCounters[(int)Counter.ConnectErrors]++;
             c->BackendCounters[(int)Counter.ConnectErrors]++;
-            c->Retries = resources ? 0 : c->Retries - 1;
-            return Outcome.Fail(503, timedOut ? 's' : resources ? 'R' : 'S', 'C');
+            c->Retries = c->Retries > NoMore ? 0 : c->Retries - 1;
+            return Outcome.Fail(503, cause, 'C');
         }
 
         if (_chooser.Redispatches(c, proxy))
@@ -431,7 +448,7 @@ internal sealed unsafe class ServerPath<TPoller>(
         }
 
         CountRetry(c);
-        if (timedOut)
+        if (cause == 's')
         {
             return Connect(c);
         }
@@ -612,6 +629,7 @@ internal sealed unsafe class ServerPath<TPoller>(
     private void NoteConnected(Stream* c, Link* s, bool reused, bool http2)
     {
         c->Set(StreamFlags.Http2Server, http2);
+        s->Set(LinkFlags.MayHaveUnreadBody, c->Has(StreamFlags.Http) && c->RequestBody.Kind != BodyKind.None);
         _accounts.NoteServerEnds(c, s);
         if (_streams.Of(c) is { } st)
         {

@@ -19,6 +19,9 @@ internal sealed unsafe class ServerSockets(
     private readonly ServerTable _servers = shard.Servers;
     private readonly ClientDestinations _destinations = destinations;
 
+    /// <summary>In place of a socket: all local ports towards that server are in use.</summary>
+    public const int NoFreePort = int.MinValue;
+
     /// <summary>Ports of a range that are tried for one connection.</summary>
     private const int MostPorts = 64;
 
@@ -210,10 +213,14 @@ internal sealed unsafe class ServerSockets(
 
             mayLeave = false;
             _ = close(fd);
-            if (!next)
+            if (next)
             {
-                return -1;
+                continue;
             }
+
+            bool lacksPort = isTaken && size > 0
+                && _plane.State.PortShortage.Confirm(_config.Servers[c->Server], Sockets.Read(address)!);
+            return lacksPort ? NoFreePort : -1;
         }
     }
 

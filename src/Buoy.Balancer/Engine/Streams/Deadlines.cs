@@ -230,7 +230,7 @@ internal sealed unsafe class Deadlines
             case var _ when c->Client.OutLength > 0 && MayHaveTail(c):
                 return After(c->Client.LastActivity, client.Client);
             case StreamState.Request when c->Has(StreamFlags.NotFirst) && c->Client.InLength == 0:
-                return After(c->StateSince, client.HttpKeepAlive ?? client.HttpRequest ?? client.Client);
+                return OfKeptClient(c, client);
             case StreamState.Request:
                 return client.HttpRequest is { } whole ? c->StateSince + whole
                     : After(Math.Max(c->StateSince, c->Client.LastActivity), client.Client);
@@ -264,6 +264,18 @@ internal sealed unsafe class Deadlines
             default:
                 return Never;
         }
+    }
+
+    private static long OfKeptClient(Stream* c, TimeoutsConfig client)
+    {
+        long due = After(c->StateSince, client.HttpKeepAlive ?? client.HttpRequest ?? client.Client);
+        if (!c->Client.Has(LinkFlags.CloseAfter))
+        {
+            return due;
+        }
+
+        long idleSince = Math.Max(c->StateSince, c->Client.LastActivity);
+        return Math.Min(due, idleSince + LeavingClients.MaxIdleMs);
     }
 
     /// <summary>While it has streams, those have their own.</summary>

@@ -431,25 +431,25 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
     }
 
-    /// <summary>Soft stop, of all or of leaving clients: idle ones end now, the others after their response.</summary>
-    public void EndKeptClients()
+    /// <summary>A soft stop, for all HTTP clients or for those of floating IPs that have moved.</summary>
+    public void DismissKeptClients()
     {
+        _shard.Leaving.BeginDismissal();
         for (int i = 0; i < _clients.Capacity; i++)
         {
             var c = (Stream*)_clients[i];
-            if (c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead)
-                && c->State == StreamState.Carrier && _shard.Draining)
+            if (c->Client.Kind != LinkKind.Client || c->Client.Has(LinkFlags.Dead))
+            {
+                continue;
+            }
+
+            if (c->State == StreamState.Carrier && _shard.Draining)
             {
                 _carriers.BeginLeaving(c);
             }
-            else if (c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead | LinkFlags.ReadReady)
-                && c->State == StreamState.Request && c->Has(StreamFlags.NotFirst) && c->Client.InLength == 0
-                && (_shard.Draining || _shard.Leaving.Contains(c))
-                && !_config.Proxies[c->Frontend].IdleCloseOnResponse && !_config.Global.KeepsIdleClients)
+            else if (_shard.Leaving.Dismiss(c))
             {
-                // The end of its last response may still wait.
-                c->Flags |= StreamFlags.Complete;
-                CloseGracefully(c);
+                _deadlines.Arm(c);
             }
         }
     }

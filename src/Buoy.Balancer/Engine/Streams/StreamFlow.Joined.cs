@@ -298,9 +298,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>
 
     private void NextRequest(Stream* c)
     {
-        _shard.Leaving.OnIdle(c);
         c->Flags = (c->Flags | StreamFlags.NotFirst)
             & ~(StreamFlags.Answered | StreamFlags.Redispatched | StreamFlags.Complete | StreamFlags.HeadRequest);
+        _shard.Leaving.OnIdle(c);
         c->State = StreamState.Request;
         c->Client.Mode = InMode.Head;
         c->StateSince = c->IdleFrom = c->Begin = _shard.Now;

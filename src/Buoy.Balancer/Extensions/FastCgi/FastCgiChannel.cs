@@ -149,8 +149,6 @@ internal sealed unsafe class FastCgiChannel : IGatewayChannel
 
     public void Close()
     {
-        // With a connection for each request, sockets in TIME_WAIT would use up the ephemeral ports.
-        _link.ResetAtClose();
         _response.Clear();
         _unsent.Clear();
         _link.Inner?.Close();

@@ -1,0 +1,83 @@
+using Buoy.Linux;
+
+namespace Buoy.Agents;
+
+/// <summary>
+/// Passes on what one balancer process writes to its standard output and error. Its warnings and alerts are logged as
+/// such. Other lines are mostly those of <c>log stdout</c>, one for each request, so they go on in batches.
+/// </summary>
+internal sealed class BalancerOutput
+{
+    private const int MaxLastLines = 12, ReadSize = 16384;
+    private const string Task = "balancer";
+
+    private readonly AgentExecutorOptions _options;
+    private readonly string _resource;
+    private readonly LineBuffer _lines;
+    private readonly Queue<string> _last = new();
+    private readonly List<string> _batch = [];
+
+    public BalancerOutput(AgentExecutorOptions options, string resource)
+    {
+        _options = options;
+        _resource = resource;
+        _lines = new LineBuffer(Take);
+    }
+
+    /// <summary>They tell why the process has not started, or has died.</summary>
+    public IReadOnlyCollection<string> LastLines => _last;
+
+    /// <summary>Logs a warning of the daemon about this process.</summary>
+    public void Warn(string text) => _options.Log(new AgentLogLine(_resource, Task, IsError: true, text));
+
+    /// <summary>Returns false if the pipe had nothing.</summary>
+    public bool ReadFrom(SpawnPipe pipe)
+    {
+        Span<byte> buffer = stackalloc byte[ReadSize];
+        int length = pipe.Read(buffer);
+        if (length <= 0)
+        {
+            return false;
+        }
+
+        _lines.Add(buffer[..length]);
+        Flush();
+        return true;
+    }
+
+    /// <summary>The process has exited, perhaps in the middle of a line.</summary>
+    public void End()
+    {
+        _lines.End();
+        Flush();
+    }
+
+    private void Take(string line)
+    {
+        _last.Enqueue(line);
+        if (_last.Count > MaxLastLines)
+        {
+            _last.Dequeue();
+        }
+
+        bool isProblem = line.StartsWith("[WARNING]", StringComparison.Ordinal)
+            || line.StartsWith("[ALERT]", StringComparison.Ordinal);
+        if (isProblem || _options.Relay is null)
+        {
+            Flush();
+            _options.Log(new AgentLogLine(_resource, Task, isProblem, line));
+            return;
+        }
+
+        _batch.Add(line);
+    }
+
+    private void Flush()
+    {
+        if (_batch.Count > 0)
+        {
+            _options.Relay!(_resource, _batch);
+            _batch.Clear();
+        }
+    }
+}
