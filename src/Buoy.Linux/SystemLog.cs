@@ -16,12 +16,10 @@ public sealed class SystemLog(string program, string path = "/dev/log") : IDispo
     private Socket? _socket;
 
     /// <summary>
-    /// Sends a line. False: nobody takes it, or its buffer is full; a datagram log loses lines then, by nature.
+    /// Sends a line for each text, behind the same prefix. False: nobody takes them, or its buffer is full; a datagram
+    /// log loses lines then, by nature.
     /// </summary>
     /// <param name="priority">Facility times eight, and severity.</param>
-    public bool Write(int priority, string line) => WriteEach(priority, line, [""]);
-
-    /// <summary>Sends a line for each text, behind the same prefix. False: not all of them were taken.</summary>
     public bool WriteEach(int priority, string prefix, IReadOnlyList<string> texts)
     {
         // "Dec  2 09:08:07": the day has a blank where it has one digit (RFC 3164, 4.1.2).

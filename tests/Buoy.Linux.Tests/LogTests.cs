@@ -50,13 +50,13 @@ public sealed class LogTests : IDisposable
     {
         string path = Path.Combine(_folder, "log");
         using var log = new SystemLog("buoy", path);
-        Assert.False(log.Write(30, "nobody is there"));
+        Assert.False(log.WriteEach(30, "", ["nobody is there"]));
         for (int i = 0; i < 2; i++)
         {
             File.Delete(path);
             using var server = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
             server.Bind(new UnixDomainSocketEndPoint(path));
-            Assert.True(log.Write(30, $"line {i}"));
+            Assert.True(log.WriteEach(30, "line ", [$"{i}"]));
             byte[] buffer = new byte[200];
             string line = Encoding.UTF8.GetString(buffer, 0, server.Receive(buffer));
             Assert.Matches(

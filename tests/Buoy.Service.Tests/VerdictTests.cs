@@ -56,6 +56,21 @@ public sealed class VerdictTests
     }
 
     [Fact]
+    public void LimitOfTheBalancer_IsNamedInPlaceOfOtherCauses()
+    {
+        PortReport silent = new(80, PortState.NotAnswered, 9, 9, 1);
+        TrafficReport report = new("ip", "", "a", [silent], new Dictionary<string, bool>());
+        string Text(TrafficReport traffic) =>
+            string.Join('\n', new ClientFindings([traffic]).Problems.Select(static p => $"{p.Sentence} {p.Advice}"));
+
+        Assert.Contains("Check the servers", Text(report));
+        Assert.Matches("^(?!.*Check).*queue of backend web", Text(report with { Queueing = ["web"] }));
+        Assert.Matches("(?s)^(?!.*Check).*no free local port", Text(report with { WithoutPorts = ["web"] }));
+        var full = silent with { State = PortState.NotAccepted, Limit = "the global maxconn 5" };
+        Assert.Matches("^(?!.*(firewall|standby)).*reached the global maxconn 5", Text(report with { Ports = [full] }));
+    }
+
+    [Fact]
     public void DamagedPemFile_IsNamedOnce()
     {
         var damaged = Healthy with { Damage = ["'/a.pem' is damaged at line 7"] };

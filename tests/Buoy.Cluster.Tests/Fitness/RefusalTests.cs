@@ -85,9 +85,24 @@ public sealed class RefusalTests
         byte[] frame = new TrafficFrame([], [counts], []).Write();
         Assert.Equal([counts], TrafficFrame.Read(frame).Counts);
 
-        // As 0.7.0 and 0.6.0 write it.
-        Assert.Equal([counts], TrafficFrame.Read(frame.AsMemory(..^4)).Counts);
-        Assert.Equal([counts with { Rejections = default }], TrafficFrame.Read(frame.AsMemory(..^20)).Counts);
+        // As 0.8.0, 0.7.0 and 0.6.0 write it.
+        Assert.Equal([counts], TrafficFrame.Read(frame.AsMemory(..^12)).Counts);
+        Assert.Equal([counts], TrafficFrame.Read(frame.AsMemory(..^16)).Counts);
+        Assert.Equal([counts with { Rejections = default }], TrafficFrame.Read(frame.AsMemory(..^32)).Counts);
+    }
+
+    [Theory]
+    [InlineData(PortState.Served, null, null)]
+    [InlineData(PortState.NotAccepted, "the global maxconn 5", null)]
+    [InlineData(PortState.NotAnswered, null, "slow")]
+    public void Maxconn_IsReportedOnlyWhereClientsFail(PortState state, string? limit, string? queueing)
+    {
+        ReachedLimits reached = new([new(81, "another"), new(8080, "the global maxconn 5")], ["web"], ["slow"]);
+        var limits = TrafficFrame.Read(new TrafficFrame([], [], []) { Limits = reached }.Write()).Limits;
+        TrafficReport report = new("ip", "", "a", [new(80, state, 1, 1, 1)], new Dictionary<string, bool>());
+        report = LimitCauses.AddTo(report, [limits], static port => port + 8000);
+        Assert.Equal((limit, queueing), (report.Ports![0].Limit, report.Queueing?.Single()));
+        Assert.Equal(["web"], report.WithoutPorts);
     }
 
     [Fact]

@@ -145,7 +145,7 @@ internal sealed unsafe class LeavingClients(ShardContext shard)
     private static bool MayBeTunnel(Stream* c) =>
         c->Has(StreamFlags.Tunnel | StreamFlags.UpgradeRequest | StreamFlags.ConnectRequest);
 
-    /// <summary>Headers that were sent have promised to keep the connection, so a close could cross a request.</summary>
+    /// <summary>Headers that were sent have promised to keep the connection, so it must stay for now.</summary>
     private static void CloseAfterResponse(Stream* c)
     {
         if (!c->Has(StreamFlags.Answered))

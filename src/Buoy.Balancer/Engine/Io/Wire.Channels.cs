@@ -167,7 +167,7 @@ internal sealed unsafe partial class Wire<TPoller>
 
     private void CloseDescriptor(Link* link)
     {
-        bool isReset = ServerClose.AppliesTo(link) && ServerClose.Prepare(link);
+        bool isReset = ServerClose.Prepare(link);
         if (link->Has(LinkFlags.Channeled))
         {
             if (_channels[link].IsFlooded)
@@ -176,10 +176,7 @@ internal sealed unsafe partial class Wire<TPoller>
             }
 
             _channels.Close(link);
-            if (isReset)
-            {
-                ServerClose.SendWaitingBytes(link);
-            }
+            ServerClose.SendCloseNotify(link, isReset);
         }
 
         if (link->Fd >= 0 && !link->Has(LinkFlags.Stream))

@@ -23,7 +23,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     /// <summary>A server counts as silent after so many ms, since clients may not wait for its time-out.</summary>
     private const int LongestQuiet = 1000;
 
-    /// <summary>More bytes than this on their way to a server are no control frames, but the end of an upload.</summary>
+    /// <summary>More undelivered bytes than this are no control frames, but the end of an upload.</summary>
     private const int MaxControlBytes = 256;
 
     /// <summary>A connection with the end of an upload is closed once its server has been quiet for so long.</summary>

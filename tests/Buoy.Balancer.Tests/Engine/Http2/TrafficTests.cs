@@ -253,7 +253,7 @@ public sealed class TrafficTests
         {
             _ = Harness.ReadUntil(s, "\r\n\r\n");
             asked.Set();
-            _ = s.Receive(new byte[1]);
+            _ = s.Receive(new byte[1], System.Net.Sockets.SocketFlags.None, out _);
             left.Set();
         });
         using var h = new Harness([server.Port], ProxyMode.Http);
