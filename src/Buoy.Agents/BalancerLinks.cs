@@ -67,6 +67,11 @@ internal sealed class BalancerLinks : IDisposable
             Reload = !isReload ? null
                 : new(FrameKind.Entry, "", journal.NextStamp(DateTimeOffset.UtcNow)) { IsLocal = !_roster.Shares },
         };
+        if (_current is { IsAwaited: false })
+        {
+            _current.Frames.Send(new Frame(FrameKind.FailedServersRequest));
+        }
+
         return far;
     }
 
@@ -255,6 +260,9 @@ internal sealed class BalancerLinks : IDisposable
             case FrameKind.Checks when link == _current:
                 Checks?.NoteFiles(_resource, link.Process.Digest);
                 Checks?.Note(_resource, frame, _leads);
+                break;
+            case FrameKind.FailedServers when link == _current:
+                _next?.Frames.Send(frame);
                 break;
             case FrameKind.Inventory:
                 link.Process.Inventory = Inventory.Read(frame.Body);

@@ -57,6 +57,12 @@ public enum FrameKind : byte
 
     /// <summary>To a balancer: a <see cref="HeldServer"/>.</summary>
     Held = 30,
+
+    /// <summary>To a balancer: another process is about to replace it, and needs <see cref="FailedServers"/>.</summary>
+    FailedServersRequest = 40,
+
+    /// <summary>From a balancer to its successor: the servers that its checks have taken out.</summary>
+    FailedServers = 41,
 }
 
 /// <summary>The unit of replication, between a balancer and its daemon and between daemons.</summary>

@@ -119,8 +119,8 @@ public sealed record ServerConfig
     public int Rise { get; init; } = 2;
     public int Fall { get; init; } = 3;
 
-    /// <summary>init-state.</summary>
-    public InitialState InitialState { get; init; }
+    /// <summary>init-state. Null: the line has none.</summary>
+    public InitialState? InitialState { get; init; }
     public IPAddress? CheckAddress { get; init; }
     public int? CheckPort { get; init; }
 

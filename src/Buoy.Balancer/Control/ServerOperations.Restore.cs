@@ -26,6 +26,23 @@ public sealed partial class ServerOperations
         }
     });
 
+    /// <summary>
+    /// Gives a server that has had no check yet, and those that track it, the state that the previous process knew.
+    /// That process has acted on the failure, so no session is shut down again.
+    /// </summary>
+    internal void BeginFailed(ServerRuntime s, OperationalState failed, long now)
+    {
+        s.Health.BeginFailed(failed);
+        Publish(s, now);
+        string word = failed == OperationalState.Stopped ? "DOWN" : "stopping";
+        Log(s, Notice, $"{Server(s)} is {word}, as in the previous process.");
+        Backend(s, now);
+        foreach (var tracker in s.Trackers.Where(static tracker => tracker.Health.Usable))
+        {
+            BeginFailed(tracker, failed, now);
+        }
+    }
+
     private void Restore(ServerRuntime s, long now)
     {
         if (!state.Config.SavedServers.TryGetValue((s.Backend.Config.Name, s.Config.Name), out var saved))

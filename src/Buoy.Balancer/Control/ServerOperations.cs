@@ -15,6 +15,9 @@ public sealed partial class ServerOperations(
 {
     private const int Emergency = 0, Alert = 1, Notice = 5;
 
+    /// <summary>A server whose name had no address has got one.</summary>
+    internal event Action<ServerRuntime>? Resolved;
+
     /// <summary>Sets the state that holds before the first check, and fills all slots.</summary>
     public void Begin(long now) => Begin(now, s => Restore(s, now));
 
@@ -193,6 +196,7 @@ public sealed partial class ServerOperations(
             s.CheckStatus = s.CheckResult == CheckResult.Unknown ? CheckStatus.Initializing : s.CheckStatus;
             LeaveMaintenance(s, AdminFlags.ResolutionMaintenance, "resolves again", now);
             Log(s, Notice, $"{Server(s)} administratively READY thanks to valid DNS answer.");
+            Resolved?.Invoke(s);
         }
     }
 

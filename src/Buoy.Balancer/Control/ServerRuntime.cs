@@ -21,7 +21,7 @@ public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPA
     public ServerHealth Health { get; } = new(
         config.Rise, config.Fall, config.SlowStart ?? 0, config.Check, config.Agent is not null)
     {
-        First = config.InitialState,
+        First = config.InitialState ?? InitialState.Up,
     };
 
     /// <summary>Its agent; null = none.</summary>

@@ -6,6 +6,13 @@ public sealed partial class ServerHealth
     /// <summary>Goes on with the counter of another balancer that has the same state.</summary>
     public void Continue(int health) => Health = Math.Clamp(health, 0, Full);
 
+    /// <summary>Begins as down or as stopping. One passed check brings it up, as with <c>init-state down</c>.</summary>
+    public void BeginFailed(OperationalState state)
+    {
+        State = state;
+        Health = state == OperationalState.Stopped ? Rise - 1 : Rise;
+    }
+
     /// <summary>The state that a predecessor saved, in place of the first one.</summary>
     /// <param name="enabled">The maintenance of the configuration had been ended.</param>
     /// <param name="health">The counter; null = it stays.</param>

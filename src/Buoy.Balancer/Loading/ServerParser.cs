@@ -373,9 +373,12 @@ internal static class ServerParser
         return server with { ProxyValues = [.. server.ProxyValues, (type, format)] };
     }
 
-    private static InitialState InitialStateOf(string a) => a switch
+    private static InitialState? InitialStateOf(string a) => a switch
     {
-        "none" or "up" => InitialState.Up, "fully-up" => InitialState.FullyUp, "down" => InitialState.Down,
+        "none" => null,
+        "up" => InitialState.Up,
+        "fully-up" => InitialState.FullyUp,
+        "down" => InitialState.Down,
         "fully-down" => InitialState.FullyDown,
         _ => throw new ConfigurationException("'init-state' expects one of 'none', 'fully-up', 'up', 'down', or "
             + $"'fully-down' but got '{a}'."),

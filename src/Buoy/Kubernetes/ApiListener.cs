@@ -72,8 +72,9 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
           acl none_ready nbsrv({Name}) eq 0
           use_backend {Name}-any if none_ready
           {Checked} check-ssl verify none
+          # Until its first check a server is only second best, so a new one that does not run yet is not preferred.
 
-        """ + Servers(servers) + """
+        """ + Servers(servers.Select(static s => (s.Name, $"{s.Endpoint} init-state down"))) + """
           # Second best is a late response, or 401 or 403: anonymous access is off, or the server is starting.
           option allbackups
 

@@ -138,7 +138,7 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
         }
     }
 
-    /// <summary>A reload takes dead servers for up, so a repair that has not worked would end with OK.</summary>
+    /// <summary>A reload takes a dead backend for up, so a repair that has not worked would end with OK.</summary>
     private bool StaysDown(HashSet<string> wereDown)
     {
         if (wereDown.Count == 0)
@@ -168,7 +168,9 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
 
     private bool MayRecover(BackendCounts backend) => backend is { Up: 0, Starting: > 0 } || MayUseDeadServer(backend);
 
-    /// <summary>Any reload takes a dead server for up until its first check, which is not the change's fault.</summary>
+    /// <summary>
+    /// A reload takes a dead server for up until its first check if its address has changed, or on a node with 0.8.0.
+    /// </summary>
     private bool MayUseDeadServer(BackendCounts backend) =>
         backend.Pending > 0 && Earlier(backend) is { Up: > 0 } before && before.Down + before.Pending > backend.Down;
 

@@ -18,7 +18,7 @@ SECRET = "/etc/buoy/key"
 class ApiServer:
     """As the real one, it has its port on all addresses."""
 
-    def __init__(self, node: Machine, port: int = PORT) -> None:
+    def __init__(self, node: Host, port: int = PORT) -> None:
         self.readyz, self.etcd = 200, 200
         self.delay, self.reads, self.has_events = 0.0, True, True
         (pem := WORK / f"{node.name}.pem").write_text(certificate(node.name))

@@ -42,6 +42,7 @@ internal sealed class RuntimeReplica : IDisposable
     private readonly RuntimeDigests _digests;
     private readonly NewerFiles _files;
     private readonly ServerHolds _holds;
+    private readonly FailedServers _failed;
     private readonly long _startedAt = Journal.StampOf(DateTimeOffset.UtcNow);
     private FrameLink? _link;
     private Action? _caughtUp;
@@ -70,6 +71,8 @@ internal sealed class RuntimeReplica : IDisposable
         _digests = new RuntimeDigests(plane, IsOwn);
         _files = new NewerFiles(plane.State.Config, _journal, _digests, Mark);
         _holds = new ServerHolds(plane, _journal, _digests);
+        _failed = new FailedServers(plane);
+        plane.Operations.Resolved += _failed.OnResolved;
         _traffic = new TrafficReporter(plane) { IsHeld = _holds.Has };
         _hasOwnState = plane.State.Config.SavedServers.Count > 0;
         loop.Post(Tick);
@@ -313,9 +316,25 @@ internal sealed class RuntimeReplica : IDisposable
             case { Kind: FrameKind.Held }:
                 _holds.Take(HeldServer.Read(frame));
                 break;
+            case { Kind: FrameKind.FailedServersRequest }:
+                _link?.Send(new Frame(FrameKind.FailedServers, Body: _failed.Describe()));
+                break;
+            case { Kind: FrameKind.FailedServers }:
+                OnFailedServers(frame);
+                break;
             case { Kind: FrameKind.Role }:
                 SetRoles(Roster.RolesIn(frame));
                 break;
+        }
+    }
+
+    /// <summary>Which servers are left depends on the journal and on held servers, so those come first.</summary>
+    private void OnFailedServers(Frame frame)
+    {
+        _failed.Take(frame.Body.Span);
+        if (_isCaughtUp)
+        {
+            _failed.ApplyToAll();
         }
     }
 
@@ -442,6 +461,11 @@ internal sealed class RuntimeReplica : IDisposable
         _isReload |= isReload;
         _plane.State.ReloadedAt ??= isReload ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() : null;
         SettleStateFile();
+        if (!_isCaughtUp)
+        {
+            _failed.ApplyToAll();
+        }
+
         Tables.Share();
         if (_isCaughtUp)
         {

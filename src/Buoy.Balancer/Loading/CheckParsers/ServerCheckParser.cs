@@ -91,7 +91,7 @@ internal static class ServerCheckParser
     /// <summary>What is wrong with the whole of a server line; null = nothing.</summary>
     public static string? Problem(ServerConfig server) => server is { Check: true, Track: not null }
         ? "unable to enable checks and tracking at the same time!"
-        : server is { Track: not null, InitialState: not Health.InitialState.Up }
+        : server is { Track: not null, InitialState: not (null or Health.InitialState.Up) }
         ? "unable to set init-state and tracking at the same time!" : server.Agent is { Port: 0 }
         ? $"server {server.Name} does not have agent port. Agent check has been disabled." : null;
 

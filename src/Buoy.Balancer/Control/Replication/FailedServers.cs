@@ -1,0 +1,101 @@
+using Buoy.Balancer.Health;
+using Buoy.Balancer.Language;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Control.Replication;
+
+/// <summary>
+/// Carries the results of failed checks from one process to the next on the same node, so that a reload sends no client
+/// to a dead server (design/pair.md, "Failed servers"). Control thread only.
+/// </summary>
+internal sealed class FailedServers(ControlPlane plane)
+{
+    private static readonly OperationalState[] FailedStates = [OperationalState.Stopped, OperationalState.Stopping];
+
+    private readonly HashSet<ProxyRuntime> _resolved = [];
+    private HashSet<string> _inherited = [];
+
+    /// <summary>For the next process: a line "STATE BACKEND ADDRESS PORT" for each server.</summary>
+    public byte[] Describe() => ByteText.Bytes(string.Join('\n', plane.Proxies.SelectMany(LinesOf)));
+
+    /// <summary>Keeps what the previous process has described.</summary>
+    public void Take(ReadOnlySpan<byte> description) =>
+        _inherited = [.. ByteText.Of(description).Split('\n', StringSplitOptions.RemoveEmptyEntries)];
+
+    public void ApplyToAll()
+    {
+        foreach (var backend in plane.Proxies)
+        {
+            ApplyTo(backend);
+        }
+
+        plane.Flush();
+    }
+
+    /// <summary>One DNS response can fill thousands of slots, so their backend is looked at once, after it.</summary>
+    public void OnResolved(ServerRuntime server)
+    {
+        var backend = server.Backend;
+        if (_inherited.Count == 0 || !_resolved.Add(backend))
+        {
+            return;
+        }
+
+        plane.Post(() =>
+        {
+            _resolved.Remove(backend);
+            ApplyTo(backend);
+            plane.Flush();
+        });
+    }
+
+    /// <summary>It never takes a backend's last server, which may have been repaired meanwhile.</summary>
+    private void ApplyTo(ProxyRuntime backend)
+    {
+        if (_inherited.Count == 0)
+        {
+            return;
+        }
+
+        foreach (var state in FailedStates)
+        {
+            var failed = backend.Servers.FindAll(s => MayInherit(s) && _inherited.Contains(LineOf(s, state)));
+            if (backend.Servers.Except(failed).Any(static other => other.Counts))
+            {
+                failed.ForEach(s => plane.Operations.BeginFailed(s, state, EventLoop.Now));
+            }
+        }
+    }
+
+    private static IEnumerable<string> LinesOf(ProxyRuntime backend)
+    {
+        if (backend.Servers.TrueForAll(IsDown))
+        {
+            return [];
+        }
+
+        // Lines with one address can have different checks. The next process could not tell them apart.
+        return from server in backend.Servers
+               where server is { CheckEnabled: true, Health.InMaintenance: false }
+               group server by EndpointOf(server) into same
+               let state = same.First().Health.State
+               where FailedStates.Contains(state) && same.All(s => s.Health.State == state)
+               select LineOf(same.First(), state);
+    }
+
+    private static bool IsDown(ServerRuntime s) =>
+        s.Health is { State: OperationalState.Stopped, InMaintenance: false };
+
+    /// <summary>Nothing else has decided its state: no check, no state file and no <c>init-state</c>.</summary>
+    private static bool MayInherit(ServerRuntime s) => s is
+    {
+        CheckEnabled: true, WasChecked: false, Config.InitialState: null,
+        Health.State: OperationalState.Running or OperationalState.Starting,
+    };
+
+    /// <summary>It has no server's name, because DNS may give an address to another slot of a template.</summary>
+    private static string LineOf(ServerRuntime s, OperationalState state) =>
+        $"{(int)state} {s.Backend.Config.Name} {EndpointOf(s)}";
+
+    private static string EndpointOf(ServerRuntime s) => s.Config.UnixPath ?? $"{s.Address} {s.Port}";
+}
