@@ -84,6 +84,7 @@ internal sealed class ConfigurationFinisher(
             }
         }
 
+        SharedPorts.Warn(context, built);
         return new BalancerConfig
         {
             Global = global, Proxies = built, Servers = servers, Binds = addresses,
