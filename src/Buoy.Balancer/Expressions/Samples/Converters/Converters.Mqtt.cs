@@ -119,7 +119,14 @@ internal static unsafe class MqttConverters
     {
         var none = default(Sample);
         bool valid = Parse(sample.Bytes, null, ref none, out _);
+        bool isOtherProtocol = sample.Bytes is [not (Connect << 4 or ConnectAck << 4), ..];
         sample.SetBool(valid);
+        if (isOtherProtocol)
+        {
+            // No further byte can make it valid, so a rule need not wait for inspect-delay.
+            sample.Flags &= ~SampleFlags.MayChange;
+        }
+
         return true;
     }
 
