@@ -1,4 +1,5 @@
 using System.Text;
+using Buoy.Lab;
 using Buoy.Linux;
 using Buoy.Membership.Configuration;
 using Buoy.Setup;
@@ -103,6 +104,24 @@ public sealed class SetupTests
     [InlineData("a: [", "expected YAML")]
     public void UserData_OfTheUsersOwn_MayNotHaveOurKeys(string own, string problem) =>
         Assert.Contains(problem, UserData.Problem($"#cloud-config\n{own}\n"));
+
+    [Theory]
+    [InlineData("E: Could not get lock /var/lib/apt/lists/lock", "0 2")]
+    [InlineData("E: Unable to locate package buoy", "1 1")]
+    public void CloudInit_RunsAptAgain_OnlyWhileItsLockIsHeld(string error, string statusAndRuns)
+    {
+        foreach (string[] command in CloudInitCommand.Commands("buoy").SkipLast(1))
+        {
+            var directory = Directory.CreateTempSubdirectory("apt");
+            string apt = Path.Combine(directory.FullName, "apt-get");
+            File.WriteAllText(apt, $"#!/bin/sh\necho >>runs; [ $(wc -l <runs) = 2 ] || ! echo '{error}' >&2\n");
+            File.SetUnixFileMode(apt, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+            const string Count = """cd "$0"; PATH=$0:$PATH "$@" >/dev/null; echo $? $(wc -l <runs)""";
+            string said = LabProcess.Run(["sh", "-c", Count, directory.FullName, .. command]).Output;
+            directory.Delete(recursive: true);
+            Assert.Equal(statusAndRuns, said.Trim());
+        }
+    }
 
     private static YamlDotNet.RepresentationModel.YamlNode Yaml(string text)
     {

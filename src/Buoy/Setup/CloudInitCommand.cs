@@ -8,6 +8,15 @@ internal static class CloudInitCommand
 {
     private const string Resources = "/root/cluster.crm";
 
+    /// <summary>
+    /// Runs its arguments again, for 15 minutes at most, while a new machine's daily update holds a lock. apt's own
+    /// option waits for dpkg's lock, but not for those of the package lists and the archives.
+    /// </summary>
+    private const string WhileLocked = "end=$(($(date +%s) + 900)); "
+        + """until said=$(LC_ALL=C "$@" 2>&1); do echo "$said"; """
+        + """case $said in *"E: Could not get lock"*) ;; *) exit 1;; esac; """
+        + """[ "$(date +%s)" -lt $end ] || exit 1; sleep 2; done; echo "$said";""";
+
     /// <summary>0: printed.</summary>
     public static Command Create()
     {
@@ -88,17 +97,21 @@ internal static class CloudInitCommand
     private static string ModeFor(string source) =>
         "0" + Convert.ToString((int)(NodeFiles.ModeOf(source) & NodeFiles.Public), 8);
 
-    private static IEnumerable<string[]> Commands(string package)
+    internal static IEnumerable<string[]> Commands(string package)
     {
         bool remote = package.Contains("://", StringComparison.Ordinal);
-        yield return ["apt-get", "update"];
+        yield return ["sh", "-c", WhileLocked, "sh", "apt-get", "update"];
         if (remote)
         {
             yield return ["curl", "-fsSLo", "/root/buoy.deb", package];
         }
 
-        yield return ["env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "-y", "-o",
-            "Dpkg::Options::=--force-confold", remote ? "/root/buoy.deb" : package];
+        yield return
+        [
+            "sh", "-c", WhileLocked, "sh", "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "-y",
+            "-o", "DPkg::Lock::Timeout=600", "-o", "Dpkg::Options::=--force-confold",
+            remote ? "/root/buoy.deb" : package,
+        ];
         yield return ["buoy", "init", "--no-invite", "--crm", Resources];
     }
 
