@@ -44,10 +44,27 @@ public sealed class KubernetesTests
         var container = (YamlMappingNode)yaml.Documents.Single().RootNode["spec"]["containers"][0];
         Assert.Equal([privileges], Keys(container["securityContext"]).Except(["seccompProfile"]));
         Assert.Equal(lastArgument, $"{((YamlSequenceNode)container["args"]).Last()}");
-        Assert.Equal("state", $"{Assert.Single((YamlSequenceNode)container["volumeMounts"])["name"]}");
+        Assert.Equal(["/var/lib/buoy", "/etc/kubernetes/pki/ca.crt"],
+            ((YamlSequenceNode)container["volumeMounts"]).Select(static mount => $"{mount["mountPath"]}"));
         Assert.Empty(Keys(container).Intersect(["livenessProbe", "startupProbe", "ports"]));
 
         static IEnumerable<string> Keys(YamlNode node) => ((YamlMappingNode)node).Select(static p => $"{p.Key}");
+    }
+
+    [Theory]
+    [InlineData("kubeadm", "/etc/kubernetes/pki/ca.crt")]
+    [InlineData("k3s", "/var/lib/rancher/k3s/server/tls/server-ca.crt")]
+    [InlineData("kubeadm --key /opt/pki/sa.key", null)]
+    public void Manifest_MountsTheCertificateOfTheCa_WhereItsPlaceIsKnown(string distribution, string? path)
+    {
+        var yaml = new YamlStream();
+        yaml.Load(new StringReader(Run($"{Good} --distribution {distribution}").Out));
+        var spec = yaml.Documents.Single().RootNode["spec"];
+        var pod = distribution == "k3s" ? spec["template"]["spec"] : spec;
+        var volume = ((YamlSequenceNode)pod["volumes"]).ElementAtOrDefault(2);
+        var mount = ((YamlSequenceNode)pod["containers"][0]["volumeMounts"]).ElementAtOrDefault(1);
+        Assert.Equal(path, volume?["hostPath"]["path"].ToString());
+        Assert.Equal(path is null ? null : "true", mount?["readOnly"].ToString());
     }
 
     [Theory]

@@ -55,6 +55,10 @@ public sealed class ProbeVerdictTests
         probe => Assert.Equal(Reason.ProbeUnusable, Assert.Single(Judge(With(probe)).Problems).Reason));
 
     [Fact]
+    public void Probe_ThatHasLostItsAddress_KeepsItsQueryOutOfTheAdvice() => Assert.DoesNotContain(
+        "token", Assert.Single(Judge(With(Site with { Address = "192.0.2.77" })).Problems).Advice);
+
+    [Fact]
     public void Settings_AreStoredWhole_AndReplaceTheEarlierOnes()
     {
         var probe = Site with { Text = " <a href=\"x\">'&", Ca = "/a b", Cert = "/c", Timeout = 9, IsLocal = true };

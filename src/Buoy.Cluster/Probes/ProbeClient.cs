@@ -12,6 +12,7 @@ namespace Buoy.Cluster.Probes;
 internal static class ProbeClient
 {
     private const int MaxBody = 1 << 20, ReadSize = 16 << 10, MaxMessage = 300;
+    private const string NoConnection = "no connection";
 
     /// <summary>Returns the first result that passes, or else the last. It never throws.</summary>
     /// <param name="requests">So many are sent at once.</param>
@@ -58,7 +59,7 @@ internal static class ProbeClient
         socket.NoDelay = true;
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(probe.Timeout));
         using var abort = limit.Token.Register(socket.Dispose);
-        string missing = "no connection";
+        string missing = NoConnection;
         try
         {
             socket.Connect(probe.Target);
@@ -81,7 +82,7 @@ internal static class ProbeClient
             missing = "no complete body";
             var result = Judge(probe, response);
             limit.Token.ThrowIfCancellationRequested();
-            return result;
+            return result is { Passed: false, Status: < 500 } ? BlameOwnCertificate(result, probe, tls) : result;
         }
         catch (AuthenticationException) when (tls?.Refusal is { } refusal)
         {
@@ -94,8 +95,24 @@ internal static class ProbeClient
         catch (Exception e) when (e is SocketException or IOException or AuthenticationException
             or HttpRequestException)
         {
-            return new(false, Printable($"{missing} ({e.GetBaseException().Message.TrimEnd('.')})"));
+            var failure = new ProbeResult(false, Printable($"{missing} ({e.GetBaseException().Message.TrimEnd('.')})"));
+            return missing == NoConnection ? failure : BlameOwnCertificate(failure, probe, tls);
         }
+    }
+
+    /// <summary>
+    /// A server is right to turn an expired certificate away, so that says nothing about real clients. It does so in
+    /// the handshake, by closing, or with a page of its own.
+    /// </summary>
+    private static ProbeResult BlameOwnCertificate(ProbeResult failure, Probe probe, ProbeTls? tls)
+    {
+        if (tls?.DescribeOutdatedClient() is not { } outdated)
+        {
+            return failure;
+        }
+
+        string cause = Printable($"{probe.Cert} has {outdated}");
+        return failure with { Got = $"{failure.Got}, and {cause}", IsOwnFault = true };
     }
 
     private static HttpMessageInvoker ClientOn(Stream connection)

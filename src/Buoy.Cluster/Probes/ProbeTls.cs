@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Buoy.Control;
+using Buoy.Linux;
 
 namespace Buoy.Cluster.Probes;
 
@@ -11,6 +12,9 @@ public sealed class ProbeTls : IDisposable
 {
     private const X509KeyUsageFlags ServerUsages =
         X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyEncipherment | X509KeyUsageFlags.KeyAgreement;
+
+    /// <summary>The daemon reads a file whole for each request. A system's bundle has about 200 KiB.</summary>
+    private const int MaxFileSize = 4 << 20;
 
     private readonly bool _isInsecure;
     private readonly X509Certificate2Collection? _authorities, _clientChain;
@@ -28,6 +32,23 @@ public sealed class ProbeTls : IDisposable
 
     /// <summary>What was wrong with the server's certificate. Null: nothing, or none came.</summary>
     internal string? Refusal { get; private set; }
+
+    /// <summary>The certificate of <c>--cert</c>, or its issuer in that file, if it is not valid now.</summary>
+    internal string? DescribeOutdatedClient()
+    {
+        if (_client is null)
+        {
+            return null;
+        }
+
+        var issuers = _clientChain!.Where(certificate => certificate.Subject == _client.Issuer).ToList();
+        if (!IsValidNow(_client))
+        {
+            return NotValidNow(_client);
+        }
+
+        return issuers.Count == 0 || issuers.Exists(IsValidNow) ? null : NotValidNow(issuers[0]);
+    }
 
     /// <summary>Accepts any certificate, and reads no authority from the disk or the network.</summary>
     public static SslClientAuthenticationOptions Unverified(string host) => new()
@@ -78,9 +99,24 @@ public sealed class ProbeTls : IDisposable
     private static T? Load<T>(string? path, string what, Func<string, T> read)
         where T : class
     {
+        if (path is null)
+        {
+            return null;
+        }
+
+        if (Path.Exists(path) && !FileIdentity.IsRegular(path))
+        {
+            throw new IOException($"{path} is no regular file, expected one in PEM");
+        }
+
+        if (FileIdentity.SizeOf(path) > MaxFileSize)
+        {
+            throw new IOException($"{path} has more than {MaxFileSize >> 20} MiB, expected a file in PEM");
+        }
+
         try
         {
-            return path is null ? null : read(path);
+            return read(path);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
@@ -104,10 +140,16 @@ public sealed class ProbeTls : IDisposable
             .SelectMany(static names => names.EnumerateDnsNames()
                 .Concat(names.EnumerateIPAddresses().Select(static address => $"{address}")))];
 
+    private static bool IsValidNow(X509Certificate2 certificate) =>
+        certificate.NotBefore <= DateTime.Now && DateTime.Now <= certificate.NotAfter;
+
+    private static string NotValidNow(X509Certificate2 certificate) =>
+        $"a certificate that is not valid now ({certificate.Subject}, from "
+        + $"{certificate.NotBefore:yyyy-MM-dd HH:mm} to {certificate.NotAfter:yyyy-MM-dd HH:mm})";
+
     private static string Describe(X509Certificate2 certificate, X509ChainStatus status) => status.Status switch
     {
-        X509ChainStatusFlags.NotTimeValid => $"a certificate that is not valid now ({certificate.Subject}, from "
-            + $"{certificate.NotBefore:yyyy-MM-dd HH:mm} to {certificate.NotAfter:yyyy-MM-dd HH:mm})",
+        X509ChainStatusFlags.NotTimeValid => NotValidNow(certificate),
         X509ChainStatusFlags.PartialChain =>
             $"a certificate whose issuer is neither trusted nor in its chain ({certificate.Issuer})",
         X509ChainStatusFlags.UntrustedRoot => $"a certificate whose issuer is not trusted ({certificate.Issuer})",

@@ -20,6 +20,8 @@ public sealed record ProbeSummary(string Url, string Address, string Expected,
 /// <summary>What the nodes' probes say together.</summary>
 public sealed class ProbeFindings(ClusterOverview o)
 {
+    public const string FilesAdvice = "The files of --ca and --cert must be on every node. Renew an expired one there.";
+
     private readonly ProbeSettings _settings = new(o.Facts.Cib.Root);
     private readonly IReadOnlyList<NodeProbes> _nodes = o.Facts.Membership.Probes ?? [];
 
@@ -39,8 +41,16 @@ public sealed class ProbeFindings(ClusterOverview o)
             $"No node runs it: {error.Value}.", $"Correct it with crm configure edit {error.Key}, or delete it.")),
     ];
 
-    private static string RemoveCommand(Probe probe) =>
-        $"buoy probe remove '{probe.Url.Replace("'", @"'\''")}' --address {probe.Address}";
+    /// <summary>A URL's query stays out of it, as it does of the finding's title.</summary>
+    private static string RemoveAdvice(Probe probe)
+    {
+        if (probe.Url.Contains('?'))
+        {
+            return "Then remove this one. For its whole URL: buoy probe list";
+        }
+
+        return $"Then: buoy probe remove '{probe.Url.Replace("'", @"'\''")}' --address {probe.Address}";
+    }
 
     /// <summary>The online nodes that run a probe. One with an earlier release does not.</summary>
     public IEnumerable<string> RunnersOf(Probe probe) => NodesFor(probe).Intersect(_nodes.Select(static n => n.Node));
@@ -73,7 +83,7 @@ public sealed class ProbeFindings(ClusterOverview o)
         if (!o.Model.WithAddress(probe.Address).Any())
         {
             return Doubt(Reason.ProbeUnusable, $"{name} has lost its address", $"{probe.Address} is no floating IP.",
-                $"If its clients have moved, add it again for their address. Then: {RemoveCommand(probe)}");
+                $"If its clients have moved, add it again for their address. {RemoveAdvice(probe)}");
         }
 
         var failed = Summarize(probe).FailsOn.Select(node => (Node: node, Report: ReportOf(node, probe)!)).ToList();
@@ -86,7 +96,7 @@ public sealed class ProbeFindings(ClusterOverview o)
         if (seen.Count == 0)
         {
             return Doubt(Reason.ProbeUnusable, $"{name} cannot run on {And(failed.Select(static f => f.Node))}",
-                $"It got {failed[0].Report.Result.Got}.", "The files of --ca and --cert must be on every node.");
+                $"It got {failed[0].Report.Result.Got}.", FilesAdvice);
         }
 
         string text = Describe(probe, seen), nodes = And(seen.Select(static f => f.Node));

@@ -57,8 +57,10 @@ internal static class Manifest
             throw ControlPlane.Wrong("--image", image, "an image's name, as in registry.example/buoy:1.0");
         }
 
+        // With the key elsewhere, the certificate may be too, and kubelet starts no pod that lacks a file.
+        string? authority = key is null || key == usual ? AuthorityOf(distribution) : null;
         string pod = PodSpec(metrics is null ? plane.Arguments : [.. plane.Arguments, $"--metrics={metrics}"],
-            image, key ?? usual, isPrivileged ? "privileged: true" : Capabilities);
+            image, key ?? usual, isPrivileged ? "privileged: true" : Capabilities, authority);
         return distribution == "kubeadm" ? $"""
             # Save it as /etc/kubernetes/manifests/buoy.yaml on each control-plane node.
             apiVersion: v1
@@ -75,6 +77,17 @@ internal static class Manifest
 
             """ : DaemonSet(distribution, pod);
     }
+
+    /// <summary>For a probe's <c>--ca</c>. Only the file is mounted, because its directory has the cluster's keys.
+    /// </summary>
+    private static string AuthorityOf(string distribution) => distribution == "kubeadm"
+        ? "/etc/kubernetes/pki/ca.crt" : $"/var/lib/rancher/{distribution}/server/tls/server-ca.crt";
+
+    private static string AuthorityMount(string? path) =>
+        path is null ? "" : $"\n      - {{name: ca, mountPath: {path}, readOnly: true}}";
+
+    private static string AuthorityVolume(string? path) =>
+        path is null ? "" : $"\n  - {{name: ca, hostPath: {{path: {path}, type: File}}}}";
 
     private static string DaemonSet(string distribution, string pod) => $$"""
         # Save it as /var/lib/rancher/{{distribution}}/server/manifests/buoy.yaml on the first server.
@@ -106,7 +119,8 @@ internal static class Manifest
         """;
 
     /// <summary>It declares no port: kubelet would refuse the pod if another one had declared the same.</summary>
-    private static string PodSpec(IEnumerable<string> arguments, string image, string key, string privileges) => $$$"""
+    private static string PodSpec(
+        IEnumerable<string> arguments, string image, string key, string privileges, string? authority) => $$$"""
         hostNetwork: true
         automountServiceAccountToken: false
         # kubelet does not look up the class of a static pod, and would stop it first at a shutdown.
@@ -147,10 +161,10 @@ internal static class Manifest
             securityContext:
         {{{Indent(privileges, 6)}}}
             volumeMounts:
-              - {name: state, mountPath: {{{StatePath}}}}
+              - {name: state, mountPath: {{{StatePath}}}}{{{AuthorityMount(authority)}}}
         volumes:
           - {name: key, hostPath: {path: {{{Quote(key)}}}, type: File}}
-          - {name: state, hostPath: {path: {{{StatePath}}}, type: DirectoryOrCreate}}
+          - {name: state, hostPath: {path: {{{StatePath}}}, type: DirectoryOrCreate}}{{{AuthorityVolume(authority)}}}
         """;
 
     private static string PullPolicy(string image) =>

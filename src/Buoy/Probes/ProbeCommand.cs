@@ -1,4 +1,6 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Globalization;
 using System.Net;
 using Buoy.Control;
 using Buoy.Daily;
@@ -15,6 +17,9 @@ internal static class ProbeCommand
 
     /// <summary>A node that has just joined says within a second that it runs probes.</summary>
     private const int JoinSeconds = 3;
+
+    /// <summary>How the paths begin that an API server offers to every user whom it knows.</summary>
+    private static readonly string[] KubernetesPaths = ["readyz", "livez", "healthz", "version"];
 
     public static Command Create() => new("probe", "Says what 'served' means. Every node sends each probe to the "
         + $"floating IP every 10 s. The status reports a failure, and an apply that causes one goes back. {ExitCodes}")
@@ -37,12 +42,14 @@ internal static class ProbeCommand
     {
         var url = new Argument<string>("url") { Description = "https://NAME/PATH, http://NAME/PATH or tcp://:PORT" };
         var status = Option<int?>("--status", "CODE", "expect this status (default: the present one, if below 400)");
+        status.CustomParser = static result => ParseNumber(result, "--status", "one status, such as 200");
         var text = Option<string?>("--text", "TEXT", "expect this text in the first MiB of the body");
         var ca = Option<string?>("--ca", "FILE", "trust only this PEM file, which every node must have");
         var insecure = Option<bool>("--insecure", null, "verify neither the chain nor the name");
         var cert = Option<string?>("--cert", "FILE", "present the client certificate and key of this PEM file");
         var timeout = Option<int>("--timeout", "SECONDS", "time limit of a request");
         timeout.DefaultValueFactory = static _ => Probe.DefaultTimeout;
+        timeout.CustomParser = static result => ParseNumber(result, "--timeout", "whole seconds, such as 5");
         var address = Option<string?>("--address", "IP", "the floating IP to ask, if there are several");
         var local = Option<bool>("--local", null, "run it only on the node that has the floating IP");
         var command = Describe("add", "Tries a request on every node, and stores it with the status that it got. It "
@@ -78,6 +85,18 @@ internal static class ProbeCommand
 
     private static Option<T> Option<T>(string name, string? value, string description) =>
         new(name) { Description = description, HelpName = value };
+
+    /// <summary>The parser's own message would name a type of .NET.</summary>
+    private static int ParseNumber(ArgumentResult result, string option, string expected)
+    {
+        string word = result.Tokens[^1].Value;
+        if (!int.TryParse(word, CultureInfo.InvariantCulture, out int number))
+        {
+            result.AddError($"{option} is '{word}', expected {expected}");
+        }
+
+        return number;
+    }
 
     private static string ChooseAddress(ClusterOverview o, string url, string? named)
     {
@@ -161,7 +180,7 @@ internal static class ProbeCommand
         var failed = outcomes.FindAll(static outcome => !outcome.Result.Passed);
         if (failed.Exists(static outcome => outcome.Result.IsOwnFault))
         {
-            return probe is { Ca: null, Cert: null } ? "" : "The files of --ca and --cert must be on every node.";
+            return probe is { Ca: null, Cert: null } ? "" : ProbeFindings.FilesAdvice;
         }
 
         var active = o.Probes.NodesFor(probe with { IsLocal = true }).ToList();
@@ -170,12 +189,36 @@ internal static class ProbeCommand
             return "If only the active node can reach the floating IP, use --local.";
         }
 
-        return failed[0].Result switch
+        return HintFor(probe, failed[0].Result);
+    }
+
+    internal static string HintFor(Probe probe, ProbeResult result)
+    {
+        if (result.IsCertificateFault)
         {
-            { Status: >= 400 and var code } when code != probe.Status => $"If that is intended, use --status {code}.",
-            { IsCertificateFault: true } => "--ca FILE names a private authority, and --insecure verifies nothing.",
-            _ => "",
-        };
+            return "--ca FILE names a private authority, and --insecure verifies nothing.";
+        }
+
+        if (result.Status is not (>= 400 and var code) || code == probe.Status)
+        {
+            return "";
+        }
+
+        var url = new Uri(probe.Url);
+        string intended = $"If that is intended, use --status {code}.";
+        bool wantsCredentials = code is 401 or 403 && url.Scheme == "https";
+        if (!wantsCredentials)
+        {
+            return intended;
+        }
+
+        const string Certificate = "give a client certificate that it accepts with --cert FILE.";
+        if (KubernetesPaths.Contains(url.Segments.ElementAtOrDefault(1)?.TrimEnd('/')))
+        {
+            return $"A Kubernetes API server sends {code} also while it is not ready, so {Certificate}";
+        }
+
+        return $"If the server wants one, {Certificate} A refusal shows nothing of the service behind it. {intended}";
     }
 
     private static void Remove(DailyTask task, string url, string? named)

@@ -121,6 +121,38 @@ public sealed class ProbeClientTests : IDisposable
         Assert.True((await ProbeClient.Send(probe, 1, static _ => { })).IsOwnFault);
     }
 
+    [Theory]
+    [InlineData(-1, "", true)]
+    [InlineData(-1, "HTTP/1.1 401 Unauthorized\r\n\r\n", true)]
+    [InlineData(-1, "HTTP/1.1 503 Unavailable\r\n\r\n", false)]
+    [InlineData(-1, Ok, false)]
+    [InlineData(1, "", false)]
+    public async Task ClientCertificate_ThatHasExpired_ExplainsOnlyARefusal(int days, string response, bool isOwnFault)
+    {
+        var probe = Secure with { Cert = Save(Issue("client.test", _root, days)) };
+        var result = await Ask(probe, Chain(Issue(Site, _intermediate)), response);
+        Assert.Equal(isOwnFault, result.IsOwnFault);
+        Assert.Equal(isOwnFault, result.Got.Contains($"{probe.Cert} has a certificate that is not valid now"));
+    }
+
+    [Fact]
+    public async Task ClientCertificate_ThatHasExpired_HidesNoClosedPort()
+    {
+        var probe = Secure with { Cert = Save(Issue("client.test", _root, -1)) };
+        _listener.Stop();
+        Assert.False((await ProbeClient.Send(probe, 1, static _ => { })).IsOwnFault);
+    }
+
+    [Fact]
+    public async Task Ca_ThatIsADirectoryOrHuge_IsNotRead()
+    {
+        string huge = Path.Combine(_directory, "huge");
+        File.WriteAllBytes(huge, new byte[5 << 20]);
+        Assert.Contains("more than 4 MiB", (await ProbeClient.Send(Secure with { Ca = huge }, 1, static _ => { })).Got);
+        Assert.Contains(
+            "no regular file", (await ProbeClient.Send(Secure with { Ca = _directory }, 1, static _ => { })).Got);
+    }
+
     public void Dispose()
     {
         _listener.Dispose();

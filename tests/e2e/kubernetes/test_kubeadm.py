@@ -101,8 +101,12 @@ def inspect(site):
         process = f"/proc/{site.pids(node, BUOY)[0]}"
         assert "BUOY_POD=1" in node.shell(f"cat {process}/environ")
         assert "sa.key" not in node.shell(f"cat {process}/mountinfo")
+        assert node.shell(f"ls {process}/root/etc/kubernetes/pki").split() == ["ca.crt"]
         assert "Package: libssl3" in node.shell(f"cat {process}/root/var/lib/dpkg/status")
+        follow(node, "CN=buoy-probe")
     first = site.nodes[0]
+    assert "expects status 200" in follow(first, "probe add")
+    first.shell(f"kubectl -n kube-system exec buoy-cp1 -- buoy probe remove https://{kubeadm.ADDRESS}:6443/readyz")
     assert "buoy cluster" in follow(first, " logs ")
     assert kubeadm.ADDRESS not in first.shell("kubectl get nodes -o wide")
     follow(first, "--distribution")
