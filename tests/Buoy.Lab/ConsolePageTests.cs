@@ -85,6 +85,48 @@ public sealed class ConsolePageTests
     }
 
     [Fact]
+    public void ApiServers_WithoutAnonymousAccess_HaveOneRowEachAndAreUp()
+    {
+        string page = KubernetesPage([.. ApiServer(1, "NOLB", "UP"), .. ApiServer(2, "NOLB", "UP")]);
+        Assert.Equal(2, Regex.Count(page, "<th scope=\"row\">cp"));
+        Assert.Contains("2 of 2 up", page);
+        Assert.DoesNotContain("NOLB", page);
+        Assert.Contains("\"server/drain/kubernetes/cp1/kubernetes-etcd/cp1/kubernetes-any/cp1\"", page);
+    }
+
+    [Fact]
+    public void ApiServer_ThatIsDead_IsOneWarning()
+    {
+        string page = KubernetesPage([.. ApiServer(1, "UP", "UP"), .. ApiServer(2, "DOWN", "DOWN")]);
+        Assert.Contains("Server cp2 is down in the backends kubernetes, kubernetes-etcd, kubernetes-any.", page);
+        Assert.Equal(1, Regex.Count(page, "Check cp2"));
+        Assert.Contains("1 of 2 up", page);
+    }
+
+    [Fact]
+    public void Server_ThatIsDownInOneBackend_NamesThat_AndFreeSlotsStayApart()
+    {
+        string page = KubernetesPage(
+        [
+            .. ApiServer(1, "DOWN", "UP"),
+            new("dns", "slot1", "MAINT", 0, "") { Address = "0.0.0.0:80" },
+            new("dns", "slot2", "MAINT", 0, "") { Address = "0.0.0.0:80" },
+        ]);
+        Assert.Contains(">DOWN in kubernetes<", page);
+        Assert.Equal(2, Regex.Count(page, "<th scope=\"row\">slot"));
+    }
+
+    [Fact]
+    public void ClientCard_GoesByTheProbesToo()
+    {
+        Finding idle = new(Health.Neutral, "Not checked", "");
+        Finding served = new(Health.Good, "Served", "on port 80");
+        Assert.Equal("Probes pass", OverviewPanel.ClientCard(idle, [], probesPass: true).Title);
+        Assert.Equal(idle, OverviewPanel.ClientCard(idle, [], probesPass: false));
+        Assert.Equal("Failing", OverviewPanel.ClientCard(served, [new(Health.Critical, "", "")], false).Title);
+    }
+
+    [Fact]
     public void Names_OfUsers_StayText()
     {
         const string Name = "\"><i>";
@@ -105,6 +147,19 @@ public sealed class ConsolePageTests
         string page = Page(ring, [Frontend, new("web", "web1", "UP", 0, "")], site);
         Assert.Matches("(?s)>web1<.*Buoy 0.7.0.*Buoy 0.8.1", page);
     }
+
+    /// <summary>The four lines that Buoy's listener has for one server.</summary>
+    private static IEnumerable<ServerRow> ApiServer(int number, string firstState, string otherState)
+    {
+        ServerRow line = new("kubernetes", $"cp{number}", otherState, 0, "") { Address = $"192.0.2.{number}:6443" };
+        yield return line with { State = firstState };
+        yield return line with { Name = $"{line.Name}-unknown", Tracked = $"kubernetes-etcd/{line.Name}" };
+        yield return line with { Proxy = "kubernetes-etcd" };
+        yield return line with { Proxy = "kubernetes-any" };
+    }
+
+    private static string KubernetesPage(ServerRow[] servers) => Page(Pair, [Frontend, .. servers], SiteFacts.Parse(
+        "#\nhttps\tbackend\tkubernetes\nhttps\tbackend\tkubernetes-etcd\nhttps\tbackend\tkubernetes-any\n", ""));
 
     private static ClusterOverview Overview(MembershipReport ring) =>
         new(new(ring, CibDocument.Parse(Cib), [], [], [], LocalFacts.Readers), DateTimeOffset.UnixEpoch);

@@ -73,14 +73,10 @@ internal sealed class ConsoleSite(string? password, bool actions)
         try
         {
             var overview = OverviewPanel.Ask();
-            if (words is ["server", "ready" or "drain" or "maint", var proxy, var name]
-                && BalancerState.Ask(overview.Facts.Cib).FirstOrDefault(s => s.Proxy == proxy && s.Name == name)
-                    is { } server)
+            if (words is ["server", "ready" or "drain" or "maint", .. var names]
+                && FindServers(overview.Facts.Cib, names) is [_, ..] servers)
             {
-                string? problem = BalancerState.SetState(overview.Facts.Cib, server, words[1]);
-                Console.WriteLine($"set server {proxy}/{name} state {words[1]}: {problem ?? "done"}");
-                _freshUntil = 0;
-                return problem is null ? new("200 OK", "") : new("409 Conflict", problem + "\n");
+                return SetState(overview.Facts.Cib, servers, words[1]);
             }
 
             bool known = words switch
@@ -95,6 +91,32 @@ internal sealed class ConsoleSite(string? password, bool actions)
         {
             return new("503 Service Unavailable", e.Message + "\n");
         }
+    }
+
+    /// <param name="names">A backend and a server for each line.</param>
+    /// <returns>None if one is unknown.</returns>
+    private static List<ServerRow> FindServers(CibDocument cib, string[] names)
+    {
+        var all = BalancerState.Ask(cib);
+        var found = names.Chunk(2).SelectMany(
+            pair => all.Where(server => pair.SequenceEqual([server.Proxy, server.Name])).Take(1)).ToList();
+        return 2 * found.Count == names.Length ? found : [];
+    }
+
+    private WebReply SetState(CibDocument cib, List<ServerRow> servers, string state)
+    {
+        _freshUntil = 0;
+        foreach (var server in servers)
+        {
+            string? problem = BalancerState.SetState(cib, server, state);
+            Console.WriteLine($"set server {server.Proxy}/{server.Name} state {state}: {problem ?? "done"}");
+            if (problem is not null)
+            {
+                return new("409 Conflict", problem + "\n");
+            }
+        }
+
+        return new("200 OK", "");
     }
 
     private WebReply Run(string[] words)

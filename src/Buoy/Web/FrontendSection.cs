@@ -23,16 +23,16 @@ internal sealed class FrontendSection(
 
     /// <summary>Backends that have lost servers. The status stays OK while another server serves.</summary>
     /// <param name="reported">The backends that the status names already, without saying what is taken out.</param>
-    public IEnumerable<ServiceProblem> Problems(IReadOnlySet<string> reported) =>
-        from backend in _servers
-        let down = backend.Where(static s => s.IsDown).ToList()
-        let hasNone = !backend.Any(static s => s.IsUp)
-        let missed = backend.Select(NameOf).Where(name => hasNone && held.Contains(name)).ToList()
-        where missed.Count > 0 || ((down.Count > 0 || hasNone) && !reported.Contains(backend.Key))
-        select new ServiceProblem(ServiceState.Warning,
-            $"Backend {backend.Key} has {backend.Count(static s => s.IsUp)} of {backend.Count()} servers up.",
-            missed.Count > 0 ? $"To bring back what was taken out: buoy server ready {string.Join(' ', missed)}"
-                : Advice(down), "");
+    public IEnumerable<ServiceProblem> Problems(IReadOnlySet<string> reported)
+    {
+        var losses = from backend in _servers
+                     let hasNone = !backend.Any(static s => s.IsUp)
+                     let missed = backend.Select(NameOf).Where(name => hasNone && held.Contains(name)).ToList()
+                     let loss = new Loss(backend.Key, ServerGroup.Of(backend), hasNone, missed)
+                     where missed.Count > 0 || ((loss.Down.Count > 0 || hasNone) && !reported.Contains(backend.Key))
+                     select loss;
+        return losses.GroupBy(static loss => loss.Cause).Select(static same => Problem([.. same]));
+    }
 
     public Html Section()
     {
@@ -59,19 +59,34 @@ internal sealed class FrontendSection(
 
     private static string NameOf(ServerRow server) => $"{server.Proxy}/{server.Name}";
 
-    private static string Advice(List<ServerRow> down) => down switch
+    /// <param name="losses">Of backends that have lost the same servers.</param>
+    private static ServiceProblem Problem(List<Loss> losses)
+    {
+        var first = losses[0];
+        string advice = first.Missed.Count > 0
+            ? $"To bring back what was taken out: buoy server ready {string.Join(' ', first.Missed)}"
+            : Advice(first.Down);
+        if (losses.Count == 1)
+        {
+            string text = $"Backend {first.Backend} has {UpOf(first.Servers)} servers up.";
+            return new(ServiceState.Warning, text, advice, "");
+        }
+
+        string servers = first.Down is [var one] ? $"Server {one.Name} is" : $"{first.Down.Count} servers are";
+        string backends = string.Join(", ", losses.Select(static loss => loss.Backend));
+        string rest = first.HasNone ? " No other is up there." : "";
+        return new(ServiceState.Warning, $"{servers} down in the backends {backends}.{rest}", advice, "");
+    }
+
+    private static string UpOf(List<ServerGroup> servers) => $"{servers.Count(static s => s.IsUp)} of {servers.Count}";
+
+    private static string Advice(List<ServerGroup> down) => down switch
     {
         [] => "Its servers were taken out, or have no address. Look at their states under Frontends.",
-        [{ Address: not "", CheckText: not "" } one] => $"Check {one.Name} at {one.Address} ({one.CheckText}).",
+        [{ Worst: { Address: not "", CheckText: not "" } line } one] =>
+            $"Check {one.Name} at {line.Address} ({line.CheckText}).",
         _ => $"Check {string.Join(", ", down.Take(NamedServers).Select(static s => s.Name))}"
             + $"{(down.Count > NamedServers ? " and more" : "")}. The result of each check is under Frontends.",
-    };
-
-    private static Health HealthOf(ServerRow server) => server switch
-    {
-        { IsUp: true } => Health.Good,
-        { IsDown: true } => Health.Critical,
-        _ => Health.Warning,
     };
 
     private Health HealthOf(string backend)
@@ -82,7 +97,7 @@ internal sealed class FrontendSection(
             return Health.Neutral;
         }
 
-        if (servers.All(static s => s.IsUp))
+        if (ServerGroup.Of(servers).TrueForAll(static s => s.IsUp))
         {
             return Health.Good;
         }
@@ -106,45 +121,72 @@ internal sealed class FrontendSection(
             """);
     }
 
-    private Html Backends(IEnumerable<string> names, HashSet<string> listed) =>
-        Fold(names.OrderByDescending(HealthOf).Select(name => Backend(name, listed)), ShownBackends, "backends", Join);
-
-    private Html Backend(string name, HashSet<string> listed)
+    /// <summary>Backends with the same servers share one table.</summary>
+    private Html Backends(IEnumerable<string> names, HashSet<string> listed)
     {
-        var servers = _servers[name];
-        if (!servers.Any())
+        string TableOf(string name) => listed.Contains(name) || !_servers.Contains(name) ? name
+            : ServerGroup.KeyOf(ServerGroup.Of(_servers[name]));
+        var tables = names.GroupBy(TableOf).OrderByDescending(same => same.Max(HealthOf)).ToList();
+        return Fold(tables.Select(same => Backend([.. same], listed)), ShownBackends, "backends", Join);
+    }
+
+    private Html Backend(List<string> names, HashSet<string> listed)
+    {
+        string name = names[0];
+        var servers = ServerGroup.Of(names.SelectMany(backend => _servers[backend]));
+        if (servers.Count == 0)
         {
             string why = name.Contains('%') ? "chosen for each client" : "no servers";
             return Html.Of($"<h4>{name} <span>{why}</span></h4>");
         }
 
-        int up = servers.Count(static s => s.IsUp);
-        var count = Html.Of($"<span class=\"mark {HealthOf(name)}\">{up} of {servers.Count()} up</span>");
-        if (!listed.Add(name))
+        var count = Html.Of($"<span class=\"mark {names.Max(HealthOf)}\">{UpOf(servers)} up</span>");
+        if (listed.Contains(name))
         {
             return Html.Of($"<h4><a href=\"#backend-{name}\">{name}</a> {count}</h4>");
         }
 
+        listed.UnionWith(names);
+        var others = names.Skip(1).Select(static other => Html.Of($", <a id=\"backend-{other}\">{other}</a>"));
+        var lines = servers.OrderByDescending(static server => server.Health).Select(Server);
         return Html.Of($"""
-            <div class="servers" id="backend-{name}"><h4>{name} {count}</h4>
-            {Fold(servers.OrderByDescending(HealthOf).Select(Server), ShownServers, "servers", Table)}</div>
+            <div class="servers" id="backend-{name}"><h4>{name}{others} {count}</h4>
+            {Fold(lines, ShownServers, "servers", Table)}</div>
             """);
     }
 
-    private string Load(ServerRow row) => isActive ? $"{row.Sessions} open, {row.Rate} new/s" : "";
+    private string Load(params IReadOnlyList<ServerRow> lines) =>
+        isActive ? $"{lines.Sum(static l => l.Sessions)} open, {lines.Sum(static l => l.Rate)} new/s" : "";
 
-    private Html Server(ServerRow server)
+    private Html Server(ServerGroup server)
     {
-        string[] facts = [server.Address, Load(server)];
-        string check = server.IsDown && server.CheckText != "" ? server.CheckText : server.Check;
-        return Row(server.Name, string.Join(" · ", facts.Where(static fact => fact != "")), HealthOf(server),
-            server.State, held.Contains(NameOf(server)) ? "until buoy server ready" : check,
-            actions ? Buttons(server) : default);
+        var worst = server.Worst;
+        string[] facts = [worst.Address, Load(server.Lines)];
+        string check = worst.IsDown && worst.CheckText != "" ? worst.CheckText : worst.Check;
+        bool isHeld = server.Lines.Select(NameOf).Any(held.Contains);
+        return Row(server.Name, string.Join(" · ", facts.Where(static fact => fact != "")), server.Health,
+            server.State, isHeld ? "until buoy server ready" : check, actions ? Buttons(server) : default);
     }
 
-    private static Html Buttons(ServerRow s) => Join(States.Where(state => state.Word != StateOf(s)).Select(state =>
-        ActionButton(state.Label, $"server/{state.Word}/{Uri.EscapeDataString(s.Proxy)}", s.Name,
-            $"Set {s.Proxy}/{s.Name} to {state.Label.ToLowerInvariant()} on all nodes? {state.Effect}")));
+    private static Html Buttons(ServerGroup server) => Join(States.Select(state => Button(server, state)));
+
+    /// <summary>It sets each line that has another state. A line that tracks one of the others follows by itself.
+    /// </summary>
+    private static Html Button(ServerGroup server, (string Word, string Label, string Effect) state)
+    {
+        var names = server.Lines.Select(NameOf).ToList();
+        bool Follows(ServerRow line) => state.Word != "ready" && names.Contains(line.Tracked);
+        var lines = server.Lines.Where(line => StateOf(line) != state.Word && !Follows(line)).ToList();
+        if (lines.Count == 0)
+        {
+            return default;
+        }
+
+        var words = lines.SelectMany(static line => new[] { line.Proxy, line.Name }).ToList();
+        string action = $"server/{state.Word}/{string.Join('/', words[..^1].Select(Uri.EscapeDataString))}";
+        return ActionButton(state.Label, action, words[^1], $"Set {string.Join(", ", lines.Select(NameOf))} to "
+            + $"{state.Label.ToLowerInvariant()} on all nodes? {state.Effect}");
+    }
 
     private static string StateOf(ServerRow server) => server.State.Split(' ')[0] switch
     {
@@ -152,4 +194,14 @@ internal sealed class FrontendSection(
         "DRAIN" => "drain",
         _ => "ready",
     };
+
+    /// <summary>A backend that lacks servers.</summary>
+    /// <param name="Missed">Its lines that <c>buoy server</c> keeps out, if it has no other.</param>
+    private sealed record Loss(string Backend, List<ServerGroup> Servers, bool HasNone, List<string> Missed)
+    {
+        public List<ServerGroup> Down { get; } = Servers.FindAll(static server => server.IsDown);
+
+        /// <summary>Equal for backends that share one warning.</summary>
+        public string Cause => Missed.Count > 0 || Down.Count == 0 ? Backend : $"{HasNone} {ServerGroup.KeyOf(Down)}";
+    }
 }

@@ -41,7 +41,7 @@ internal sealed class OverviewPanel(bool quotes)
 
     public Html Cards(ClusterOverview o, IEnumerable<Finding> problems) => Html.Of($"""
         <div class="overview">
-        {Card("clients", "Clients", [o.Clients.Card])}
+        {Card("clients", "Clients", [ClientCard(o.Clients.Card, o.Probes.Problems, o.Probes.Pass)])}
         {CardBesideTable(o, "address", "Floating IP", o.Addresses)}
         {CardBesideTable(o, "takeover", "Failover", o.Takeover)}
         {(o.Files is { } files ? Card("files", "Configuration", [files]) : default)}
@@ -49,6 +49,18 @@ internal sealed class OverviewPanel(bool quotes)
         {(o.Active.Count > 0 ? NodeTable(o) : default)}
         {problems.Except(o.Takeover).Where(static p => !IsOnAddressCard(p)).Select(Problem)}</div>
         """);
+
+    /// <summary>The counters know nothing of a port without clients, and a probe does.</summary>
+    internal static Finding ClientCard(Finding counted, IEnumerable<Finding> ofProbes, bool probesPass)
+    {
+        var outage = ofProbes.FirstOrDefault(static problem => problem.Health == Health.Critical);
+        if (outage is not null && counted.Health != Health.Critical)
+        {
+            return new(Health.Critical, "Failing", outage.Title + ".");
+        }
+
+        return probesPass && counted.Health == Health.Neutral ? new(Health.Good, "Probes pass", counted.Text) : counted;
+    }
 
     private static bool IsOnAddressCard(Finding f) =>
         f.Reason is Reason.NoAddress or Reason.AddressDown or Reason.SplitBrain;

@@ -1,0 +1,75 @@
+using System.Net;
+using Buoy.Service.Verdicts;
+
+namespace Buoy.Web;
+
+/// <summary>The server lines that lead to one address and port. To the operator they are one server.</summary>
+internal sealed class ServerGroup
+{
+    /// <summary>Without a line whose check sends no new clients, where another line of its backend does.</summary>
+    private readonly List<ServerRow> _deciding;
+
+    private ServerGroup(string key, List<ServerRow> lines)
+    {
+        Key = key;
+        Lines = lines;
+        _deciding = lines.FindAll(line => !IsStopping(line) || !lines.Exists(o => o.Proxy == line.Proxy && o.IsUp));
+    }
+
+    public string Key { get; }
+
+    public IReadOnlyList<ServerRow> Lines { get; }
+
+    public string Name => Lines[0].Name;
+
+    public bool IsUp => _deciding.TrueForAll(static line => line.IsUp);
+
+    public bool IsDown => _deciding.Exists(static line => line.IsDown);
+
+    /// <summary>The line whose state and check are shown.</summary>
+    public ServerRow Worst => _deciding.Find(static line => line.IsDown)
+        ?? _deciding.Find(static line => !line.IsUp) ?? _deciding[0];
+
+    public Health Health
+    {
+        get
+        {
+            if (IsUp)
+            {
+                return Health.Good;
+            }
+
+            return IsDown && !_deciding.Exists(static line => line.IsUp) ? Health.Critical : Health.Warning;
+        }
+    }
+
+    /// <summary>It names the backends if the others have the server in another state.</summary>
+    public string State
+    {
+        get
+        {
+            var worst = Worst;
+            var alike = _deciding.FindAll(line => line.IsUp == worst.IsUp && line.IsDown == worst.IsDown);
+            var backends = alike.Select(static line => line.Proxy).Distinct();
+            return alike.Count == _deciding.Count ? worst.State : $"{worst.State} in {string.Join(", ", backends)}";
+        }
+    }
+
+    public static List<ServerGroup> Of(IEnumerable<ServerRow> lines) =>
+        [.. lines.GroupBy(KeyOf).Select(static same => new ServerGroup(same.Key, [.. same]))];
+
+    /// <summary>Equal for lists of the same servers, in any order.</summary>
+    public static string KeyOf(IEnumerable<ServerGroup> servers) =>
+        string.Join(' ', servers.Select(static server => server.Key).Order(StringComparer.Ordinal));
+
+    private static bool IsStopping(ServerRow line) => line.State.StartsWith("NOLB", StringComparison.Ordinal);
+
+    /// <summary>Free slots and unresolved names share a placeholder, and a line without a port takes its client's.
+    /// </summary>
+    private static string KeyOf(ServerRow line)
+    {
+        bool hasAddress = IPEndPoint.TryParse(line.Address, out var at) && at.Port != 0
+            && !at.Address.Equals(IPAddress.Any) && !at.Address.Equals(IPAddress.IPv6Any);
+        return hasAddress ? line.Address : $"{line.Proxy}/{line.Name}";
+    }
+}
