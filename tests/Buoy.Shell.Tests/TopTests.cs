@@ -47,6 +47,24 @@ public sealed class TopTests
     }
 
     [Fact]
+    public void Line_WiderThanTheTerminal_BreaksBetweenWords() =>
+        Assert.Equal("\e[1mone\e[0m two\nthree\n  a  b", ClusterTop.Fit("\e[1mone\e[0m two three\n  a  b\n", 9, 0));
+
+    [Fact]
+    public void Screen_ListsProbes_AndDoesNotAdviseItself()
+    {
+        using var shell = new OfflineShell(CibDocument.Empty().ToXml());
+        ServiceSummary summary = new(ServiceState.Warning, "")
+        {
+            Problems = [new(ServiceState.Warning, "", ClientFindings.CheckServers, "backend_down")],
+            Probes = [new("http://site/?token", "192.0.2.1", "status 200", ["a"], ["b"], [])],
+        };
+        string screen = new ClusterTop(shell.Services).Screen(new(CibDocument.Empty(), [], summary), colour: false);
+        Assert.Contains("PROBE\n  http://site/  fails on b, passes on a  at 192.0.2.1\n", screen);
+        Assert.DoesNotContain("buoy top", screen);
+    }
+
+    [Fact]
     public void Rates_CountHttpAndTcp_AndNeedTwoReadings()
     {
         static IReadOnlyList<ServerRow> Totals(int n) => StatCsv.Rows($"""

@@ -83,7 +83,7 @@ public sealed partial class ClusterTop(ShellServices services)
     /// <param name="height">0: unknown.</param>
     public static string Fit(string screen, int width, int height)
     {
-        string[] lines = screen.TrimEnd('\n').Split('\n');
+        string[] lines = [.. screen.TrimEnd('\n').Split('\n').SelectMany(line => Wrap(line, width))];
         int room = height - 1;
         int fitting = lines.TakeWhile(line => (room -= RowsOf(line)) >= 0).Count();
         if (height <= 0 || fitting == lines.Length)
@@ -93,7 +93,29 @@ public sealed partial class ClusterTop(ShellServices services)
 
         return string.Join('\n', [.. lines[..fitting], $"{lines.Length - fitting} more lines: buoy top --once"]);
 
-        int RowsOf(string line) => 1 + (Math.Max(0, Colours().Replace(line, "").Length - 1) / width);
+        int RowsOf(string line) => 1 + (Math.Max(0, WidthOf(line) - 1) / width);
+    }
+
+    private static int WidthOf(string text) => Colours().Replace(text, "").Length;
+
+    /// <summary>Breaks a line between words. The terminal would break it anywhere.</summary>
+    private static IEnumerable<string> Wrap(string line, int width)
+    {
+        string? row = null;
+        foreach (string word in line.Split(' '))
+        {
+            string longer = row is null ? word : $"{row} {word}";
+            if (WidthOf(longer) <= width || string.IsNullOrWhiteSpace(row))
+            {
+                row = longer;
+                continue;
+            }
+
+            yield return row;
+            row = word;
+        }
+
+        yield return row ?? "";
     }
 
     [GeneratedRegex(@"\e\[\d+m")]
@@ -168,6 +190,8 @@ public sealed partial class ClusterTop(ShellServices services)
             (r.Id, r.Failed ? "FAILED" : r.PendingTask is { } t ? StatusPrinter.PendingWord(t) ?? r.Role : r.Role,
                 Colour(r),
                 Places(r))));
+        Table("PROBE", (reading.Summary?.Probes ?? []).Select(static probe =>
+            (probe.Url.Split('?')[0], probe.Describe(), Colour(probe), $"at {probe.Address}")));
         var servers = reading.Rows.Where(s => s.IsServer).OrderBy(s => !s.IsDown).ThenBy(s => s.IsUp);
         Table("SERVER", servers.Select(s =>
             ($"{s.Proxy}/{s.Name}", s.State, s.IsUp ? Green : Red, $"{s.Sessions} sessions  {s.Check}")));
@@ -185,7 +209,7 @@ public sealed partial class ClusterTop(ShellServices services)
             foreach (var problem in problems.Take(MaxProblems))
             {
                 b.Append(Paint($"{problem.State,-10}", Colour(problem.State)) + problem.Text + "\n");
-                b.Append(problem.Advice is null ? "" : $"{"  To do",-10}{problem.Advice}\n");
+                b.Append(problem.Advice is null ? "" : $"{"  To do",-10}{AdviceHere(problem.Advice)}\n");
             }
 
             if (problems.Count > MaxProblems)
@@ -230,6 +254,16 @@ public sealed partial class ClusterTop(ShellServices services)
         ServiceState.Ok => Green,
         ServiceState.Warning => Yellow,
         _ => Red,
+    };
+
+    private static string AdviceHere(string advice) =>
+        advice.Replace("buoy top has", "the table SERVER has", StringComparison.Ordinal);
+
+    private static string Colour(ProbeSummary probe) => probe switch
+    {
+        { FailsOn: [_, ..] } => Red,
+        { PassesOn: [_, ..] } => Green,
+        _ => Yellow,
     };
 
     private static string Colour(ResourceView r) => r.Failed ? Red : r.On.Count > 0 ? Green : Yellow;
