@@ -97,7 +97,7 @@ internal static class ServerCommand
         string[] watched = [.. lines.Select(static s => s.Name)];
         if (watched.Length > 0)
         {
-            Await(() => Pending(order, lines = Ask(task, watched)), order.Seconds);
+            AwaitOrder(order, () => Pending(order, lines = Ask(task, watched)));
         }
 
         lines.ForEach(static s => Console.WriteLine($"{s.Name}: {s.State}, {s.Connections} connections"));
@@ -161,6 +161,19 @@ internal static class ServerCommand
         foreach (var node in task.Daemon.Membership().Members.Where(static m => m.Present))
         {
             _ = NodeRequests.Ask(task.Daemon, node, $"{NodeRequests.SetState} {string.Join(',', lines)} {state}");
+        }
+    }
+
+    private static void AwaitOrder(Order order, Func<string?> pending)
+    {
+        try
+        {
+            Await(pending, order.Seconds);
+        }
+        catch (CibException e) when (order.Waits && e.Status == ControlStatus.Timeout)
+        {
+            throw new CibException(e.Status, $"{e.Message}\nSome clients, such as a kubelet, never close their "
+                + "connection. If yours connect again by themselves, stop the server now");
         }
     }
 

@@ -1,11 +1,12 @@
 """`buoy server`, and what the everyday commands refuse."""
 import functools
 import json
+import socket
 import time
 
 import pytest
 
-from lab.daily import CLIENT, PAGE, Site
+from lab.daily import ADDRESS, CLIENT, PAGE, Site
 from lab.stack import HAPROXY_CFG, Stack, release, runtime, statistics
 from lab.system import PROGRAM, require
 
@@ -80,6 +81,14 @@ def test_drill_after_a_move_checks_the_way_to_this_node():
     first, _ = Site().nodes
     for _ in range(3):
         assert "cannot probe" not in first.shell("buoy move lb2 && buoy drill --yes && buoy move lb1")
+
+
+def test_drain_that_cannot_end_says_what_to_do():
+    site = Site(more=f"listen kept\n  bind :81\n  mode tcp\n  timeout tunnel 1h\n  server k {CLIENT}:8001\n")
+    with site.client.entered(), socket.create_server(("", 8001)) as server, socket.create_connection((ADDRESS, 81)):
+        with server.accept()[0]:
+            status, said = site.nodes[0].attempt("buoy server drain k --force --wait --timeout 1")
+    assert status == 2 and "stop the server now" in said, said
 
 
 def test_tracking_line_follows_its_server_back():
