@@ -29,7 +29,7 @@ public sealed class ConfigurationLoader
             FindGroup = name =>
                 options.FindGroup(ByteText.ToSystem(name)), Diagnosing = options.Diagnosing, CanHash = options.CanHash,
             Export = options.Export, PeerNamed = options.LocalPeer is not null, VersionBlocks = blocks,
-            QuicProblem = options.QuicProblem, OnLine = options.OnLine,
+            QuicProblem = options.QuicProblem, OnLine = options.OnLine, OnLuaModule = options.OnLuaModule,
         };
         _context.SetVariable("HAPROXY_BRANCH", CompatibleRelease.Branch);
         _context.SetVariable("HAPROXY_LOCALPEER", options.LocalPeer ?? HostName.Full);

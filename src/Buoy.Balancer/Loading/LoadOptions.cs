@@ -31,6 +31,9 @@ public sealed record LoadOptions
     /// <summary>Gets the words of each line, and what makes a path of a word at that place.</summary>
     public Action<IReadOnlyList<string>, Func<string, string>>? OnLine { get; init; }
 
+    /// <summary>Gets each Lua module that is loaded from the machine, and so is no file of the configuration.</summary>
+    public Action<string>? OnLuaModule { get; init; }
+
     /// <summary>Names of all environment variables, for <c>resetenv</c>.</summary>
     public Func<IEnumerable<string>> VariableNames { get; init; } =
         static () => [.. System.Environment.GetEnvironmentVariables().Keys.Cast<string>()];

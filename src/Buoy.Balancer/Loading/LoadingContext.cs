@@ -50,6 +50,9 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
     /// <inheritdoc cref="LoadOptions.OnLine"/>
     public Action<IReadOnlyList<string>, Func<string, string>>? OnLine { get; init; }
 
+    /// <inheritdoc cref="LoadOptions.OnLuaModule"/>
+    public Action<string>? OnLuaModule { get; init; }
+
     public ProviderParser Providers => field ??= new(this);
 
     /// <summary>log-profile sections.</summary>

@@ -17,6 +17,11 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
 
     public IReadOnlyDictionary<string, string> Packages => packages;
 
+    /// <summary>Null: a release up to 0.8.0 has made it.</summary>
+    public BackupOrigin? Origin { get; init; }
+
+    public OwnFiles Own => field ??= new(this, Cib());
+
     /// <summary>An operator may keep an export with the same name elsewhere.</summary>
     public BackupItem CibFile => Find($"{Composition.ClusterCommand.StateDirectory}/cib/{CibStore.FileName}")
         ?? items.LastOrDefault(static i => Path.GetFileName(i.Path) == CibStore.FileName)

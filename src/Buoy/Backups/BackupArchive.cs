@@ -12,8 +12,9 @@ internal sealed record BackupItem(string Path, FilePermissions Permissions, byte
 }
 
 /// <summary>
-/// A tar.gz of absolute paths. Format 1 begins with an entry that has its number, the count of the others, and lines
-/// "package NAME PATH". Without that entry it is an archive that the manual of 0.6.0 made with tar.
+/// A tar.gz of absolute paths. Format 1 begins with an entry that has its number, the count of the others, a line
+/// "node NAME ADDRESS", and lines "package NAME PATH". Without that entry it is an archive that the manual of 0.6.0
+/// made with tar.
 /// </summary>
 internal static class BackupArchive
 {
@@ -24,8 +25,9 @@ internal static class BackupArchive
     {
         using var gzip = new GZipStream(file, CompressionLevel.Optimal, leaveOpen: true);
         using var tar = new TarWriter(gzip);
+        string node = backup.Origin is { } origin ? $"node {origin.Name} {origin.Address}\n" : "";
         var manifest = new BackupItem(Manifest, FilePermissions.Own(AtomicFile.OwnerOnly),
-            Encoding.UTF8.GetBytes($"format {Format}\nentries {backup.Items.Count}\n"
+            Encoding.UTF8.GetBytes($"format {Format}\nentries {backup.Items.Count}\n{node}"
                 + string.Concat(backup.Packages.Select(static p => $"package {p.Value} {p.Key}\n"))));
         foreach (var (path, permissions, content, link) in backup.Items.Prepend(manifest))
         {
@@ -85,8 +87,12 @@ internal static class BackupArchive
             throw new FormatException("the backup lacks some of its entries");
         }
 
-        return new(items, lines["package"].Where(static w => w.Length == 3).DistinctBy(static w => w[2])
-            .ToDictionary(static w => w[2], static w => w[1]));
+        var packages = lines["package"].Where(static w => w.Length == 3).DistinctBy(static w => w[2])
+            .ToDictionary(static w => w[2], static w => w[1]);
+        return new(items, packages)
+        {
+            Origin = lines["node"].FirstOrDefault() is [_, var name, var address] ? new(name, address) : null,
+        };
     }
 
     /// <summary>By its content. One that is cut off counts too, so that the next backup can replace it.</summary>

@@ -22,7 +22,8 @@ internal static class BackupCommand
             Arity = ArgumentArity.ZeroOrOne,
         };
         var command = Describe("backup", "Writes one private archive with the resources, the keys, the configuration "
-            + $"and the files that it names. One node's backup restores all. {ExitCodes}", "backup buoy-backup.tar.gz");
+            + "and the files that it names. If scripts or local-files differ between the nodes, make one on each. "
+            + ExitCodes, "backup buoy-backup.tar.gz");
         command.Add(file);
         command.SetAction(p => Run("backup", task => Write(task,
             p.GetValue(file) ?? $"buoy-backup-{HostName.Full}-{DateTime.Now:yyyyMMdd-HHmmss}.tar.gz")));
@@ -44,7 +45,7 @@ internal static class BackupCommand
 
         // A new archive has no identity yet, and neither has a link whose target is missing.
         var items = survey.Files.Items.Where(i => target is null || FileIdentity.Of(i.Path) != target);
-        var backup = new Backup([.. items], survey.Files.Packages);
+        var backup = new Backup([.. items], survey.Files.Packages) { Origin = BackupOrigin.OfThisNode() };
         if (isPiped)
         {
             Console.SetOut(Console.Error);
@@ -66,6 +67,16 @@ internal static class BackupCommand
         }
 
         survey.Notes().ToList().ForEach(Console.WriteLine);
+        foreach (var own in backup.Own.Items)
+        {
+            Console.WriteLine($"This node's own: {own.Path}");
+        }
+
+        if (backup.Own.Items.Count > 0)
+        {
+            Console.WriteLine("If another node has other versions of those, make a backup there too");
+        }
+
         task.Finish(settles: false);
     }
 

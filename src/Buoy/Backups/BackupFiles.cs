@@ -72,19 +72,40 @@ internal sealed class BackupFiles
             .Select(static path => LinkPath.Steps(path).ToList()).Where(static way => way.Count > 0).ToList();
         var owners = Owners(ways.SelectMany(static way => way).Distinct().Where(step =>
             !Directory.Exists(step) && !_items.ContainsKey(step) && !IsInWhole(step)));
+        List<string> taken = [];
         foreach (var way in ways)
         {
             if (IsLasting(way[^1]) && Accepts(way[^1], owners.GetValueOrDefault(way[^1]), mostBytes))
             {
-                way.FindAll(IsKept).ForEach(Take);
+                taken.AddRange(way.Where(IsKept));
                 continue;
             }
 
             // The operator's own link to such a file is still needed.
             int link = way.FindLastIndex(step => !owners.ContainsKey(step) && IsOwnLink(step)
                 && (!Directory.Exists(step) || IsInWhole(step)));
-            way[..(link + 1)].FindAll(IsKept).ForEach(Take);
+            taken.AddRange(way[..(link + 1)].Where(IsKept));
         }
+
+        RequireRoom(taken);
+        taken.ForEach(Take);
+    }
+
+    /// <summary>It goes by the sizes, because the files are read into memory.</summary>
+    private void RequireRoom(List<string> paths)
+    {
+        var files = paths.Distinct().Where(path => !_items.ContainsKey(path) && FileIdentity.IsRegular(path))
+            .Select(static path => new FileInfo(path)).Where(static file => file.LinkTarget is null).ToList();
+        long total = files.Sum(static file => file.Length) + _items.Values.Sum(static i => i.Content?.LongLength ?? 0);
+        if (total <= BackupArchive.MostBytes)
+        {
+            return;
+        }
+
+        var largest = files.GroupBy(static file => file.DirectoryName).MaxBy(static same => same.Sum(f => f.Length))!;
+        throw new IOException($"the backup would have {total >> 20} MiB, expected {BackupArchive.MostBytes >> 20} at "
+            + $"most. {largest.Key} has {largest.Sum(static file => file.Length) >> 20} MiB of them, such as "
+            + largest.MaxBy(static file => file.Length)!.Name);
     }
 
     private static bool IsAmong(string path, IEnumerable<string> tops) => tops.Any(top => LinkPath.IsWithin(path, top));

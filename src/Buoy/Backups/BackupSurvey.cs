@@ -15,6 +15,10 @@ internal sealed class BackupSurvey
 
     private readonly List<string> _whole;
 
+    /// <summary>Those of the programs that scripts seem to run. That is not certain, so no restore demands them.
+    /// </summary>
+    private readonly SortedSet<string> _likelyPackages = new(StringComparer.Ordinal);
+
     public BackupSurvey(string state, XElement cib)
     {
         _whole =
@@ -28,12 +32,21 @@ internal sealed class BackupSurvey
         List<string> named =
         [
             .. ofCib, .. NamedPaths.Balancers(cib).SelectMany(AddBalancer),
-            .. NamedPaths.InLines(File.ReadLines(NodeFiles.Corosync)),
+            .. NamedPaths.LuaLibraries(), .. NamedPaths.InLines(File.ReadLines(NodeFiles.Corosync)),
             .. OwnService.Units.SelectMany(NamedPaths.OfUnit),
         ];
         Files.Add(named, LargestNamedFile);
         named.AddRange(AddCertbot());
         AddScripts(named);
+        NameOnly(
+            from unit in NamedPaths.Units(cib)
+            from path in NamedPaths.UsedByUnit(unit)
+            select ($"the unit {unit}", path));
+        NameOnly(
+            from script in Files.Items
+            where script.Content is not null && Path.GetExtension(script.Path) == ".lua"
+            from path in NamedPaths.InLines(File.ReadLines(script.Path))
+            select ($"the script {script.Path}", path));
         foreach (string directory in ofCib.Where(path => path != "/" && Directory.Exists(path) && !IsInWhole(path)))
         {
             Files.LeftOut[Path.Join(directory, "*")] = "the CIB names only the directory";
@@ -75,6 +88,9 @@ internal sealed class BackupSurvey
             yield return $"A new machine needs the packages: {string.Join(' ', packages)}";
         }
 
+        var likely = _likelyPackages.Except(Files.Packages.Values).ToList();
+        yield return "A script may need more packages"
+            + (likely.Count > 0 ? $", such as: {string.Join(' ', likely)}" : ", for the programs that it runs");
         yield return "A backup cannot know what a script or another service reads. Link such files into /etc/corosync";
     }
 
@@ -127,13 +143,24 @@ internal sealed class BackupSurvey
         var lines = named.Distinct().Where(path => IsLasting(path) && File.Exists(path) && Files.Has(path))
             .SelectMany(NamedPaths.ScriptLines).ToLookup(static l => l.File, static l => l.Text);
         Files.Add(lines.Select(static script => script.Key), LargestNamedFile);
-        var used = (from script in lines
-                    where Files.Has(script.Key)
-                    from path in NamedPaths.InLines(script)
-                    where IsLasting(path) && File.Exists(path) && !Files.Has(path)
-                    select (Script: script.Key, Path: LinkPath.Resolve(path))).DistinctBy(static u => u.Path).ToList();
-        var owners = PackageDatabase.Find(used.Select(static u => u.Path));
-        foreach (var (script, path) in used)
+        var taken = lines.Where(script => Files.Has(script.Key)).ToList();
+        NameOnly(
+            from script in taken
+            from path in NamedPaths.InLines(script)
+            select ($"the script {script.Key}", path));
+        var programs = taken.SelectMany(static script => script).SelectMany(NamedPaths.ProgramsWithoutPath);
+        var owners = PackageDatabase.Find(programs.Select(LinkPath.Resolve).Distinct());
+        _likelyPackages.UnionWith(owners.Values.Select(static owner => owner.Package));
+    }
+
+    /// <summary>Names files that may be one node's own, or their packages, without taking them.</summary>
+    private void NameOnly(IEnumerable<(string User, string Path)> uses)
+    {
+        var used = (from use in uses
+                    where IsLasting(use.Path) && File.Exists(use.Path) && !Files.Has(use.Path)
+                    select (use.User, Path: LinkPath.Resolve(use.Path))).DistinctBy(static use => use.Path).ToList();
+        var owners = PackageDatabase.Find(used.Select(static use => use.Path));
+        foreach (var (user, path) in used)
         {
             if (owners.TryGetValue(path, out var owner) && owner.IsUnchanged(path))
             {
@@ -141,7 +168,7 @@ internal sealed class BackupSurvey
                 continue;
             }
 
-            Files.LeftOut.TryAdd(path, $"only the script {script} names it");
+            Files.LeftOut.TryAdd(path, $"only {user} names it");
         }
     }
 }

@@ -22,17 +22,20 @@ internal static partial class NamedPaths
         .Where(static r => r.IsBalancer).Select(ServiceModel.FilesOf)
         .DefaultIfEmpty(Migrate.InstalledStack.BalancerFiles());
 
-    /// <returns>What the loader has read, and the paths among the words that it has seen.</returns>
+    /// <returns>What the loader has read, and the paths of Lua's modules and among the words that it has seen.
+    /// </returns>
     public static (FileList Read, List<string> Words, bool IsValid) OfBalancer(List<string> files)
     {
         var read = new FileList();
         List<string> paths = [], programs = [], roots = [];
-        var options = Balancer.Loading.LoadOptions.OfThisNode() with { OnLine = Note };
+        var options = Balancer.Loading.LoadOptions.OfThisNode() with { OnLine = Note, OnLuaModule = NoteModule };
         var loaded = NamedFiles.Record(read, null, () => ConfigurationLoader.Load(files, options));
         paths.AddRange(from root in roots.Distinct() from program in programs select Path.Join(root, program));
         paths.AddRange(InLines(files.SelectMany(static f => BackupFiles.Matching(f, "*.cfg").Prepend(f))
             .Where(FileIdentity.IsRegular).SelectMany(ConditionalLines)));
         return (read, [.. paths.Distinct()], loaded.Config is not null);
+
+        void NoteModule(string path) => paths.Add(Path.GetFullPath(path));
 
         void Note(IReadOnlyList<string> words, Func<string, string> pathOf)
         {
@@ -71,6 +74,34 @@ internal static partial class NamedPaths
     public static IEnumerable<string> OfCib(XElement cib) => cib.Elements("configuration").Descendants().Attributes()
         .Where(static a => a.Name.LocalName is "value" or "path").SelectMany(static a => InText(a.Value))
         .Concat(new CibResources(cib).Primitives.SelectMany(Implied));
+
+    /// <summary>The files that a check or a notify script names.</summary>
+    public static IEnumerable<string> OfCommands(CibPrimitive resource) => resource.Provider != "buoy" ? []
+        : resource.Parameters.SelectMany(static values => values).SelectMany(static pair => InText(pair.Value));
+
+    /// <summary>Lua's own library, if a configuration has made this process load it.</summary>
+    public static IEnumerable<string> LuaLibraries() =>
+        from line in File.ReadLines("/proc/self/maps")
+        let path = line[Math.Max(0, line.IndexOf('/'))..]
+        where Path.GetFileName(path).StartsWith("liblua", StringComparison.Ordinal)
+        select path;
+
+    /// <summary>The units that resources run or that a check watches.</summary>
+    public static IEnumerable<string> Units(XElement cib) => new CibResources(cib).Primitives
+        .Where(static resource => resource.Class is "systemd" or "service" or "lsb")
+        .Select(static resource => resource.Type).Union(OwnService.Units);
+
+    /// <summary>A unit's program, which is often in another package than the unit, and its variables' files.</summary>
+    public static IEnumerable<string> UsedByUnit(string unit) => !MachineSetup.HasSystemd ? []
+        : InUnit(LabProcess.Run(["systemctl", "show", "-p", "ExecStart,EnvironmentFiles", "--", unit]).Output);
+
+    /// <param name="properties">As <c>systemctl show</c> prints them.</param>
+    public static IEnumerable<string> InUnit(string properties) =>
+        UnitPaths().Matches(properties).Select(static match => match.Groups[1].Value);
+
+    /// <summary>The programs with which the commands of a shell's line begin, where they have no path.</summary>
+    public static IEnumerable<string> ProgramsWithoutPath(string line) =>
+        CommandNames().Matches(line).SelectMany(static match => Program(match.Groups[1].Value));
 
     /// <summary>The lines of a script and of the scripts that it runs, each with its file.</summary>
     public static IEnumerable<(string File, string Text)> ScriptLines(string path) =>
@@ -143,4 +174,10 @@ internal static partial class NamedPaths
 
     [GeneratedRegex("""(?<![\w.$}/])(/[^\s/"'`;:,|&<>(){}]+)+""")]
     private static partial Regex Paths();
+
+    [GeneratedRegex(@"^(?:ExecStart=\{ path|EnvironmentFiles)=(/\S+)", RegexOptions.Multiline)]
+    private static partial Regex UnitPaths();
+
+    [GeneratedRegex(@"(?:^|[;&|(`])\s*(?:(?:if|then|else|elif|do|while|until|exec|!)\s+)*([\w.+-]+)(?=[\s;&|)`]|$)")]
+    private static partial Regex CommandNames();
 }

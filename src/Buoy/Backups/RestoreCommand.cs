@@ -7,6 +7,8 @@ using Buoy.Control;
 using Buoy.Daily;
 using Buoy.Install;
 using Buoy.Linux;
+using Buoy.Service;
+using Buoy.Service.Verdicts;
 using Buoy.Setup;
 using static Buoy.Daily.DailyTask;
 
@@ -59,7 +61,8 @@ internal static class RestoreCommand
 
         // The key and corosync.conf come last, so a machine that has both has all, and a second run can tell.
         var last = new[] { NodeFiles.Key, NodeFiles.Corosync }.Select(backup.Find).OfType<BackupItem>().ToList();
-        var plan = new RestorePlan(backup.Items.Except(last).Concat(last)
+        var kept = KeptFiles(backup, force);
+        var plan = new RestorePlan(backup.Items.Except(last).Except(kept).Concat(last)
             .Where(static i => i.Path != NodeFiles.BalancerVariables || !HasOwnVariables()));
         if (!force && last.TrueForAll(RestorePlan.IsThere) && NodeDescription.StoredCib() is { } stored)
         {
@@ -83,7 +86,9 @@ internal static class RestoreCommand
             }
 
             task.HasBegun = true;
+            var warnings = OwnFileWarnings(backup, kept);
             Unpack(backup, plan, cib);
+            warnings.ForEach(Warn);
             AdaptToThisMachine(backup);
         }
 
@@ -94,6 +99,56 @@ internal static class RestoreCommand
         }
 
         task.Finish(settles: MachineSetup.HasSystemd);
+        if (ControlClient.Absence() is null && ServiceFailure(task.Look()) is { } failure)
+        {
+            throw Refusal(failure);
+        }
+    }
+
+    /// <summary>
+    /// Why the service fails on this node. A node that waits for quorum has started nothing, and servers that do not
+    /// respond may still be under repair themselves, so neither counts.
+    /// </summary>
+    internal static string? ServiceFailure(ClusterOverview o)
+    {
+        if (!o.View.Status.HasQuorum)
+        {
+            return null;
+        }
+
+        string node = o.Facts.Membership.NodeName;
+        var lacks = from lack in o.Model.Lacks
+                    where lack.Node == node && lack.Kind is NodeLack.Start or NodeLack.Service
+                    select lack.Reason;
+        var failures = from failure in o.View.Failures
+                       where failure.Node == node && failure.Task == "start"
+                       select $"{failure.Resource} does not start. {failure.ExitReason}".TrimEnd();
+        string? reason = lacks.Concat(failures).FirstOrDefault()?.TrimEnd('.');
+        return reason is null ? null
+            : $"the files are restored, but the service fails on {node}: {reason}. buoy status says what to do";
+    }
+
+    /// <summary>An earlier release's backup does not name its node, so there <c>--force</c> decides.</summary>
+    private static List<BackupItem> KeptFiles(Backup backup, bool force)
+    {
+        bool isOwnBackup = backup.Origin?.IsThisMachine() ?? force;
+        return isOwnBackup ? [] : backup.Own.DifferingHere();
+    }
+
+    private static List<string> OwnFileWarnings(Backup backup, List<BackupItem> kept)
+    {
+        if (backup.Origin?.IsThisMachine() == true)
+        {
+            return [];
+        }
+
+        string origin = backup.Origin?.Name ?? "the node that made the backup";
+        var written = backup.Own.Items.Except(kept).Where(static item => !RestorePlan.IsThere(item));
+        return
+        [
+            .. kept.Select(item => $"{item.Path} stays as this machine has it. The backup has that of {origin}"),
+            .. written.Select(item => $"{item.Path} is now that of {origin}. Correct what must differ on this node"),
+        ];
     }
 
     /// <summary>They hold what differs between the nodes, such as a node's own address.</summary>
@@ -141,6 +196,11 @@ internal static class RestoreCommand
         var read = NamedPaths.Balancers(cib).SelectMany(static f => NamedPaths.OfBalancer(f).Read.Paths).ToHashSet();
         var later = read.Where(path => read.Contains(Path.GetDirectoryName(path) ?? "") && FileIdentity.IsRegular(path)
             && LinkPath.IsWithin(LinkPath.Resolve(path), "/etc/haproxy") && backup.Find(path) is null).ToList();
+        if (backup.Origin?.IsThisMachine() == false)
+        {
+            later.RemoveAll(backup.Own.IsLocal);
+        }
+
         return [.. later.Except(PackageDatabase.Find(later).Keys)];
     }
 

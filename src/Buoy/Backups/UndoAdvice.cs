@@ -1,5 +1,3 @@
-using Buoy.Cib;
-
 namespace Buoy.Backups;
 
 /// <summary>The commands that bring a backup's configuration back on a cluster that keeps running.</summary>
@@ -10,10 +8,8 @@ internal static class UndoAdvice
     /// <param name="differences">The paths among them that an apply does not carry get a line of their own.</param>
     public static string For(Backup backup, string path, IEnumerable<string> differences)
     {
-        var patterns = new CibResources(backup.Cib()).Primitives.Where(static resource => resource.IsBalancer)
-            .Select(NodeDescription.LocalFilesOf).ToList();
-        var local = backup.Items.Select(static item => item.Path).Where(file => patterns.Exists(p => p.Contains(file)))
-            .ToList();
+        var local = backup.Items.Select(static item => item.Path).Where(backup.Own.IsLocal)
+            .Union(backup.Own.Items.Select(static item => item.Path)).ToList();
 
         // The ring's files need a restart, and so the whole backup.
         var outside = differences.Where(Path.IsPathRooted).Except(local).Select(backup.Find)
@@ -25,12 +21,16 @@ internal static class UndoAdvice
         string archive = path == BackupCommand.StandardStream ? "FILE" : Quote(path);
         string unpack = $"tar -xzf {archive} -C / --no-anchored --no-overwrite-dir";
         string first = outside is [] ? "" : $" run this on every node:\n    {unpack} {string.Join(' ', outside)}\nThen";
-        string excluded = string.Concat(local.Select(static file => $" --exclude {Member(file)}"));
+        string excluded = string.Concat(local.Where(static file => LinkPath.IsWithin(file, BalancerDirectory))
+            .Select(static file => $" --exclude {Member(file)}"));
+        string own = string.Join(' ', differences.Intersect(local).Select(Member));
+        string onOrigin = own == "" ? ""
+            : $"\nOnly on {backup.Origin?.Name ?? "the node that made the backup"}, for its own files: {unpack} {own}";
         return $"""
             To undo a mistake on the running cluster,{first} run these on a node that serves:
                 buoy restore --print-cib {archive} >earlier.xml
                 cibadmin --replace --scope configuration --xml-file earlier.xml
-                {unpack}{excluded} {Member(BalancerDirectory)} && buoy apply
+                {unpack}{excluded} {Member(BalancerDirectory)} && buoy apply{onOrigin}
             To return to the whole backup, stop the daemons of all nodes, and then restore each with --force.
             If the nodes' files differ on purpose, keep the other daemons stopped during each restore.
             """;

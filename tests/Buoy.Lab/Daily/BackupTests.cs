@@ -1,5 +1,8 @@
 using Buoy.Backups;
+using Buoy.Cib;
 using Buoy.Lab;
+using Buoy.Service.Verdicts;
+using Buoy.Shell.Cluster;
 
 namespace Buoy.LabTests;
 
@@ -66,6 +69,56 @@ public sealed class BackupTests : IDisposable
         new RestorePlan([link]).Run($"{_root}/aside", warnings.Add);
         Assert.Contains("here.before-restore", Assert.Single(warnings));
         Assert.True(Directory.Exists($"{_root}/here.before-restore/inner"));
+    }
+
+    [Fact]
+    public void Archive_NamesItsNode_AndOneOfAnEarlierReleaseNone()
+    {
+        foreach (var origin in new BackupOrigin?[] { new("lb1", "192.0.2.1"), new("lb1", ""), null })
+        {
+            using var bytes = new MemoryStream();
+            BackupArchive.Write(bytes, new([], new Dictionary<string, string>()) { Origin = origin });
+            Assert.Equal(origin, BackupArchive.Read(new MemoryStream(bytes.ToArray())).Origin);
+        }
+    }
+
+    [Fact]
+    public void Directory_ThatIsTooLarge_IsNamedAndNotRead()
+    {
+        Sh("mkdir logs; truncate -s 600M logs/1 logs/2; ln -s ../logs etc/logs");
+        Assert.Contains($"{_root}/logs has 1200 MiB", Assert.Throws<IOException>(Archive).Message);
+    }
+
+    [Fact]
+    public void Unit_NeedsItsProgramAndItsVariables() => Assert.Equal(["/usr/sbin/nginx", "/etc/default/nginx"],
+        NamedPaths.InUnit("ExecStart={ path=/usr/sbin/nginx ; argv[]=/usr/sbin/nginx -c /etc/a ; pid=0 }\n"
+            + "EnvironmentFiles=/etc/default/nginx (ignore_errors=yes)\n"));
+
+    [Theory]
+    [InlineData("if ! grep -q sed /a; then cat /b | tr a b; fi", "grep cat tr")]
+    [InlineData("sed=$(date); /bin/grep sed", "date")]
+    public void Script_RunsTheProgramsThatBeginItsCommands(string line, string programs) =>
+        Assert.Equal(programs, string.Join(' ', NamedPaths.ProgramsWithoutPath(line).Select(Path.GetFileName)));
+
+    [Theory]
+    [InlineData("true", "0", true)]
+    [InlineData("true", "1", false)]
+    [InlineData("false", "0", false)]
+    public void Restore_Fails_IfTheServiceDoesOnThisNodeWithQuorum(string quorum, string check, bool fails)
+    {
+        string cib = $"""
+            <cib have-quorum="{quorum}"><configuration><crm_config/><nodes><node id="1" uname="a"/></nodes><resources>
+            <primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2"/>
+            <clone id="clone"><meta_attributes id="m"><nvpair id="o" name="service-of" value="address"/>
+            </meta_attributes><primitive id="alive" class="ocf" provider="buoy" type="Check"/></clone>
+            </resources><constraints/></configuration><status>
+            <node_state id="1" uname="a" in_ccm="true" crmd="online" join="member" expected="member">
+            <transient_attributes id="1"><instance_attributes id="s"><nvpair id="v" name="alive" value="{check}"/>
+            </instance_attributes></transient_attributes></node_state></status></cib>
+            """;
+        ClusterFacts facts = new(Buoy.Tests.Memberships.Pair, CibDocument.Parse(cib), [], [], [], LocalFacts.Readers);
+        string? failure = RestoreCommand.ServiceFailure(new(facts, DateTimeOffset.UnixEpoch));
+        Assert.Equal(fails, failure?.Contains("the check alive fails on a") == true);
     }
 
     private byte[] Archive()

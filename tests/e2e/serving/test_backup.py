@@ -81,6 +81,45 @@ global
     assert re.search("(?m)packages: coreutils$", said), said
 
 
+def test_restore_keeps_another_nodes_own_files():
+    site = Site()
+    first, second = site.nodes
+    kept, written = ["/opt/notify", "/opt/plain", "/etc/haproxy/own.list"], "/opt/alert"
+    first.write("/opt/notify", SCRIPT + "# lb2\n", 0o755)
+    first.write(written, SCRIPT, 0o755)
+    first.shell("echo true >/opt/plain; echo lb1 >/etc/haproxy/own.list")
+    first.shell("crm -F configure", text=f"""alert one /opt/notify
+        alert two {written}
+        primitive alive ocf:buoy:Check params script="sh /opt/plain" meta target-role=Stopped""")
+    said = first.shell(f"crm resource meta haproxy set local-files own.list; buoy backup {BACKUP}")
+    assert set(re.findall("This node's own: (.*)", said)) == {*kept, written}
+
+    first, second = site.replace(first, second, backup_of=first)
+    for node in first, second:
+        for path in kept:
+            node.write(path, "new")
+    assert "WARNING" not in first.shell(RESTORE)
+    assert first.file("/etc/haproxy/own.list").read_text() == "lb1\n"
+    said = second.shell(RESTORE)
+    assert set(re.findall("WARNING: (.*) stays as this machine has it", said)) == set(kept)
+    assert re.findall("WARNING: (.*) is now that of lb1", said) == [written]
+    assert [second.file(path).read_text() for path in [*kept, written]] == ["new"] * len(kept) + [SCRIPT]
+    assert "no file was changed" in second.shell(RESTORE)
+
+
+def test_backup_has_lua_modules_and_names_packages():
+    first, _ = Site().nodes
+    module = "/usr/local/share/lua/5.4/greeting.lua"
+    first.write(module, "return {}")
+    first.write("/opt/data.lua", "")
+    first.write("/etc/haproxy/site.lua", 'require("greeting")\ndofile("/opt/data.lua")\n')
+    first.write(HAPROXY_CFG, "global\n  lua-load /etc/haproxy/site.lua\n" + PAGE)
+    first.write("/opt/check", SCRIPT + "grep -q . /etc/hosts\n", 0o755)
+    said = first.shell(f"crm configure primitive alive ocf:buoy:Check params script=/opt/check; buoy backup {BACKUP}")
+    assert f"Also taken: {module}" in said and "Not taken: /opt/data.lua" in said, said
+    assert re.search("needs the packages:.* liblua5.4-0", said) and "more packages, such as: grep" in said, said
+
+
 def test_restore_beside_a_member():
     site = Site()
     first, second = site.nodes

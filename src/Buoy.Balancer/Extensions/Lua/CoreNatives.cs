@@ -18,6 +18,7 @@ internal static class CoreNatives
         ("fault", static (_, s) => throw new LuaFaultException(s.Text(1))),
         ("caught", NoteCaught),
         ("missing", NoteMissing),
+        ("module", NoteModule),
         ("add_reader", static (call, s) => s.Push(call.State.QueueReaders.Add(call))),
         ("wake_readers", WakeReaders),
         ("log", Log),
@@ -68,6 +69,12 @@ internal static class CoreNatives
     private static int NoteMissing(LuaCall call, LuaStack s)
     {
         call.NoteMissing(s.Text(1), isFunction: s.IsTrue(2));
+        return 0;
+    }
+
+    private static int NoteModule(LuaCall call, LuaStack s)
+    {
+        call.State.Runtime.Loading?.OnLuaModule?.Invoke(ByteText.ToSystem(s.Text(1)));
         return 0;
     }
 

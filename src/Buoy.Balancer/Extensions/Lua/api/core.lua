@@ -257,6 +257,16 @@ _G.Regex = Regex
 os.getenv = native.getenv
 native.register("api", "prepend", function(pattern, kind) package[kind] = pattern .. ";" .. package[kind] end)
 
+-- Lua's own searchers return the file that they have found, and a backup needs it.
+for position = 2, #package.searchers do
+  local search = package.searchers[position]
+  package.searchers[position] = function(name)
+    local loader, path = search(name)
+    if path then native.module(path) end
+    return loader, path
+  end
+end
+
 -- Modules outside the system's directories are read as files of the configuration, so `buoy apply` carries them.
 local system_path = ";" .. package.path .. ";"
 table.insert(package.searchers, 2, function(name)

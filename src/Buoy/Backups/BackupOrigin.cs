@@ -1,0 +1,20 @@
+using Buoy.Cluster.Evidence;
+using Buoy.Linux;
+using Buoy.Setup;
+
+namespace Buoy.Backups;
+
+/// <summary>The node that made a backup.</summary>
+/// <param name="Address">Its address in the node list, because machines can share a host name. Empty: it has none.
+/// </param>
+internal sealed record BackupOrigin(string Name, string Address)
+{
+    public static BackupOrigin OfThisNode() => new(HostName.Full,
+        ExistingCluster.Find().NodeAddresses.FirstOrDefault(static a => !LocalAddress.IsMissing(a))?.ToString() ?? "");
+
+    public bool IsThisMachine()
+    {
+        bool lacksAddress = System.Net.IPAddress.TryParse(Address, out var own) && LocalAddress.IsMissing(own);
+        return Name == HostName.Full && !lacksAddress;
+    }
+}
