@@ -45,7 +45,8 @@ internal sealed class BackupSurvey
         NameOnly(
             from script in Files.Items
             where script.Content is not null && Path.GetExtension(script.Path) == ".lua"
-            from path in NamedPaths.InLines(File.ReadLines(script.Path))
+            let code = File.ReadLines(script.Path).Select(static line => line.Split("--")[0])
+            from path in NamedPaths.InLines(code)
             select ($"the script {script.Path}", path));
         foreach (string directory in ofCib.Where(path => path != "/" && Directory.Exists(path) && !IsInWhole(path)))
         {

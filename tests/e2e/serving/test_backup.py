@@ -107,6 +107,32 @@ def test_restore_keeps_another_nodes_own_files():
     assert "no file was changed" in second.shell(RESTORE)
 
 
+def test_restore_says_that_the_service_fails():
+    site = Site()
+    first, _ = site.nodes
+    for node in site.nodes:
+        node.shell("touch /run/works")
+    first.shell("crm configure", text="""primitive alive ocf:buoy:Check params script="test -e /run/works" \
+            op monitor interval=1s
+        clone alive-clone alive meta service-of=address
+        location address-alive address rule -inf: not_defined alive or alive eq 0""")
+    site.await_ok()
+    first.shell(f"buoy backup {BACKUP}")
+    first, second = site.replace(*site.nodes, backup_of=first)
+    for node in first, second:
+        node.shell(RESTORE)
+        Stack().enable(node)
+
+    # Without systemd, only a second run meets a daemon.
+    require(60, lambda: "alive fails" in first.attempt("buoy status")[1], "the check has failed")
+    status, said = first.attempt(RESTORE)
+    assert status == 2 and "the service fails on lb1: the check alive fails" in said, said
+    for node in first, second:
+        node.shell("touch /run/works")
+    site.await_ok()
+    first.shell(RESTORE)
+
+
 def test_backup_has_lua_modules_and_names_packages():
     first, _ = Site().nodes
     module = "/usr/local/share/lua/5.4/greeting.lua"

@@ -1,5 +1,6 @@
-"""Reloads and applies beside a dead server and a sick one fail no request."""
+"""A dead server and a sick one: reloads and applies fail no request, and the console names each once."""
 import http.server
+import re
 import threading
 import time
 
@@ -103,24 +104,41 @@ def test_reloads_in_http_mode():
     await_states(first, good="UP", sick="UP", dead="DOWN")
 
 
-@pytest.mark.parametrize("readyz", [200, 401])
-def test_reloads_with_the_kubernetes_listener(readyz):
+def kubernetes_site(readyz):
+    """cp1 gives that status for /readyz, cp2 is sick, and cp3 is dead."""
     site = Site()
-    first = site.nodes[0]
-    servers = []
-    for number in 1, 2:
+    for number, status in (1, readyz), (2, 500):
         host = Host(f"cp{number}")
         site.switch.plug(host, "eth0", f"10.7.0.2{number}/24")
-        servers.append(ApiServer(host))
-    good, sick = servers
-    good.readyz, sick.readyz = readyz, 500
-    first.shell(f"buoy init --no-invite --address {ADDRESS} --kubernetes 10.7.0.21 10.7.0.22 {DEAD}")
-    await_states(first, cp1="UP", cp2="NOLB", cp3="DOWN")
+        ApiServer(host).readyz = status
+    site.nodes[0].shell(f"buoy init --no-invite --address {ADDRESS} --kubernetes 10.7.0.21 10.7.0.22 {DEAD}")
+    await_states(site.nodes[0], cp1="UP", cp2="NOLB", cp3="DOWN")
+    return site
+
+
+@pytest.mark.parametrize("readyz", [200, 401])
+def test_reloads_with_the_kubernetes_listener(readyz):
+    site = kubernetes_site(readyz)
     endpoint = Endpoint(ADDRESS, client_context())
-    first.shell(f"buoy probe add https://{ADDRESS}:6443/version --insecure")
+    site.nodes[0].shell(f"buoy probe add https://{ADDRESS}:6443/version --insecure")
 
     def request():
         server = endpoint.server(site.client)
         return None if server == "cp1" else f"the server is '{server}'"
 
     assert failures_in_changes(site, request) == []
+
+
+def test_console_has_each_api_server_once():
+    first, _ = kubernetes_site(401).nodes
+    first.enable("buoy-console", "exec env BUOY_CONSOLE_PASSWORD=word buoy console --allow-actions")
+    curl = "curl -sf -u any:word --noproxy '*' -H 'X-Requested-With: test' http://localhost:9665"
+    require(20, lambda: "Check cp3" in first.attempt(f"{curl}/state")[1], "the console names the dead server")
+    page = first.shell(f"{curl}/state")
+    assert re.findall(r'<th scope="row">(cp[^<]*)', page) == ["cp3", "cp2", "cp1"], page
+    assert page.count("Check cp3") == 1 and "1 of 3 up" in page, page
+
+    action, = re.findall(r'data-action="(server/maint/[^"]*cp2)"', page)
+    first.shell(f"{curl}/{action} -d ''")
+    lines = [line for line in first.shell("buoy server list").splitlines() if "/cp2" in line]
+    assert len(lines) == 4 and all("MAINT" in line for line in lines), lines
