@@ -2,7 +2,7 @@ using Buoy.Cib;
 
 namespace Buoy.Service;
 
-/// <summary>What the failure of a check means for the status. No kind changes where a floating IP goes.</summary>
+/// <summary>What the failure of a check means. No kind starts a move, but one can prevent a failback.</summary>
 public enum CheckKind
 {
     /// <summary>The node could not serve.</summary>

@@ -63,6 +63,38 @@ public sealed record Preemption(
         from id in ServiceChecks.Passing(cib, result.Key)
         select id;
 
+    /// <summary>
+    /// The names of the nodes that take nothing from the active node, whatever the weights say: they fail a check of
+    /// the kind service, and it passes all its checks. Once it fails one, the weights decide, because a standby's
+    /// service may only start with the floating IP.
+    /// </summary>
+    public static HashSet<string> WithoutService(
+        XElement cib, CibResources resources, IReadOnlyList<CibPrimitive> addresses, XElement? active)
+    {
+        if (active is null)
+        {
+            return [];
+        }
+
+        var failures = (from failure in ServiceChecks.Failures(cib)
+                        let check = resources.Find(failure.Check)!
+                        where !check.IsDisabled
+                        select (failure.Node, Check: check)).ToList();
+        string? activeName = (string?)active.Attribute("uname");
+        if (failures.Exists(f => f.Node == activeName && (IsOfService(f.Check) || IsPenalised(f.Check))))
+        {
+            return [];
+        }
+
+        return [.. failures.Where(f => IsOfService(f.Check)).Select(static f => f.Node)];
+
+        bool IsPenalised(CibPrimitive check) =>
+            CheckRules.PenalisedBy(cib, resources, check).Intersect(addresses).Any();
+
+        bool IsOfService(CibPrimitive check) => CheckKinds.Declared(resources, check) == CheckKind.Service
+            && ServiceChecks.AddressesOf(cib, resources, check).Intersect(addresses).Any();
+    }
+
     /// <summary>Each is a time, or a node and its time.</summary>
     public static List<string[]> Entries(string delay) =>
         [.. delay.Split(',').Select(static entry => entry.Split(':', 2, StringSplitOptions.TrimEntries))];

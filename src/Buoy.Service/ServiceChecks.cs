@@ -36,6 +36,27 @@ public static class ServiceChecks
     public static IEnumerable<CibPrimitive> AddressesIn(CibResources resources, string? id) =>
         resources.Primitives.Where(p => p.IsFloatingIp && p.IsWithin(id));
 
+    /// <summary>
+    /// The floating IPs that a check concerns: those of its mark, or else those of its rules. A check that has a kind
+    /// and neither of these concerns all.
+    /// </summary>
+    public static List<CibPrimitive> AddressesOf(XElement cib, CibResources resources, CibPrimitive check)
+    {
+        var marked = NamesIn(check.Meta(Mark)).SelectMany(id => AddressesIn(resources, id)).ToList();
+        if (marked.Count > 0)
+        {
+            return marked;
+        }
+
+        var penalised = CheckRules.PenalisedBy(cib, resources, check).ToList();
+        if (penalised.Count > 0 || CheckKinds.Declared(resources, check) is null)
+        {
+            return penalised;
+        }
+
+        return [.. resources.Primitives.Where(static p => p.Type == "IPaddr2")];
+    }
+
     /// <summary>Each check that has failed on a node, whatever it watches.</summary>
     public static IEnumerable<(string Node, string Check)> Failures(XElement cib)
     {

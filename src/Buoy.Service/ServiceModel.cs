@@ -137,20 +137,15 @@ public sealed class ServiceModel
                        let value = node.Attributes.GetValueOrDefault(check.Id)
                        where value is ServiceChecks.Passed or ServiceChecks.Failed
                        select (node.Name, value == ServiceChecks.Passed)).DistinctBy(static r => r.Name).ToDictionary();
-        var marked = ServiceChecks.NamesIn(check.Meta(ServiceChecks.Mark))
-            .SelectMany(id => ServiceChecks.AddressesIn(Resources, id)).ToList();
-        var addresses = marked.Count > 0 ? marked : CheckRules.PenalisedBy(_cib, Resources, check).ToList();
+        bool isMarked = ServiceChecks.NamesIn(check.Meta(ServiceChecks.Mark))
+            .Any(id => ServiceChecks.AddressesIn(Resources, id).Any());
+        var addresses = ServiceChecks.AddressesOf(_cib, Resources, check);
         var declared = CheckKinds.Declared(Resources, check);
-        if (declared is not null && addresses.Count == 0)
-        {
-            addresses = [.. FloatingIps.Values.Select(static ip => ip.Resource)];
-        }
-
         bool needsGuess = declared is null && results.ContainsValue(false);
         return new(check, needsGuess ? Guess(check) : declared,
             [.. addresses.Select(static a => a.Id).Distinct()], results)
         {
-            IsDeclared = declared is not null, IsMarked = marked.Count > 0,
+            IsDeclared = declared is not null, IsMarked = isMarked,
         };
     }
 

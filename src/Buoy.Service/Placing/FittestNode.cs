@@ -25,7 +25,9 @@ public static class FittestNode
         var states = cib.Elements("status").Elements("node_state").ToDictionary(static s => s, NodeLack.AttributesOf);
         bool hasNever = resources.Primitives.Any(static p => p.IsBuiltInFloatingIp
             && p.Meta(Preemption.Attribute)?.Contains(Preemption.Never) == true);
-        if (lacks.Count == 0 && !hasNever && !states.Values.Any(static a => a.Keys.Any(NodeLack.IsChecked)))
+        bool hasFindings = lacks.Count > 0 || ServiceChecks.Failures(cib).Any()
+            || states.Values.Any(static a => a.Keys.Any(NodeLack.IsChecked));
+        if (!hasFindings && !hasNever)
         {
             yield break;
         }
@@ -70,8 +72,10 @@ public static class FittestNode
             List<string> exempt = active is null ? [] : [.. Preemption.Exempt(cib, resources, addresses, active)];
             bool NeverPreempts(XElement state) => hasNever && active is not null && state != active
                 && addresses.Exists(p => Preemption.IsNever(p, (string?)state.Attribute("uname") ?? ""));
+            var withoutService = Preemption.WithoutService(cib, resources, addresses, active);
+            bool LacksService(XElement state) => withoutService.Contains((string?)state.Attribute("uname") ?? "");
             bool IsRecovering(XElement state) =>
-                (NodeLack.Waits(states[state]).Any(awaited.Contains) || NeverPreempts(state))
+                (NodeLack.Waits(states[state]).Any(awaited.Contains) || NeverPreempts(state) || LacksService(state))
                 && !barred.Contains((string?)state.Attribute("uname") ?? "")
                 && !exempt.Contains((string?)state.Attribute("id") ?? "");
             return [.. states.Keys.Select(state => new Candidate(state, balancer,

@@ -5,6 +5,7 @@ event the floating IP must have the same owner, and each node must have run the 
 import random
 import re
 import time
+from functools import partial
 
 import pytest
 
@@ -30,6 +31,7 @@ class Site(Pair):
     def __init__(self, label):
         super().__init__("buoy", label=label)
         self.unit, self.links_down = "keepalived", set()
+        self.kind = "preference"
         self.power_on()
         for node in self.values():
             node.write("/usr/bin/role", ROLE, 0o755)
@@ -69,7 +71,8 @@ class Site(Pair):
             require(30, self.owners, "keepalived serves")
 
     def switch_to_buoy(self, files, kills):
-        self.migrate([draws.text(file, number) for number, file in enumerate(files, 1)], *ADDRESSES)
+        self.migrate([draws.text(file, number) for number, file in enumerate(files, 1)], *ADDRESSES,
+                     "--check", f"alive={self.kind}")
         self.switch_from_keepalived(self[self.owners()[0]], kills)
         self.unit = "buoy"
 
@@ -83,7 +86,8 @@ class Site(Pair):
             each(lambda node: node.shell("kill -HUP $(cat /run/keepalived.pid)"), self.values())
             return
         # The exit status also tells whether clients are served, and a failed check may stop the floating IP.
-        _, output = self["n1"].attempt("buoy migrate --apply --force n1.conf n2.conf --into /etc/corosync", 120)
+        _, output = self["n1"].attempt(
+            f"buoy migrate --apply --force n1.conf n2.conf --into /etc/corosync --check alive={self.kind}", 120)
         assert "The change is applied." in output or "Nothing differs." in output, output
 
     def power_off(self):
@@ -115,6 +119,13 @@ class Site(Pair):
 
         return [name for name, node in self.items() if node.init() and has_address(node)]
 
+    def is_sick(self, name):
+        return self[name].is_on() and self[name].file("/var/sick").exists()
+
+    def passes_all_checks(self, name, files):
+        lacks_link = name in self.links_down and files[self[name].number - 1]["track_interface"]
+        return not self.is_sick(name) and not lacks_link
+
     def scripts(self):
         """By machine: the states whose scripts have begun since the event, and the state whose script ended last."""
         def read(node, path):
@@ -143,10 +154,26 @@ def expected(event, scripts):
     return scripts
 
 
-def differences(event, theirs, ours):
-    """Waits until both pairs rest, and longer if they differ."""
+def keepers(event, name, ours, files, former_owners):
+    """
+    The machines that keep the floating IP with Buoy, even if keepalived gives it to the other. failover.md, "Failback":
+    a node that fails a check of the kind service takes nothing from a node that passes all its checks.
+    """
+    if ours.kind != "service" or not any(map(ours.is_sick, ours)):
+        return []
+    absent = name if event in ("power cut", "stop", "pulled cable") else None
+    # After a cold start, whichever node has won the race is the active one.
+    active = ours.owners() if event == "cold start" else former_owners
+    return [owner for owner in active if owner != absent and ours.passes_all_checks(owner, files)]
+
+
+def differences(event, theirs, ours, kept=list):
+    """Waits until both pairs rest, and longer if they differ. `kept` returns the `keepers`."""
     def compare():
         (their_owners, their_scripts), (our_owners, our_scripts) = seen
+        if len(their_owners) == 1 and (keeper := kept()) and keeper != their_owners:
+            return [f"the owners are {their_owners} and {our_owners}, but {keeper} passes all its checks"] * (
+                our_owners != keeper)
         found = [f"the owners are {their_owners} and {our_owners}"] * (their_owners != our_owners)
         return found + [f"{name} has run {their_scripts[name]} and {our_scripts[name]}" for name in ours
                         if expected(event, their_scripts[name]) != our_scripts[name]]
@@ -162,13 +189,16 @@ def differences(event, theirs, ours):
     return [f"after '{event}', with keepalived and Buoy, {difference}" for difference in compare()]
 
 
-# 17 starts with a check that fails, and 32 is switched with init_fail.
-@pytest.mark.parametrize("seed", sorted({*seeds(6), 17, 32}))
+# 17 starts with a check that fails, and 32 is switched with init_fail. In 72 a node returns without its service.
+@pytest.mark.parametrize("seed", sorted({*seeds(6), 17, 32, 72}))
 def test_keepalived_seeds(seed):
     rng = random.Random(seed)
     sites = theirs, ours = Site("keepalived"), Site("buoy")
     files = ours.convertible(draws.draw_files(rng))
     print(*files, sep="\n")
+    # The kind matters only with a weight that can be below the gap between the priorities.
+    if files[0]["weight"] == -20:
+        ours.kind = "service"
     each(lambda site: site.start_keepalived(files), sites)
     found = differences("the start of keepalived", theirs, ours)
     theirs.restart_passive()
@@ -177,6 +207,7 @@ def test_keepalived_seeds(seed):
     found += differences("switch" if kills else "switch with an orderly stop", theirs, ours)
     for event, name in draws.draw_events(rng):
         print(f"{name}: ", end="")
+        former_owners = ours.owners()
         if event == "changed file":
             files = ours.convertible(draws.draw_change(rng, files))
             print(*files, sep="\n")
@@ -185,7 +216,7 @@ def test_keepalived_seeds(seed):
             cold_start(theirs, ours)
         else:
             each(lambda site: site.play(event, site[name]), sites)
-        found += differences(event, theirs, ours)
+        found += differences(event, theirs, ours, partial(keepers, event, name, ours, files, former_owners))
         if theirs.owners() != ours.owners():
             break
     assert not found, "\n".join(found)
