@@ -207,6 +207,9 @@ public sealed record MembershipReport
     /// <summary>Of all members. Null: the daemon is older.</summary>
     public IReadOnlyList<FaultReport>? Faults { get; init; }
 
+    /// <summary>One for each member. Null: fencing is off, or this daemon is 0.8.0 or earlier.</summary>
+    public IReadOnlyList<FencingOutlook>? Fencing { get; init; }
+
     /// <summary>Of all members but those with 0.6.0 or earlier.</summary>
     public IReadOnlyList<NodeEvidence>? Evidence { get; init; }
 

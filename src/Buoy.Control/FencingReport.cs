@@ -41,6 +41,18 @@ public sealed record FencingReport(
     string Id, string Target, string Action, string Origin, string Client, string? Delegate, string State, long At,
     string? Device = null, string? Reason = null);
 
+/// <summary>What the daemon would try in order to fence a node that it has lost.</summary>
+/// <param name="Levels">Each has devices that must all succeed. One level is enough.</param>
+/// <param name="HasWatchdog">The node's watchdog ends it even if no device does.</param>
+/// <param name="Unusable">Why other devices or levels would not be tried.</param>
+public sealed record FencingOutlook(
+    string Node, IReadOnlyList<IReadOnlyList<FencingDevice>> Levels, bool HasWatchdog, IReadOnlyList<string> Unusable);
+
+/// <summary>A device of a <see cref="FencingOutlook"/>.</summary>
+/// <param name="HasDynamicList">Only its agent knows whether it can fence that node.</param>
+/// <param name="Nodes">The other members that may use it.</param>
+public sealed record FencingDevice(string Id, bool HasDynamicList, IReadOnlyList<string> Nodes);
+
 /// <summary>Source-generated JSON of the fencing commands.</summary>
 [JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(List<FencingReport>))]

@@ -157,6 +157,24 @@ public sealed class FencingRunTests
     }
 
     [Theory]
+    [InlineData("pcmk_host_list=c", "", "", "d")]
+    [InlineData("ip=1", "", "", "d is asked")]
+    [InlineData("pcmk_host_list=c.example.com", "", "", "d does not list c")]
+    [InlineData("pcmk_host_list=c", "", "a", "d may run on no other online node")]
+    [InlineData("pcmk_host_list=b", "d", "", "d does not list c, level 1 (d) cannot be used for c")]
+    [InlineData("pcmk_host_list=c", "gone", "", "level 1 (gone) cannot be used for c")]
+    public void Outlook_NamesTheDevicesOrWhyTheyAreLeftOut(string parameters, string level, string ban, string text)
+    {
+        var cib = Cib(Device("d", parameters),
+            level == "" ? "" : $"<fencing-level id='l' target='c' index='1' devices='{level}'/>",
+            ban == "" ? "" : $"<rsc_location id='ban' rsc='d' node='{ban}' score='-INFINITY'/>");
+        var outlook = FencingOutlooks.Describe("c", FencingPlan.For(cib, Now, "c", ["a"], null));
+        var devices = outlook.Levels.SelectMany(static l => l)
+            .Select(static d => d.HasDynamicList ? $"{d.Id} is asked" : d.Id);
+        Assert.Equal(text, string.Join(", ", devices.Concat(outlook.Unusable)));
+    }
+
+    [Theory]
     [InlineData("pcmk_host_map=c:1;d:2,3", "d", true, "2,3")]
     [InlineData("pcmk_host_map=c:1;d:2,3", "e", false, "e")]
     [InlineData("pcmk_host_list=c,d", "d", true, "d")]

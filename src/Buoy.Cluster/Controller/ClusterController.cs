@@ -112,6 +112,9 @@ public sealed class ClusterController
     /// <summary>All fencings that are known, the newest first.</summary>
     public IReadOnlyList<FencingReport> FencingHistory => _parts.Fencing.History;
 
+    /// <inheritdoc cref="MembershipReport.Fencing"/>
+    public IReadOnlyList<FencingOutlook>? FencingOutlooks() => _parts.Fencing.Outlooks.Current();
+
     /// <summary>Stalls of this daemon before this time are settled with the other members.</summary>
     public long SleepsCountFrom => _parts.Stalls.SleepsCountFrom;
 

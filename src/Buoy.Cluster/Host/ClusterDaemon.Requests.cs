@@ -4,6 +4,7 @@ using Buoy.Cluster.Daemon;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Network.Floating;
+using Buoy.Service.Verdicts;
 
 namespace Buoy.Cluster.Host;
 
@@ -118,7 +119,7 @@ public sealed partial class ClusterDaemon
     private MembershipReport Membership()
     {
         var ring = RingReport.Of(_engine, _core, _options.Addresses, NameOf);
-        return ring with
+        var report = ring with
         {
             Counters = ring.Counters.Concat(_controller.Counters).Concat(_options.Addresses?.Counters ?? [])
                 .Concat(_splice?.Counters ?? []).Append(new("loop.longest-turn-ms", _loop.LongestTurnMs))
@@ -133,5 +134,10 @@ public sealed partial class ClusterDaemon
             Conflicts = [.. _controller.Conflicts.Select(static c =>
                 new ConflictReport(c.Id, c.Subject, c.Xml == "", c.Change.Node, c.Change.User, c.Change.At))],
         };
+
+        // The outlooks use the scheduler's reading of the CIB. If that fails, the status says so by itself.
+        IReadOnlyList<FencingOutlook>? fencing = null;
+        _ = FaultFindings.SchedulerFailure(report, () => fencing = _controller.FencingOutlooks());
+        return report with { Fencing = fencing };
     }
 }

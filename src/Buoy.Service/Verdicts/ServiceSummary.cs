@@ -109,6 +109,11 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
             yield return "real clients on the standby: buoy drill tries it";
         }
 
+        foreach (string fencing in o.ActiveNames.Select(new FencingForecast(o).Unchecked).OfType<string>())
+        {
+            yield return fencing;
+        }
+
         if (o.Takeover.Any(static t => t.Forecast == Forecast.FollowsRole))
         {
             yield return "whether the service would promote another node";

@@ -28,7 +28,7 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         var after = Placement.Of(overview.PlacementFacts, new() { Lost = holder });
         var needed = _view.Resources.SelectMany(static top => top.Primitives(), static (top, r) => (top.Kind, r))
             .Where(p => p.Kind is "primitive" or "group" || overview.Shared.Contains(p.r.Name)).Select(static p => p.r)
-            .Where(r => r.On.Any(at => at.Node.Name == holder) && !IsFenceDevice(r)).ToList();
+            .Where(r => r.On.Any(at => at.Node.Name == holder) && !FencingForecast.IsDevice(r)).ToList();
         var stuck = needed.FindAll(r => !after.NodesOf(r.Name).Any());
         if (stuck.Exists(ClusterOverview.IsAddress))
         {
@@ -69,8 +69,6 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
             ?? new(Health.Good, $"{Finding.And(heirs)} {(heirs.Count == 1 ? "is" : "are")} ready",
                 $"to take over if {holder} fails{failing}");
     }
-
-    private static bool IsFenceDevice(ResourceView r) => r.Agent.StartsWith("stonith:", StringComparison.Ordinal);
 
     private static Finding No(string why, string? advice) =>
         Finding.Warning(Reason.NoFailover, "No node can take over", why, advice)
@@ -168,10 +166,7 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
             return No($"{holder} is in maintenance.", $"crm node ready {holder}");
         }
 
-        bool lacksFenceDevice = _view.Status.FencingEnabled
-            && _facts.Cib.Property("stonith-watchdog-timeout") is null or "0" && !overview.Resources.Any(IsFenceDevice);
-        return !lacksFenceDevice ? null : No("stonith-enabled is on, but no fence device is configured.",
-            "Configure one, or: crm configure property stonith-enabled=no");
+        return new FencingForecast(overview).Obstacle(holder) is var (why, advice) ? No(why, advice) : null;
     }
 
     /// <summary>The command that removes one obstacle of resources that would not start on another node.</summary>

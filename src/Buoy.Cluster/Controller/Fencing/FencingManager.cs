@@ -59,6 +59,8 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
     /// <summary>What is counted on where no device fences.</summary>
     public WatchdogRules Watchdogs { get; } = new(desk, state);
 
+    public FencingOutlooks Outlooks => field ??= new(desk, Watchdogs);
+
     /// <summary>A fencing that a transition began has not ended. It outlives a transition that is aborted.</summary>
     public bool IsUnderWay => _fencings.Values.Any(static f => f.Wish.RequestId == 0);
 

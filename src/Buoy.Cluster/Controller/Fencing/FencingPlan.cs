@@ -31,6 +31,9 @@ internal sealed record FencingPlan(IReadOnlyList<PlannedLevel> Levels, long? Wat
     /// <summary>The node of an order to the watchdog. No member has this name, so earlier releases ignore it.</summary>
     public const string NoNode = "";
 
+    /// <summary>Why each enabled device that the plan leaves out cannot fence this node.</summary>
+    public IReadOnlyList<string> Unfit { get; init; } = [];
+
     /// <summary>
     /// How a node is let in: by each device that provides unfencing and is for it, all in one level; the node itself
     /// calls them, since they register where they run (Pacemaker Explained, "Unfencing"). Null: no device does that.
@@ -93,16 +96,41 @@ internal sealed record FencingPlan(IReadOnlyList<PlannedLevel> Levels, long? Wat
                 }
             }
 
-            return new FencingPlan(planned, watchdogMs, missing);
+            var named = levels.SelectMany(static level => level.Devices).Distinct().Where(devices.ContainsKey);
+            return new FencingPlan(planned, watchdogMs, missing)
+            {
+                Unfit = WhyUnfit(named.Select(id => Plan(devices[id], target, members)), target),
+            };
         }
 
-        var able = devices.Values.Select(d => Plan(d, target, members))
-            .Where(d => d.Nodes.Count > 0 && d.Options.CanFence(target) != false).ToList();
-        return new FencingPlan([.. able.Select((d, i) => new PlannedLevel(i + 1, [d]))], watchdogMs, missing);
+        var all = devices.Values.Select(d => Plan(d, target, members)).ToList();
+        var able = all.FindAll(d => d.Nodes.Count > 0 && d.Options.CanFence(target) != false);
+        return new FencingPlan([.. able.Select((d, i) => new PlannedLevel(i + 1, [d]))], watchdogMs, missing)
+        {
+            Unfit = WhyUnfit(all, target),
+        };
     }
 
     public static PlannedDevice WatchdogDevice { get; } =
         new(Watchdog, Watchdog, FenceOptions.Read(new Dictionary<string, string>()), false, [NoNode]);
+
+    private static List<string> WhyUnfit(IEnumerable<PlannedDevice> devices, string target)
+    {
+        List<string> reasons = [];
+        foreach (var device in devices)
+        {
+            if (device.Options.CanFence(target) == false)
+            {
+                reasons.Add($"{device.Id} does not list {target}");
+            }
+            else if (device.Nodes.Count == 0)
+            {
+                reasons.Add($"{device.Id} may run on no other online node");
+            }
+        }
+
+        return reasons;
+    }
 
     private static PlannedDevice Plan(FenceDevice device, string target, IReadOnlyCollection<string> members)
     {

@@ -1,0 +1,100 @@
+using Buoy.Control;
+
+namespace Buoy.Service.Verdicts;
+
+/// <summary>
+/// Whether a lost node would be fenced, without which nothing fails over. The daemon reports what it would try, and
+/// the resources' states show which of those devices have failed.
+/// </summary>
+internal sealed class FencingForecast(ClusterOverview overview)
+{
+    private const string NoDevice = "stonith-enabled is on, but no fence device is configured.",
+        ConfigureDevice = "Configure one, or: crm configure property stonith-enabled=no";
+
+    private IEnumerable<ResourceView> Devices => overview.Resources.Where(IsDevice);
+
+    public static bool IsDevice(ResourceView r) => r.Agent.StartsWith("stonith:", StringComparison.Ordinal);
+
+    /// <summary>Returns why the node would not be fenced and what to do, or null if nothing shows that.</summary>
+    public (string Why, string Advice)? Obstacle(string node)
+    {
+        if (!overview.View.Status.FencingEnabled)
+        {
+            return null;
+        }
+
+        if (OutlookFor(node) is not { } outlook)
+        {
+            bool hasWatchdog = overview.Facts.Cib.Property("stonith-watchdog-timeout") is not (null or "0");
+            return hasWatchdog || Devices.Any() ? null : (NoDevice, ConfigureDevice);
+        }
+
+        if (outlook.HasWatchdog || WorkingLevels(outlook).Count > 0)
+        {
+            return null;
+        }
+
+        if (!Devices.Any())
+        {
+            return (NoDevice, ConfigureDevice);
+        }
+
+        var failed = outlook.Levels.SelectMany(static level => level).Where(HasFailed).Select(static d => d.Id)
+            .Distinct().ToList();
+        var stopped = Devices.Where(static d => d.Disabled).Select(static d => d.Name).Distinct().ToList();
+        IEnumerable<string> causes =
+        [
+            .. failed.Select(static id => $"{id} has failed"),
+            .. stopped.Select(static id => $"{id} has target-role=Stopped"),
+            .. outlook.Unusable,
+        ];
+        return ($"No device can fence {node}: {string.Join(", ", causes)}.", Advice(node, failed, stopped));
+    }
+
+    /// <summary>Returns what only a real fencing of the node would show, or null if its devices name it.</summary>
+    public string? Unchecked(string node)
+    {
+        if (!overview.View.Status.FencingEnabled || OutlookFor(node) is not { HasWatchdog: false } outlook)
+        {
+            return null;
+        }
+
+        var levels = WorkingLevels(outlook);
+        if (levels.Count == 0 || levels.Exists(static level => !level.Any(static d => d.HasDynamicList)))
+        {
+            return null;
+        }
+
+        var asked = levels.SelectMany(static level => level).Where(static d => d.HasDynamicList);
+        return $"whether {string.Join(" or ", asked.Select(static d => d.Id).Distinct())} can fence {node}: "
+            + "its list of nodes is dynamic";
+    }
+
+    private static string Advice(string node, List<string> failed, List<string> stopped)
+    {
+        if (failed.Count > 0)
+        {
+            return $"Once the cause is gone: crm resource cleanup {failed[0]}";
+        }
+
+        if (stopped.Count > 0)
+        {
+            return $"crm resource start {stopped[0]}";
+        }
+
+        return $"A device needs {node} in its pcmk_host_list or pcmk_host_map, and must be allowed on another node.";
+    }
+
+    private FencingOutlook? OutlookFor(string node) =>
+        overview.Facts.Membership.Fencing?.FirstOrDefault(outlook => outlook.Node == node);
+
+    private List<IReadOnlyList<FencingDevice>> WorkingLevels(FencingOutlook outlook) =>
+        [.. outlook.Levels.Where(level => !level.Any(HasFailed))];
+
+    private bool HasFailed(FencingDevice device) => device.Nodes.All(node => HasFailedOn(device.Id, node));
+
+    /// <summary>A failure is over once the device runs on that node again, although its record stays.</summary>
+    private bool HasFailedOn(string device, string node) =>
+        overview.View.Failures.Any(failure => failure.Node == node && failure.Resource.Split(':')[0] == device)
+        && !overview.Instances[device].Any(r => !r.Failed && r.On.Any(at => at.Node.Name == node));
+}
