@@ -24,7 +24,7 @@ internal sealed record DaemonParts(
         ConfiguredNodes = [.. Engine.ConfiguredNodes.Select(static n => n.NodeId)],
         TransitionUuid = transitionUuid,
         Scheduler = new PlacingScheduler(
-            Scheduler, resource => Addresses?.ServerOf(resource), resource => Addresses?.BalancerOf(resource)),
+            Scheduler, resource => Addresses?.OwnerOf(resource), resource => Addresses?.BalancerOf(resource)),
         Editor = CibEditing.Apply,
         InitialCib = cib,
     };

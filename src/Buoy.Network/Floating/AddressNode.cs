@@ -165,6 +165,27 @@ public sealed partial class AddressNode
             .Select(static p => (p.Status.Epoch, p.Node)).Concat(host.Answers ? [(host.Status.Epoch, Node)] : [])
             .OrderByDescending(static s => s.Epoch).Select(static s => (uint?)s.Node).FirstOrDefault();
 
+    /// <summary>
+    /// Like <see cref="ServerOf"/>, but in a planned move it is the successor. The previous owner only answers until
+    /// that node requests the address, which can be seconds after the cluster has started it there.
+    /// </summary>
+    public uint? OwnerOf(string resource)
+    {
+        if (ServerOf(resource) is not { } server || Find(resource) is not { } host)
+        {
+            return null;
+        }
+
+        var started = host.Peers.Where(static peer => peer is { IsInView: true, Status.IsStarted: true })
+            .Select(static peer => peer.Node).ToList();
+        if (host.Status.IsStarted)
+        {
+            started.Add(Node);
+        }
+
+        return started is [var only] ? only : server;
+    }
+
     /// <summary>Packets for that node's connections come here now, and are not passed on.</summary>
     public bool HasReplaced(uint node, string resource) =>
         Find(resource) is { } host && host.Clients.HasReplaced(host.PeerOf(node));

@@ -138,6 +138,20 @@ public sealed class ClusterOverview
                   select $"{node} cannot run {b.Balancer.Resource} ({error})").FirstOrDefault(),
         };
 
+    /// <summary>Returns the node that has started a floating IP while its previous owner still answers, or null.
+    /// </summary>
+    public string? Handover(string address)
+    {
+        string? server = Facts.Membership.Serving?.GetValueOrDefault(address);
+        var started = Instances[address].SelectMany(static r => r.On).Where(static at => at.Node.Online).ToList();
+        if (server is null || started is not [var only] || only.Node.Name == server)
+        {
+            return null;
+        }
+
+        return only.Node.Name;
+    }
+
     /// <summary>Where an event left the addresses; its cause alone does not say that.</summary>
     public string Outcome(FailoverRecord record) => string.Join(' ', record.Steps
         .Select(static s => s.What.Split(" start done on "))

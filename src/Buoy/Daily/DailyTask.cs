@@ -164,6 +164,10 @@ internal sealed class DailyTask : IDisposable
         }
     });
 
+    /// <summary>The cluster is idle once the successor has started, and that may still wait for its ports.</summary>
+    public void AwaitHandover(FloatingIpSummary ip) => Await(() =>
+        Look().Handover(ip.Resource) is { } successor ? $"{successor} to take {ip.Address} over" : null);
+
     public void PrintDrains() => Look().Facts.Drains.Where(static d => d.Connections > 0).ToList()
         .ForEach(static d => Console.WriteLine(Shell.Status.DrainingSection.Line(d)));
 

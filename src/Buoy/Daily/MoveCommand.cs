@@ -49,6 +49,7 @@ internal static class MoveCommand
             constraint.Prefer(target, o.Facts.Cib.Version);
             task.HasBegun = true;
             task.AwaitIdle();
+            task.AwaitHandover(ip);
         }
 
         task.AwaitIdle();

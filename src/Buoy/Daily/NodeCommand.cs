@@ -133,6 +133,7 @@ internal static class NodeCommand
         }
 
         task.Commit(draft);
+        moving.ForEach(task.AwaitHandover);
         var moved = ServiceSummary.Of(task.Look(), []).FloatingIps
             .IntersectBy(moving.Select(static ip => ip.Resource), static ip => ip.Resource).ToList();
         moved.ForEach(AddressCommand.PrintPlace);

@@ -36,7 +36,7 @@ internal sealed class DrillRun(
         var leavesAt = TimeSpan.MaxValue;
         while (!interrupted.WaitHandle.WaitOne(PollMs))
         {
-            if (counts is null && IsIdle())
+            if (counts is null && IsIdle() && !IsHandingOver())
             {
                 if (!Owners().SequenceEqual([node]))
                 {
@@ -131,6 +131,9 @@ internal sealed class DrillRun(
 
     private IEnumerable<string> Owners() => ResourceQueries.NodesOf(
         new StatusView(new LiveCibSource(daemon).Query(), DateTimeOffset.Now), plan.Ip.Resource);
+
+    private bool IsHandingOver() =>
+        new ClusterOverview(LocalFacts.Ask(daemon), DateTimeOffset.Now).Handover(plan.Ip.Resource) is not null;
 
     private bool IsIdle()
     {

@@ -121,6 +121,26 @@ def test_drill(pair):
         status(first, 0, "served by n1")
 
 
+def test_moves_beside_a_listener_of_one_node(pair):
+    """The successor waits for that port in vain, and the pair has no stickiness."""
+    first, second = pair.values()
+    first.write("/root/agent.cfg", "defaults\n timeout client 1m\nfrontend agent\n bind :9100\n")
+    first.shell("haproxy -D -f /root/agent.cfg")
+
+    def owners():
+        return [name for name, node in pair.items() if "192.0.2.20/" in node.shell("ip address")]
+
+    drill(first, 0, "n2 has 192.0.2.20")
+    require(30, lambda: "192.0.2.20" not in second.shell("buoy drain"), "the drill's drain has ended")
+    first.shell("buoy move n2")
+    assert "clients are served by n2" in second.attempt("buoy status")[1]
+    first.shell("buoy move n1")
+
+    # The constraint goes while n2 still waits.
+    first.shell("buoy crm --wait resource move address n2 && buoy crm --wait resource clear address")
+    require(30, lambda: owners() == ["n2"], "n2 has the floating IP")
+
+
 @pytest.mark.parametrize("signal, code, text", [("TERM", 1, "it was interrupted"), ("KILL", 137, "")])
 def test_drill_interrupted(pair, signal, code, text):
     drill(pair["n2"], code, text, f"""mkfifo said; buoy drill --yes >said &
