@@ -49,7 +49,7 @@ def test_habits(site):
         on(first, "crm configure property maintenance-mode=true", "cibadmin --query >cib.xml")
         on(both, "./buoy migrate --keep-haproxy", "systemctl stop pacemaker corosync", INSTALL, "md5sum -c sums",
            "systemctl enable --now buoy")
-        on(first, "cibadmin --replace --xml-file cib.xml", "crm configure property maintenance-mode=false", IDLE)
+        on(first, "cibadmin --replace --xml-file cib.xml", IDLE, "crm configure property maintenance-mode=false", IDLE)
         wait(active, "! ls -l /proc/*/exe | grep 'haproxy (deleted)'")
 
     with site.load():

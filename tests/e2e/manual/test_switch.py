@@ -182,7 +182,7 @@ def test_switch_from_pacemaker(pair):
         on(first, "crm configure property maintenance-mode=true", "cibadmin --query >cib.xml")
         on(pair.both, "./buoy migrate --keep-haproxy", "systemctl stop pacemaker corosync", "apt install ./buoy_*.deb",
            "systemctl enable --now buoy")
-        on(first, "cibadmin --replace --xml-file cib.xml", "crm_mon -1A",
+        on(first, "cibadmin --replace --xml-file cib.xml", IDLE, "crm_mon -1A",
            "crm configure property maintenance-mode=false", IDLE)
     on(pair.both, "systemctl is-active corosync pacemaker")
     pair.cluster_fails_over()
@@ -194,7 +194,7 @@ def test_switch_from_pacemaker(pair):
         on(active, "apt install haproxy", "systemctl start haproxy", "systemctl disable haproxy")
         on(pair.both, "apt install corosync pacemaker crmsh", "systemctl enable --now corosync pacemaker")
         wait(first, BOTH_ONLINE, 180)
-        on(first, "cibadmin --replace --scope configuration --xml-file cib.xml",
+        on(first, "cibadmin --replace --scope configuration --xml-file cib.xml", IDLE,
            "crm configure property maintenance-mode=false", IDLE)
     on(first, "crm_mon -1 | grep 'later.*Started'")
     pair.cluster_fails_over()

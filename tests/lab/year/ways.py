@@ -173,7 +173,7 @@ def _leave_pacemaker(pair: Pair, package: str) -> None:
         on(first, "crm_attribute --name maintenance-mode --update true", IDLE, "cibadmin --query >cib.xml")
         on(pair.nodes, *["./buoy migrate --keep-haproxy"] * (package == "buoy"), "systemctl stop pacemaker corosync",
            f"apt install ./{package}_*.deb", "systemctl enable --now buoy")
-        on(first, "cibadmin --replace --xml-file cib.xml")
+        on(first, "cibadmin --replace --xml-file cib.xml", IDLE)
         if "pingd" in first.file("/root/cib.xml").read_text():
             require(60, lambda: on(first, "crm_mon -1A").count("pingd") == 2, "both nodes have the attribute")
         on(first, "crm configure property maintenance-mode=false", IDLE)
