@@ -106,17 +106,30 @@ internal static class ServerCommand
             Console.WriteLine($"{other} is still taken out");
         }
 
+        // The status still counts the clients of the last seconds as served.
+        if (order.IsForced && EmptiedBackends(lines.Select(static s => s.Name), all) is [_, ..] emptied)
+        {
+            Console.WriteLine($"WARNING: no server is left for new clients of {string.Join(", ", emptied)}");
+            return;
+        }
+
         task.Finish(settles: false);
     }
 
     private static void Warn(string text) => Console.Error.WriteLine($"WARNING: {text}");
 
+    /// <summary>The backends that have a server up, and none without these lines.</summary>
+    private static List<string> EmptiedBackends(IEnumerable<string> lines, List<ListedServer> all)
+    {
+        var up = all.Where(IsUp).ToLookup(s => lines.Contains(s.Name), static s => s.Backend);
+        return [.. up[true].Except(up[false])];
+    }
+
     /// <summary>It refuses to empty a named line's backend. Another backend keeps its last server.</summary>
     private static List<ListedServer> WithoutLastServers(
         List<ListedServer> lines, List<ListedServer> named, List<ListedServer> all)
     {
-        var up = all.Where(IsUp).ToLookup(lines.Contains, static s => s.Backend);
-        var emptied = up[true].Except(up[false]).ToList();
+        var emptied = EmptiedBackends(lines.Select(static s => s.Name), all);
         if (named.Find(s => emptied.Contains(s.Backend)) is { } last)
         {
             throw Refusal(

@@ -123,7 +123,8 @@ def test_server_leaves_other_lines_alone():
     first.shell("buoy server maint admin/same --only --force && buoy server drain web/a")
     assert "admin/same is still taken out" in first.shell("buoy server ready web/a")
     await_states(site, "no check", "MAINT")
-    first.shell("buoy server drain mail/s --force")
+    said = first.shell("buoy server drain mail/s --force")
+    assert said.splitlines()[-1] == "WARNING: no server is left for new clients of mail"
     assert statistics(first)["db", "s"]["status"] == "no check"
     assert "DNS decides" in first.shell("buoy server maint slots/s1 --force")
     assert set(json.loads(first.attempt("buoy status --json")[1])["held_servers"]) == {"admin/same", "mail/s"}
