@@ -24,6 +24,14 @@ frontend web
   http-request return status 503 if { env(SICK) -m found }
   http-request return status 200
 """
+FENCE_AGENT = """#!/bin/sh
+input=$([ $# = 0 ] && cat)
+case "$* $input" in
+  *metadata*) echo '<resource-agent name="fence_mock"><parameters/><actions>
+    <action name="reboot"/><action name="monitor"/></actions></resource-agent>' ;;
+  *) test ! -e /run/broken ;;
+esac
+"""
 
 
 @pytest.fixture
@@ -99,6 +107,30 @@ def test_status_with_failed_checks(pair):
     first.shell("touch /run/sick")
     status(second, 1, "The check well fails on n1")
     status(second, 1, "the check well fails on n1")
+
+
+def test_status_with_fence_devices(pair):
+    first, second = pair.values()
+    for node in first, second:
+        node.write("/usr/sbin/fence_mock", FENCE_AGENT, 0o755)
+    first.shell("buoy crm -w configure", text="""
+        primitive power stonith:fence_mock params pcmk_host_list="n1 n2" op monitor interval=1s
+        property stonith-enabled=true\n""")
+    status(second, 0, "a failover would work")
+
+    first.shell("buoy crm -w resource param power set pcmk_host_list n1.example.com")
+    status(second, 1, "would not work now; cause: No device can fence n1: power does not list n1")
+    first.shell("buoy crm -w resource param power delete pcmk_host_list")
+    status(second, 0, "whether power can fence n1")
+    first.shell("buoy crm -w resource stop power")
+    status(second, 1, "No device can fence n1: power has target-role=Stopped")
+
+    # It then runs on the node that it should fence, which proves nothing for the other.
+    second.shell("touch /run/broken")
+    first.shell("buoy crm configure location prefers-n2 power 100: n2 && buoy crm -w resource start power")
+    status(first, 1, "No device can fence n1: power has failed")
+    second.shell("rm /run/broken && buoy crm -w resource cleanup power")
+    status(first, 0, "a failover would work")
 
 
 def test_drill(pair):
