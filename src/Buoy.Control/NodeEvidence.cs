@@ -79,6 +79,9 @@ public sealed record MachineEvidence
     /// <summary>Those units that are inactive or have failed.</summary>
     public IReadOnlyList<string>? StoppedServices { get; init; }
 
+    /// <summary>Those units, and the daemon's own, that are masked.</summary>
+    public IReadOnlyList<string>? MaskedUnits { get; init; }
+
     /// <summary>Null: keepalived neither runs nor is enabled.</summary>
     public KeepalivedEvidence? Keepalived { get; init; }
 }

@@ -23,7 +23,8 @@ public sealed class FencingForecastTests
 
     [Fact]
     public void DeviceThatDoesNotListTheNode_IsNamed() => AssertDenied(
-        Summary(Site(), Empty with { Unusable = ["power does not list a"] }), "power does not list a", "pcmk_host_list");
+        Summary(Site(), Empty with { Unusable = ["power does not list a"] }),
+        "power does not list a", "pcmk_host_list");
 
     [Fact]
     public void StoppedDevice_IsNamed()

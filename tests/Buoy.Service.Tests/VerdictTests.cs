@@ -141,18 +141,108 @@ public sealed class VerdictTests
     }
 
     [Theory]
-    [InlineData("a", "ip", ServiceState.Critical, false)]
+    [InlineData("a", "ip", ServiceState.Warning, null)]
     [InlineData("a", "none", ServiceState.Critical, false)]
     [InlineData("b", "ip", ServiceState.Warning, true)]
-    [InlineData("b", "none", ServiceState.Ok, true)]
-    public void StoppedUnit_CountsBesideACheckThatPasses(string node, string mark, ServiceState state, bool served)
+    [InlineData("b", "none", ServiceState.Warning, true)]
+    public void StoppedUnit_CountsBesideACheckThatPasses(string node, string mark, ServiceState state, bool? served)
     {
         var cib = WithOwnService(mark);
         cib.SetTransientAttribute("2", "b", "well", "1");
         var verdict = Judge(cib, Pair with { Evidence = [new(node, [], new() { StoppedServices = ["x.service"] })] });
         Assert.Equal((state, served), (verdict.State, verdict.Served));
-        Assert.Equal(state == ServiceState.Warning, verdict.FailoverReady == false);
-        Assert.Equal(state == ServiceState.Ok ? 0 : 1, verdict.Problems.Count);
+        Assert.Equal(node == "b", verdict.FailoverReady == false);
+        Assert.Single(verdict.Problems);
+    }
+
+    [Fact]
+    public void StoppedUnit_OnAStandby_IsNormalIfAScriptMayStartIt()
+    {
+        var cib = WithOwnService("none");
+        cib.Root.Descendants("resources").Single().Add(XElement.Parse(
+            """<clone id="scripts"><primitive id="notify" class="ocf" provider="buoy" type="Notify"/></clone>"""));
+        Assert.Empty(Judge(cib, Pair with { Evidence = [new("b", [], new() { StoppedServices = ["x"] })] }).Problems);
+    }
+
+    [Fact]
+    public void MaskedUnit_IsUnmaskedFirst()
+    {
+        MachineEvidence machine = new()
+        {
+            IsUnitDisabled = true, DisabledServices = ["x.service", "y.service"], StoppedServices = ["x.service"],
+            MaskedUnits = ["x.service", "buoy.service"],
+        };
+        var problems = Judge(WithOwnService("ip"), Pair with { Evidence = [new("a", [], machine)] }).Problems;
+        Assert.Equal(
+            [
+                "On a: systemctl unmask buoy && systemctl enable buoy",
+                "On a: systemctl unmask x.service && systemctl enable x.service",
+                "On a: systemctl enable y.service",
+                "On a: systemctl unmask x.service && systemctl start x.service",
+            ],
+            problems.Select(static p => p.Advice!.Split(". ")[0]));
+    }
+
+    [Theory]
+    [InlineData("1", "a", "segment", "inner", true)]
+    [InlineData("2", "b", "segment", "inner", false)]
+    [InlineData("2", "b", "servers", "lb", true)]
+    [InlineData("1", "a", "servers", "lb", false)]
+    public void Lack_IsAnOutage_OnlyOnTheNodeThatHasItsFloatingIp(
+        string id, string node, string kind, string resource, bool isServed)
+    {
+        var cib = WithSecondAddress();
+        cib.SetTransientAttribute(id, node, NodeLack.NameOf(resource, kind), "no host responds");
+        var verdict = Judge(cib);
+        Assert.Equal(isServed, verdict.Served);
+        Assert.Equal(isServed ? ServiceState.Warning : ServiceState.Critical, verdict.State);
+    }
+
+    [Fact]
+    public void FailoverToALinkWithoutCarrier_NamesThatLink()
+    {
+        var cib = WithSecondAddress();
+        var history = History("start", 1, "interface eth1 has no carrier");
+        history.Add(History("stop", 0).Elements());
+        cib.Root.Descendants("lrm_resources").First().Add(history);
+        cib.SetTransientAttribute("1", "a", "fail-count-inner#start_0", "INFINITY");
+        Assert.Equal("inner would not start on a: interface eth1 has no carrier.", Of(cib).Forecasts["b"].Text);
+    }
+
+    [Theory]
+    [InlineData("DOWN", true, PortState.Idle, null)]
+    [InlineData("DOWN", false, PortState.Idle, null)]
+    [InlineData("DOWN", true, PortState.Served, true)]
+    [InlineData("UP", true, PortState.Idle, true)]
+    public void NoServerUp_WithoutClients_IsNotCalledServed(string other, bool isReported, PortState port, bool? served)
+    {
+        var verdict = WithServers(isReported, port, Server("web", "DOWN"), Server("api", other));
+        Assert.Equal((ServiceState.Warning, served), (verdict.State, verdict.Served));
+        Assert.EndsWith("cause: Backend web has no server up", verdict.Headline);
+    }
+
+    [Theory]
+    [InlineData("MAINT (resolution)", "DNS gives no address for the servers of web.")]
+    [InlineData("DOWN", ClientFindings.CheckServers)]
+    public void ServersThatDnsHasLost_GetTheirOwnAdvice(string state, string advice)
+    {
+        var verdict = WithServers(true, PortState.Idle, Server("web", state), Server("web", "MAINT (resolution)"));
+        Assert.StartsWith(advice, verdict.Problems[0].Advice);
+    }
+
+    [Fact]
+    public void Standby_WithoutARoute_IsNotToldAboutSnat()
+    {
+        var cib = Plain();
+        cib.SetTransientAttribute("2", "b", NodeLack.NameOf("lb", "servers"), "no server of backend web passes");
+        cib.SetTransientAttribute("2", "b", NodeLack.FitterName("lb"), "1");
+        cib.SetTransientAttribute("2", "b", NodeLack.NameOf("ip", "route"), "there is no default route");
+        Assert.Equal(
+            [
+                "This may follow from another problem of b: there is no default route",
+                "Correct that on b; it checks again by itself.",
+            ],
+            Judge(cib).Problems.Select(static p => p.Advice));
     }
 
     [Fact]
@@ -207,6 +297,35 @@ public sealed class VerdictTests
         Judge(Plain(), Pair with { Evidence = [new("b", [], new() { Keepalived = new(true, [address]) })] }).State);
 
     private static CibDocument Plain() => OverviewTests.Cluster();
+
+    private static ServerRow Server(string backend, string state) => new(backend, "s", state, 0, "");
+
+    private static Verdict WithServers(bool isReported, PortState port, params ServerRow[] rows)
+    {
+        Dictionary<string, bool> down = isReported ? new() { ["web"] = false } : [];
+        TrafficReport traffic = new("ip", "", "a", [new(80, port, 1, 1, 1)], down);
+        return new(Of(Plain(), With(Healthy) with { Traffic = [traffic] }), rows);
+    }
+
+    /// <summary>Node b has the floating IP "inner", which is tied to nothing.</summary>
+    private static CibDocument WithSecondAddress()
+    {
+        var cib = Plain();
+        cib.Root.Descendants("resources").Single().Add(XElement.Parse(
+            """<primitive id="inner" class="ocf" provider="heartbeat" type="IPaddr2"/>"""));
+        cib.Root.Descendants("constraints").Single().Add(XElement.Parse(
+            """<rsc_location id="inner-on-b" rsc="inner" node="b" score="100"/>"""));
+        cib.Root.Descendants("node_state").Last()
+            .Add(new XElement("lrm", new XElement("lrm_resources", History("start", 0))));
+        return cib;
+    }
+
+    private static XElement History(string task, int code, string reason = "") => XElement.Parse($"""
+        <lrm_resource id="inner" class="ocf" provider="heartbeat" type="IPaddr2"><lrm_rsc_op id="inner_{task}_{code}"
+        operation_key="inner_{task}_0" operation="{task}" call-id="{(task == "stop" ? 3 : 2)}" rc-code="{code}"
+        op-status="0" interval="0" exit-reason="{reason}" transition-key="1:1:0:x"
+        transition-magic="0:{code};1:1:0:x"/></lrm_resource>
+        """);
 
     private static CibDocument WithCheck(string kind, string failsOn)
     {

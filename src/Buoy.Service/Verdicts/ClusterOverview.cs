@@ -89,8 +89,7 @@ public sealed class ClusterOverview
     public IReadOnlyDictionary<string, Finding> Forecasts { get; }
 
     /// <summary>The checks by which an active node serves nobody. It may be active for another service only.</summary>
-    internal IEnumerable<NodeLack> ActiveLacks => Model.Lacks.Where(l =>
-        (l.Check is null ? ActiveNames : Owners[l.Resource]).Contains(l.Node)
+    internal IEnumerable<NodeLack> ActiveLacks => Model.Lacks.Where(l => NodesThatNeed(l.Resource).Contains(l.Node)
         && l is { ServesNobody: true, Kind: not (NodeLack.Start or NodeLack.Restarts or NodeLack.Stalls) });
 
     public Finding LastEvent => Facts.Failovers is [.., var last]
@@ -178,6 +177,20 @@ public sealed class ClusterOverview
     internal string? Unconfirmed(ResourceView r) => Facts.Membership.Serving?.GetValueOrDefault(r.Id) is { } serving
         && r is { On.Count: < 2, Disabled: false } && r.On.All(o => o.Node.Name != serving)
         && !Facts.Drains.Any(d => d.Resource == r.Id && d.Answers) ? serving : null;
+
+    /// <summary>The nodes whose clients depend on a floating IP or on its service. For all else, all active nodes.
+    /// </summary>
+    private IEnumerable<string> NodesThatNeed(string instance)
+    {
+        string resource = instance.Split(':')[0];
+        if (Model.FloatingIps.ContainsKey(resource))
+        {
+            return Owners[resource];
+        }
+
+        var tied = Model.FloatingIps.Values.Where(ip => ip.Service.Any(s => s.Id == resource)).ToList();
+        return tied.Count > 0 ? tied.SelectMany(ip => Owners[ip.Id]) : ActiveNames;
+    }
 
     private IEnumerable<string> OwnersOf(ResourceView address) => Unconfirmed(address) is { } early ? [early]
         : address.On.Where(static at => at.Node.Online).Select(static at => at.Node.Name);

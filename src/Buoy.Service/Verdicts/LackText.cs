@@ -29,6 +29,13 @@ public static class LackText
             return Advice(lack);
         }
 
+        // Without a way out of its segment, a node misses the servers whether or not there is SNAT.
+        if (model.Lacks.FirstOrDefault(l => l.Node == lack.Node && l.Kind is "route" or "gateway" or "segment")
+            is { } network)
+        {
+            return $"This may follow from another problem of {lack.Node}: {network.Reason}";
+        }
+
         var addresses = model.FloatingIps.Values.Where(ip => ip.Service.Any(s => s.Id == lack.Resource))
             .Select(static ip => ip.Address).ToList();
         return $"{Advice(lack)} If the nodes reach these servers by SNAT to the floating IP, that is the cause, and "

@@ -24,28 +24,66 @@ internal static class MachineFindings
     {
         // The built-in balancer may have replaced the unit, and a failed check has a finding of its own.
         bool isExplained = o.Balancers.Count > 0 || o.Model.Lacks.Any(l => l.Node == node && l.Check is not null);
-
-        // Without a marked check, a notify script may stop the service on a standby.
-        bool isActive = o.ActiveNames.Contains(node);
-        bool shouldRun = isActive || (o.Model.Checks.Any(static c => c.IsMarked)
-            && o.View.Nodes.Any(n => n.Name == node && n.Absence is null));
-        if (isExplained || !shouldRun)
+        var machine = o.Facts.Membership.Evidence?.FirstOrDefault(e => e.Node == node)?.Machine;
+        if (isExplained || machine?.StoppedServices is not { } units || !ShouldRunService(o, node))
         {
             return [];
         }
 
-        var units = o.Facts.Membership.Evidence?.FirstOrDefault(e => e.Node == node)?.Machine?.StoppedServices ?? [];
-        return units.Select(unit => Stopped($"The unit {unit} does not run on {node}",
-            $"On {node}: systemctl start {unit}. If it is no longer your service, remove it from "
-                + "/etc/systemd/system/buoy.service.d/own-service.conf"));
-
-        // With several active nodes, the unit may belong to another node's floating IP.
-        Finding Stopped(string title, string advice) => (isActive, o.ActiveNames.Count) switch
+        var impact = ImpactOfStoppedUnit(o, node);
+        return units.Select(unit =>
         {
-            (true, 1) => Outage(Reason.UnitStopped, title, "", advice),
-            (true, _) => Doubt(Reason.UnitStopped, title, "", advice),
-            _ => Warning(Reason.UnitStopped, title, "", advice),
-        };
+            string title = $"The unit {unit} does not run on {node}";
+            string advice = $"On {node}: {Systemctl(machine, "start", unit)}. If it is no longer your service, "
+                + "remove it from /etc/systemd/system/buoy.service.d/own-service.conf";
+            if (impact == Impact.Outage)
+            {
+                return Outage(Reason.UnitStopped, title, "", advice);
+            }
+
+            string text = PassesServiceCheck(o, node) && o.ActiveNames.Contains(node)
+                ? "A check passes all the same, so the service may run outside its unit." : "";
+            return Warning(Reason.UnitStopped, title, text, advice) with { Impact = impact };
+        });
+    }
+
+    /// <summary>Without a marked check, a notify script or a resource may start the service only at a failover.
+    /// </summary>
+    private static bool ShouldRunService(ClusterOverview o, string node)
+    {
+        if (o.ActiveNames.Contains(node))
+        {
+            return true;
+        }
+
+        bool isAvailable = o.View.Nodes.Any(n => n.Name == node && n.Absence is null);
+        bool mayStartLater = o.Model.Resources.Primitives.Any(static p =>
+            p is { IsFloatingIp: false, IsCheck: false, IsDisabled: false, Class: not "stonith" });
+        return isAvailable && (o.Model.Checks.Any(static c => c.IsMarked) || !mayStartLater);
+    }
+
+    private static Impact ImpactOfStoppedUnit(ClusterOverview o, string node)
+    {
+        if (!o.ActiveNames.Contains(node) || o.Probes.Pass)
+        {
+            return Impact.None;
+        }
+
+        // A check may have restarted the service without its unit. With several active nodes, the unit may belong to
+        // another node's floating IP.
+        return PassesServiceCheck(o, node) || o.ActiveNames.Count > 1 ? Impact.Doubt : Impact.Outage;
+    }
+
+    private static bool PassesServiceCheck(ClusterOverview o, string node) => o.Model.Checks.Any(check =>
+        check is { Kind: not CheckKind.Preference, Resource.IsDisabled: false, Addresses.Count: > 0 }
+        && check.Results.GetValueOrDefault(node));
+
+    /// <summary>systemd neither starts nor enables a masked unit.</summary>
+    private static string Systemctl(MachineEvidence machine, string verb, string unit)
+    {
+        string command = $"systemctl {verb} {unit}";
+        bool isMasked = machine.MaskedUnits?.Any(masked => masked == unit || masked == $"{unit}.service") == true;
+        return isMasked ? $"systemctl unmask {unit} && {command}" : command;
     }
 
     private static IEnumerable<Finding> OfNode(ClusterOverview o, string node, MachineEvidence machine)
@@ -63,7 +101,7 @@ internal static class MachineFindings
         foreach (string unit in machine.IsUnitDisabled ? services.Prepend("buoy") : services)
         {
             yield return Warning(Reason.UnitDisabled, $"The unit {unit} is not enabled on {node}",
-                "It would not start after a reboot.", $"On {node}: systemctl enable {unit}");
+                "It would not start after a reboot.", $"On {node}: {Systemctl(machine, "enable", unit)}");
         }
 
         var floating = o.Model.FloatingIps.Values.Where(static ip => IPAddress.IsValid(ip.Address))

@@ -191,6 +191,24 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         return unmanaged.Concat(failed).Concat(banned).FirstOrDefault($"For the reason: buoy explain {stuck[0].Id}");
     }
 
+    /// <summary>
+    /// Why a floating IP has failed for good on a node, such as a link without a carrier. Null: it has not, or the
+    /// message may come from another program, which not every reader of the first line may see.
+    /// </summary>
+    private string? LastingFailure(string resource, string node)
+    {
+        var primitive = _model.Resources.Find(resource);
+        bool hasOwnMessages = primitive is { IsBuiltInFloatingIp: true } && primitive.Value("announce") is null;
+        bool isLasting = _model.FailCounts.Contains((node, resource, double.PositiveInfinity));
+        if (!hasOwnMessages || !isLasting)
+        {
+            return null;
+        }
+
+        return _view.Failures.Where(f => f.Node == node && f.Resource == resource && f.ExitReason != "")
+            .MaxBy(static f => f.CallId)?.ExitReason;
+    }
+
     /// <summary>Each resource's reason: one is often stuck only because another is.</summary>
     private string Why(Placement after, List<ResourceView> stuck, string holder) =>
         string.Join(' ', stuck.Take(MostReasons).Select(r =>
@@ -198,7 +216,7 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
             var explained = PlacementExplainer.Scores(after, r.Id, overview.Now, _facts.Readers.Patterns) ?? [];
             var reasons = explained.SelectMany(static e => e.Nodes)
                 .Where(n => n.Node != holder && n is { Verdict: "impossible", Reasons.Count: > 0 })
-                .Select(static n => $"on {n.Node}: {string.Join(", ", n.Reasons)}")
+                .Select(n => $"on {n.Node}: {LastingFailure(r.Name, n.Node) ?? string.Join(", ", n.Reasons)}")
                 .DefaultIfEmpty(string.Join(": ", explained.SelectMany(static e => e.Blocks).Prepend("elsewhere")));
             return $"{r.Id} would not start {string.Join("; ", reasons)}.";
         }));

@@ -19,12 +19,12 @@ public sealed class Verdict
 {
     private readonly ClusterOverview _o;
 
-    /// <param name="rows">The statistics of this node's balancer, in case it does not count its clients.</param>
+    /// <param name="rows">The statistics of this node's balancer, or none if the caller has not asked it.</param>
     public Verdict(ClusterOverview overview, IReadOnlyList<ServerRow> rows)
     {
         _o = overview;
         bool needsRows = !_o.Clients.AreCounted && _o.ActiveNames.Contains(_o.Facts.Membership.NodeName);
-        var found = Collect(needsRows ? rows : []);
+        var found = new ServerFindings(_o, rows).Complete(Collect(needsRows ? rows : []));
         Served = _o.ActiveNames.Count == 0 ? false : found.Select(static f => f.Impact).DefaultIfEmpty().Max() switch
         {
             Impact.Outage => false,

@@ -30,9 +30,13 @@ public static class BalancerState
         [.. primitives.Where(static r => r.Agent.EndsWith(":haproxy", StringComparison.Ordinal))
             .SelectMany(static r => r.On).Select(static o => o.Node.Name)];
 
-    /// <summary>The verdict needs the statistics only of a balancer that does not count its clients.</summary>
-    public static IReadOnlyList<ServerRow> ForVerdict(ClusterFacts facts) =>
-        new ClientFindings(facts.Membership.Traffic ?? []).AreCounted ? [] : AskAll(facts.Cib);
+    /// <summary>The verdict needs the statistics only if a backend is down, or clients are not counted.</summary>
+    public static IReadOnlyList<ServerRow> ForVerdict(ClusterFacts facts)
+    {
+        var traffic = facts.Membership.Traffic ?? [];
+        bool needsRows = traffic.Any(static report => report.Down.Count > 0) || !new ClientFindings(traffic).AreCounted;
+        return needsRows ? AskAll(facts.Cib) : [];
+    }
 
     /// <summary>Sets a server's state: ready, drain or maint. Null: done; else why not.</summary>
     public static string? SetState(CibDocument cib, ServerRow server, string state)

@@ -31,7 +31,7 @@ internal static class BootUnits
         && Directory.EnumerateDirectories(directory).Any(wanter => File.Exists(Path.Combine(wanter, unit)));
 
     /// <summary>Masking leaves the link that has enabled the unit.</summary>
-    private static bool IsMasked(string unit) => new FileInfo(Path.Combine(Links, unit)).LinkTarget == "/dev/null";
+    public static bool IsMasked(string unit) => new FileInfo(Path.Combine(Links, unit)).LinkTarget == "/dev/null";
 
     public static bool IsEnabled(string unit) => HasLink(unit) && Show(unit, "UnitFileState") == "enabled";
 

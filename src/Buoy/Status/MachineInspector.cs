@@ -70,6 +70,16 @@ internal sealed class MachineInspector(string? path, string? authkey)
             DisabledServices = disabled.SequenceEqual(_last.DisabledServices ?? []) ? _last.DisabledServices : disabled,
             StoppedServices = _services.Length == 0 ? null : _last.StoppedServices,
         };
+        InspectMasks();
+    }
+
+    private void InspectMasks()
+    {
+        List<string> masked = [.. _services.Append(BootUnits.Daemon).Where(BootUnits.IsMasked)];
+        if (!masked.SequenceEqual(_last.MaskedUnits ?? []))
+        {
+            _last = _last with { MaskedUnits = masked };
+        }
     }
 
     private void InspectServices()
@@ -77,6 +87,7 @@ internal sealed class MachineInspector(string? path, string? authkey)
         _unitsChangedAt = BootUnits.LastChange;
         List<string> stopped = [.. _services.Where(BootUnits.IsStopped)];
         _last = stopped.SequenceEqual(_last.StoppedServices ?? []) ? _last : _last with { StoppedServices = stopped };
+        InspectMasks();
     }
 
     private void InspectKeepalived()

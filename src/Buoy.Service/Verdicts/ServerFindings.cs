@@ -1,0 +1,59 @@
+namespace Buoy.Service.Verdicts;
+
+/// <summary>What the servers of this node's balancer add to the active node's report of its backends.</summary>
+internal sealed class ServerFindings(ClusterOverview overview, IReadOnlyList<ServerRow> rows)
+{
+    private const string Unresolved = "MAINT (resolution)";
+
+    private readonly List<ServerRow> _servers = [.. rows.Where(static row => row.IsServer)];
+
+    /// <summary>One backend may be down by design. With all down, only a client or a probe shows a service.</summary>
+    private bool IsServiceInDoubt => _servers.Count > 0 && !_servers.Exists(static server => server.IsUp)
+        && !overview.Clients.AreServed && !overview.Probes.Pass;
+
+    public List<Finding> Complete(List<Finding> found)
+    {
+        bool isReported = found.Exists(static f => f.Reason == Reason.BackendDown || f.Impact == Impact.Outage);
+        var all = isReported ? found : found.Concat(Unreported());
+        return [.. all.Select(WithDoubt).Select(WithDnsAdvice)];
+    }
+
+    /// <summary>The active node's report comes up to two seconds after its balancer's own result.</summary>
+    private IEnumerable<Finding> Unreported()
+    {
+        if (!IsServiceInDoubt || !overview.ActiveNames.Contains(overview.Facts.Membership.NodeName))
+        {
+            return [];
+        }
+
+        return _servers.Where(static server => server.IsDown).Select(static server => server.Proxy).Distinct()
+            .Select(static backend => Finding.Warning(
+                Reason.BackendDown, $"Backend {backend} has no server up", "", ClientFindings.CheckServers));
+    }
+
+    private Finding WithDoubt(Finding finding) =>
+        finding is { Reason: Reason.BackendDown, Impact: Impact.None } && IsServiceInDoubt
+            ? finding with { Impact = Impact.Doubt } : finding;
+
+    /// <summary>A server without an address gets no check, so the usual advice would lead nowhere.</summary>
+    private Finding WithDnsAdvice(Finding finding)
+    {
+        if (finding.Advice != ClientFindings.CheckServers)
+        {
+            return finding;
+        }
+
+        var unresolved = _servers.GroupBy(static server => server.Proxy)
+            .Where(static backend => backend.All(static server => server.State == Unresolved))
+            .Select(static backend => backend.Key).ToList();
+        if (unresolved.Count == 0)
+        {
+            return finding;
+        }
+
+        string advice = $"DNS gives no address for the servers of {Finding.And(unresolved)}. Check their names, and "
+            + "the name servers of the section resolvers.";
+        bool hasFailedChecks = _servers.Exists(static server => server.IsDown);
+        return finding with { Advice = hasFailedChecks ? $"{finding.Advice} {advice}" : advice };
+    }
+}
