@@ -161,6 +161,7 @@ public sealed class FencingRunTests
     [InlineData("ip=1", "", "", "d is asked")]
     [InlineData("pcmk_host_list=c.example.com", "", "", "d does not list c")]
     [InlineData("pcmk_host_list=c", "", "a", "d may run on no other online node")]
+    [InlineData("pcmk_host_list=a", "", "a", "d does not list c")]
     [InlineData("pcmk_host_list=b", "d", "", "d does not list c, level 1 (d) cannot be used for c")]
     [InlineData("pcmk_host_list=c", "gone", "", "level 1 (gone) cannot be used for c")]
     public void Outlook_NamesTheDevicesOrWhyTheyAreLeftOut(string parameters, string level, string ban, string text)

@@ -40,6 +40,14 @@ public sealed class FencingForecastTests
         AssertDenied(Summary(Site(startCode: 1), Usable), "power has failed", "crm resource cleanup power");
 
     [Fact]
+    public void DeviceThatRunsNowhere_IsNoOutage()
+    {
+        var cib = Site();
+        cib.Root.Descendants("lrm").Last().Remove();
+        Assert.Equal(ServiceState.Warning, Summary(cib, Usable).State);
+    }
+
+    [Fact]
     public void FailedDevice_MattersOnlyWithoutAnotherWay()
     {
         var (cib, spare) = (Site(startCode: 1), Power with { Id = "spare" });

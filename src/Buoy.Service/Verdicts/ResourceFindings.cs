@@ -33,7 +33,8 @@ internal sealed class ResourceFindings(ClusterOverview o)
         .. from r in o.View.Resources.Where(static r => r.Kind is "primitive" or "group")
                .SelectMany(static r => r.Primitives())
            where r is { On.Count: 0, Disabled: false } && !ClusterOverview.IsAddress(r)
-           select Stopped(r.Id) with { Impact = Impact.None },
+           let health = FencingForecast.IsDevice(r) ? Health.Warning : Health.Critical
+           select Stopped(r.Id) with { Impact = Impact.None, Health = health },
         .. from f in o.View.Failures
            select Warning(Reason.ResourceFailed, $"{f.Resource} failed on {f.Node}",
                $"Its {f.Task} failed {ClusterOverview.Span(o.Now - f.LastChange)} ago.",

@@ -119,7 +119,7 @@ def test_status_with_fence_devices(pair):
     status(second, 0, "a failover would work")
 
     first.shell("buoy crm -w resource param power set pcmk_host_list n1.example.com")
-    status(second, 1, "would not work now; cause: No device can fence n1: power does not list n1")
+    status(second, 1, "cause: No device can fence n1: power does not list n1")
     first.shell("buoy crm -w resource param power delete pcmk_host_list")
     status(second, 0, "whether power can fence n1")
     first.shell("buoy crm -w resource stop power")

@@ -138,7 +138,10 @@ internal sealed record FencingPlan(IReadOnlyList<PlannedLevel> Levels, long? Wat
             .OrderBy(n => n == target).ThenByDescending(device.RunningOn.Contains).ThenBy(n =>
                 n, StringComparer.Ordinal)
             .ToList();
-        var options = FenceOptions.Read(nodes.Count > 0 ? device.Nodes[nodes[0]] : new Dictionary<string, string>());
+
+        // A device that no member may use still has a list of nodes, which says whether it was meant for this one.
+        var parameters = nodes.Count > 0 ? device.Nodes[nodes[0]] : device.Nodes.Values.FirstOrDefault();
+        var options = FenceOptions.Read(parameters ?? new Dictionary<string, string>());
         return new PlannedDevice(device.Id, device.Agent, options, options.CanFence(target) is null, nodes);
     }
 }
