@@ -24,6 +24,14 @@ frontend web
   http-request return status 503 if { env(SICK) -m found }
   http-request return status 200
 """
+FENCE_AGENT = """#!/bin/sh
+input=$([ $# = 0 ] && cat)
+case "$* $input" in
+  *metadata*) echo '<resource-agent name="fence_mock"><parameters/><actions>
+    <action name="reboot"/><action name="monitor"/></actions></resource-agent>' ;;
+  *) test ! -e /run/broken ;;
+esac
+"""
 
 
 @pytest.fixture
@@ -101,6 +109,30 @@ def test_status_with_failed_checks(pair):
     status(second, 1, "the check well fails on n1")
 
 
+def test_status_with_fence_devices(pair):
+    first, second = pair.values()
+    for node in first, second:
+        node.write("/usr/sbin/fence_mock", FENCE_AGENT, 0o755)
+    first.shell("buoy crm -w configure", text="""
+        primitive power stonith:fence_mock params pcmk_host_list="n1 n2" op monitor interval=1s
+        property stonith-enabled=true\n""")
+    status(second, 0, "a failover would work")
+
+    first.shell("buoy crm -w resource param power set pcmk_host_list n1.example.com")
+    status(second, 1, "cause: No device can fence n1: power does not list n1")
+    first.shell("buoy crm -w resource param power delete pcmk_host_list")
+    status(second, 0, "whether power can fence n1")
+    first.shell("buoy crm -w resource stop power")
+    status(second, 1, "No device can fence n1: power has target-role=Stopped")
+
+    # It then runs on the node that it should fence, which proves nothing for the other.
+    second.shell("touch /run/broken")
+    first.shell("buoy crm configure location prefers-n2 power 100: n2 && buoy crm -w resource start power")
+    status(first, 1, "No device can fence n1: power has failed")
+    second.shell("rm /run/broken && buoy crm -w resource cleanup power")
+    status(first, 0, "a failover would work")
+
+
 def test_drill(pair):
     first, second = pair.values()
     drill(first, 2, "not confirmed", "buoy drill")
@@ -119,6 +151,26 @@ def test_drill(pair):
     for node in first, second:
         drill(node, 1, "Not passed: web")
         status(first, 0, "served by n1")
+
+
+def test_moves_beside_a_listener_of_one_node(pair):
+    """The successor waits for that port in vain, and the pair has no stickiness."""
+    first, second = pair.values()
+    first.write("/root/agent.cfg", "defaults\n timeout client 1m\nfrontend agent\n bind :9100\n")
+    first.shell("haproxy -D -f /root/agent.cfg")
+
+    def owners():
+        return [name for name, node in pair.items() if "192.0.2.20/" in node.shell("ip address")]
+
+    drill(first, 0, "n2 has 192.0.2.20")
+    require(30, lambda: "192.0.2.20" not in second.shell("buoy drain"), "the drill's drain has ended")
+    first.shell("buoy move n2")
+    assert "clients are served by n2" in second.attempt("buoy status")[1]
+    first.shell("buoy move n1")
+
+    # The constraint goes while n2 still waits.
+    first.shell("buoy crm --wait resource move address n2 && buoy crm --wait resource clear address")
+    require(30, lambda: owners() == ["n2"], "n2 has the floating IP")
 
 
 @pytest.mark.parametrize("signal, code, text", [("TERM", 1, "it was interrupted"), ("KILL", 137, "")])
