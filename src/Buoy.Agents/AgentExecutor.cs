@@ -97,12 +97,19 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
                     Ocf.NotRunning when r.ExitReason == "" => "does not run here; its configuration is good",
                     _ => $"the previous configuration stays in effect: {r.ExitReason}",
                 }));
-                results.Add(result);
-                if (results.Count == known.Count)
-                {
-                    done(results);
-                }
+
+                // Only the command waits. The operation is over, so a restart or a move of the balancer is not held up.
+                _haproxy.AfterClientsLeft(request.ResourceId, () => Report(result));
             });
+        }
+
+        void Report(ReloadResult result)
+        {
+            results.Add(result);
+            if (results.Count == known.Count)
+            {
+                done(results);
+            }
         }
     }
 

@@ -224,14 +224,7 @@ internal sealed class BalancerSupervisor(
                 Follow();
             }
 
-            if (anew)
-            {
-                AfterClientsLeft(step, () => end(outcome));
-            }
-            else
-            {
-                end(outcome);
-            }
+            end(outcome);
         }
     }
 
@@ -256,13 +249,27 @@ internal sealed class BalancerSupervisor(
         {
             ReloadStandby();
             bool isTried = _launching is not null;
-            AfterLaunch(step, end, () =>
-            {
-                var outcome = new Outcome(Ocf.NotRunning, isTried ? _problem ?? "" : "");
-                AfterClientsLeft(step, () => end(outcome));
-            });
+            AfterLaunch(step, end, () => end(new Outcome(Ocf.NotRunning, isTried ? _problem ?? "" : "")));
         });
         return step;
+    }
+
+    /// <summary>Calls back when no kept client can reach the rules of a previous process any more.</summary>
+    public void AfterClientsLeft(Action then)
+    {
+        if (_older.Find(static o => o.HasKeptClients) is not { } process)
+        {
+            then();
+            return;
+        }
+
+        process.ClientsLeft += OnLeft;
+
+        void OnLeft()
+        {
+            process.ClientsLeft -= OnLeft;
+            AfterClientsLeft(then);
+        }
     }
 
     private void ReloadStandby()
@@ -492,32 +499,6 @@ internal sealed class BalancerSupervisor(
                 end(new Outcome(Ocf.Error, "", OperationStatus.Cancelled));
             }
         };
-    }
-
-    /// <summary>A reload is over when no later request can meet the previous rules. An abort only ends the wait.
-    /// </summary>
-    private void AfterClientsLeft(OperationStep step, Action end)
-    {
-        if (_older.Find(static o => o.HasKeptClients) is not { } process)
-        {
-            end();
-            return;
-        }
-
-        process.ClientsLeft += OnLeft;
-        step.OnAbort = () =>
-        {
-            process.ClientsLeft -= OnLeft;
-            step.OnAbort = null;
-            end();
-        };
-
-        void OnLeft()
-        {
-            process.ClientsLeft -= OnLeft;
-            step.OnAbort = null;
-            AfterClientsLeft(step, end);
-        }
     }
 
     private void Launch(

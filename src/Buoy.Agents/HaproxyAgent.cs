@@ -67,6 +67,9 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
 
     public IEnumerable<int> Sockets(string resource) => SupervisorOf(resource).Listeners;
 
+    /// <inheritdoc cref="BalancerSupervisor.AfterClientsLeft"/>
+    public void AfterClientsLeft(string resource, Action then) => SupervisorOf(resource).AfterClientsLeft(then);
+
     public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
     {
         if (request.Task == "meta-data")

@@ -55,16 +55,18 @@ public sealed class PortChecksTests
     }
 
     [Theory]
-    [InlineData(true, 30_000, true)]
-    [InlineData(false, 30_000, false)]
-    [InlineData(true, 700_000, false)]
-    public void Loss_HasFollowed_IfTheAddressLeftALossyNodeNotLongAgo(bool wasLossy, int laterMs, bool hasFollowed)
+    [InlineData(true, false, 30_000, Certainty.Follows)]
+    [InlineData(true, true, 30_000, Certainty.Suspected)]
+    [InlineData(true, true, 70_000, Certainty.Relative)]
+    [InlineData(false, false, 30_000, Certainty.Relative)]
+    [InlineData(true, false, 700_000, Certainty.Relative)]
+    public void Loss_HasFollowed_IfItHasEndedWhereTheAddressWas(bool wasLossy, bool isLossy, int now, Certainty meaning)
     {
         var origin = new LossOrigin();
         origin.Look(hasAddress: false, () => true, now: 0);
         origin.Look(hasAddress: true, () => wasLossy, now: 1000);
         origin.Look(hasAddress: true, () => !wasLossy, now: 2000);
-        Assert.Equal(hasFollowed, origin.HasFollowed(laterMs));
+        Assert.Equal(meaning, origin.Judge(isLossy, now));
     }
 
     [Fact]
@@ -72,9 +74,9 @@ public sealed class PortChecksTests
     {
         var origin = new LossOrigin();
         origin.Look(hasAddress: true, () => true, now: 0);
-        Assert.All([500_000, 1_000_000, 1_500_000], now => Assert.True(origin.HasFollowed(now)));
+        Assert.All([500_000, 1_000_000, 1_500_000], now => Assert.Equal(Certainty.Follows, origin.Judge(false, now)));
         origin.Look(hasAddress: false, () => true, now: 1_500_001);
-        Assert.False(origin.HasFollowed(1_500_002));
+        Assert.Equal(Certainty.Relative, origin.Judge(false, 1_500_002));
     }
 
     private int[] Closed() => [.. Enumerable.Range(0, 3).Where(n => _nodes[n].Closed(_now).Any())];

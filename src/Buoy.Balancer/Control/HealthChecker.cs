@@ -343,15 +343,15 @@ public sealed partial class HealthChecker : IDisposable
         c.Target = proxy is null ? null : to;
         c.Asked = false;
         bool refused = false;
+        bool isUdp = !c.IsAgent && s.Backend.Config.Udp is { HasUdpChecks: true };
 
         // Servers count a connection that is reset after accept(2) as broken, so this one must not get that far.
         bool unseen = !c.IsAgent && !c.Linger && !c.SendProxy && c.Tls is null && proxy is null && c.OnlyConnects;
         c.Fd = to is null && s.Config.SocketPair is { } channel ? PassedConnections.Connect(channel)
             : to is null ? ControlSocket.ConnectUnix(ByteText.ToSystem(s.Config.UnixPath!))
-            : !c.IsAgent && s.Backend.Config.Udp is { HasUdpChecks: true }
-                ? ControlSocket.ConnectUdp(to, Source(s), reportsIcmp: true)
+            : isUdp ? ControlSocket.ConnectUdp(to, Source(s), reportsIcmp: true)
             : ControlSocket.ConnectTcp(proxy ?? to, s.Config.Namespace, Source(s), out refused, holdAck: unseen);
-        bool mayLackPort = c.Fd == -DataSyscalls.EADDRNOTAVAIL && !refused && to is not null;
+        bool mayLackPort = c.Fd == -DataSyscalls.EADDRNOTAVAIL && !refused && to is not null && !isUdp;
         if (mayLackPort && _ports.Confirm(s.Config, proxy ?? to!))
         {
             Postpone(c);

@@ -241,16 +241,14 @@ public sealed class SegmentWatch : IDisposable
 
     private void ReportLoss(AddressHost host, LinkInfo link)
     {
-        var need = new Need(host.Resource, Need.Loss);
+        var certainty = _lossOrigin.Judge(IsLossyElsewhere(), _loop.Now);
         string reason = $"many packets on {link.Name} are lost";
-        if (_lossOrigin.HasFollowed(_loop.Now))
+        if (certainty == Certainty.Follows)
         {
-            _node.Fitness.Fail(need, $"{reason}, as on the previous active node: the link may be full",
-                Certainty.Follows);
-            return;
+            reason += ", and the loss came with the floating IP: the link may be full";
         }
 
-        _node.Fitness.Fail(need, reason, Certainty.Relative);
+        _node.Fitness.Fail(new(host.Resource, Need.Loss), reason, certainty);
     }
 
     private sealed class Responses

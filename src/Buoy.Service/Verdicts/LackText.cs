@@ -14,6 +14,8 @@ public static class LackText
     {
         { Kind: NodeLack.Clients } => $"Check the firewall and the routes of {lack.Node}. This ends when it serves "
             + "that port: buoy drill tries it.",
+        { Kind: "loss" } => $"Compare the traffic of {lack.Node} with the speed of its link, and check its cable; it "
+            + "checks again by itself.",
         { Check: { } check } => $"Check the service on {lack.Node}; crm configure show {check} has the command."
             + (lack.IsPresumed ? " If clients do not depend on that check: "
                 + $"crm resource meta {check} set {CheckKinds.Attribute} preference" : ""),

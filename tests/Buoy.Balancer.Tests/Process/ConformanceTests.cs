@@ -70,7 +70,7 @@ public sealed class ConformanceTests
     [Long(Tier.Compare)]
     public void TwinAndEndings_PassMypy() => Run(new(
         SharedData.RequireProgram("mypy"),
-        "--config-file ../mypy.ini --cache-dir /dev/null -p twin -p endings -p limits")
+        "--config-file ../mypy.ini --cache-dir /dev/null -p twin -p endings -p limits -p closes")
     {
         WorkingDirectory = Tables,
     });

@@ -53,7 +53,8 @@ CASES = [
     Case("a rule denies the response", lines="http-response deny"),
     Case("the response is junk", "/junk", protocols=("TLS",)),  # Without TLS, HAProxy's way varies.
     Case("the server times out", "/silent", "timeout server 200ms"),
-    Case("the client resets while it waits", "/silent", client="resets", protocols=HTTP1),
+    # HAProxy does not always notice that reset, and then waits for the timeout.
+    Case("the client resets while it waits", "/silent", "timeout server 2s", client="resets", protocols=HTTP1),
     Case("the client leaves a download", "/endless", protocols=HTTP1),
     Case("a soft stop", operator="stops"),
     Case("an operator ends the sessions", "/silent", client="waits", operator="shutdown sessions server l/s",
@@ -63,6 +64,7 @@ CASES = [
     Case("an early response that says close", "/early-says-close", protocols=HTTP1),
     Case("TCP: the client closes", lines="mode tcp", protocols=TCP),
     Case("TCP: the server closes", "/closes", "mode tcp", client="waits", protocols=TCP),
+    Case("TCP: the time is up", "/silent", "mode tcp | timeout tunnel 200ms", client="waits", protocols=TCP),
     Case("TCP: the client resets", "/silent", "mode tcp", client="resets", protocols=TCP),
     Case("TCP: the client leaves a download", "/endless", "mode tcp", protocols=TCP),
 ]

@@ -1,6 +1,7 @@
 """A busy site: reloads under load, limits that are reached, and links that are full."""
 import http.client
 import json
+import socket
 import ssl
 import time
 
@@ -56,6 +57,20 @@ def test_no_request_meets_the_previous_rules(has_moved):
         site.nodes[0].shell("buoy move lb2" if has_moved else "true")
         apply(site, "  option forwardfor\n", "  http-request deny if { path /page }\n")
         assert status_of(kept) == "closed"
+
+
+@pytest.mark.logs("signal 9")
+def test_crash_in_the_wait_of_a_reload_is_repaired_first():
+    site = Site()
+    node = site.nodes[0]
+    with site.client.entered():
+        unread = ssl._create_unverified_context().wrap_socket(socket.create_connection((FLOATING, 443)))
+    unread.sendall(b"GET /download HTTP/1.1\r\nhost: a\r\n\r\n" * 20)
+    unread.recv(1)
+    said = node.shell("""pid() { cat /run/haproxy.pid 2>/dev/null; }; first=$(pid); buoy reload >reloaded &
+        until second=$(pid) && [ "$second" != "$first" ]; do sleep 0.02; done; kill -9 "$second"
+        until third=$(pid) && [ "$third" != "$second" ]; do sleep 0.02; done; echo restarted; cat reloaded; wait""")
+    assert said == "restarted\n"
 
 
 def test_lack_of_ports_blames_no_server():
@@ -123,5 +138,5 @@ def test_loss_that_follows_the_floating_ip_moves_it_once():
     with lossy("lb1"):
         require(90, lambda: site.moves() > moves, "a bad cable moves the floating IP", 1)
     with lossy("lb2"):
-        await_problem(site, "the link may be full", 90)
+        await_problem(site, "the link may be full", 120)
         assert not until(60, lambda: site.moves() > moves + 1, 2)

@@ -4,6 +4,7 @@
 serve <<'C'
 listen web
   bind 127.0.0.1:8002
+  stats uri /stats
   server s 127.0.0.1:9000
 C
 PYTHONPATH="$0" python3 -B - "$p" <<'P'
@@ -26,7 +27,7 @@ def response(c):
     text = read_until(c, b"x")
     return "says close" if b"connection: close" in text else "keeps" if text else "closed"
 serve(9000, server)
-polling, idle, unused = (connect(8002) for _ in range(3))
+polling, idle, unused, page = (connect(8002) for _ in range(4))
 held, download = ask(connect(8002), b"/held"), ask(connect(8002), b"/download")
 read_until(download)
 print("before:", response(ask(polling, b"/")), response(ask(idle, b"/")))
@@ -40,6 +41,7 @@ print("once a second:", response(ask(polling, b"/")), response(polling))
 print("after a download:", response(ask(download, b"/")), response(download))
 print("idle:", response(idle))
 print("unused:", response(ask(unused, b"/")))
+print("statistics say close:", b"connection: close" in read_until(ask(page, b"/stats")))
 P
 wait "$p"
 #> before: keeps keeps
@@ -48,3 +50,4 @@ wait "$p"
 #> after a download: says close closed
 #> idle: closed
 #> unused: says close
+#> statistics say close: True

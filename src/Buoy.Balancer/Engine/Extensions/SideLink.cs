@@ -33,7 +33,10 @@ internal abstract unsafe class SideLink(ShardServices shard)
     /// <summary>When the peer closes its direction, the owner can still send.</summary>
     public bool AllowsHalfClose { get; init; }
 
-    /// <summary>The peer has done so, and nothing more arrives.</summary>
+    /// <summary>The peer is an HTTP server, so the connection ends as <see cref="ServerClose"/> says.</summary>
+    public bool SpeaksHttp { get; init; }
+
+    /// <summary>The peer has closed its direction, and nothing more arrives.</summary>
     public bool IsHalfClosed { get; set; }
 
     /// <summary>Makes the channel, for TLS, once the socket is connected.</summary>

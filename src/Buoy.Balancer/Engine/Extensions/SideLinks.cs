@@ -64,6 +64,7 @@ internal sealed unsafe class SideLinks<TPoller>(
             }
 
             _ = _owners.Remove(owner.Link->Index);
+            owner.Link->Set(LinkFlags.Side, !owner.SpeaksHttp);
             wire.Close(owner.Link);
             owner.Link = null;
         }

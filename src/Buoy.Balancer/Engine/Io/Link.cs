@@ -156,6 +156,9 @@ internal enum LinkFlags : uint
     /// servers drop what they have buffered when a reset comes without a FIN before it.
     /// </summary>
     MayHaveUnreadBody = 0x20000000,
+
+    /// <summary>Its response has announced that the server closes it.</summary>
+    SaidClose = 0x40000000,
 }
 
 /// <summary>

@@ -4,34 +4,45 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Decides how the socket of an HTTP server ends. <see cref="Wire{TPoller}"/> asks for each socket that it closes, so
-/// no other code chooses between a FIN and a reset.
+/// Decides how the socket of a server ends. <see cref="Wire{TPoller}"/> asks for each socket that it closes.
 /// <para>
 /// The side that sends the first FIN keeps its port in TIME_WAIT for a minute. With the kernel's defaults, 470 such
 /// closes a second use up all ports towards one server. So:
 /// </para>
 /// <list type="number">
-/// <item>If the server has closed first, the socket is simply closed.</item>
-/// <item>If the server has all bytes, the reset is sent at once. Only a close_notify of TLS precedes it.</item>
-/// <item>Otherwise the kernel delivers the rest and a FIN, and sends the reset when those are acknowledged. Only a FIN
-/// of the server that crosses ours then leaves a port in TIME_WAIT.</item>
+/// <item>If the server has closed first, or a client's close was passed on, the socket is simply closed.</item>
+/// <item>If an HTTP server has all bytes, it gets a reset at once. Only a close_notify of TLS precedes that.</item>
+/// <item>Otherwise the kernel delivers the rest and a FIN, and sends the reset when those are acknowledged.</item>
+/// <item>A FIN of the server that crosses that one would leave a port in TIME_WAIT. So a server that has announced its
+/// close first gets a moment for it.</item>
 /// </list>
-/// TCP streams and tunnels are not concerned. They pass on what their client does.
 /// </summary>
 internal static unsafe class ServerClose
 {
+    /// <summary>A server that says that it closes does so right after its response, or much later.</summary>
+    public const int MaxWaitMs = 50;
+
     private const int TCP_LINGER2 = 8;
+
+    /// <summary>Step 4, for a connection whose stream is over.</summary>
+    public static bool AwaitsServer(Link* server)
+    {
+        bool isFinished = server->Mode == InMode.Done && server->OutLength == 0 && server->Parcel == 0;
+        bool isOpen = !server->Has(LinkFlags.ReadHangUp | LinkFlags.OutEnd | LinkFlags.Stream);
+        return server->Has(LinkFlags.SaidClose) && server->Has(LinkFlags.MayHaveUnreadBody) && isFinished && isOpen;
+    }
 
     /// <summary>To be called after the last bytes of HTTP, and before a close_notify. True: it is reset at once.
     /// </summary>
     public static bool Prepare(Link* link)
     {
-        if (!IsOpenHttpServer(link))
+        if (!IsServerSocket(link) || HasEnded(link))
         {
             return false;
         }
 
-        if (!link->Has(LinkFlags.MayHaveUnreadBody) && TcpNumbers.Unacknowledged(link->Fd) == 0)
+        bool mayHaveUnread = link->Has(LinkFlags.MayHaveUnreadBody | LinkFlags.Plain | LinkFlags.Tunnel);
+        if (!mayHaveUnread && TcpNumbers.Unacknowledged(link->Fd) == 0)
         {
             Sockets.ResetAtClose(link->Fd);
             return true;
@@ -54,13 +65,11 @@ internal static unsafe class ServerClose
         }
     }
 
+    private static bool IsServerSocket(Link* link) =>
+        link->Kind == LinkKind.Server && link->Fd >= 0 && !link->Has(LinkFlags.Stream | LinkFlags.Side);
+
     /// <summary>A FastCGI server always closes, and is reset all the same. That spares it a TIME_WAIT each time.
     /// </summary>
-    private static bool IsOpenHttpServer(Link* link)
-    {
-        bool hasOwnSocket = link->Kind == LinkKind.Server && link->Fd >= 0 && !link->Has(LinkFlags.Stream);
-        bool speaksHttp = !link->Has(LinkFlags.Plain | LinkFlags.Tunnel | LinkFlags.Side);
-        bool hasClosed = link->Has(LinkFlags.ReadHangUp) && !link->Has(LinkFlags.Gateway);
-        return hasOwnSocket && speaksHttp && !hasClosed;
-    }
+    private static bool HasEnded(Link* server) =>
+        server->Has(LinkFlags.ReadHangUp | LinkFlags.OutEnd) && !server->Has(LinkFlags.Gateway);
 }

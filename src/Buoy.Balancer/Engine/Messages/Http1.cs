@@ -470,12 +470,7 @@ internal sealed unsafe class Http1<TPoller>(
             s->Flags |= LinkFlags.CloseAfter;
         }
 
-        // A server that is about to close has read what it wants. Its FIN would cross ours, and leave a TIME_WAIT.
-        bool isEarly = c->Client.Mode != InMode.Done || s->OutLength > 0 || c->Client.PipeBytes > 0;
-        if (s->Has(LinkFlags.CloseAfter | LinkFlags.Gateway) && !isEarly)
-        {
-            s->Flags &= ~LinkFlags.MayHaveUnreadBody;
-        }
+        s->Set(LinkFlags.SaidClose, s->Has(LinkFlags.CloseAfter));
 
         // A rule changed the method: one of the two sides may take what follows for a tunnel. And HTTP/1.0 knows no
         // chunks: who is behind us may see another end (RFC 9112, 6.1).

@@ -177,6 +177,12 @@ internal sealed unsafe class LocalAnswers<TPoller>(
             CountStatus(c, status);
         }
 
+        bool isLeaving = _shard.Draining || _shard.Leaving.Contains(c);
+        if (isLeaving && !close && c->Client.Has(LinkFlags.CloseAfter) && !c->Client.Has(LinkFlags.Stream))
+        {
+            reply = WithCloseField(reply);
+        }
+
         c->Flags |= StreamFlags.Answered;
         c->Client.Flags |= close ? LinkFlags.CloseAfter : LinkFlags.None;
         c->QueueAt = c->ConnectAt = c->RequestAt;
@@ -186,6 +192,18 @@ internal sealed unsafe class LocalAnswers<TPoller>(
         {
             return _wire.Send(&c->Client, p, reply.Length) ? Next.Answered : Next.ClientGone;
         }
+    }
+
+    /// <summary>A client that is not told of the close would send its next request into it.</summary>
+    private static byte[] WithCloseField(byte[] reply)
+    {
+        int end = reply.AsSpan().IndexOf("\r\n\r\n"u8);
+        if (end < 0 || reply.AsSpan(0, end).IndexOf("connection: close"u8) >= 0)
+        {
+            return reply;
+        }
+
+        return [.. reply.AsSpan(0, end), .. "\r\nconnection: close"u8, .. reply.AsSpan(end)];
     }
 
     /// <summary>

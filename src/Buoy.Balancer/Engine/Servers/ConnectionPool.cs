@@ -267,6 +267,14 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         Link(s, c->ServerCounters);
     }
 
+    /// <summary>The connection is idle, but in no list: it only waits a moment for its server's close.</summary>
+    public void AwaitClose(Link* s)
+    {
+        s->Flags = (s->Flags | LinkFlags.Idle) & ~LinkFlags.Authenticated;
+        s->LastActivity = _shard.Now;
+        _wheel.FileNoLaterThan(s, _shard.Now + Limit(s));
+    }
+
     private void Link(Link* s, long* counters)
     {
         s->Flags = (s->Flags | LinkFlags.Idle) & ~(LinkFlags.InFresh | LinkFlags.Filtered | LinkFlags.Unwanted);
@@ -307,7 +315,8 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     }
 
     /// <summary>An idle server connection is closed after that time, ms (pool-purge-delay).</summary>
-    private int Limit(Link* s) => _config.Servers[s->Server].PoolPurgeDelay;
+    private int Limit(Link* s) =>
+        s->Has(LinkFlags.SaidClose) ? ServerClose.MaxWaitMs : _config.Servers[s->Server].PoolPurgeDelay;
 
     private long* CountersOf(int server) => _counters.Block(_id, _counters.Server(server));
 
@@ -319,6 +328,8 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         if ((events & ~(Linux.DataSyscalls.EPOLLOUT | Linux.DataSyscalls.EPOLLIN)) != 0
             || ((events & Linux.DataSyscalls.EPOLLIN) != 0 && _wire.Receive(s, &any, 1) != -Linux.DataSyscalls.EAGAIN))
         {
+            // A close_notify shows that the server is done, and its FIN may be on the way.
+            s->Flags &= ~LinkFlags.MayHaveUnreadBody;
             Close(s);
         }
     }
@@ -342,7 +353,11 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
     private void Close(Link* s)
     {
-        Unlink(s, CountersOf(s->Server));
+        if (!s->Has(LinkFlags.SaidClose))
+        {
+            Unlink(s, CountersOf(s->Server));
+        }
+
         _wire.Close(s);
     }
 

@@ -629,7 +629,8 @@ internal sealed unsafe class ServerPath<TPoller>(
     private void NoteConnected(Stream* c, Link* s, bool reused, bool http2)
     {
         c->Set(StreamFlags.Http2Server, http2);
-        s->Set(LinkFlags.MayHaveUnreadBody, c->Has(StreamFlags.Http) && c->RequestBody.Kind != BodyKind.None);
+        bool hasBody = c->Has(StreamFlags.Http) && c->RequestBody.Kind != BodyKind.None;
+        s->Set(LinkFlags.MayHaveUnreadBody, hasBody && _config.Servers[c->Server].Gateway is null);
         _accounts.NoteServerEnds(c, s);
         if (_streams.Of(c) is { } st)
         {

@@ -32,6 +32,10 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             {
                 _pool.Put(s, c);
             }
+            else if (ServerClose.AwaitsServer(s))
+            {
+                _pool.AwaitClose(s);
+            }
             else
             {
                 if (c->Client.Mode is InMode.Raw or InMode.Drain && IsCutShort(c, s))

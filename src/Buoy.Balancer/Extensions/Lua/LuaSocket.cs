@@ -42,6 +42,7 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
         var socket = new LuaSocket(call)
         {
             Secure = s.IsTrue(3) ? call.State.Runtime.Tls.For(host) : null, AllowsHalfClose = host is null,
+            SpeaksHttp = host is not null,
             InputLimit = ResponseReader.LongestHeaders(call.Shard!.Context.Config),
         };
         if (address is null && path is null)
