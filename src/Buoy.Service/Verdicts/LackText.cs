@@ -26,6 +26,11 @@ public static class LackText
     /// </summary>
     public static string StandbyAdvice(NodeLack lack, ServiceModel model)
     {
+        if (lack.IsPresumed)
+        {
+            return $"{Advice(lack)}. If the service only runs on the active node, set role there";
+        }
+
         if (lack is not { Kind: "servers", Fitter.Count: > 0 })
         {
             return Advice(lack);

@@ -5,7 +5,7 @@ using static Buoy.Service.Verdicts.Finding;
 namespace Buoy.Service.Verdicts;
 
 /// <summary>What on a machine keeps its node from serving, now or after its next boot.</summary>
-internal static class MachineFindings
+public static class MachineFindings
 {
     public static IEnumerable<Finding> Of(ClusterOverview o)
     {
@@ -49,7 +49,7 @@ internal static class MachineFindings
 
     /// <summary>Without a marked check, a notify script or a resource may start the service only at a failover.
     /// </summary>
-    private static bool ShouldRunService(ClusterOverview o, string node)
+    public static bool ShouldRunService(ClusterOverview o, string node)
     {
         if (o.ActiveNames.Contains(node))
         {

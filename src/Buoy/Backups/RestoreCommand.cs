@@ -119,11 +119,15 @@ internal static class RestoreCommand
         string node = o.Facts.Membership.NodeName;
         var lacks = from lack in o.Model.Lacks
                     where lack.Node == node && lack.Kind is NodeLack.Start or NodeLack.Service
+                    where !lack.IsPresumed || MachineFindings.ShouldRunService(o, node)
                     select lack.Reason;
+        var units = from finding in MachineFindings.StoppedServices(o, node)
+                    where finding.Impact == Impact.Outage
+                    select finding.Title;
         var failures = from failure in o.View.Failures
                        where failure.Node == node && failure.Task == "start"
                        select $"{failure.Resource} does not start. {failure.ExitReason}".TrimEnd();
-        string? reason = lacks.Concat(failures).FirstOrDefault()?.TrimEnd('.');
+        string? reason = lacks.Concat(failures).Concat(units).FirstOrDefault()?.TrimEnd('.');
         return reason is null ? null
             : $"the files are restored, but the service fails on {node}: {reason}. buoy status says what to do";
     }

@@ -71,7 +71,7 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
         foreach (var check in tracked)
         {
             bool isPreference = check.IsReversed || (check.Script ?? check.Process) is null || others.Contains(check);
-            bool isRole = onlyOnActive.Contains(check) || ofPrimary.Contains(check)
+            bool isRole = onlyOnActive.Contains(check) || ofPrimary.Contains(check) || IsStopped(check, onBackup)
                 || UnmarkedChecks.IsForPrimary(check.Id, ScriptSigns.WithoutMessages(TextOf(check)), !hasNoData);
             _kinds[check.Id] = isPreference ? CheckKind.Preference : isRole ? CheckKind.Role : CheckKind.Service;
         }
@@ -104,6 +104,19 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
         string text = $"{TextOf(check)}; {check.Id}";
         bool asksUnnamedServer = AsksThisNode().IsMatch(text) && KnownServices.WithoutData(text) is null;
         return servers.Exists(name => asksUnnamedServer || text.Contains(name, StringComparison.OrdinalIgnoreCase));
+    }
+
+    /// <summary>A notify script stops the process or unit that the check's last word names.</summary>
+    private bool IsStopped(TrackedCheck check, IEnumerable<string> onBackup)
+    {
+        string name = check.Process ?? check.Script?.Split(' ')[^1] ?? "";
+        if (check.Weight == 0 || name is not [var first, ..] || !char.IsAsciiLetter(first))
+        {
+            return false;
+        }
+
+        return onBackup.SelectMany(command => ScriptSigns.StopsOnStandby(ScriptFiles.Text(command, directory)))
+            .Any(line => line.Split(' ', '/', ')', '`', '"', '\'').Contains(name));
     }
 
     private string TextOf(TrackedCheck check) =>

@@ -103,6 +103,14 @@ public sealed class OwnServiceTests
         Assert.Contains($"check: its kind is {kind},", plan.Advice);
     }
 
+    [Theory]
+    [InlineData("systemctl stop vpnd", "role")]
+    [InlineData("/usr/bin/killall vpnd", "role")]
+    [InlineData("systemctl stop vpnd-monitor", "service")]
+    public void Check_OfWhatTheStandbyStops_IsOfTheKindRole(string notify, string kind) => Assert.Contains(
+        $"check-kind={kind}\n",
+        Plan("pgrep -x vpnd\"\nweight \"2", "1", default, $"notify_backup \"{notify}\"").ClusterCrm);
+
     [Fact]
     public void Conversion_WithTheKindOfAnUnknownCheck_IsRefused() => Assert.Contains("'chk', expected check",
         Assert.Throws<FormatException>(() => Plan("true", "1", new() { Kinds = new() { ["chk"] = default } })).Message);

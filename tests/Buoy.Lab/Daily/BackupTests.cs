@@ -121,6 +121,45 @@ public sealed class BackupTests : IDisposable
         Assert.Equal(fails, failure?.Contains("the check alive fails on a") == true);
     }
 
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("""<primitive id="web" class="systemd" type="nginx"/>""", false)]
+    public void Restore_OfAStandby_DoesNotFail_IfItsServiceMayStartLater(string resource, bool fails)
+    {
+        string cib = $"""
+            <cib have-quorum="true"><configuration><crm_config/><nodes><node id="1" uname="a"/></nodes><resources>
+            <primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2"/>{resource}
+            <clone id="clone"><meta_attributes id="m"><nvpair id="o" name="check-kind" value="service"/>
+            </meta_attributes><primitive id="alive" class="ocf" provider="buoy" type="Check"/></clone>
+            </resources><constraints><rsc_location id="l" rsc="address"><rule id="r" score="-20">
+            <expression id="e" attribute="alive" operation="eq" value="0"/></rule></rsc_location></constraints>
+            </configuration><status>
+            <node_state id="1" uname="a" in_ccm="true" crmd="online" join="member" expected="member">
+            <transient_attributes id="1"><instance_attributes id="s"><nvpair id="v" name="alive" value="0"/>
+            </instance_attributes></transient_attributes></node_state></status></cib>
+            """;
+        ClusterFacts facts = new(Buoy.Tests.Memberships.Pair, CibDocument.Parse(cib), [], [], [], LocalFacts.Readers);
+        Assert.Equal(fails, RestoreCommand.ServiceFailure(new(facts, DateTimeOffset.UnixEpoch)) is not null);
+    }
+
+    [Fact]
+    public void Restore_Fails_IfTheUnitOfTheActiveNodeDoesNotRun()
+    {
+        var cib = CibDocument.Parse("""
+            <cib have-quorum="true"><configuration><crm_config/><nodes><node id="1" uname="a"/></nodes><resources>
+            <primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2"/></resources><constraints/>
+            </configuration><status>
+            <node_state id="1" uname="a" in_ccm="true" crmd="online" join="member" expected="member">
+            <lrm id="1"><lrm_resources><lrm_resource id="ip" class="ocf" provider="heartbeat" type="IPaddr2">
+            <lrm_rsc_op id="ip_last_0" operation_key="ip_start_0" operation="start" call-id="1" rc-code="0"
+            op-status="0" interval="0" transition-key="1:1:0:x" transition-magic="0:0;1:1:0:x"/>
+            </lrm_resource></lrm_resources></lrm></node_state></status></cib>
+            """);
+        var members = Buoy.Tests.Memberships.Pair with { Evidence = [new("a", [], new() { StoppedServices = ["x"] })] };
+        ClusterFacts facts = new(members, cib, [], [], [], LocalFacts.Readers);
+        Assert.Contains("x does not run on a", RestoreCommand.ServiceFailure(new(facts, DateTimeOffset.UnixEpoch)));
+    }
+
     private byte[] Archive()
     {
         var files = new BackupFiles { Owners = static _ => [] };

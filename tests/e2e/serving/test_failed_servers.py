@@ -104,6 +104,17 @@ def test_reloads_in_http_mode():
     await_states(first, good="UP", sick="UP", dead="DOWN")
 
 
+def test_servers_that_have_swapped_before_a_reload():
+    site = Site()
+    first = site.nodes[0]
+    good, sick = WebServer(site.client, 8001, 200), WebServer(site.client, 8002, 500)
+    first.shell(f"cat >>{HAPROXY_CFG}; buoy apply", text=WEB.replace("inter 1s", "inter 10m"))
+    await_states(first, good="UP", sick="DOWN")
+    good.status, sick.status = 500, 200
+    first.shell("buoy reload")
+    await_states(first, good="DOWN", sick="UP")
+
+
 def kubernetes_site(readyz):
     """cp1 gives that status for /readyz, cp2 is sick, and cp3 is dead."""
     site = Site()
@@ -127,6 +138,20 @@ def test_reloads_with_the_kubernetes_listener(readyz):
         return None if server == "cp1" else f"the server is '{server}'"
 
     assert failures_in_changes(site, request) == []
+
+
+def test_reloads_beside_an_api_server_without_etcd():
+    """After a reload the first server is alone in the best class until the others have been checked."""
+    site = Site()
+    for number in 1, 2, 3:
+        host = Host(f"cp{number}")
+        site.switch.plug(host, "eth0", f"10.7.0.2{number}/24")
+        ApiServer(host).etcd = 500 if number == 1 else 200
+    first = site.nodes[0]
+    first.shell(f"buoy init --no-invite --address {ADDRESS} --kubernetes 10.7.0.21 10.7.0.22 10.7.0.23")
+    first.shell(f"sed -i 's/inter [0-9a-z]*/inter 10m/g' {HAPROXY_CFG}; buoy apply; buoy reload")
+    require(30, lambda: len(re.findall(r"kubernetes/cp\d +\S+ +UP", first.shell("buoy server list"))) == 3,
+            "all servers have had their first check")
 
 
 def test_console_has_each_api_server_once():

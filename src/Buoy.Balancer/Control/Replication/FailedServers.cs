@@ -10,6 +10,9 @@ namespace Buoy.Balancer.Control.Replication;
 /// </summary>
 internal sealed class FailedServers(ControlPlane plane)
 {
+    /// <summary>For each backend. Thousands of TLS checks at once would run into their own time limit.</summary>
+    private const int MaxEarlyChecks = 16;
+
     private static readonly OperationalState[] FailedStates = [OperationalState.Stopped, OperationalState.Stopping];
 
     private readonly HashSet<ProxyRuntime> _resolved = [];
@@ -65,6 +68,12 @@ internal sealed class FailedServers(ControlPlane plane)
                 failed.ForEach(s => plane.Operations.BeginFailed(s, state, EventLoop.Now));
             }
         }
+
+        // First checks are spread over an interval. Those that are up may fail theirs before these have had a turn.
+        foreach (var server in backend.Servers.Where(AwaitsFirstPass).Take(MaxEarlyChecks))
+        {
+            plane.CheckNow(server);
+        }
     }
 
     private static IEnumerable<string> LinesOf(ProxyRuntime backend)
@@ -85,6 +94,9 @@ internal sealed class FailedServers(ControlPlane plane)
 
     private static bool IsDown(ServerRuntime s) =>
         s.Health is { State: OperationalState.Stopped, InMaintenance: false };
+
+    private static bool AwaitsFirstPass(ServerRuntime s) =>
+        s is { CheckEnabled: true, WasChecked: false, Counts: false, Health.InMaintenance: false };
 
     /// <summary>Nothing else has decided its state: no check, no state file and no <c>init-state</c>.</summary>
     private static bool MayInherit(ServerRuntime s) => s is
