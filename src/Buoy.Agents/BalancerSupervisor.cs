@@ -255,9 +255,12 @@ internal sealed class BalancerSupervisor(
     }
 
     /// <summary>Calls back when no kept client can reach the rules of a previous process any more.</summary>
-    public void AfterClientsLeft(Action then)
+    public void AfterClientsLeft(Action then) => AfterClientsLeftAll([.. _older], then);
+
+    /// <summary>The list is a copy, so that later reloads do not extend the wait.</summary>
+    private void AfterClientsLeftAll(List<BalancerProcess> previous, Action then)
     {
-        if (_older.Find(static o => o.HasKeptClients) is not { } process)
+        if (previous.Find(o => o.HasKeptClients && _older.Contains(o)) is not { } process)
         {
             then();
             return;
@@ -268,7 +271,7 @@ internal sealed class BalancerSupervisor(
         void OnLeft()
         {
             process.ClientsLeft -= OnLeft;
-            AfterClientsLeft(then);
+            AfterClientsLeftAll(previous, then);
         }
     }
 

@@ -28,7 +28,7 @@ public static class LackText
     {
         if (lack.IsPresumed)
         {
-            return $"{Advice(lack)}. If the service only runs on the active node, set role there";
+            return $"{Advice(lack)}. If the service only runs on the active node, use role in place of preference";
         }
 
         if (lack is not { Kind: "servers", Fitter.Count: > 0 })

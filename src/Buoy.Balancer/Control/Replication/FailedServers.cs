@@ -96,7 +96,8 @@ internal sealed class FailedServers(ControlPlane plane)
         s.Health is { State: OperationalState.Stopped, InMaintenance: false };
 
     private static bool AwaitsFirstPass(ServerRuntime s) =>
-        s is { CheckEnabled: true, WasChecked: false, Counts: false, Health.InMaintenance: false };
+        s is { CheckEnabled: true, WasChecked: false, Health.InMaintenance: false }
+        && FailedStates.Contains(s.Health.State);
 
     /// <summary>Nothing else has decided its state: no check, no state file and no <c>init-state</c>.</summary>
     private static bool MayInherit(ServerRuntime s) => s is

@@ -84,11 +84,12 @@ internal sealed unsafe partial class Wire<TPoller>
 
     /// <summary>
     /// Goes on with opening a link's channel; as <see cref="IChannel.Open"/>. A handshake takes a good part of a
-    /// millisecond: who comes late in a turn waits for the next.
+    /// millisecond: a client that comes late in a turn waits for the next. A server's handshake does not, or it would
+    /// run into <c>timeout connect</c> behind a rush of new clients.
     /// </summary>
     public nint Open(Link* link)
     {
-        if (_opened++ >= MostOpened)
+        if (_opened++ >= MostOpened && link->Kind != LinkKind.Server)
         {
             link->Flags |= LinkFlags.ReadReady;
             _runQueue.Add(link);
