@@ -1,5 +1,5 @@
 # A rush of new TLS clients does not hold up the handshake with a server, which has only timeout connect.
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154
 openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=a -keyout rush.pem -out rush.pem 2>/dev/null
 serve <<'C'
 global

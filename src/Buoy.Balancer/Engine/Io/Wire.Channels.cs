@@ -83,9 +83,8 @@ internal sealed unsafe partial class Wire<TPoller>
     }
 
     /// <summary>
-    /// Goes on with opening a link's channel; as <see cref="IChannel.Open"/>. A handshake takes a good part of a
-    /// millisecond: a client that comes late in a turn waits for the next. A server's handshake does not, or it would
-    /// run into <c>timeout connect</c> behind a rush of new clients.
+    /// As <see cref="IChannel.Open"/>. A handshake takes a good part of a millisecond, so a client that comes late in a
+    /// turn waits for the next. A server does not, or a rush of new clients would use up its <c>timeout connect</c>.
     /// </summary>
     public nint Open(Link* link)
     {
