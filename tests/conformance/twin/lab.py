@@ -154,8 +154,11 @@ class Lab(standins.Surroundings):
             self.servers[at].stop()
         time.sleep(0.2)
         each_backend("unnoticed", 2000)
-        for name in checked:
+        for name, server in checked.items():
             ask("enable health " + name)
+            # That command leaves HAProxy's server with init-state down at "UP 0/3", from where it never goes down.
+            if "init-state" in server.words:
+                ask(f"set server {name} health up")
         if checked:
             self.settle(checked, "DOWN", ("fall", "3"))
             each_backend("down", 3000)
