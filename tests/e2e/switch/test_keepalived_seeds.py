@@ -157,10 +157,14 @@ def expected(event, scripts):
 def keepers(event, name, ours, files, former_owners):
     """
     The machines that keep the floating IP with Buoy, even if keepalived gives it to the other. failover.md, "Failback":
-    a node that fails a check of the kind service takes nothing from a node that passes all its checks.
+    a node that fails a check of the kind service takes nothing from a node that passes all its checks. And nopreempt in
+    only one file does not keep that node from taking over from a dead service.
     """
     if ours.kind != "service" or not any(map(ours.is_sick, ours)):
         return []
+    if files[0]["nopreempt"] != files[1]["nopreempt"] and former_owners and all(map(ours.is_sick, former_owners)):
+        return [owner for owner in ours.owners()
+                if files[ours[owner].number - 1]["nopreempt"] and ours.passes_all_checks(owner, files)]
     absent = name if event in ("power cut", "stop", "pulled cable") else None
     # After a cold start, whichever node has won the race is the active one.
     active = ours.owners() if event == "cold start" else former_owners
@@ -190,7 +194,8 @@ def differences(event, theirs, ours, kept=list):
 
 
 # 17 starts with a check that fails, and 32 is switched with init_fail. In 72 a node returns without its service.
-@pytest.mark.parametrize("seed", sorted({*seeds(6), 17, 32, 72}))
+# In 92 the service dies beside a node with nopreempt.
+@pytest.mark.parametrize("seed", sorted({*seeds(6), 17, 32, 72, 92}))
 def test_keepalived_seeds(seed):
     rng = random.Random(seed)
     sites = theirs, ours = Site("keepalived"), Site("buoy")
