@@ -31,7 +31,7 @@ export DOTNET_ROLL_FORWARD=Major
   Buoy.Balancer.Extensions.{Spoe,FastCgi,Bandwidth} Buoy.Balancer.{Rules,Peers,Resolvers.Dns,Engine.ProxyProtocol}
 "$tool/sharpfuzz" "$copy/Buoy.Membership.dll" Buoy.Membership.{Totem.Message,Transport,Links,Witness,Qnetd}
 "$tool/sharpfuzz" "$copy/Buoy.Network.dll" Buoy.Network.Floating.{Heartbeats,NewClients,AddressStatus,Status,Handover}
-"$tool/sharpfuzz" "$copy/Buoy.Tls.dll" Buoy.Tls.{TlsEntrance,TlsNames,TlsConnection,ConnectionFacts,ProtocolList}
+"$tool/sharpfuzz" "$copy/Buoy.Tls.dll" Buoy.Tls.{ListenerTlsContext,SniTable,TlsConnection,TlsConnectionInfo,ProtocolList}
 
 echo "How far they are stands in $copy/*.progress"
 started=() status=0

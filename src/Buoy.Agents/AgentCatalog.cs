@@ -15,7 +15,7 @@ public static class AgentCatalog
     /// <summary>Classes that can be executed, in alphabetical order.</summary>
     public static IReadOnlyList<string> Classes { get; } = ["lsb", "ocf", "service", "stonith", "systemd"];
 
-    private static readonly string[] UnitFolders = [
+    private static readonly string[] UnitDirectories = [
         "/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
 
     /// <summary>The XML of a built-in agent; null: it is not one.</summary>
@@ -43,7 +43,7 @@ public static class AgentCatalog
                     .Select(static a => a.Type)),
             "lsb" => Names(o.LsbRoot, false),
             "systemd" => Units(),
-            "stonith" => o.FenceFolders.SelectMany(static f => Names(f, false))
+            "stonith" => o.FenceDirectories.SelectMany(static f => Names(f, false))
                 .Where(static n => n.StartsWith("fence_", StringComparison.Ordinal)),
             "service" => Names(o.LsbRoot, false).Concat(Units()),
             _ => [],
@@ -61,17 +61,17 @@ public static class AgentCatalog
     {
         int at = unit.IndexOf('@');
         string template = at < 0 ? unit : unit[..(at + 1)] + Path.GetExtension(unit);
-        return [.. UnitFolders.SelectMany(f => (string[])[Path.Combine(f, unit), Path.Combine(f, template)])
+        return [.. UnitDirectories.SelectMany(f => (string[])[Path.Combine(f, unit), Path.Combine(f, template)])
             .Distinct()];
     }
 
-    private static IEnumerable<string> Units() => UnitFolders
+    private static IEnumerable<string> Units() => UnitDirectories
         .SelectMany(static f => Names(f, false))
         .Where(static n => n.EndsWith(".service", StringComparison.Ordinal) && !n.Contains('@'))
         .Select(static n => n[..^".service".Length]);
 
-    private static IEnumerable<string> Names(string folder, bool directories) =>
-        !Directory.Exists(folder) ? []
-            : (directories ? Directory.EnumerateDirectories(folder) : Directory.EnumerateFiles(folder))
+    private static IEnumerable<string> Names(string directory, bool directories) =>
+        !Directory.Exists(directory) ? []
+            : (directories ? Directory.EnumerateDirectories(directory) : Directory.EnumerateFiles(directory))
             .Select(static p => Path.GetFileName(p)).Where(static n => n[0] != '.');
 }

@@ -60,7 +60,7 @@ internal static class AgentEnvironment
         var env = Inherited();
         env["PATH"] = env.TryGetValue("PATH", out string? path) && path.Length > 0 ? $"{path}:{SystemPath}"
             : SystemPath;
-        if (options.ToolFolder is { } tools)
+        if (options.ToolDirectory is { } tools)
         {
             env["PATH"] = $"{tools}:{env["PATH"]}";
         }
@@ -95,7 +95,7 @@ internal static class AgentEnvironment
         }
 
         env.Remove("OCF_RESKEY_OCF_CHECK_LEVEL");
-        env["HA_SBIN_DIR"] = options.ToolFolder ?? "/usr/sbin";
+        env["HA_SBIN_DIR"] = options.ToolDirectory ?? "/usr/sbin";
         env["HA_RSCTMP"] = options.AgentStateDirectory;
         env["HA_VARRUN"] = "/var/run/";
         env["HA_quorum_type"] = "corosync";

@@ -50,7 +50,7 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
                 Failures.Note(resource, TransientFailure.Unknown);
             }
         };
-        _ipAddress.NetworkChanged = Failures.Look;
+        _ipAddress.NetworkChanged = Failures.Check;
         _ipAddress.Refused = resource =>
         {
             if (_ipAddress.InUse(resource) is { } conflict)
@@ -58,7 +58,7 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
                 Failures.Note(resource, conflict);
             }
         };
-        _haproxy.Readiness.Told = _ipAddress.ReadinessChanged = OnReadiness;
+        _haproxy.Readiness.Reported = _ipAddress.ReadinessChanged = OnReadiness;
         _haproxy.ReloadAsked = (resource, isByOperator) => Reload(resource, isByOperator, static _ => { });
         _ipAddress.Begin();
         _check = new CheckAgent(loop, _options);
@@ -68,7 +68,7 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
         _lsb = new LsbAgent(loop, _options, _systemd);
         _fence = new FenceAgent(loop, _options);
         _alert = new AlertAgent(loop, _options);
-        foreach (var leftover in Leftover.Find(_options.StateDirectory))
+        foreach (var leftover in OrphanedOperation.Find(_options.StateDirectory))
         {
             Await(leftover);
         }
@@ -134,7 +134,7 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
     /// <summary>
     /// Holds a resource's queue until what a former daemon began with it has ended, at most to its timeout.
     /// </summary>
-    private void Await(Leftover leftover)
+    private void Await(OrphanedOperation leftover)
     {
         if (PidFd.Open(leftover.Pid) is not { } process)
         {
@@ -165,8 +165,8 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
         { Class: "ocf" } => _ocf,
         { Class: "systemd" } => _systemd,
         // The init script that HAProxy's package leaves behind does not know Buoy's unit.
-        { Class: "lsb" or "service", Type: "haproxy" } when Directory.Exists(_options.SystemdRunFolder)
-            && AgentCatalog.UnitFiles(OneBalancer.BalancerUnit.Name).Any(File.Exists) => _systemd,
+        { Class: "lsb" or "service", Type: "haproxy" } when Directory.Exists(_options.SystemdRunDirectory)
+            && AgentCatalog.UnitFiles(Balancer.BalancerUnit.Name).Any(File.Exists) => _systemd,
         { Class: "lsb" } => _lsb,
         { Class: "service" } => File.Exists(Path.Combine(_options.LsbRoot, name.Type)) ? _lsb : _systemd,
         { Class: "stonith" } => _fence,

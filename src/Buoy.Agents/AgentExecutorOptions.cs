@@ -16,7 +16,7 @@ public sealed record AgentExecutorOptions
     public string LsbRoot { get; init; } = "/etc/init.d";
 
     /// <summary>Folders of fence agents (<c>fence_*</c>); the first that has one gives it.</summary>
-    public IReadOnlyList<string> FenceFolders { get; init; } = ["/usr/sbin"];
+    public IReadOnlyList<string> FenceDirectories { get; init; } = ["/usr/sbin"];
 
     /// <summary>The pause before a fence agent is tried again: a busy device would refuse an immediate try.</summary>
     public int FenceRetryMs { get; init; } = 1000;
@@ -28,13 +28,13 @@ public sealed record AgentExecutorOptions
     private const string SystemBusSocket = "/run/dbus/system_bus_socket";
 
     /// <summary>Where systemd reads drop-ins that last until the next boot.</summary>
-    public string SystemdRunFolder { get; init; } = "/run/systemd/system";
+    public string SystemdRunDirectory { get; init; } = "/run/systemd/system";
 
     /// <summary>The program that manages systemd's units.</summary>
     public string Systemctl { get; init; } = "/usr/bin/systemctl";
 
     /// <summary>Our balancer: program (absolute) and first arguments; <c>-f CONFFILE -db</c> follows.</summary>
-    public IReadOnlyList<string> BalancerCommand { get; init; } = [OwnProgram.Path, "balancer"];
+    public IReadOnlyList<string> BalancerCommand { get; init; } = [CurrentProgram.Path, "balancer"];
 
     /// <summary>
     /// The name that our balancer is started under (argv[0]), as ps, pgrep and killall show it; with it the first
@@ -62,7 +62,7 @@ public sealed record AgentExecutorOptions
     /// Folder with crm_attribute, crm_resource … of this cluster: first in the agents' PATH and their HA_SBIN_DIR.
     /// Null: whatever /usr/sbin has.
     /// </summary>
-    public string? ToolFolder { get; init; }
+    public string? ToolDirectory { get; init; }
 
     /// <summary>HA_DEBUGLOG; null: agents write no debug log.</summary>
     public string? DebugLog { get; init; }
@@ -74,10 +74,10 @@ public sealed record AgentExecutorOptions
     public int FlapMs { get; init; } = 500;
 
     /// <summary>Milliseconds without a heartbeat after which a balancer hangs, unless hang_timeout is set.</summary>
-    public int HeartbeatLimitMs { get; init; } = OneBalancer.BalancerTuning.DefaultHangTimeoutMs;
+    public int HeartbeatLimitMs { get; init; } = Balancer.BalancerTuning.DefaultHangTimeoutMs;
 
     /// <summary>A balancer that is not started ends when no floating IP has needed it for so long, ms.</summary>
-    public int KeptLookMs { get; init; } = 10_000;
+    public int DrainPollMs { get; init; } = 10_000;
 
     /// <summary>The node's floating IPs; null: addresses are not guarded.</summary>
     public Network.Floating.AddressNode? Addresses { get; init; }

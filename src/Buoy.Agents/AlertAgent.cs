@@ -4,8 +4,8 @@ namespace Buoy.Agents;
 
 /// <summary>
 /// Alert agents: any program, told of an event by its environment (Pacemaker Explained, "Alerts"). They run as the user
-/// <c>hacluster</c> where there is one and this process may become it. Not more than <see cref="MostAtOnce"/> run
-/// together; others wait, and beyond <see cref="MostWaiting"/> they are dropped with a line in the log: a hanging agent
+/// <c>hacluster</c> where there is one and this process may become it. Not more than <see cref="MaxAtOnce"/> run
+/// together; others wait, and beyond <see cref="MaxWaiting"/> they are dropped with a line in the log: a hanging agent
 /// holds up nothing.
 /// </summary>
 internal sealed class AlertAgent(EventLoop loop, AgentExecutorOptions options) : IAgent
@@ -13,7 +13,7 @@ internal sealed class AlertAgent(EventLoop loop, AgentExecutorOptions options) :
     /// <summary>The class in <see cref="AgentName"/>; the type is the program's path.</summary>
     public const string Class = "alert";
 
-    private const int MostAtOnce = 64, MostWaiting = 1000;
+    private const int MaxAtOnce = 64, MaxWaiting = 1000;
     private const string User = "hacluster", ChangeUser = "/usr/bin/setpriv";
     private readonly Queue<Action> _waiting = new();
     private readonly IReadOnlyList<string> _prefix = Prefix();
@@ -27,19 +27,19 @@ internal sealed class AlertAgent(EventLoop loop, AgentExecutorOptions options) :
             return null;
         }
 
-        if (_running < MostAtOnce)
+        if (_running < MaxAtOnce)
         {
             _running++;
             return Run(request, end);
         }
 
-        if (_waiting.Count < MostWaiting)
+        if (_waiting.Count < MaxWaiting)
         {
             _waiting.Enqueue(() => Run(request, end));
         }
         else
         {
-            end(new Outcome(Ocf.Error, $"{MostWaiting} alerts wait already: one is dropped", OperationStatus.Error));
+            end(new Outcome(Ocf.Error, $"{MaxWaiting} alerts wait already: one is dropped", OperationStatus.Error));
         }
 
         return null;

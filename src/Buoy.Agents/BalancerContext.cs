@@ -1,4 +1,4 @@
-using Buoy.Agents.Fitness;
+using Buoy.Agents.NodeHealth;
 using Buoy.Network.GuardHost;
 using Buoy.Replication;
 
@@ -8,7 +8,7 @@ namespace Buoy.Agents;
 public sealed class BalancerContext
 {
     private readonly SortedDictionary<string, BalancerSetup> _setups = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, Roster> _rosters = [];
+    private readonly Dictionary<string, BalancerRoster> _rosters = [];
 
     /// <summary><see cref="Probes"/> may have changed.</summary>
     internal event Action? ProbesChanged;
@@ -27,7 +27,7 @@ public sealed class BalancerContext
     /// <summary>By resource, the process that listens on this node.</summary>
     public Dictionary<string, RunningBalancer> Processes { get; } = [];
 
-    public OneBalancer.Installations Installations { get; } = new();
+    public Balancer.Installations Installations { get; } = new();
 
     public IQuicConnections? Quic { get; set; }
 
@@ -38,7 +38,7 @@ public sealed class BalancerContext
     public Action<string, bool> Outdated { get; set; } = static (_, _) => { };
 
     /// <summary>Gives a resource its parameters from the CIB. No operation brings them to a passive node.</summary>
-    public Action<string, OneBalancer.BalancerTuning> Tune { get; set; } = static (_, _) => { };
+    public Action<string, Balancer.BalancerTuning> Tune { get; set; } = static (_, _) => { };
 
     /// <summary>Whether a resource has a process on this node.</summary>
     public Func<string, BalancerRole> RoleOf { get; set; } = static _ => BalancerRole.None;
@@ -51,17 +51,18 @@ public sealed class BalancerContext
     public static string NameOf(string resource) => resource.Split(':')[0];
 
     /// <param name="name">See <see cref="NameOf"/>.</param>
-    public Roster RosterOf(string name) => _rosters.GetValueOrDefault(name) ?? (_rosters[name] = new Roster(Hub, name));
+    public BalancerRoster RosterOf(string name) =>
+        _rosters.GetValueOrDefault(name) ?? (_rosters[name] = new BalancerRoster(Hub, name));
 
     /// <summary>What a reload would cost the clients of a resource's balancer.</summary>
     /// <param name="output">The lines of the check of the next files.</param>
     public List<string> ReloadLosses(string resource, IEnumerable<string> output) =>
         RoleOf(resource) != BalancerRole.Started ? [] :
         [
-            .. OneBalancer.ReloadWarnings.OfPorts(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output),
-            .. OneBalancer.CertificateWarnings.Of(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output,
+            .. Balancer.ReloadWarnings.OfPorts(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output),
+            .. Balancer.CertificateWarnings.Of(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output,
                 DateTimeOffset.UtcNow.ToUnixTimeSeconds()),
-            .. OneBalancer.ReloadWarnings.OfState(Hub[NameOf(resource)], HeldServer.OutIn(Hub)),
+            .. Balancer.ReloadWarnings.OfState(Hub[NameOf(resource)], ServerStateOverride.OutIn(Hub)),
         ];
 
     /// <summary>Sends <see cref="Probes"/> to each process that has others.</summary>
@@ -104,5 +105,5 @@ public sealed record BalancerSetup(
         ["-f", file, .. Catalog.BalancerArguments.Extra(extra)];
 
     /// <summary>Why a check has failed, from what it wrote.</summary>
-    public static string Reason(string output) => BalancerWords.Reason(output.Split('\n'));
+    public static string Reason(string output) => StartupErrorParser.Reason(output.Split('\n'));
 }

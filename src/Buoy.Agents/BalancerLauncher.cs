@@ -17,7 +17,8 @@ internal sealed class OperationStep : IRunningOperation
 /// <param name="Inherits">It fetches the listening sockets from the process before it.</param>
 /// <param name="Listeners">Sockets in which clients wait for it already.</param>
 /// <param name="Replica">Its socket to the runtime state; null: none.</param>
-internal readonly record struct LaunchTerms(bool IsStandby, bool Inherits, IReadOnlyList<int> Listeners, int? Replica);
+internal readonly record struct LaunchSettings(
+    bool IsStandby, bool Inherits, IReadOnlyList<int> Listeners, int? Replica);
 
 /// <summary>Starts balancer processes, finds those of a previous daemon, and keeps the files that name them.</summary>
 internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions options)
@@ -32,7 +33,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
     /// HAProxy tells nobody when it listens, so it is looked for. One without a TCP listener counts as started after a
     /// second.
     /// </summary>
-    private const int ListenLookMs = 10, AliveMs = 1000;
+    private const int ListenPollMs = 10, AliveMs = 1000;
 
     private IEnumerable<string> FirstArguments => options.BalancerName is null ? options.BalancerCommand.Skip(1) : [];
 
@@ -43,12 +44,12 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
     /// <summary>Starts a process. <paramref name="end"/> is called when it listens, or has failed to.</summary>
     /// <returns>Null: it could not be started, and <paramref name="end"/> has been called.</returns>
     public BalancerProcess? Launch(
-        AgentRequest request, HaproxyParameters p, LaunchTerms terms, OperationStep step, Action<Outcome> end)
+        AgentRequest request, HaproxyParameters p, LaunchSettings settings, OperationStep step, Action<Outcome> end)
     {
         BalancerProcess process;
         try
         {
-            process = Spawn(request.ResourceId, p, terms);
+            process = Spawn(request.ResourceId, p, settings);
         }
         catch (Exception e) when (e is LinuxException or IOException or UnauthorizedAccessException)
         {
@@ -63,7 +64,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         step.OnAbort = () => Kill(new Outcome(Ocf.Error, "", OperationStatus.Cancelled));
         process.BecameReady += () => End(killed is null ? new Outcome(Ocf.Ok) : null);
         process.Ended += words =>
-            End(killed ?? new Outcome(Ocf.Error, process.LastWords.Length > 0 ? process.LastWords : words));
+            End(killed ?? new Outcome(Ocf.Error, process.LastOutput.Length > 0 ? process.LastOutput : words));
         if (p.BinPath is not null)
         {
             Look(EventLoop.Now + AliveMs);
@@ -92,7 +93,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             _ = !isOver && process.Signal(ProcessControl.SigKill);
         }
 
-        void Look(long until) => loop.Schedule(ListenLookMs, () =>
+        void Look(long until) => loop.Schedule(ListenPollMs, () =>
         {
             if (isOver || killed is not null || !process.Signal(0))
             {
@@ -114,7 +115,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
     public List<BalancerProcess> Adopt(string resource, HaproxyParameters p, IEnumerable<string> files)
     {
         List<string> part = [.. p.BinPath is { } program ? [program] : FirstArguments, .. p.FileArguments()];
-        return [.. files.SelectMany(static file => KeptDrain.TextOf(file).Split('\n'))
+        return [.. files.SelectMany(static file => DetachedDrain.TextOf(file).Split('\n'))
             .Select(static line => int.TryParse(line, CultureInfo.InvariantCulture, out int pid) ? pid : 0).Distinct()
             .Select(pid => BalancerProcess.Adopt(loop, options, pid, part, new BalancerOutput(options, resource)))
             .OfType<BalancerProcess>()];
@@ -170,7 +171,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         }
     }
 
-    private BalancerProcess Spawn(string resource, HaproxyParameters p, LaunchTerms terms)
+    private BalancerProcess Spawn(string resource, HaproxyParameters p, LaunchSettings settings)
     {
         var environment = AgentEnvironment.ForBalancer();
         var log = new BalancerOutput(options, resource);
@@ -182,20 +183,20 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
 
         // The next process fetches the listening sockets from this socket of the runtime API.
         string socket = environment["BUOY_BALANCER_SOCKET"] = PathOf(resource, ".sock");
-        environment[NamedFiles.ListVariable] = PathOf(resource, LoadingEnd);
-        environment["BUOY_STANDBY"] = terms.IsStandby ? "1" : "0";
+        environment[ReferencedFiles.ListVariable] = PathOf(resource, LoadingEnd);
+        environment["BUOY_STANDBY"] = settings.IsStandby ? "1" : "0";
         environment["BUOY_FLOATING_IPS"] = string.Join(',',
             options.Addresses?.Hosts.Select(static h => h.Kernel?.Address).OfType<System.Net.IPAddress>() ?? []);
         Directory.CreateDirectory(options.StateDirectory);
-        AddQuicTerms(environment, log.Warn);
+        AddQuicSettings(environment, log.Warn);
         return BalancerProcess.Start(
             loop, options, options.BalancerCommand[0],
-            [.. FirstArguments, .. p.FileArguments(), "-db", .. terms.Inherits ? (string[])["-x", socket] : []],
-            environment, terms, log);
+            [.. FirstArguments, .. p.FileArguments(), "-db", .. settings.Inherits ? (string[])["-x", socket] : []],
+            environment, settings, log);
     }
 
     /// <summary>The key is in a file, because the runtime API and external checks can show the environment.</summary>
-    private void AddQuicTerms(IDictionary<string, string> environment, Action<string> log)
+    private void AddQuicSettings(IDictionary<string, string> environment, Action<string> log)
     {
         environment["BUOY_NODE_ID"] = $"{options.Addresses?.Node ?? 0}";
         string path = Path.Combine(options.StateDirectory, "quic.key");

@@ -1,4 +1,4 @@
-using Buoy.Agents.Fitness;
+using Buoy.Agents.NodeHealth;
 using Buoy.Linux;
 using Buoy.Replication;
 
@@ -14,7 +14,7 @@ internal sealed class BalancerLinks : IDisposable
 
     private readonly EventLoop _loop;
     private readonly ReplicaHub _hub;
-    private readonly Roster _roster;
+    private readonly BalancerRoster _roster;
     private readonly BalancerContext _shared;
     private readonly string _resource, _socket;
     private Link? _current, _next, _sender;
@@ -164,7 +164,7 @@ internal sealed class BalancerLinks : IDisposable
             link.Frames.Send(entry);
         }
 
-        foreach (var held in HeldServer.EntriesIn(_hub))
+        foreach (var held in ServerStateOverride.EntriesIn(_hub))
         {
             link.Frames.Send(held with { Kind = FrameKind.Held });
         }
@@ -186,7 +186,7 @@ internal sealed class BalancerLinks : IDisposable
         if (link is { IsAwaited: false } && _roster.RolesOf(link == _current) is var roles && roles != link.Roles)
         {
             link.Roles = roles;
-            link.Frames.Send(Roster.FrameOf(roles));
+            link.Frames.Send(BalancerRoster.FrameOf(roles));
         }
     }
 
@@ -275,7 +275,7 @@ internal sealed class BalancerLinks : IDisposable
 
     private void OnReceived(uint node, Frame frame)
     {
-        if (HeldServer.IsEntry(frame))
+        if (ServerStateOverride.IsEntry(frame))
         {
             frame = frame with { Kind = FrameKind.Held };
         }
@@ -328,7 +328,7 @@ internal sealed class BalancerLinks : IDisposable
         public bool IsOutdated { get; set; }
 
         /// <summary>As last sent.</summary>
-        public Roles? Roles { get; set; }
+        public BalancerRoles? Roles { get; set; }
 
         /// <summary>As last sent.</summary>
         public ProbeFlows? Probes { get; set; }

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Buoy.Agents.OneBalancer;
+using Buoy.Agents.Balancer;
 using Buoy.Linux;
 using Buoy.Replication;
 
@@ -79,12 +79,12 @@ internal sealed class BalancerProcess : IDisposable
     public long? HangsForMs => _heart.Hangs ? _heart.SilentMs(EventLoop.Now) : null;
 
     /// <summary>The last lines it wrote.</summary>
-    public string LastWords => BalancerWords.Reason(_log.LastLines);
+    public string LastOutput => StartupErrorParser.Reason(_log.LastLines);
 
-    /// <param name="terms">Null: it is a real HAProxy, which gets only a pipe for its output.</param>
+    /// <param name="settings">Null: it is a real HAProxy, which gets only a pipe for its output.</param>
     public static BalancerProcess Start(
         EventLoop loop, AgentExecutorOptions options, string path, IReadOnlyList<string> arguments,
-        Dictionary<string, string> environment, LaunchTerms? terms, BalancerOutput log)
+        Dictionary<string, string> environment, LaunchSettings? settings, BalancerOutput log)
     {
         var output = SpawnPipe.Create();
         List<int> given = [];
@@ -92,7 +92,7 @@ internal sealed class BalancerProcess : IDisposable
         PidFd process;
         try
         {
-            if (terms is { } ours)
+            if (settings is { } ours)
             {
                 // Connected before it runs, so it finds the runtime state's socket at its first look.
                 environment["BUOY_ATTACH_FD"] = Give(SupervisorSockets.Listen(options.StateDirectory));
@@ -113,7 +113,7 @@ internal sealed class BalancerProcess : IDisposable
 
             process = SpawnedProcess.Start(
                 path, arguments, AgentEnvironment.Lines(environment), output.WriteFd, output.WriteFd,
-                [.. given, .. terms?.Listeners ?? []], name: terms is null ? null : options.BalancerName,
+                [.. given, .. settings?.Listeners ?? []], name: settings is null ? null : options.BalancerName,
                 setsOwnLimit: true);
         }
         catch
@@ -170,7 +170,7 @@ internal sealed class BalancerProcess : IDisposable
     {
         if (Reconnect())
         {
-            OnBeat();
+            OnHeartbeat();
         }
     }
 
@@ -316,7 +316,7 @@ internal sealed class BalancerProcess : IDisposable
         switch (kind)
         {
             case SupervisorPacket.Ready:
-                OnBeat();
+                OnHeartbeat();
                 BecameReady?.Invoke();
                 break;
             case SupervisorPacket.Heartbeat:
@@ -326,7 +326,7 @@ internal sealed class BalancerProcess : IDisposable
                     _internalErrors = errors;
                 }
 
-                OnBeat();
+                OnHeartbeat();
                 break;
             case SupervisorPacket.Reload:
                 ReloadRequested?.Invoke();
@@ -411,27 +411,27 @@ internal sealed class BalancerProcess : IDisposable
         }
 
         Dispose();
-        string words = end.Signalled ? BalancerWords.Trace(_log.LastLines) : LastWords;
+        string words = end.Signalled ? StartupErrorParser.Trace(_log.LastLines) : LastOutput;
         Ended?.Invoke($"balancer process {Pid} exited ({how}){(words.Length > 0 ? ": " : "")}{words}");
         OnClientsLeft();
     }
 
-    private void OnBeat()
+    private void OnHeartbeat()
     {
         // Each heartbeat puts the timer off, so it never fires while the balancer is well.
         _watch?.Cancel();
-        _watch = _loop.Schedule(_heart.FirstLookMs, Look);
-        if (_heart.Beat(EventLoop.Now))
+        _watch = _loop.Schedule(_heart.FirstPollMs, Poll);
+        if (_heart.OnHeartbeat(EventLoop.Now))
         {
             HangChanged?.Invoke(false);
         }
     }
 
-    private void Look()
+    private void Poll()
     {
         long now = EventLoop.Now;
         bool known = _heart.Seen is not null;
-        bool hangs = _heart.Look(now, () => ProcessProgress.Of(Pid));
+        bool hangs = _heart.Poll(now, () => ProcessProgress.Of(Pid));
         if (hangs || (!known && _heart.Seen is not null))
         {
             string verdict = hangs ? "it hangs" : "the machine holds it up, so it gets more time";
@@ -445,7 +445,7 @@ internal sealed class BalancerProcess : IDisposable
         }
         else
         {
-            _watch = _loop.Schedule(_heart.Next(now), Look);
+            _watch = _loop.Schedule(_heart.Next(now), Poll);
         }
     }
 }

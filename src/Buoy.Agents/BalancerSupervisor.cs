@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using Buoy.Agents.Fitness;
-using Buoy.Agents.OneBalancer;
+using Buoy.Agents.Balancer;
+using Buoy.Agents.NodeHealth;
 using Buoy.Linux;
 using Buoy.Network.Floating;
 
@@ -66,7 +66,7 @@ internal sealed class BalancerSupervisor(
     public string? ForeignListener => _watch?.Finding;
 
     /// <summary>The started process was adopted from systemd or from Pacemaker's agent.</summary>
-    public bool RunsOutside => _files.Length == 0 && Started is { } process && OutsideBalancer.Is(process.Pid);
+    public bool RunsOutside => _files.Length == 0 && Started is { } process && ExternalBalancer.Is(process.Pid);
 
     /// <summary>The process of the resource; null: it is not started here, or has died.</summary>
     public BalancerProcess? Started { get => field == _current ? field : null; private set; }
@@ -82,22 +82,22 @@ internal sealed class BalancerSupervisor(
         : _problem is null ? $"its balancer {resource} is not ready" : $"its balancer {resource} fails: {_problem}";
 
     /// <summary>Why the last start of a waiting balancer has failed, while the floating IPs still want one.</summary>
-    public string? StandbyError => Started is null && Need.HasFlag(BalancerNeed.Standby) ? _problem : null;
+    public string? StandbyError => Started is null && Demand.HasFlag(BalancerDemand.Standby) ? _problem : null;
 
     /// <summary>Since when there has been a <see cref="StandbyError"/>, if there is one.</summary>
     public DateTimeOffset FailsSince { get; private set; }
 
-    private BalancerNeed Need => options.Addresses is not { } node ? BalancerNeed.None
-        : node.NeedOf(resource) | (IsOnTrial(node) ? BalancerNeed.Standby : BalancerNeed.None);
+    private BalancerDemand Demand => options.Addresses is not { } node ? BalancerDemand.None
+        : node.DemandOf(resource) | (IsOnTrial(node) ? BalancerDemand.Standby : BalancerDemand.None);
 
     /// <summary>New clients come to this node. Without a floating IP that is where the resource is started.</summary>
     private bool IsActive => options.Addresses is { } node
         && node.Hosts.Where(h => (node.BalancerOf(h.Resource) ?? resource) == resource).ToList() is [_, ..] hosts
-            ? hosts.Exists(static h => h.Answers) : Started is not null;
+            ? hosts.Exists(static h => h.AnswersArp) : Started is not null;
 
     /// <summary>The floating IPs have left, and only their old connections are served here.</summary>
     private bool OnlyDrains =>
-        Started is null && Need.HasFlag(BalancerNeed.Keep) && options.Addresses?.IsReached(resource) == false;
+        Started is null && Demand.HasFlag(BalancerDemand.Keep) && options.Addresses?.IsReached(resource) == false;
 
     private string WorkersFile => launcher.PathOf(resource, ".workers");
 
@@ -149,7 +149,7 @@ internal sealed class BalancerSupervisor(
             () => _listeners, text => options.Log(new AgentLogLine(resource, "monitor", true, text)));
         if (isFirst || request.Task == "monitor")
         {
-            _watch.Look();
+            _watch.Poll();
         }
 
         bool Keep(BalancerProcess process)
@@ -186,8 +186,8 @@ internal sealed class BalancerSupervisor(
     {
         var named = launcher.Adopt(resource, p, [p.PidFile]);
         var outside = named.Count > 0 || request is not { Task: "monitor", IntervalMs: 0 } ? []
-            : launcher.Adopt(resource, p with { Extra = [] }, OutsideBalancer.PidFiles(resource, p.ConfFile));
-        var found = named is [var only] ? only : outside.Find(static o => OutsideBalancer.Is(o.Pid)
+            : launcher.Adopt(resource, p with { Extra = [] }, ExternalBalancer.PidFiles(resource, p.ConfFile));
+        var found = named is [var only] ? only : outside.Find(static o => ExternalBalancer.Is(o.Pid)
             && ListenerWatch.WithWorkers(o.Pid).Any(BalancerLauncher.Listens));
         named.Concat(outside).Where(o => o != found).ToList().ForEach(static o => o.Dispose());
         return found;
@@ -195,21 +195,21 @@ internal sealed class BalancerSupervisor(
 
     /// <summary>Makes a process of the present files the resource's. One that listens already is taken as it is.
     /// </summary>
-    /// <param name="anew">A new one replaces it in any case.</param>
-    public IRunningOperation? Start(AgentRequest request, HaproxyParameters p, bool anew, Action<Outcome> end)
+    /// <param name="again">A new one replaces it in any case.</param>
+    public IRunningOperation? Start(AgentRequest request, HaproxyParameters p, bool again, Action<Outcome> end)
     {
         var step = new OperationStep();
         AfterLaunch(step, end, () =>
         {
-            if (!anew && !_isOutdated && _current is { HangsForMs: null } && _files.Length > 0 && _files == Files(p))
+            if (!again && !_isOutdated && _current is { HangsForMs: null } && _files.Length > 0 && _files == Files(p))
             {
                 Done(new Outcome(Ocf.Ok));
             }
             else
             {
                 // A balancer that runs is worth more than files that do not load. The outcome keeps the reason.
-                Launch(request with { TimeoutMs = StartLimitMs(request) }, p, isStandby: false, isReload: anew, step,
-                    o => Done(anew || !HasProcess || o.Status == OperationStatus.Cancelled
+                Launch(request with { TimeoutMs = StartLimitMs(request) }, p, isStandby: false, isReload: again, step,
+                    o => Done(again || !HasProcess || o.Status == OperationStatus.Cancelled
                         ? o : new Outcome(Ocf.Ok, o.Reason)));
             }
         });
@@ -321,7 +321,7 @@ internal sealed class BalancerSupervisor(
     public IEnumerable<int> Leave()
     {
         InformProcesses();
-        _isLeft = Started is null && (_isLeft || Need.HasFlag(BalancerNeed.Keep));
+        _isLeft = Started is null && (_isLeft || Demand.HasFlag(BalancerDemand.Keep));
         return _isLeft ? Processes.Select(static p => p.Pid) : [];
     }
 
@@ -361,30 +361,31 @@ internal sealed class BalancerSupervisor(
             return;
         }
 
-        var (need, now) = (Need, EventLoop.Now);
+        var (requirement, now) = (Demand, EventLoop.Now);
         _neededAt = _isNeeded ? now : _neededAt;
-        _isNeeded = need != BalancerNeed.None;
+        _isNeeded = requirement != BalancerDemand.None;
 
         bool drainsWithOldFiles = _isOutdated && !_isOnlyTouched && _current is not null && OnlyDrains;
         bool isUnfit = _current is not { HangsForMs: null } || drainsWithOldFiles
-            || ((_isOutdated || _files.Length == 0) && need == BalancerNeed.Standby);
-        bool needsNext = drainsWithOldFiles || (need.HasFlag(BalancerNeed.Standby) && isUnfit);
+            || ((_isOutdated || _files.Length == 0) && requirement == BalancerDemand.Standby);
+        bool needsNext = drainsWithOldFiles || (requirement.HasFlag(BalancerDemand.Standby) && isUnfit);
         if (needsNext && p.BinPath is null && now >= _retryAt)
         {
             Launch(request, p, isStandby: true, isReload: false, new OperationStep(), OnStandbyLaunched);
         }
-        else if (need == BalancerNeed.None && _current is { } unneeded && now - _neededAt >= options.KeptLookMs)
+        else if (requirement == BalancerDemand.None && _current is { } unneeded
+            && now - _neededAt >= options.DrainPollMs)
         {
             CloseListeners(0);
             _current = null;
             Retire(unneeded);
             _older.ForEach(o => loop.Schedule(SoftMs, () => o.Signal(ProcessControl.SigTerm)));
         }
-        else if (need == BalancerNeed.Standby ? isUnfit : _current is not null || _isNeeded)
+        else if (requirement == BalancerDemand.Standby ? isUnfit : _current is not null || _isNeeded)
         {
             // A standby at rest needs no timer: its need ends with an event.
             // Between two decisions of the cluster nobody needs it for a moment, so the end waits.
-            _timer = loop.Schedule(isUnfit && _retryAt > now ? _retryAt - now : options.KeptLookMs / 10, Follow);
+            _timer = loop.Schedule(isUnfit && _retryAt > now ? _retryAt - now : options.DrainPollMs / 10, Follow);
         }
     }
 
@@ -512,9 +513,9 @@ internal sealed class BalancerSupervisor(
         bool inherits = _current is { HangsForMs: null } && !RunsOutside;
         bool wasOutdated = _isOutdated;
         _isOutdated = false;
-        var terms = new LaunchTerms(
+        var settings = new LaunchSettings(
             isStandby, inherits, inherits ? [] : _listeners, p.BinPath is null ? _links?.Open(isReload) : null);
-        _launching = launcher.Launch(request, p, terms, step, outcome =>
+        _launching = launcher.Launch(request, p, settings, step, outcome =>
         {
             var process = _launching;
             _launching = null;
@@ -545,7 +546,7 @@ internal sealed class BalancerSupervisor(
             loop.Post(Follow);
             options.Addresses?.Turn();
         });
-        if (terms.Replica is { } given)
+        if (settings.Replica is { } given)
         {
             ProcessControl.Close(given);
         }

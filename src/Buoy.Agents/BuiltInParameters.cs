@@ -1,4 +1,4 @@
-using Buoy.Agents.OneBalancer;
+using Buoy.Agents.Balancer;
 using Buoy.Catalog;
 
 namespace Buoy.Agents;

@@ -1,5 +1,5 @@
 using System.Text;
-using Buoy.Agents.Fitness;
+using Buoy.Agents.NodeHealth;
 using Buoy.Catalog;
 using Buoy.Linux;
 
@@ -11,7 +11,7 @@ namespace Buoy.Agents;
 /// </summary>
 internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) : IAgent
 {
-    private const int LongestTimeoutMs = 3_600_000, MostInARow = 1000, NameBytes = 15;
+    private const int MaxTimeoutMs = 3_600_000, MaxInARow = 1000, NameBytes = 15;
     private readonly Dictionary<string, State> _states = [];
 
     /// <summary>Whether a check's attribute is 0 on this node.</summary>
@@ -22,10 +22,10 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
 
     public static (Parameters Check, long DampenMs) Read(ParameterReader reader)
     {
-        var p = new Parameters(reader.Given("script"), reader.Given("process"), reader.Number("rise", 1, MostInARow),
-            reader.Number("fall", 1, MostInARow), reader.Flag("init_fail"),
-            (int)reader.Time("timeout", LongestTimeoutMs, "a time up to 1h"), reader.Text("user")!);
-        long dampenMs = reader.Time("dampen", LongestTimeoutMs, "a time up to 1h");
+        var p = new Parameters(reader.Given("script"), reader.Given("process"), reader.Number("rise", 1, MaxInARow),
+            reader.Number("fall", 1, MaxInARow), reader.Flag("init_fail"),
+            (int)reader.Time("timeout", MaxTimeoutMs, "a time up to 1h"), reader.Text("user")!);
+        long dampenMs = reader.Time("dampen", MaxTimeoutMs, "a time up to 1h");
         if (p is { Script: null, Process: null })
         {
             reader.Missing("script", "either script or process");
@@ -44,7 +44,7 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
         var (p, dampenMs) = Read(reader);
         _states.TryAdd(request.ResourceId, new State());
         var state = _states[request.ResourceId];
-        Outcome? answer = request.Task switch
+        Outcome? reply = request.Task switch
         {
             "stop" => new Outcome(Ocf.Ok),
             "meta-data" => new Outcome(Ocf.Ok, Output: BuiltInAgents.Check.MetaData()),
@@ -54,8 +54,8 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
             _ => new Outcome(Ocf.Unimplemented, $"Check has no action {request.Task}"),
         };
         state.DampenMs = dampenMs;
-        state.IsStarted = request.Task == "start" ? answer is null : state.IsStarted && request.Task != "stop";
-        if (answer is { } given)
+        state.IsStarted = request.Task == "start" ? reply is null : state.IsStarted && request.Task != "stop";
+        if (reply is { } given)
         {
             end(given);
             return null;
@@ -68,7 +68,7 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
         }
 
         long began = EventLoop.Now;
-        return Look(request, p, outcome =>
+        return RunCheck(request, p, outcome =>
         {
             if (outcome.Status == OperationStatus.Cancelled)
             {
@@ -85,7 +85,7 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
     {
         if (!CheckResults.IsUnanswered(outcome, p.Script))
         {
-            results.Answered();
+            results.OnResponse();
         }
         else if (results.Excuse(began, EventLoop.Now))
         {
@@ -102,7 +102,7 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
     private bool HasFloatingIp() =>
         options.Addresses is { } node && NotifyAgent.HasAnyOf(node.Plans.Values.Select(static plan => plan.Ip));
 
-    private IRunningOperation? Look(AgentRequest request, Parameters p, Action<Outcome> end)
+    private IRunningOperation? RunCheck(AgentRequest request, Parameters p, Action<Outcome> end)
     {
         if (p.Script is not null)
         {
@@ -155,7 +155,8 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
             isGood ? "the check succeeds" : $"the check has failed: {reason}"));
         string[] update = state.DampenMs == 0 ? ["--update"]
             : ["--delay", $"{(state.Published is null ? 0 : state.DampenMs)}ms", "--update-both"];
-        _ = ProgramRunner.Run(loop, options, request, Path.Combine(options.ToolFolder ?? "/usr/sbin", "attrd_updater"),
+        _ = ProgramRunner.Run(
+            loop, options, request, Path.Combine(options.ToolDirectory ?? "/usr/sbin", "attrd_updater"),
             ["--name", request.ResourceId, .. update, isGood ? "1" : "0"], AgentEnvironment.Inherited(),
             static r => new Outcome(r.End.Code), outcome =>
             {

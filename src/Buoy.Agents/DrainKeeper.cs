@@ -16,14 +16,14 @@ namespace Buoy.Agents;
 /// </summary>
 public static class DrainKeeper
 {
-    private const int LookMs = 1000, EndMs = 5000, KillMs = 100;
+    private const int PollMs = 1000, EndMs = 5000, KillMs = 100;
 
     /// <summary>Leaves a keeper behind.</summary>
     /// <param name="command">This program's word for <see cref="Run"/>, its path first.</param>
-    /// <param name="folder">Where its number is written.</param>
+    /// <param name="directory">Where its number is written.</param>
     /// <param name="balancers">Process numbers of what serves the connections.</param>
     internal static void Leave(
-        IReadOnlyList<string> command, string folder, string resource, IPAddress address, int link, long leftMs,
+        IReadOnlyList<string> command, string directory, string resource, IPAddress address, int link, long leftMs,
         long idleAfterMs, IEnumerable<int> balancers)
     {
         int nowhere = ProcessControl.OpenNull();
@@ -32,15 +32,15 @@ public static class DrainKeeper
             var c = CultureInfo.InvariantCulture;
             string[] arguments =
             [
-                .. command.Skip(1), folder, resource, address.ToString(), link.ToString(c), leftMs.ToString(c),
+                .. command.Skip(1), directory, resource, address.ToString(), link.ToString(c), leftMs.ToString(c),
                 idleAfterMs.ToString(c),
                 string.Join(',', balancers.Select(b => b.ToString(c))),
             ];
-            Directory.CreateDirectory(folder);
-            new DrainTerms(EventLoop.Now + idleAfterMs, EventLoop.Now + leftMs).Write(PathOf(folder, resource));
+            Directory.CreateDirectory(directory);
+            new DrainDeadlines(EventLoop.Now + idleAfterMs, EventLoop.Now + leftMs).Write(PathOf(directory, resource));
             using var keeper = SpawnedProcess.Start(
                 command[0], arguments, AgentEnvironment.Lines(AgentEnvironment.Inherited()), nowhere, nowhere);
-            File.WriteAllText(PathOf(folder, resource), keeper.Pid.ToString(c));
+            File.WriteAllText(PathOf(directory, resource), keeper.Pid.ToString(c));
         }
         finally
         {
@@ -49,20 +49,20 @@ public static class DrainKeeper
     }
 
     /// <summary>Whether old connections of a resource are served here without a daemon.</summary>
-    internal static bool Serves(string folder, string resource) => Keeper(folder, resource) is { } keeper
+    internal static bool Serves(string directory, string resource) => Keeper(directory, resource) is { } keeper
         && Free(keeper);
 
     /// <summary>Addresses whose old connections are served here without a daemon.</summary>
-    internal static IReadOnlyCollection<IPAddress> Addresses(string folder) =>
-        KeptDrain.All(folder).Select(static k => k.Address).ToHashSet();
+    internal static IReadOnlyCollection<IPAddress> Addresses(string directory) =>
+        DetachedDrain.All(directory).Select(static k => k.Address).ToHashSet();
 
     /// <summary>The daemon takes the drain over. The keeper is killed, so that it touches nothing any more.</summary>
-    internal static void Relieve(string folder, string resource)
+    internal static void Relieve(string directory, string resource)
     {
-        using var keeper = Keeper(folder, resource);
+        using var keeper = Keeper(directory, resource);
         _ = keeper?.Signal(ProcessControl.SigKill) == true && keeper.WaitForEnd(KillMs);
-        File.Delete(PathOf(folder, resource));
-        DrainTerms.Delete(PathOf(folder, resource));
+        File.Delete(PathOf(directory, resource));
+        DrainDeadlines.Delete(PathOf(directory, resource));
     }
 
     /// <summary>The keeper itself: FOLDER RESOURCE ADDRESS LINK LEFT-MS IDLE-AFTER-MS PIDS.</summary>
@@ -108,8 +108,8 @@ public static class DrainKeeper
                 quic.Close(address, onlyIdle: true);
             }
 
-            Wait(LookMs);
-            (idleFrom, until) = DrainTerms.Read(PathOf(args[0], args[1])) ?? new(idleFrom, until);
+            Wait(PollMs);
+            (idleFrom, until) = DrainDeadlines.Read(PathOf(args[0], args[1])) ?? new(idleFrom, until);
         }
 
         if (relieved)
@@ -134,7 +134,7 @@ public static class DrainKeeper
         RouteAnnouncer.Remove(stack, address);
         Tunnel.Remove(stack, args[1]);
         File.Delete(PathOf(args[0], args[1]));
-        DrainTerms.Delete(PathOf(args[0], args[1]));
+        DrainDeadlines.Delete(PathOf(args[0], args[1]));
         return 0;
 
         void Wait(int ms)
@@ -147,7 +147,7 @@ public static class DrainKeeper
     }
 
     /// <summary>Null: the interface or nf_tables is gone.</summary>
-    private static KeptRules? Keep(
+    private static DetachedDrainRules? Keep(
         EventLoop loop, NetworkStack stack, SocketTable sockets, string resource, IPAddress address, int link)
     {
         try
@@ -160,8 +160,8 @@ public static class DrainKeeper
         }
     }
 
-    internal static string PathOf(string folder, string resource) =>
-        Path.Combine(folder, "drain-" + resource.Replace('/', '-') + ".pid");
+    internal static string PathOf(string directory, string resource) =>
+        Path.Combine(directory, "drain-" + resource.Replace('/', '-') + ".pid");
 
     private static bool Free(PidFd keeper)
     {
@@ -169,9 +169,9 @@ public static class DrainKeeper
         return true;
     }
 
-    private static PidFd? Keeper(string folder, string resource)
+    private static PidFd? Keeper(string directory, string resource)
     {
-        if (!int.TryParse(KeptDrain.TextOf(PathOf(folder, resource)), out int pid) || pid <= 1
+        if (!int.TryParse(DetachedDrain.TextOf(PathOf(directory, resource)), out int pid) || pid <= 1
             || PidFd.Open(pid) is not { } keeper)
         {
             return null;

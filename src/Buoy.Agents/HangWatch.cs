@@ -3,24 +3,24 @@ namespace Buoy.Agents;
 /// <summary>
 /// Judges from heartbeats whether a process hangs. Pure. Silence alone proves little on a machine that is short of
 /// processor time: to accuse a process that serves costs its connections, so it gets another window while we were
-/// late ourselves (no more than <see cref="LatePatience"/> times) or while the machine holds it up
-/// (<see cref="ProcessProgress.WasHeldUp"/>); in all no more than <see cref="Patience"/> windows.
+/// late ourselves (no more than <see cref="MaxLatePolls"/> times) or while the machine holds it up
+/// (<see cref="ProcessProgress.WasHeldUp"/>); in all no more than <see cref="MaxSilentWindows"/> windows.
 /// </summary>
 /// <param name="limitMs">Silence, in ms, after which it is accused.</param>
 internal sealed class HangWatch(int limitMs)
 {
     /// <summary>Windows of silence after which no excuse counts. All but the first last a second at most.</summary>
-    public const int Patience = 10;
+    public const int MaxSilentWindows = 10;
 
     /// <summary>
     /// Late looks in one silence that excuse it. One is a paused machine; where every look is late the process is
     /// judged all the same: if it starves as we do, the kernel's figures say so.
     /// </summary>
-    public const int LatePatience = 3;
+    public const int MaxLatePolls = 3;
 
     private long _from;
-    private long _lastBeat;
-    private long _lastLook;
+    private long _lastHeartbeat;
+    private long _lastPoll;
     private int _late;
     private (long At, ProcessProgress Then)? _half;
 
@@ -31,19 +31,19 @@ internal sealed class HangWatch(int limitMs)
     public ProcessProgress? Seen { get; private set; }
 
     /// <summary>Milliseconds since the last heartbeat.</summary>
-    public long SilentMs(long now) => now - _lastBeat;
+    public long SilentMs(long now) => now - _lastHeartbeat;
 
-    private int LongestMs => limitMs + ((Patience - 1) * Math.Min(limitMs, 1000));
+    private int MaxMs => limitMs + ((MaxSilentWindows - 1) * Math.Min(limitMs, 1000));
 
     public void SetLimit(int ms) => limitMs = ms;
 
     /// <summary>A heartbeat came. True: it hung until now.</summary>
-    public bool Beat(long now)
+    public bool OnHeartbeat(long now)
     {
         bool hung = Hangs;
-        _lastBeat = _from = now;
+        _lastHeartbeat = _from = now;
         // As if it had been looked at in the usual rhythm before the first look.
-        _lastLook = now + (limitMs / 4);
+        _lastPoll = now + (limitMs / 4);
         _half = null;
         Seen = null;
         _late = 0;
@@ -54,11 +54,11 @@ internal sealed class HangWatch(int limitMs)
     /// <summary>Time has passed. True: from now on it hangs.</summary>
     /// <param name="now">Monotonic ms.</param>
     /// <param name="progress">Reads the kernel's figures; asked only while it is silent.</param>
-    public bool Look(long now, Func<ProcessProgress> progress)
+    public bool Poll(long now, Func<ProcessProgress> progress)
     {
-        bool late = _lastLook != 0 && now - _lastLook > limitMs / 2;
-        _lastLook = now;
-        if (late && _late < LatePatience)
+        bool late = _lastPoll != 0 && now - _lastPoll > limitMs / 2;
+        _lastPoll = now;
+        if (late && _late < MaxLatePolls)
         {
             _late++;
             // We were late ourselves (paused, starved): the process gets half a window before it is accused.
@@ -82,7 +82,7 @@ internal sealed class HangWatch(int limitMs)
         }
 
         var p = Seen = progress();
-        if (SilentMs(now) < LongestMs && p.WasHeldUp(then, now - at))
+        if (SilentMs(now) < MaxMs && p.WasHeldUp(then, now - at))
         {
             _from = now - (limitMs / 2);
             _half = (now, p);
@@ -93,9 +93,9 @@ internal sealed class HangWatch(int limitMs)
     }
 
     /// <summary>Nothing is judged sooner after a heartbeat.</summary>
-    public long FirstLookMs => limitMs / 2;
+    public long FirstPollMs => limitMs / 2;
 
-    /// <summary>Milliseconds until the next <see cref="Look"/>.</summary>
+    /// <summary>Milliseconds until the next <see cref="Poll"/>.</summary>
     public long Next(long now)
     {
         long due = _from + (_half is null ? limitMs / 2 : limitMs) - now;

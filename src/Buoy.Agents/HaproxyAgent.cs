@@ -1,4 +1,4 @@
-using Buoy.Agents.OneBalancer;
+using Buoy.Agents.Balancer;
 using Buoy.Catalog;
 using Buoy.Linux;
 
@@ -126,7 +126,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             case "reload":
                 return Reload(supervisor, request, p, o =>
                 {
-                    bool wouldStillStart = o.Reason.Contains(DamagedPem.Advice, StringComparison.Ordinal);
+                    bool wouldStillStart = o.Reason.Contains(DamagedPemSetting.Advice, StringComparison.Ordinal);
                     if (o.Rc != Ocf.NotRunning && !wouldStillStart)
                     {
                         Readiness.Reloaded(request.ResourceId, o.Rc == Ocf.Ok ? null : o.Reason);
@@ -200,8 +200,8 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         }
 
         // A real HAProxy checks its file first: its own message is the exit reason.
-        return p.BinPath is null ? supervisor.Start(request, p, anew: false, end)
-            : Checked(request, p, quiet: false, end, _ => supervisor.Start(request, p, anew: false, end));
+        return p.BinPath is null ? supervisor.Start(request, p, again: false, end)
+            : Checked(request, p, quiet: false, end, _ => supervisor.Start(request, p, again: false, end));
     }
 
     /// <summary>
@@ -220,7 +220,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
 
         if (supervisor.Started is not null)
         {
-            return supervisor.Start(request, p, anew: true, end);
+            return supervisor.Start(request, p, again: true, end);
         }
 
         return supervisor.ReloadStandby(outcome =>
@@ -254,7 +254,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
                 return null;
             }
 
-            return supervisor.Start(request, p, anew: true, End);
+            return supervisor.Start(request, p, again: true, End);
         });
 
     /// <summary>Checks the files, and goes on with <paramref name="next"/> if they are good.</summary>
@@ -305,11 +305,12 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         arguments.AddRange(["-c", .. p.FileArguments()]);
         var environment = AgentEnvironment.ForBalancer();
         environment["BUOY_CHECK_START"] = "1";
-        environment[DamagedPem.Variable] = request.RefusesDamagedPem ? DamagedPem.Refuse : DamagedPem.Accept;
+        environment[DamagedPemSetting.Variable] = request.RefusesDamagedPem
+            ? DamagedPemSetting.Refuse : DamagedPemSetting.Accept;
         static Outcome Judge(ProcessResult r) => r is { End: { Code: 0, Signalled: false }, TimedOut: false }
             ? new Outcome(Ocf.Ok, Output: string.Join('\n', r.Errors.Append(r.Output)))
             : new Outcome(Ocf.NotInstalled, r.TimedOut ? "the check of its configuration does not end"
-                : BalancerWords.Reason(r.Errors));
+                : StartupErrorParser.Reason(r.Errors));
         if (!quiet)
         {
             return ProgramRunner.Run(_loop, _options, request, path, arguments, environment, Judge, end);

@@ -42,9 +42,9 @@ internal sealed class HaproxyAgentReadiness(
 
         public EventLoop.LoopTimer? Next { get; set; }
 
-        public bool Looks { get; set; }
+        public bool IsChecking { get; set; }
 
-        public bool LookAgain { get; set; }
+        public bool CheckAgain { get; set; }
 
         /// <summary>A start failed here and nothing of its reason is known to have changed.</summary>
         public bool Failed { get; set; }
@@ -54,7 +54,7 @@ internal sealed class HaproxyAgentReadiness(
     }
 
     /// <summary>This node cannot start a resource's balancer, for this reason; null: it can again.</summary>
-    public Action<string, string?> Told { get; set; } = static (_, _) => { };
+    public Action<string, string?> Reported { get; set; } = static (_, _) => { };
 
     /// <summary>
     /// A start that failed here may be tried again; false: that is a guess, for the check finds no reason.
@@ -120,7 +120,7 @@ internal sealed class HaproxyAgentReadiness(
 
         if (reason.Length > 0)
         {
-            Say(s, reason);
+            Report(s, reason);
         }
 
         Plan(s, FirstMs);
@@ -129,7 +129,7 @@ internal sealed class HaproxyAgentReadiness(
     /// <summary>No check can say more than a start that went well; the files may be others than before.</summary>
     private void Serves(Subject s)
     {
-        Say(s, null);
+        Report(s, null);
         s.Next?.Cancel();
         s.Next = loop.Schedule(FirstMs, () => Watch(s));
     }
@@ -158,7 +158,7 @@ internal sealed class HaproxyAgentReadiness(
         }
         else
         {
-            Say(s, problem);
+            Report(s, problem);
             Plan(s, AgainMs);
         }
     }
@@ -182,7 +182,7 @@ internal sealed class HaproxyAgentReadiness(
     /// </summary>
     internal static HashSet<string> FilesOf(HaproxyParameters p)
     {
-        const int MostFiles = 500;
+        const int MaxFiles = 500;
         var found = new HashSet<string>(StringComparer.Ordinal);
         foreach (string start in p.FileArguments().Where(static a => a.StartsWith('/')))
         {
@@ -195,7 +195,7 @@ internal sealed class HaproxyAgentReadiness(
                     static w => w.Length > 1 && w[0] == '/' && !w.StartsWith("/run/", StringComparison.Ordinal)
                         && !w.StartsWith("/var/run/", StringComparison.Ordinal)
                             && !w.StartsWith("/dev/", StringComparison.Ordinal))
-                    .Take(MostFiles));
+                    .Take(MaxFiles));
             }
         }
 
@@ -205,14 +205,14 @@ internal sealed class HaproxyAgentReadiness(
     private void Plan(Subject s, int ms)
     {
         s.Next?.Cancel();
-        s.Next = loop.Schedule(ms, () => Look(s));
+        s.Next = loop.Schedule(ms, () => StartCheck(s));
     }
 
-    private void Look(Subject s)
+    private void StartCheck(Subject s)
     {
-        if (s.Looks)
+        if (s.IsChecking)
         {
-            s.LookAgain = true;
+            s.CheckAgain = true;
             return;
         }
 
@@ -224,18 +224,18 @@ internal sealed class HaproxyAgentReadiness(
 
         // Watched before it is read: a change meanwhile is seen.
         Watch(s);
-        s.Looks = true;
+        s.IsChecking = true;
         check(s.Request, s.Parameters, outcome =>
         {
-            s.Looks = false;
+            s.IsChecking = false;
             if (!_subjects.ContainsValue(s))
             {
                 return;
             }
 
-            if (s.LookAgain)
+            if (s.CheckAgain)
             {
-                s.LookAgain = false;
+                s.CheckAgain = false;
                 Plan(s, SettleMs);
                 return;
             }
@@ -249,7 +249,7 @@ internal sealed class HaproxyAgentReadiness(
         if (problem is not null)
         {
             s.Explained = true;
-            Say(s, problem);
+            Report(s, problem);
             Plan(s, AgainMs);
             return;
         }
@@ -262,7 +262,7 @@ internal sealed class HaproxyAgentReadiness(
             return;
         }
 
-        Say(s, null);
+        Report(s, null);
         if (s.Failed)
         {
             s.Failed = false;
@@ -270,12 +270,12 @@ internal sealed class HaproxyAgentReadiness(
         }
     }
 
-    private void Say(Subject s, string? problem)
+    private void Report(Subject s, string? problem)
     {
         if (s.Problem != problem)
         {
             s.Problem = problem;
-            Told(s.Request.ResourceId, problem);
+            Reported(s.Request.ResourceId, problem);
         }
     }
 
@@ -298,10 +298,10 @@ internal sealed class HaproxyAgentReadiness(
         foreach (string file in s.Files)
         {
             // Of a folder that is not there the nearest above it will tell when it is made.
-            string? folder = Directory.Exists(file) ? file : Path.GetDirectoryName(file);
-            while (folder is not null && !_watch.Add(folder))
+            string? directory = Directory.Exists(file) ? file : Path.GetDirectoryName(file);
+            while (directory is not null && !_watch.Add(directory))
             {
-                folder = Path.GetDirectoryName(folder);
+                directory = Path.GetDirectoryName(directory);
             }
         }
     }
@@ -316,7 +316,7 @@ internal sealed class HaproxyAgentReadiness(
                 s.Explained = true;
 
                 // The verdict of a check that runs is about the former file, and would put the next look off.
-                s.LookAgain |= s.Looks;
+                s.CheckAgain |= s.IsChecking;
                 Plan(s, SettleMs);
             }
         }

@@ -7,7 +7,7 @@ namespace Buoy.Agents;
 /// <summary>Intervals as people write them.</summary>
 public static partial class Interval
 {
-    private const long LargestNumber = 1L << 40;
+    private const long MaxNumber = 1L << 40;
 
     /// <summary>90000 → 1m30s, 1500 → 1.500s, 20 → 20ms.</summary>
     public static string Text(long milliseconds)
@@ -60,7 +60,7 @@ public static partial class Interval
 
     private static decimal? NumberOf(string text) =>
         decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal number)
-        && number <= LargestNumber ? number : null;
+        && number <= MaxNumber ? number : null;
 
     private static decimal? MillisecondsOf(string unit) => unit.ToLowerInvariant() switch
     {

@@ -18,9 +18,9 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     private readonly Dictionary<string, IpAddressParameters> _known = [];
 
     /// <summary>MAC addresses of the interfaces, as they were last.</summary>
-    private readonly Dictionary<int, LinkAddress> _stations = [];
+    private readonly Dictionary<int, MacAddress> _macs = [];
     private readonly AddressNode? _node = options.Addresses;
-    private readonly HashSet<string> _told = [];
+    private readonly HashSet<string> _reported = [];
     private SocketTable? _sockets;
     private Ruleset? _rules;
     private string? _noRules;
@@ -55,9 +55,9 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         _node.Deleted += id => Know(id, null);
         _node.Deleted += _announcers.Forget;
         EndLeftRoutes();
-        foreach (var link in Stack.View.Links().Where(static l => l.Mac.Length == LinkAddress.Bytes))
+        foreach (var link in Stack.View.Links().Where(static l => l.Mac.Length == MacAddress.Bytes))
         {
-            _stations[link.Index] = LinkAddress.From(link.Mac);
+            _macs[link.Index] = MacAddress.From(link.Mac);
         }
 
         _monitor!.LinkChanged += OnLinkChanged;
@@ -122,7 +122,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             .Where(h => h.IsOpen && routes?.Contains(h.Kernel!.Address) != false).ToList()
             .ForEach(static h => h.RepairSoon()));
         string? why = _noRules ?? _rules!.Problem(address);
-        if (why is not null && _told.Add(why))
+        if (why is not null && _reported.Add(why))
         {
             options.Log(new AgentLogLine("guard", "start", true,
                 $"{why}: addresses are guarded by their lifetimes, in whole seconds, instead of nf_tables"));
@@ -131,20 +131,20 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         return why is null ? _rules : null;
     }
 
-    private Waiting StartGuarded(
+    private PendingStart StartGuarded(
         AgentRequest request, IpAddressParameters p, LinkInfo link, byte prefix, Action<Outcome> end,
-        bool answers = false)
+        bool answersArp = false)
     {
         string id = request.ResourceId;
         var host = Configure(id, p, link, prefix);
-        var waiting = new Waiting(end) { GivenUp = () => host.Stop(new StopAsked(Moves: false)) };
+        var waiting = new PendingStart(end) { GivenUp = () => host.Stop(new StopRequested(Moves: false)) };
         waiting.Timeout = loop.Schedule(request.TimeoutMs, () =>
             waiting.GiveUp(ProgramRunner.TimedOut(request.TimeoutMs)));
         ((LinuxAddressKernel)host.Kernel!).WhenInstalled(() =>
         {
             if (waiting.Timeout.Pending && host.Machine is not null)
             {
-                host.Start(OnStarted, answers);
+                host.Start(OnStarted, answersArp);
             }
         });
         return waiting;
@@ -161,7 +161,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             // Where another node is known to serve, the host refuses before it has made the rules its own.
             if (Places.Same(p).Count == 0)
             {
-                LiftLeftRules(id, p);
+                RemoveStaleRules(id, p);
             }
 
             Refused(id);
@@ -173,7 +173,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     /// A monitor found the address, but it is not started here: a previous daemon left it. It is taken as at a start,
     /// and goes if somebody else has it by now. Without that daemon's rules it answers, and goes on so meanwhile.
     /// </summary>
-    private Waiting? Adopt(AgentRequest request, IpAddressParameters p, LinkInfo link, Action<Outcome> end) =>
+    private PendingStart? Adopt(AgentRequest request, IpAddressParameters p, LinkInfo link, Action<Outcome> end) =>
         Places.Same(p).Find(a => a.Interface == link.Index) is not { } there ? null
             : StartGuarded(request, p, link, there.PrefixLength, outcome =>
                 end(outcome.Status == OperationStatus.Done && outcome.Rc != Ocf.Ok
@@ -181,7 +181,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
                 _rules?.HasLeft(request.ResourceId, p.Address) != true);
 
     /// <summary>Applies the reloadable parameters that the daemon does not read from the CIB itself.</summary>
-    private Waiting? Reload(AgentRequest request, IpAddressParameters p, Action<Outcome> end)
+    private PendingStart? Reload(AgentRequest request, IpAddressParameters p, Action<Outcome> end)
     {
         string id = request.ResourceId;
         var host = HostOf(id);
@@ -191,7 +191,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             Know(id, p);
             host.Settings = SettingsOf(p, host.Settings!.Announce, host.Settings.IsShared);
         }
-        else if (host is { Answers: true, Settings.Announce: AnnounceKind.Arp })
+        else if (host is { AnswersArp: true, Settings.Announce: AnnounceKind.Arp })
         {
             Know(id, null);
             host.Unguard();
@@ -203,7 +203,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         else if (Places.Place(p, out var link, out byte prefix) is null && IsGuarded(p, link))
         {
             Know(id, p);
-            return StartGuarded(request, p, link, prefix, end, answers: Places.Same(p).Count > 0);
+            return StartGuarded(request, p, link, prefix, end, answersArp: Places.Same(p).Count > 0);
         }
 
         end(new Outcome(Ocf.Ok));
@@ -243,7 +243,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
 
         // The guard has probed already.
         address = p.IsIPv4 ? address : address with { Flags = address.Flags | AddressFlags.NoDad };
-        var terms = _announcers!.TermsOf(id, p);
+        var terms = _announcers!.SettingsOf(id, p);
         _announcers.NotePlace(id, null);
         address = Announcers.Fit(address, terms);
         var settings = SettingsOf(p, terms.Kind!.Value, terms.IsShared);
@@ -256,7 +256,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         }
 
         DrainInherited? drain = null;
-        if (KeptDrain.All(options.StateDirectory).FirstOrDefault(k => k.Resource == id && k.Address.Equals(p.Address))
+        if (DetachedDrain.All(options.StateDirectory)
+            .FirstOrDefault(k => k.Resource == id && k.Address.Equals(p.Address))
             is { } kept)
         {
             drain = new DrainInherited(EventLoop.Now + kept.LeftMs, kept.IdleFrom);
@@ -279,8 +280,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     /// <returns>The address is missing, but only waits for its interface to be configured again.</returns>
     private bool PutBack(string id, IpAddressParameters p)
     {
-        if (HostOf(id) is not { Answers: true, SharesInterface: false } host
-            || host.Kernel is not LinuxAddressKernel { CanBeSilent: true } kernel || Places.Same(p).Count > 0)
+        if (HostOf(id) is not { AnswersArp: true, SharesInterface: false } host
+            || host.Kernel is not LinuxAddressKernel { CanBeMuted: true } kernel || Places.Same(p).Count > 0)
         {
             _links?.EndWait(id);
             return false;
@@ -312,7 +313,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         foreach (var host in _node!.Hosts.Where(h =>
             h is { IsOpen: false, SharesInterface: false, Machine.IsStarted: false, Kernel: LinuxAddressKernel kernel }
             && kernel.Link.Index == added.Interface && kernel.Address.Equals(added.Address)
-            && h.Peers.Any(static p => p is { IsInView: true, Status.Answers: true })))
+            && h.Peers.Any(static p => p is { IsInView: true, Status.AnswersArp: true })))
         {
             string result = "it is removed";
             try
@@ -333,7 +334,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     }
 
     /// <summary>No interface has the address, so a previous daemon's rules have no purpose.</summary>
-    private void LiftLeftRules(string id, IpAddressParameters p)
+    private void RemoveStaleRules(string id, IpAddressParameters p)
     {
         if (_rules is null || HostOf(id) is { IsOpen: true } || DrainKeeper.Serves(options.StateDirectory, id))
         {
@@ -381,14 +382,14 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     /// <summary>A bond may change its MAC address with its active port. Neighbours and members must learn it.</summary>
     private void OnLinkChanged(LinkInfo link, bool gone)
     {
-        if (gone || link.Mac.Length != LinkAddress.Bytes)
+        if (gone || link.Mac.Length != MacAddress.Bytes)
         {
-            _stations.Remove(link.Index);
+            _macs.Remove(link.Index);
             return;
         }
 
-        bool other = _stations.TryGetValue(link.Index, out var known) && known != LinkAddress.From(link.Mac);
-        _stations[link.Index] = LinkAddress.From(link.Mac);
+        bool other = _macs.TryGetValue(link.Index, out var known) && known != MacAddress.From(link.Mac);
+        _macs[link.Index] = MacAddress.From(link.Mac);
         foreach (var kernel in _node!.Hosts.Select(static h => h.Kernel).OfType<LinuxAddressKernel>()
             .Where(k => k.Link.Index == link.Index))
         {
@@ -399,7 +400,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         if (other && (_known.Values.Any(p => p.Nic == link.Name)
             || Stack.View.Addresses(link.Index).Exists(static a => a.Scope == 0)))
         {
-            _node.Cluster?.SendStations();
+            _node.Cluster?.SendMacs();
             foreach (var (id, held) in _held.Where(h => HostOf(h.Key) is null).ToArray())
             {
                 if (Places.Same(held.Parameters).Any(a => a.Interface == link.Index))

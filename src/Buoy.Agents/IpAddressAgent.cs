@@ -1,5 +1,5 @@
 using Buoy.Agents.Announcing;
-using Buoy.Agents.Fitness;
+using Buoy.Agents.NodeHealth;
 using Buoy.Catalog;
 using Buoy.Linux;
 using Buoy.Network;
@@ -37,7 +37,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         public Announcer? Announcer { get; set; }
     }
 
-    private readonly List<Waiting> _waiting = [];
+    private readonly List<PendingStart> _waiting = [];
 
     /// <summary>Called when the kernel reported a change of an interface or an address.</summary>
     public Action NetworkChanged { get; set; } = static () => { };
@@ -45,7 +45,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     /// <summary>This node could not announce a resource's address, for this reason; null: it could again.</summary>
     public Action<string, string?> ReadinessChanged { get; set; } = static (_, _) => { };
 
-    public FirstClients FirstClients => field ??= new FirstClients(loop, _node, _held.ContainsKey);
+    public FirstClientWatch FirstClients => field ??= new FirstClientWatch(loop, _node, _held.ContainsKey);
 
     private AddressPlacement Places => field ??= new(Stack, _links!, () => _node?.Members.Count > 0);
 
@@ -135,7 +135,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     }
 
     /// <summary>Start: 1. interface and prefix, 2. link, 3. is it there, 4. is it free, 5. add, 6. announce.</summary>
-    private Waiting? Up(AgentRequest request, IpAddressParameters p, Action<Outcome> end)
+    private PendingStart? Up(AgentRequest request, IpAddressParameters p, Action<Outcome> end)
     {
         foreach (string name in p.Unknown)
         {
@@ -196,10 +196,10 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         return Take(request, p, link, prefix, end);
     }
 
-    private Waiting AskFirst(
+    private PendingStart AskFirst(
         AgentRequest request, IpAddressParameters p, LinkInfo link, byte prefix, Action<Outcome> end)
     {
-        var waiting = new Waiting(end);
+        var waiting = new PendingStart(end);
         waiting.Probe = new AddressProbeHost(loop, link, p.Address, probe =>
         {
             switch (probe.Verdict)
@@ -211,7 +211,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
                 case ProbeVerdict.Taken:
                     waiting.End(new Outcome(
                         Ocf.Error,
-                        $"{p.Address} is in use by {AddressProbeHost.MacText(probe.HolderMac ?? [])} on {link.Name}",
+                        $"{p.Address} is in use by {AddressProbeHost.MacText(probe.OwnerMac ?? [])} on {link.Name}",
                         Transient: InUse(p)));
                     break;
                 default:
@@ -225,7 +225,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         return waiting;
     }
 
-    private Waiting? Take(AgentRequest request, IpAddressParameters p, LinkInfo link, byte prefix, Action<Outcome> end)
+    private PendingStart? Take(
+        AgentRequest request, IpAddressParameters p, LinkInfo link, byte prefix, Action<Outcome> end)
     {
         try
         {
@@ -248,8 +249,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
 
         // IPv6 without nodad: an address that is still being checked cannot be bound or used.
-        var waiting = new Waiting(end);
-        waiting.Look = () =>
+        var waiting = new PendingStart(end);
+        waiting.Poll = () =>
         {
             if (Places.Tentative(p) is not { } tentative)
             {
@@ -266,7 +267,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         _waiting.Add(waiting);
         waiting.Timeout = loop.Schedule(request.TimeoutMs, () =>
             waiting.End(ProgramRunner.TimedOut(request.TimeoutMs)));
-        waiting.Look();
+        waiting.Poll();
         return waiting;
     }
 
@@ -305,14 +306,14 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         return new Outcome(Ocf.Ok);
     }
 
-    private Waiting? Watch(AgentRequest request, IpAddressParameters? p, Outcome failure, Action<Outcome> end)
+    private PendingStart? Watch(AgentRequest request, IpAddressParameters? p, Outcome failure, Action<Outcome> end)
     {
         string id = request.ResourceId;
         if (_node is not null && p is { Guard: true })
         {
             Know(id, p);
             ConfigureKnown(IsCurrent);
-            FormerAddress.Replace(loop, p.Address,
+            PreviousAddress.Replace(loop, p.Address,
                 host: () => !_disposed && IsCurrent(_known.GetValueOrDefault(id)) ? HostOf(id) : null,
                 configure: () => Changed(IsCurrent));
 
@@ -331,12 +332,12 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         {
             if (outcome.Rc == Ocf.NotRunning)
             {
-                LiftLeftRules(id, p);
+                RemoveStaleRules(id, p);
             }
             else if (outcome.Rc == Ocf.Ok && !p.Announce.IsShared && _node.RunsElsewhere(id))
             {
                 Places.Same(p).ForEach(a => Stack.Delete(a));
-                LiftLeftRules(id, p);
+                RemoveStaleRules(id, p);
                 outcome = new Outcome(Ocf.NotRunning);
             }
             else if (outcome.Rc == Ocf.Ok && Places.Place(p, out var link, out _) is null && IsGuarded(p, link)
@@ -359,7 +360,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
                 ? failure with { Rc = Ocf.NotRunning } : failure;
         }
 
-        var outcome = Look(request.ResourceId, p, out var link);
+        var outcome = Inspect(request.ResourceId, p, out var link);
         if (request.IntervalMs > 0 || outcome.Rc == Ocf.Ok)
         {
             var held = Hold(request.ResourceId, p);
@@ -373,7 +374,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         return outcome;
     }
 
-    private Outcome Look(string id, IpAddressParameters p, out LinkInfo? link)
+    private Outcome Inspect(string id, IpAddressParameters p, out LinkInfo? link)
     {
         if (HostOf(id) is { Machine.IsStarted: true, Kernel: LinuxAddressKernel { IsReplaced: true } kernel })
         {
@@ -425,16 +426,16 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     /// A failure that is over when nobody answers for the address any more, or a node of this view does: then the
     /// cluster knows where it is.
     /// </summary>
-    private TransientFailure InUse(IpAddressParameters p) => new(tell =>
+    private TransientFailure InUse(IpAddressParameters p) => new(report =>
     {
         if (Places.Place(p, out var link, out _) is not null || !link.HasCarrier)
         {
-            tell(false);
+            report(false);
             return;
         }
 
-        _ = new AddressInquiry(loop, link, p.Address, (holder, asked) => tell(asked
-            && (holder is not { } mac || (_node?.Members.TryGetValue(mac, out var m) == true && m.InView))))
+        _ = new AddressInquiry(loop, link, p.Address, (owner, asked) => report(asked
+            && (owner is not { } mac || (_node?.Members.TryGetValue(mac, out var m) == true && m.InView))))
         {
             CannotServe = _node?.Hosts.Any(h => p.Address.Equals(h.Kernel?.Address) && h.CannotServe) == true,
         };
@@ -461,7 +462,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
 
         held.Announcer = Announcer.Applies(link)
-            ? Announcement(resourceId, held.Parameters, link, count, host is null ? null : () => host.Answers, null)
+            ? Announcement(resourceId, held.Parameters, link, count, host is null ? null : () => host.AnswersArp, null)
             : null;
     }
 
@@ -529,7 +530,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     {
         foreach (var waiting in _waiting.ToArray())
         {
-            waiting.Look?.Invoke();
+            waiting.Poll?.Invoke();
         }
 
         try
@@ -550,7 +551,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
             try
             {
-                var outcome = Look(id, held.Parameters, out _);
+                var outcome = Inspect(id, held.Parameters, out _);
                 if (outcome.Rc != Ocf.Ok)
                 {
                     held.Announcer?.Dispose();

@@ -12,7 +12,7 @@ namespace Buoy.Agents;
 internal sealed record IpAddressParameters
 {
     private const int MaxLabel = 15;
-    private const long LongestDrainMs = 24 * 3_600_000L;
+    private const long MaxDrainMs = 24 * 3_600_000L;
 
     public required IPAddress Address { get; init; }
 
@@ -59,7 +59,7 @@ internal sealed record IpAddressParameters
     public bool EarlyTakeover { get; init; }
 
     /// <summary>Ours: it leaves a node that cannot serve. The daemon reads that from the CIB.</summary>
-    public bool MovesToFittest { get; init; }
+    public bool MovesToHealthiest { get; init; }
 
     /// <summary>Ours: how long, after a planned move, old connections go on at most, ms; 0: they end with it.</summary>
     public long DrainMs { get; init; }
@@ -76,7 +76,7 @@ internal sealed record IpAddressParameters
     /// <inheritdoc cref="Network.Floating.AddressPlan.ResetDelayMs"/>
     public long ResetDelayMs { get; init; }
 
-    public required AnnounceTerms Announce { get; init; }
+    public required AnnounceSettings Announce { get; init; }
 
     public IReadOnlyList<PortMap> PortMaps { get; init; } = [];
 
@@ -100,7 +100,7 @@ internal sealed record IpAddressParameters
         var address = ReadAddress(r);
         r.RefuseUnavailable();
         (string? nic, string? label) = ReadNic(r, address);
-        var announce = AnnounceTerms.Read(r, r.HasMeta("clone_max"));
+        var announce = AnnounceSettings.Read(r, r.HasMeta("clone_max"));
         bool nodad = r.Flag("nodad");
         bool noPrefixRoute = r.Flag("noprefixroute");
         _ = r.Flag("arp_bg");
@@ -140,12 +140,12 @@ internal sealed record IpAddressParameters
             Guard = r.Flag("guard"),
             GuardProbes = r.Number("guard_probes", 1, 20),
             EarlyTakeover = r.Flag("early_takeover"),
-            MovesToFittest = r.Flag("move_to_fittest"),
-            DrainMs = r.Time("drain_limit", LongestDrainMs,
+            MovesToHealthiest = r.Flag("move_to_fittest"),
+            DrainMs = r.Time("drain_limit", MaxDrainMs,
                 "a time up to 24h, such as 30min; 0: a move closes all connections"),
             ResetDelayMs = r.Time("reset_delay", 60_000, "a time up to 60s, such as 1500ms; 0: no delay"),
             IsDrainAsked = r.Given("drain_limit") is not null,
-            DrainIdleMs = r.Time("drain_idle", LongestDrainMs,
+            DrainIdleMs = r.Time("drain_idle", MaxDrainMs,
                 "a time up to 24h, as 5min; not below drain_limit: never"),
             Unknown = [.. r.Unknown()],
         };

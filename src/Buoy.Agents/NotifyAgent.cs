@@ -20,9 +20,9 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
     private const int PassiveWaitSeconds = 60;
 
     /// <summary>With its defaults, keepalived is BACKUP for up to so long before it can be MASTER.</summary>
-    private const int LeastPassiveMs = 4000;
+    private const int MinPassiveMs = 4000;
 
-    private const int KeepalivedLookMs = 1000, PassiveLookMs = 50;
+    private const int KeepalivedPollMs = 1000, PassivePollMs = 50;
 
     /// <summary>keepalived removes this file when it exits in order, and only then does it announce a stop.</summary>
     private static readonly string[] KeepalivedPidFiles = ["/run/vrrp.pid", "/run/keepalived/vrrp.pid"];
@@ -110,7 +110,7 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         bool wasAnnounced = isFound && File.Exists(MarkerOf(request.ResourceId));
         if (role != Active && request.Task is "start" or "stop" or "demote")
         {
-            Mark(request.ResourceId, isActive: false);
+            SetMarker(request.ResourceId, isActive: false);
         }
 
         if (role == Undecided)
@@ -153,7 +153,7 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
 
         void RunUnlessAnnounced(string line)
         {
-            Mark(request.ResourceId, isActive: true);
+            SetMarker(request.ResourceId, isActive: true);
             if (!WasAnnouncedByKeepalived())
             {
                 Run(Active, line, static () => { });
@@ -175,7 +175,7 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
 
         void Run(string parameter, string line, Action done)
         {
-            Mark(request.ResourceId, parameter == Active);
+            SetMarker(request.ResourceId, parameter == Active);
             Execute(request, parameter, line, reader.Text("user")!, isBackground, done);
         }
     }
@@ -190,7 +190,7 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         string[] names = (reader.Given("checks") ?? "").Split(' ');
         string[] awaited = before is Stopped or Undecided ? Array.FindAll(names, checks.IsUndecided) : [];
         bool isLinkDown = (reader.Given("nic")?.Split(' ') ?? [])
-            .Any(static nic => KeptDrain.TextOf($"/sys/class/net/{nic}/operstate").Contains("down"));
+            .Any(static nic => DetachedDrain.TextOf($"/sys/class/net/{nic}/operstate").Contains("down"));
         if (isLinkDown || names.Except(awaited).Any(checks.HasFailed))
         {
             return Fault;
@@ -201,7 +201,7 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
 
     /// <summary>It does what the next monitor would, since a resource need not have one.</summary>
     private void AfterFirstResults(AgentRequest start, ParameterReader reader, int change) =>
-        loop.Schedule(PassiveLookMs, () =>
+        loop.Schedule(PassivePollMs, () =>
         {
             if (_changes[start.ResourceId] != change)
             {
@@ -227,9 +227,9 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
 
     /// <summary>A conversion makes the token as long as keepalived's wait for three advertisements.</summary>
     private bool IsPassiveBusy(string resource) => _passive.GetValueOrDefault(resource) is ( > 0, var since)
-        && EventLoop.Now - since < Math.Max(LeastPassiveMs, (options.Addresses?.TokenMs ?? 0) + KeepalivedLookMs);
+        && EventLoop.Now - since < Math.Max(MinPassiveMs, (options.Addresses?.TokenMs ?? 0) + KeepalivedPollMs);
 
-    private void AfterPassive(string resource, int change, Action action) => loop.Schedule(PassiveLookMs, () =>
+    private void AfterPassive(string resource, int change, Action action) => loop.Schedule(PassivePollMs, () =>
     {
         if (_changes[resource] == change)
         {
@@ -240,7 +240,7 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
     private string MarkerOf(string resource) => Path.Combine(options.StateDirectory, $"notify-{resource}.active");
 
     /// <summary>The empty file tells the next daemon that on_active has run. Without it, that runs it again.</summary>
-    private void Mark(string resource, bool isActive)
+    private void SetMarker(string resource, bool isActive)
     {
         try
         {
@@ -262,7 +262,7 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
     private void AfterKeepalived(string resource, Action action) => _ = Task.Run(() =>
     {
         bool runs = CheckAgent.Runs(Keepalived);
-        loop.Post(() => loop.Schedule(KeepalivedLookMs, () =>
+        loop.Post(() => loop.Schedule(KeepalivedPollMs, () =>
         {
             if (_roles[resource] == Active)
             {

@@ -7,7 +7,8 @@ namespace Buoy.Agents;
 /// <param name="Errors">The last lines of standard error.</param>
 /// <param name="ExitReason">Its last <c>ocf-exit-reason:</c>, or empty.</param>
 internal sealed record ProcessResult(
-    ProcessEnd End, bool TimedOut, bool Aborted, string Output, IReadOnlyCollection<string> Errors, string ExitReason);
+    ProcessExitStatus End, bool TimedOut, bool Aborted, string Output, IReadOnlyCollection<string> Errors,
+    string ExitReason);
 
 /// <summary>
 /// Runs one program to its end, at most for its timeout: then its whole process group gets SIGTERM, and SIGKILL

@@ -13,7 +13,7 @@ internal static class ProgramRunner
         IReadOnlyList<string> arguments,
         Dictionary<string, string> environment, Func<ProcessResult, Outcome> exited, Action<Outcome> end)
     {
-        var mark = Leftover.Mark(request, options.StateDirectory, path, DateTimeOffset.UtcNow);
+        var mark = OrphanedOperation.Marker(request, options.StateDirectory, path, DateTimeOffset.UtcNow);
         environment[mark.Key] = mark.Value;
         try
         {

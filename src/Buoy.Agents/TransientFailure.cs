@@ -6,9 +6,9 @@ namespace Buoy.Agents;
 /// Why an operation failed on this node though its parameters are right: no carrier, a missing interface or program, an
 /// address that somebody else has.
 /// </summary>
-/// <param name="Look">Looks whether the reason is gone and hands the answer over, at once or later, on the
+/// <param name="Check">Looks whether the reason is gone and hands the answer over, at once or later, on the
 /// loop.</param>
-internal sealed record TransientFailure(Action<Action<bool>> Look)
+internal sealed record TransientFailure(Action<Action<bool>> Check)
 {
     /// <summary>
     /// Nothing says when the reason is gone: only another try does, which the cluster makes where nothing must stop for
@@ -20,7 +20,7 @@ internal sealed record TransientFailure(Action<Action<bool>> Look)
     public bool IsGuess { get; private init; }
 
     /// <summary>The reason is gone when the condition holds.</summary>
-    public static TransientFailure Until(Func<bool> gone) => new(tell => tell(gone()));
+    public static TransientFailure Until(Func<bool> gone) => new(report => report(gone()));
 
     /// <summary>The reason is that none of these files is there; null: one is, so it is another reason.</summary>
     public static TransientFailure? UntilInstalled(params IReadOnlyList<string> files) =>
@@ -29,7 +29,7 @@ internal sealed record TransientFailure(Action<Action<bool>> Look)
 
 /// <summary>
 /// Remembers for each resource the transient reason of its last failure here, and says once when that is gone. It looks
-/// when the kernel reports a change (<see cref="Look()"/>), and every second for what nothing reports. What is only a
+/// when the kernel reports a change (<see cref="Check()"/>), and every second for what nothing reports. What is only a
 /// guess is said again and again, ever more seldom, until a start succeeds or somebody cleans up.
 /// </summary>
 /// <param name="clock">Monotonic, ms.</param>
@@ -38,7 +38,7 @@ internal sealed record TransientFailure(Action<Action<bool>> Look)
 internal sealed class TransientFailures(Func<long> clock, Action<long, Action> later, Action<string, bool> gone)
     : IDisposable
 {
-    private const int LookMs = 1000;
+    private const int PollMs = 1000;
 
     /// <summary>
     /// A failure so soon after the last one's reason was gone, ms, is no news: the next try waits twice as long as the
@@ -46,11 +46,11 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
     /// </summary>
     private const int SoonMs = 10_000;
 
-    private const int LongestWaitMs = 60_000, BriefWaitMs = 8000;
+    private const int MaxWaitMs = 60_000, BriefWaitMs = 8000;
     private readonly Dictionary<string, Entry> _entries = [];
     private readonly Dictionary<string, (long At, long WaitMs)> _tries = [];
     private readonly Dictionary<string, (long First, long Last)> _guesses = [];
-    private bool _looks;
+    private bool _isPolling;
 
     private sealed class Entry(TransientFailure failure, long notBefore)
     {
@@ -71,26 +71,26 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
         }
         else if (_tries.TryGetValue(resource, out var last))
         {
-            wait = now - last.At < SoonMs ? Math.Clamp(2 * last.WaitMs, LookMs, LongestWaitMs) : 0;
+            wait = now - last.At < SoonMs ? Math.Clamp(2 * last.WaitMs, PollMs, MaxWaitMs) : 0;
             _tries[resource] = (last.At, wait);
         }
 
         _entries[resource] = new Entry(failure, now + wait);
-        LookLater();
+        CheckLater();
     }
 
     /// <summary>The resource started, or its failures were cleaned up.</summary>
     public void Forget(string resource) => _entries.Remove(resource);
 
     /// <summary>Something changed on this node: looks at every reason.</summary>
-    public void Look()
+    public void Check()
     {
         foreach (var (resource, entry) in _entries.ToArray())
         {
             if (!entry.Looking && clock() >= entry.NotBefore)
             {
                 entry.Looking = true;
-                Look(resource, entry);
+                Check(resource, entry);
             }
         }
     }
@@ -99,14 +99,14 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
     /// The membership has changed. A node that was refused while it was cut off must be a successor at once, or a stop
     /// of the active node would end all connections. Views are too rare to make a loop of tries.
     /// </summary>
-    public void LookAtOnce()
+    public void CheckAtOnce()
     {
         foreach (var entry in _entries.Values.Where(static e => !e.Failure.IsGuess))
         {
             entry.NotBefore = long.MinValue;
         }
 
-        Look();
+        Check();
     }
 
     /// <inheritdoc/>
@@ -118,16 +118,16 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
     /// </summary>
     private long GuessWait(string resource, long now)
     {
-        long first = _guesses.TryGetValue(resource, out var g) && now - g.Last < 2 * LongestWaitMs ? g.First : now;
+        long first = _guesses.TryGetValue(resource, out var g) && now - g.Last < 2 * MaxWaitMs ? g.First : now;
         _guesses[resource] = (first, now);
-        return Math.Clamp(now - first, LookMs, Math.Clamp((now - first) / 10, BriefWaitMs, LongestWaitMs));
+        return Math.Clamp(now - first, PollMs, Math.Clamp((now - first) / 10, BriefWaitMs, MaxWaitMs));
     }
 
-    private void Look(string resource, Entry entry)
+    private void Check(string resource, Entry entry)
     {
         try
         {
-            entry.Failure.Look(isGone =>
+            entry.Failure.Check(isGone =>
             {
                 entry.Looking = false;
                 if (!isGone || _entries.GetValueOrDefault(resource) != entry)
@@ -155,16 +155,16 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
         }
     }
 
-    private void LookLater()
+    private void CheckLater()
     {
-        if (!_looks && _entries.Count > 0)
+        if (!_isPolling && _entries.Count > 0)
         {
-            _looks = true;
-            later(LookMs, () =>
+            _isPolling = true;
+            later(PollMs, () =>
             {
-                _looks = false;
-                Look();
-                LookLater();
+                _isPolling = false;
+                Check();
+                CheckLater();
             });
         }
     }

@@ -44,7 +44,7 @@ public sealed record AgentDeclaration(
             """);
         foreach (var p in Parameters)
         {
-            var content = new XElement("content", new XAttribute("type", Word(p.Type)),
+            var content = new XElement("content", new XAttribute("type", TypeName(p.Type)),
                 p.Default is null ? null : new XAttribute("default", p.Default));
             string reload = p.IsReloadable ? " reloadable=\"1\"" : "";
             b.Append(CultureInfo.InvariantCulture, $"""
@@ -71,7 +71,7 @@ public sealed record AgentDeclaration(
 
     private static XElement Text(string name, string text) => new(name, new XAttribute("lang", "en"), text);
 
-    private static string Word(ParameterType type) => type switch
+    private static string TypeName(ParameterType type) => type switch
     {
         ParameterType.Boolean => "boolean",
         ParameterType.Integer => "integer",

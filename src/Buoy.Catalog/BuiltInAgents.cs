@@ -4,7 +4,7 @@ namespace Buoy.Catalog;
 public static class BuiltInAgents
 {
     /// <summary>Ends a node attribute's value that the nodes of all releases read, so it is never reworded.</summary>
-    public const string SilentBgpDaemon = "does not respond";
+    public const string UnresponsiveBgpDaemon = "does not respond";
 
     public const string BalancerFile = "/etc/haproxy/haproxy.cfg";
 

@@ -41,7 +41,7 @@ public sealed partial class CibDocument
 
         if (CibSchema.VersionOf(schema) is not { Major: >= 3 })
         {
-            OlderForms.Renew(Root);
+            SchemaUpgrade.Renew(Root);
         }
 
         Root.SetAttributeValue("validate-with", ValidateWith);

@@ -6,9 +6,9 @@ namespace Buoy.Cib;
 /// <summary>XML files as users have them: compressed by bzip2 or not, in the encoding that they name.</summary>
 public static partial class CibFile
 {
-    public const int MostMebibytes = 256;
+    public const int MaxMebibytes = 256;
 
-    private const int MostBytes = MostMebibytes << 20;
+    private const int MaxBytes = MaxMebibytes << 20;
     private const int DeclarationLength = 200;
 
     /// <summary>
@@ -43,9 +43,9 @@ public static partial class CibFile
         var (text, buffer) = (new StringBuilder(), new char[1 << 14]);
         for (int count; (count = input.Read(buffer, 0, buffer.Length)) > 0;)
         {
-            if (text.Append(buffer, 0, count).Length > MostBytes)
+            if (text.Append(buffer, 0, count).Length > MaxBytes)
             {
-                throw new IOException($"the input is too large, expected at most {MostMebibytes} MiB");
+                throw new IOException($"the input is too large, expected at most {MaxMebibytes} MiB");
             }
         }
 
@@ -58,7 +58,7 @@ public static partial class CibFile
     public static TextReader OpenText(string path)
     {
         const int Large = 1 << 20, Piece = 1 << 16;
-        if (new FileInfo(path) is not { Exists: true, Length: > Large and <= MostBytes })
+        if (new FileInfo(path) is not { Exists: true, Length: > Large and <= MaxBytes })
         {
             return new StringReader(ReadText(path));
         }
@@ -101,9 +101,9 @@ public static partial class CibFile
 
     private static void CheckSize(long bytes)
     {
-        if (bytes > MostBytes)
+        if (bytes > MaxBytes)
         {
-            throw new InvalidDataException($"it is too large, expected at most {MostMebibytes} MiB");
+            throw new InvalidDataException($"it is too large, expected at most {MaxMebibytes} MiB");
         }
     }
 

@@ -5,13 +5,13 @@ namespace Buoy.Cib;
 /// <summary>Limits on depth. Readers of a CIB recurse, and no process survives an overflow of its stack.</summary>
 public static class CibNesting
 {
-    public const int MostLevels = 100;
+    public const int MaxLevels = 100;
 
-    public static string TooDeepText => $"elements are nested more than {MostLevels} levels deep";
+    public static string TooDeepText => $"elements are nested more than {MaxLevels} levels deep";
 
     /// <summary>Names the first element that lies too deep; null: none does.</summary>
     public static string? TooDeep(XElement root) =>
-        root.Descendants().FirstOrDefault(static e => e.Ancestors().Skip(MostLevels).Any()) is { } deep
+        root.Descendants().FirstOrDefault(static e => e.Ancestors().Skip(MaxLevels).Any()) is { } deep
             ? $"{PlaceOf(deep)}: {TooDeepText}" : null;
 
     /// <summary>One sentence for each rule whose references lead in a circle, or too far.</summary>
@@ -24,13 +24,13 @@ public static class CibNesting
 
         // Each round removes the rules that contain no remaining one.
         var left = rules.ToHashSet();
-        for (int level = 0; level < MostLevels; level++)
+        for (int level = 0; level < MaxLevels; level++)
         {
             left.ExceptWith([.. left.Where(r => !inner[r].Exists(left.Contains))]);
         }
 
         return rules.Where(left.Contains).Select(static r =>
-            $"{PlaceOf(r)}: its id-refs lead in a circle, or through more than {MostLevels} rules");
+            $"{PlaceOf(r)}: its id-refs lead in a circle, or through more than {MaxLevels} rules");
     }
 
     /// <summary>The nearest element that has an id.</summary>

@@ -8,7 +8,7 @@ namespace Buoy.Cib;
 /// </summary>
 public static partial class CibPatch
 {
-    private const string Mark = "__crm_diff_marker__";
+    private const string DiffMarker = "__crm_diff_marker__";
 
     private static void ApplyFirst(XElement root, XElement patch)
     {
@@ -26,7 +26,7 @@ public static partial class CibPatch
 
     private static void Take(XElement target, XElement goes, XElement? comes)
     {
-        foreach (XAttribute a in goes.Attributes().Where(a => a.Name != "id" && a.Name != Mark
+        foreach (XAttribute a in goes.Attributes().Where(a => a.Name != "id" && a.Name != DiffMarker
             && comes?.Attribute(a.Name) is null))
         {
             target.SetAttributeValue(a.Name, null);
@@ -36,7 +36,7 @@ public static partial class CibPatch
         {
             XElement same = Same(target, child) ?? throw new CibException(105,
                 $"the patch names {Key(child)} inside {Key(target)}, which is not there");
-            if ((string?)child.Attribute(Mark) == "removed:top")
+            if ((string?)child.Attribute(DiffMarker) == "removed:top")
             {
                 same.Remove();
             }
@@ -49,7 +49,7 @@ public static partial class CibPatch
 
     private static void Give(XElement target, XElement comes)
     {
-        foreach (XAttribute a in comes.Attributes().Where(a => a.Name != Mark))
+        foreach (XAttribute a in comes.Attributes().Where(a => a.Name != DiffMarker))
         {
             target.SetAttributeValue(a.Name, a.Value);
         }
@@ -63,7 +63,7 @@ public static partial class CibPatch
             else
             {
                 var whole = new XElement(child);
-                whole.DescendantsAndSelf().Attributes(Mark).Remove();
+                whole.DescendantsAndSelf().Attributes(DiffMarker).Remove();
                 target.Add(whole);
             }
         }

@@ -6,7 +6,7 @@ namespace Buoy.Cib;
 public static class CibTime
 {
     /// <summary>About 30,000 years. Sums of many such durations still fit a long.</summary>
-    private const long LongestMs = 1_000_000_000_000_000;
+    private const long MaxMs = 1_000_000_000_000_000;
 
     /// <summary>As <see cref="Signed"/>, but a negative time is none. Nor is a fraction, since 0.5h would be 0.
     /// </summary>
@@ -113,7 +113,7 @@ public static class CibTime
 
     /// <summary>Milliseconds of so many units, and <paramref name="plus"/> more.</summary>
     public static long Scale(long count, long unitMs, long plus = 0) =>
-        (long)Int128.Clamp(((Int128)count * unitMs) + plus, -LongestMs, LongestMs);
+        (long)Int128.Clamp(((Int128)count * unitMs) + plus, -MaxMs, MaxMs);
 
     public static DateTimeOffset FromUnix(double seconds) => Add(DateTimeOffset.UnixEpoch, seconds);
 

@@ -6,8 +6,8 @@ namespace Buoy.Cib;
 /// <summary>Parses a user's XML within limits. Building a tree takes time with the square of its depth.</summary>
 public static class CibXml
 {
-    /// <summary>More than <see cref="CibNesting.MostLevels"/>, because a patch wraps the elements of a CIB.</summary>
-    private const int MostLevels = 256;
+    /// <summary>More than <see cref="CibNesting.MaxLevels"/>, because a patch wraps the elements of a CIB.</summary>
+    private const int MaxLevels = 256;
 
     /// <exception cref="XmlException">It is no XML, or is nested too deeply.</exception>
     public static XElement Parse(string text, LoadOptions options = LoadOptions.None)
@@ -25,11 +25,11 @@ public static class CibXml
     /// <exception cref="XmlException">The reader's node is nested too deeply.</exception>
     public static void CheckDepth(XmlReader reader)
     {
-        if (reader.Depth > MostLevels)
+        if (reader.Depth > MaxLevels)
         {
             var place = (IXmlLineInfo)reader;
             throw new XmlException(
-                $"Elements are nested more than {MostLevels} levels deep.", null, place.LineNumber, place.LinePosition);
+                $"Elements are nested more than {MaxLevels} levels deep.", null, place.LineNumber, place.LinePosition);
         }
     }
 }

@@ -6,7 +6,7 @@ namespace Buoy.Cib;
 public static class LrmHistory
 {
     /// <summary>The states of the members that run a resource.</summary>
-    public static IEnumerable<XElement> HoldersOf(XElement cib, string resource) => cib.Elements("status")
+    public static IEnumerable<XElement> OwnersOf(XElement cib, string resource) => cib.Elements("status")
         .Elements("node_state").Where(n => (string?)n.Attribute("in_ccm") is not "false" && RanLast(n, resource));
 
     /// <summary>After its last single operation, as far as the history tells, the resource runs there.</summary>

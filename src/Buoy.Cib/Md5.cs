@@ -18,7 +18,7 @@ public static class Md5
         [.. Enumerable.Range(1, Block).Select(static i => (uint)(Math.Abs(Math.Sin(i)) * 4294967296.0))];
 
     /// <summary>By how many bits each of the four rounds turns, four steps long.</summary>
-    private static ReadOnlySpan<byte> Turns => [7, 12, 17, 22, 5, 9, 14, 20, 4, 11, 16, 23, 6, 10, 15, 21];
+    private static ReadOnlySpan<byte> Shifts => [7, 12, 17, 22, 5, 9, 14, 20, 4, 11, 16, 23, 6, 10, 15, 21];
 
     /// <summary>The digest of a text in UTF-8, 32 lower-case hexadecimal digits.</summary>
     public static string Hex(string text) => Hex(Encoding.UTF8.GetBytes(text));
@@ -88,6 +88,6 @@ public static class Md5
         ReadOnlySpan<byte> block, int i, int word, uint mixed, ref uint a, ref uint b, ref uint c, ref uint d)
     {
         uint sum = a + mixed + Sines[i] + BinaryPrimitives.ReadUInt32LittleEndian(block[(4 * (word & 15))..]);
-        (a, d, c, b) = (d, c, b, b + BitOperations.RotateLeft(sum, Turns[(i / 16 * 4) + (i & 3)]));
+        (a, d, c, b) = (d, c, b, b + BitOperations.RotateLeft(sum, Shifts[(i / 16 * 4) + (i & 3)]));
     }
 }

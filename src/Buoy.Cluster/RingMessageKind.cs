@@ -16,7 +16,7 @@ internal enum RingMessageKind : byte
     MacAddresses = 2,
 
     /// <summary>The handover of a floating IP, as release 0.1.0 does it.</summary>
-    Handover = AddressNode.WordMark,
+    Handover = AddressNode.HandoverPrefix,
 
     /// <summary>A reload of the balancer on all nodes.</summary>
     Reload = 4,
@@ -25,7 +25,7 @@ internal enum RingMessageKind : byte
     Protection = 5,
 
     /// <summary>A floating IP's status, and the keys of its heartbeats.</summary>
-    AddressStatus = AddressNode.StatusMark,
+    AddressStatus = AddressNode.StatusPrefix,
 
     /// <summary>Whether a member reaches the witness.</summary>
     WitnessReach = 7,

@@ -85,9 +85,9 @@ public sealed class ControlClient : IDisposable
                     $"the daemon's response has an impossible length of {length}");
             }
 
-            byte[] answer = new byte[length];
-            ReceiveAll(answer);
-            return JsonSerializer.Deserialize(answer, ControlJson.Default.ControlResponse)
+            byte[] reply = new byte[length];
+            ReceiveAll(reply);
+            return JsonSerializer.Deserialize(reply, ControlJson.Default.ControlResponse)
                 ?? new ControlResponse(ControlStatus.Error, "", "the daemon's response is empty");
         }
         catch (SocketException e)

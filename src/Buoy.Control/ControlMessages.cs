@@ -137,14 +137,14 @@ public static class ControlStatus
 public static class ControlPaths
 {
     /// <summary>Folder of sockets and pid files.</summary>
-    public static string RunFolder => Environment.GetEnvironmentVariable("BUOY_RUN") is { Length: > 0 } d ? d
+    public static string RunDirectory => Environment.GetEnvironmentVariable("BUOY_RUN") is { Length: > 0 } d ? d
         : "/run/buoy";
 
     /// <summary>The daemon's control socket.</summary>
-    public static string Socket => Path.Combine(RunFolder, "cluster.sock");
+    public static string Socket => Path.Combine(RunDirectory, "cluster.sock");
 
     /// <summary>The same for the group <see cref="ReaderGroup"/>. It refuses every change.</summary>
-    public static string ReadSocket => Path.Combine(RunFolder, "read.sock");
+    public static string ReadSocket => Path.Combine(RunDirectory, "read.sock");
 
     public const string ReaderGroup = "buoy-read";
 
@@ -208,10 +208,10 @@ public sealed record MembershipReport
     public IReadOnlyList<FaultReport>? Faults { get; init; }
 
     /// <summary>One for each member. Null: fencing is off, or this daemon is 0.8.0 or earlier.</summary>
-    public IReadOnlyList<FencingOutlook>? Fencing { get; init; }
+    public IReadOnlyList<FencingPreview>? Fencing { get; init; }
 
     /// <summary>Of all members but those with 0.6.0 or earlier.</summary>
-    public IReadOnlyList<NodeEvidence>? Evidence { get; init; }
+    public IReadOnlyList<NodeDiagnostics>? Evidence { get; init; }
 
     /// <summary>Of all members but those with 0.7.0 or earlier.</summary>
     public IReadOnlyList<NodeProbes>? Probes { get; init; }
@@ -289,7 +289,7 @@ public sealed record ProtectionReport(string Address, string Node, int Protected
 /// <param name="Reasons">The open connections that are not protected.</param>
 /// <param name="IsQuiet">No member is able, and no parameter asks for protection: the lacks are no fault.</param>
 public sealed record ProtectionDetails(
-    string Default, IReadOnlyList<ProtectionLackReport> Lacks, IReadOnlyList<UnprotectedReport> Reasons, bool IsQuiet)
+    string Default, IReadOnlyList<ProtectionGapReport> Lacks, IReadOnlyList<UnprotectedReport> Reasons, bool IsQuiet)
 {
     /// <summary>What the running balancers have found; null: none has reported, as up to release 0.5.0.</summary>
     public IReadOnlyList<BackendReport>? Backends { get; init; }
@@ -309,7 +309,7 @@ public sealed record BackendReport(
 }
 
 /// <summary>A member that could not continue another node's connections, and why.</summary>
-public sealed record ProtectionLackReport(string Node, string Lack);
+public sealed record ProtectionGapReport(string Node, string Lack);
 
 /// <summary>Open connections of a floating IP that would end with their node, for one reason.</summary>
 /// <param name="Reason">A label for metrics.</param>
@@ -372,7 +372,7 @@ public sealed record FailoverStep(string What, double Milliseconds, long? Outage
 [JsonSerializable(typeof(List<DrainReport>))]
 [JsonSerializable(typeof(List<FaultReport>))]
 [JsonSerializable(typeof(List<TrafficReport>))]
-[JsonSerializable(typeof(NodeEvidence))]
+[JsonSerializable(typeof(NodeDiagnostics))]
 [JsonSerializable(typeof(NodeProbes))]
 [JsonSerializable(typeof(ProbeRequest))]
 [JsonSerializable(typeof(List<ProbeResult>))]

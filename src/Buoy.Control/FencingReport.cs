@@ -45,10 +45,10 @@ public sealed record FencingReport(
 /// <param name="Levels">Each has devices that must all succeed. One level is enough.</param>
 /// <param name="HasWatchdog">The node's watchdog ends it even if no device does.</param>
 /// <param name="Unusable">Why other devices or levels would not be tried.</param>
-public sealed record FencingOutlook(
+public sealed record FencingPreview(
     string Node, IReadOnlyList<IReadOnlyList<FencingDevice>> Levels, bool HasWatchdog, IReadOnlyList<string> Unusable);
 
-/// <summary>A device of a <see cref="FencingOutlook"/>.</summary>
+/// <summary>A device of a <see cref="FencingPreview"/>.</summary>
 /// <param name="HasDynamicList">Only its agent knows whether it can fence that node.</param>
 /// <param name="Nodes">The other members that may use it.</param>
 public sealed record FencingDevice(string Id, bool HasDynamicList, IReadOnlyList<string> Nodes);

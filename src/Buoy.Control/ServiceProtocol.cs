@@ -71,7 +71,7 @@ public static class ServiceProtocol
     public const byte MayRun = 71;
 
     /// <summary>Beside the control socket.</summary>
-    public static string Socket => Path.Combine(ControlPaths.RunFolder, SocketName);
+    public static string Socket => Path.Combine(ControlPaths.RunDirectory, SocketName);
 
     /// <summary>Its file name.</summary>
     public const string SocketName = "services.sock";

@@ -42,7 +42,7 @@ public sealed record PortReport(int Port, PortState State, long Arrived, long Ac
     public ClientRates? Usual { get; init; }
 
     /// <summary>Null: about as many clients get a response as before.</summary>
-    public ShareDrop? Drop { get; init; }
+    public SuccessRateDrop? Drop { get; init; }
 
     /// <summary>The maxconn that keeps its clients from being accepted, in words. Null: none is the cause.</summary>
     public string? Limit { get; init; }
@@ -53,7 +53,7 @@ public sealed record PortReport(int Port, PortState State, long Arrived, long Ac
 public readonly record struct ClientRates(int Seconds, float Answered, float Failed, float Waiting);
 
 /// <summary>The percentage of clients that got a response in the last ten seconds, and before them.</summary>
-public sealed record ShareDrop(int Now, int Before);
+public sealed record SuccessRateDrop(int Now, int Before);
 
 /// <summary>Why clients fail before the balancer can serve them.</summary>
 public enum RefusalKind

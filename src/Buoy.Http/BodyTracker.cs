@@ -41,13 +41,13 @@ public struct BodyTracker
     private const int MaxOverhead = 16384;
 
     /// <summary>Servers that count in floating point would round a larger size.</summary>
-    private const long LargestChunk = (1L << 52) - 1;
+    private const long MaxChunk = (1L << 52) - 1;
 
     /// <summary>What <see cref="Advance"/> says of chunks that <see cref="Rewrite"/> must write anew.</summary>
     public const int Unusual = -2;
 
     /// <summary>Bytes that <see cref="Rewrite"/> makes of so many at most, with what it held back before.</summary>
-    public static int RoomFor(int length) => (2 * length) + 32;
+    public static int SpaceFor(int length) => (2 * length) + 32;
 
     private static ReadOnlySpan<byte> LengthName => "content-length"u8;
 
@@ -406,7 +406,7 @@ public struct BodyTracker
             >= (byte)'A' and <= (byte)'F' => b - 'A' + 10,
             _ => -1,
         };
-        if (v < 0 || Left > (LargestChunk >> 4))
+        if (v < 0 || Left > (MaxChunk >> 4))
         {
             return false;
         }

@@ -163,7 +163,7 @@ public sealed unsafe partial class HttpHead
                 f.Known = KnownField.Host;
                 return true;
             case 7 when name.SequenceEqual("upgrade"u8):
-                f.ValueLength = TokenList.RemoveHttpCarriers(data + f.Value, f.ValueLength);
+                f.ValueLength = TokenList.RemoveHttpProtocols(data + f.Value, f.ValueLength);
                 f.Known = f.ValueLength > 0 ? KnownField.Upgrade : KnownField.Dropped;
                 HasUpgrade |= f.ValueLength > 0;
                 return true;
@@ -460,7 +460,7 @@ public sealed unsafe partial class HttpHead
         if (IsPacked)
         {
             Buffer.MemoryCopy(data + Target + at + count, data + Target + at, TargetLength, TargetLength - at - count);
-            ((PackedHead*)data)->SecondLength = TargetLength -= count;
+            ((PackedHeaders*)data)->SecondLength = TargetLength -= count;
             return;
         }
 

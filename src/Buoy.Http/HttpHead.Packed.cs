@@ -3,7 +3,7 @@ namespace Buoy.Http;
 /// <content>Headers from an HTTP/2 stream: their lengths are given, so they are indexed and not parsed.</content>
 public sealed unsafe partial class HttpHead
 {
-    /// <summary>The section is a <see cref="PackedHead"/>, not lines.</summary>
+    /// <summary>The section is a <see cref="PackedHeaders"/>, not lines.</summary>
     public bool IsPacked => Framing != Framing.Fields;
 
     /// <summary>Reads a request in the form that its framing implies.</summary>
@@ -39,24 +39,24 @@ public sealed unsafe partial class HttpHead
 
     /// <summary>Reads a request that the balancer wrote for a server, in either form.</summary>
     public ParseResult ReadStoredRequest(byte* data, int length) =>
-        ReadRequest(data, length, StoredHead.BeginsPacked(new(data, length)) ? Framing.Empty : Framing.Fields);
+        ReadRequest(data, length, StoredHeaders.BeginsPacked(new(data, length)) ? Framing.Empty : Framing.Fields);
 
     private ParseResult Index(byte* data, int length, Framing framing, bool request)
     {
         Framing = framing;
-        var start = (PackedHead*)data;
-        if (length < PackedHead.Size || length < start->Length)
+        var start = (PackedHeaders*)data;
+        if (length < PackedHeaders.Size || length < start->Length)
         {
             return ParseResult.Incomplete;
         }
 
-        if (start->Mark != 0 || (start->FirstLength | start->SecondLength) < 0 || start->Fields > start->Length
-            || start->Fields < (long)PackedHead.Size + start->FirstLength + start->SecondLength)
+        if (start->Marker != 0 || (start->FirstLength | start->SecondLength) < 0 || start->Fields > start->Length
+            || start->Fields < (long)PackedHeaders.Size + start->FirstLength + start->SecondLength)
         {
             return Bad("malformed headers");
         }
 
-        (Method, MethodLength, Minor, Length) = (PackedHead.Size, start->FirstLength, 1, start->Length);
+        (Method, MethodLength, Minor, Length) = (PackedHeaders.Size, start->FirstLength, 1, start->Length);
         (Target, TargetLength) = (Method + MethodLength, start->SecondLength);
         if (!IsGoodStart(data, request))
         {
@@ -66,9 +66,9 @@ public sealed unsafe partial class HttpHead
         BeginFields();
         for (int at = start->Fields; at < Length;)
         {
-            var (name, value) = Length - at < PackedHead.RecordSize ? default
-                : PackedHead.LengthsOf(*(uint*)(data + at));
-            at += PackedHead.RecordSize;
+            var (name, value) = Length - at < PackedHeaders.RecordSize ? default
+                : PackedHeaders.LengthsOf(*(uint*)(data + at));
+            at += PackedHeaders.RecordSize;
             if (name == 0 || name + value > Length - at || IsFull)
             {
                 return Bad(IsFull ? "too many fields" : "field too long");
@@ -131,8 +131,8 @@ public sealed unsafe partial class HttpHead
         int from = f.Name, end = f.Value + f.ValueLength;
         if (IsPacked)
         {
-            from -= PackedHead.RecordSize;
-            ((PackedHead*)data)->Length -= end - from;
+            from -= PackedHeaders.RecordSize;
+            ((PackedHeaders*)data)->Length -= end - from;
         }
         else
         {

@@ -49,7 +49,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     private static ReadOnlySpan<byte> Version => " HTTP/1.1"u8;
 
     /// <summary>Bytes of a field's name at most, as the original has it.</summary>
-    private const int MaxName = PackedHead.LongestName;
+    private const int MaxName = PackedHeaders.MaxName;
 
     private static readonly byte[] TokenTable = BuildTokenTable();
 

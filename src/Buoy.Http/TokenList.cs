@@ -9,7 +9,7 @@ public static unsafe class TokenList
     public static int RemovePersistence(byte* value, int length) => Remove(new(value, length), &IsPersistence);
 
     /// <summary>Removes the protocols that carry HTTP from an Upgrade value. Returns the new length.</summary>
-    internal static int RemoveHttpCarriers(byte* value, int length) => Remove(new(value, length), &CarriesHttp);
+    internal static int RemoveHttpProtocols(byte* value, int length) => Remove(new(value, length), &CarriesHttp);
 
     /// <summary>Removes "upgrade" from a Connection value. Returns the new length.</summary>
     internal static int RemoveUpgrade(byte* value, int length) => Remove(new(value, length), &IsUpgrade);

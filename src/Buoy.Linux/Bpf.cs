@@ -102,13 +102,13 @@ public static unsafe partial class Bpf
     /// <summary>The numbers of an interface's tcx programs; null: no such interface, or no tcx.</summary>
     public static uint[]? Attached(int link, bool egress)
     {
-        const int most = 64;
-        uint* ids = stackalloc uint[most];
+        const int max = 64;
+        uint* ids = stackalloc uint[max];
         var a = new Arguments();
         a.Put(0, (uint)link);
         a.Put(4, egress ? TcxEgress : TcxIngress);
         a.Put(16, ids);
-        a.Put(24, most);
+        a.Put(24, max);
         return Try(QueryCommand, a) < 0 ? null : new ReadOnlySpan<uint>(ids, (int)a.Get(24)).ToArray();
     }
 
@@ -146,7 +146,7 @@ public static unsafe partial class Bpf
     /// </summary>
     public static int[] MapsOf(uint program)
     {
-        const int most = 16, infoBytes = 232;
+        const int max = 16, infoBytes = 232;
         var a = new Arguments();
         a.Put(0, program);
         int fd = Call(ProgramByIdCommand, a, "bpf(BPF_PROG_GET_FD_BY_ID)");
@@ -154,15 +154,15 @@ public static unsafe partial class Bpf
         {
             byte* info = stackalloc byte[infoBytes];
             new Span<byte>(info, infoBytes).Clear();
-            uint* ids = stackalloc uint[most];
-            *(uint*)(info + 52) = most;
+            uint* ids = stackalloc uint[max];
+            *(uint*)(info + 52) = max;
             *(ulong*)(info + 56) = (ulong)ids;
             a = new Arguments();
             a.Put(0, (uint)fd);
             a.Put(4, infoBytes);
             a.Put(8, info);
             _ = Call(InfoCommand, a, "bpf(BPF_OBJ_GET_INFO_BY_FD)");
-            int[] maps = new int[Math.Min(*(uint*)(info + 52), most)];
+            int[] maps = new int[Math.Min(*(uint*)(info + 52), max)];
             for (int i = 0; i < maps.Length; i++)
             {
                 maps[i] = OpenMap(ids[i]);

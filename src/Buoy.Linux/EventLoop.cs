@@ -99,7 +99,7 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     public Action? AfterTurn { get; set; }
 
     /// <summary>The longest time between two waits in the last minute. No deadline is kept meanwhile.</summary>
-    public long LongestTurnMs => _longest.Max(s => (Now / 1000) - s.Second < _longest.Length ? s.Ms : 0);
+    public long MaxTurnMs => _longest.Max(s => (Now / 1000) - s.Second < _longest.Length ? s.Ms : 0);
 
     /// <summary>Milliseconds of CLOCK_MONOTONIC: the one clock of everything that runs on a loop.</summary>
     public static long Now => NowMicros / 1000;
@@ -220,13 +220,13 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     /// </summary>
     public Action<Exception>? Fault { get; set; }
 
-    /// <summary>For <see cref="Containment"/>. Null: nothing is contained.</summary>
+    /// <summary>For <see cref="FaultIsolation"/>. Null: nothing is contained.</summary>
     public IFaultSink? Faults { get; set; }
 
     /// <summary>Turns until <see cref="Stop"/>.</summary>
     public void Run()
     {
-        const int MostFaults = 100;
+        const int MaxFaults = 100;
         int faults = 0;
         while (!_stopping)
         {
@@ -235,7 +235,7 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
                 RunOnce(-1);
                 faults = 0;
             }
-            catch (Exception e) when (Fault is not null && ++faults < MostFaults)
+            catch (Exception e) when (Fault is not null && ++faults < MaxFaults)
             {
                 Fault(e);
             }

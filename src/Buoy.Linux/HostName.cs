@@ -6,7 +6,7 @@ namespace Buoy.Linux;
 /// <summary>The name of this machine.</summary>
 public static unsafe partial class HostName
 {
-    private const int Longest = 64;
+    private const int MaxLength = 64;
 
     /// <summary>
     /// gethostname(2), as it was when it was first asked for. With its domain where it has one: Environment.MachineName
@@ -16,8 +16,8 @@ public static unsafe partial class HostName
 
     private static string Read()
     {
-        byte* name = stackalloc byte[Longest + 1];
-        if (gethostname(name, Longest + 1) < 0)
+        byte* name = stackalloc byte[MaxLength + 1];
+        if (gethostname(name, MaxLength + 1) < 0)
         {
             throw new LinuxException("gethostname", Marshal.GetLastPInvokeError());
         }

@@ -16,7 +16,7 @@ public interface IFaultSink
     void Note(string part, string text, long count = 1);
 }
 
-public static class Containment
+public static class FaultIsolation
 {
     /// <summary>Runs work that serving does not need. False: it has thrown, or its part is off.</summary>
     public static bool Contain(this EventLoop loop, string part, Action work)

@@ -254,7 +254,7 @@ public sealed unsafe partial class IoUring : IDisposable
             else if (n < 0 && Refusal(*DataSyscalls.ErrnoLocation()) == DataSyscalls.EBUSY)
             {
                 // Completions wait for room: it must be made before the kernel takes anything.
-                MakeRoom();
+                StashCompletions();
             }
         }
     }
@@ -303,7 +303,7 @@ public sealed unsafe partial class IoUring : IDisposable
     /// Takes all completions off the ring and keeps them for <see cref="TryTake"/>, so that those which found it full
     /// can come in with the next call.
     /// </summary>
-    public void MakeRoom()
+    public void StashCompletions()
     {
         uint head = *_cqHead;
         for (uint tail = Volatile.Read(ref *_cqTail); head != tail; head++)

@@ -5,7 +5,7 @@ namespace Buoy.Linux;
 /// <summary>A named network namespace (ip-netns(8)) in which sockets are made.</summary>
 public sealed partial class NetworkNamespace
 {
-    private const string Folder = "/var/run/netns";
+    private const string Directory = "/var/run/netns";
     private const string Own = "/proc/thread-self/ns/net";
     private const int ReadOnlyCloseOnExec = 0x80000;
     private const int NetworkKind = 0x40000000;
@@ -21,7 +21,7 @@ public sealed partial class NetworkNamespace
     /// </summary>
     public static NetworkNamespace? Open(string name)
     {
-        int fd = name.Contains('/') ? -1 : open($"{Folder}/{name}", ReadOnlyCloseOnExec);
+        int fd = name.Contains('/') ? -1 : open($"{Directory}/{name}", ReadOnlyCloseOnExec);
         return fd < 0 ? null : new NetworkNamespace(fd, name);
     }
 

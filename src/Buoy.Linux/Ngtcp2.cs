@@ -61,13 +61,13 @@ public static unsafe partial class Ngtcp2
 
     /// <summary>ngtcp2_crypto_ctx</summary>
     [StructLayout(LayoutKind.Explicit, Size = 48)]
-    public struct CryptoTerms
+    public struct CryptoContext
     {
         [FieldOffset(0)] public nint Aead;
         [FieldOffset(8)] public nint Overhead;
         [FieldOffset(24)] public nint Mask;
-        [FieldOffset(32)] public ulong MostEncrypted;
-        [FieldOffset(40)] public ulong MostFailed;
+        [FieldOffset(32)] public ulong MaxEncrypted;
+        [FieldOffset(40)] public ulong MaxFailed;
     }
 
     /// <summary>ngtcp2_pkt_hd</summary>
@@ -93,7 +93,7 @@ public static unsafe partial class Ngtcp2
     [StructLayout(LayoutKind.Explicit, Size = 56)]
     public struct PathInfo
     {
-        [FieldOffset(8)] public long LeastRtt;
+        [FieldOffset(8)] public long MinRtt;
         [FieldOffset(16)] public long SmoothedRtt;
         [FieldOffset(32)] public long Window;
         [FieldOffset(48)] public long InFlight;
@@ -123,7 +123,7 @@ public static unsafe partial class Ngtcp2
         [FieldOffset(224)] public long Streams;
         [FieldOffset(232)] public long OneWayStreams;
         [FieldOffset(240)] public long IdleTimeout;
-        [FieldOffset(248)] public long LongestDatagram;
+        [FieldOffset(248)] public long MaxDatagram;
         [FieldOffset(256)] public long ActiveIds;
         [FieldOffset(288)] public byte HasResetToken;
         [FieldOffset(290)] public byte HasOriginalId;
@@ -132,7 +132,7 @@ public static unsafe partial class Ngtcp2
     }
 
     [LibraryImport(Library)]
-    public static partial nint ngtcp2_version(int least);
+    public static partial nint ngtcp2_version(int min);
 
     [LibraryImport(Library)]
     public static partial int ngtcp2_accept(Header* header, byte* packet, nint length);
@@ -210,10 +210,10 @@ public static unsafe partial class Ngtcp2
     public static partial int ngtcp2_conn_shutdown_stream_read(nint c, uint flags, long stream, long code);
 
     [LibraryImport(Library)]
-    public static partial void ngtcp2_conn_set_initial_crypto_ctx(nint c, CryptoTerms* terms);
+    public static partial void ngtcp2_conn_set_initial_crypto_ctx(nint c, CryptoContext* terms);
 
     [LibraryImport(Library)]
-    public static partial void ngtcp2_conn_set_crypto_ctx(nint c, CryptoTerms* terms);
+    public static partial void ngtcp2_conn_set_crypto_ctx(nint c, CryptoContext* terms);
 
     [LibraryImport(Library)]
     public static partial int ngtcp2_conn_install_initial_key(

@@ -94,12 +94,12 @@ public sealed unsafe partial class Pcre2Pattern
     /// <summary>What a thread needs for matching.</summary>
     private sealed class Workspace
     {
-        private const int FirstStack = 32 << 10, LargestStack = 4 << 20, HeapKilobytes = 256 << 10;
+        private const int FirstStack = 32 << 10, MaxStack = 4 << 20, HeapKilobytes = 256 << 10;
 
         public readonly nint Data = pcre2_match_data_create_8(MaxGroups, 0);
         public readonly nint Context = pcre2_match_context_create_8(0);
         public readonly nint* Offsets;
-        private readonly nint _stack = pcre2_jit_stack_create_8(FirstStack, LargestStack, 0);
+        private readonly nint _stack = pcre2_jit_stack_create_8(FirstStack, MaxStack, 0);
 
         public Workspace()
         {

@@ -9,7 +9,7 @@ namespace Buoy.Linux;
 /// </summary>
 public static unsafe partial class PosixRegex
 {
-    private const int Extended = 1, NoMatch = 1, Groups = 10, MostCopies = 4000, MostDepth = 100;
+    private const int Extended = 1, NoMatch = 1, Groups = 10, MaxCopies = 4000, MaxDepth = 100;
 
     /// <summary>Room for a regex_t, in numbers of 64 bits. glibc's takes 8.</summary>
     private const int CompiledSize = 32;
@@ -97,7 +97,7 @@ public static unsafe partial class PosixRegex
             }
 
             (size, last) = (size + (last * Math.Max(0, copies - 1)), last * copies);
-            if (size > pattern.Length + MostCopies || outer.Count > MostDepth)
+            if (size > pattern.Length + MaxCopies || outer.Count > MaxDepth)
             {
                 return true;
             }

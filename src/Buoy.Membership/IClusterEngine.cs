@@ -33,14 +33,14 @@ public sealed record ClusterView(
     long FirstSign);
 
 /// <summary>Signs between this node and another, ms of the loops' clock.</summary>
-/// <param name="Heard">When something of it came last.</param>
-/// <param name="Answered">
+/// <param name="ReceivedAt">When something of it came last.</param>
+/// <param name="RespondedAt">
 /// When this node sent what the other has answered last. Only answers of a member of this node's ring count.
 /// </param>
-public readonly record struct PeerSigns(long Heard, long Answered)
+public readonly record struct PeerLiveness(long ReceivedAt, long RespondedAt)
 {
     /// <summary>There were none.</summary>
-    public static readonly PeerSigns None = new(long.MinValue / 2, long.MinValue / 2);
+    public static readonly PeerLiveness None = new(long.MinValue / 2, long.MinValue / 2);
 }
 
 /// <summary>
@@ -99,7 +99,7 @@ public interface IClusterEngine : IDisposable
     }
 
     /// <summary>Signs between this node and another; null: this engine does not know them.</summary>
-    PeerSigns? SignsOf(uint node) => null;
+    PeerLiveness? SignsOf(uint node) => null;
 
     /// <summary>
     /// The latest moment at which enough members for quorum were still on this node's ring, ms of the loop's clock;

@@ -44,7 +44,7 @@ public sealed class AddressProbe(
     public ProbeVerdict Verdict { get; private set; }
 
     /// <summary>Who answered; null: nobody.</summary>
-    public byte[]? HolderMac { get; private set; }
+    public byte[]? OwnerMac { get; private set; }
 
     /// <summary>Who else probes for it; null: nobody.</summary>
     public byte[]? RivalMac { get; private set; }
@@ -88,7 +88,7 @@ public sealed class AddressProbe(
 
         if (packet.SenderAddress.Equals(Address))
         {
-            HolderMac = packet.SenderMac;
+            OwnerMac = packet.SenderMac;
             Verdict = ProbeVerdict.Taken;
         }
         else if (!packet.IsReply && packet.SenderAddress.Equals(IPAddress.Any) && packet.TargetAddress.Equals(Address))

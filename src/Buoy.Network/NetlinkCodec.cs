@@ -100,7 +100,7 @@ public static class NetlinkCodec
     public static byte[] AcceptLocal(uint sequence, int index, uint value) => ConfigureIPv4(sequence, index, 23, value);
 
     /// <summary>Sets a permanent neighbour entry; without a MAC address, deletes it.</summary>
-    public static byte[] SetNeighbour(uint sequence, int index, IPAddress address, Guard.LinkAddress? mac)
+    public static byte[] SetNeighbour(uint sequence, int index, IPAddress address, Guard.MacAddress? mac)
     {
         const ushort add = 28, delete = 29, createOrReplace = 0x500, destination = 1, linkAddress = 2;
         const byte permanent = 0x80;
@@ -264,7 +264,7 @@ public static class NetlinkCodec
         }
 
         IPAddress? address = null;
-        Guard.LinkAddress? station = null;
+        Guard.MacAddress? mac = null;
         var rest = body[NeighbourBodyBytes..];
         while (NetlinkFrame.NextAttribute(ref rest, out ushort type, out var value))
         {
@@ -273,14 +273,14 @@ public static class NetlinkCodec
                 case (1, 4 or 16):
                     address = new IPAddress(value);
                     break;
-                case (2, Guard.LinkAddress.Bytes):
-                    station = Guard.LinkAddress.From(value);
+                case (2, Guard.MacAddress.Bytes):
+                    mac = Guard.MacAddress.From(value);
                     break;
             }
         }
 
-        return address is null || station is null ? null : new NeighbourInfo(
-            BinaryPrimitives.ReadInt32LittleEndian(body[4..]), address, station.Value, (body[8] & fresh) != 0);
+        return address is null || mac is null ? null : new NeighbourInfo(
+            BinaryPrimitives.ReadInt32LittleEndian(body[4..]), address, mac.Value, (body[8] & fresh) != 0);
     }
 
     private static LinkInfo? ReadLink(ReadOnlySpan<byte> body)

@@ -105,7 +105,7 @@ public sealed record RouteInfo(
 
 /// <summary>A station that has answered for an address (ARP, neighbour discovery).</summary>
 /// <param name="IsFresh">It has done so lately.</param>
-public sealed record NeighbourInfo(int Interface, IPAddress Address, Guard.LinkAddress Station, bool IsFresh);
+public sealed record NeighbourInfo(int Interface, IPAddress Address, Guard.MacAddress Station, bool IsFresh);
 
 /// <summary>One message of a netlink datagram: <see cref="Kind"/> says what it is, and which member holds it.</summary>
 public readonly record struct NetlinkMessage(NetlinkKind Kind, uint Sequence)

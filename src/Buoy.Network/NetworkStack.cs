@@ -214,7 +214,7 @@ public sealed class NetworkStack : IDisposable
     internal void AnnouncePrimary(int link) => Do(s => NetlinkCodec.AnnouncePrimary(s, link), "RTM_NEWLINK", 0);
 
     /// <inheritdoc cref="NetlinkCodec.SetNeighbour"/>
-    internal void SetNeighbour(int link, IPAddress address, Guard.LinkAddress? mac) =>
+    internal void SetNeighbour(int link, IPAddress address, Guard.MacAddress? mac) =>
         Do(s => NetlinkCodec.SetNeighbour(s, link, address, mac), "neighbour entry", mac is null ? 2 : 0);
 
     /// <summary>Sets an interface administratively up.</summary>

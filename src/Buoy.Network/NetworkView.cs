@@ -11,7 +11,7 @@ namespace Buoy.Network;
 public sealed class NetworkView
 {
     /// <summary>Routes that have changed are read again, but for no more than this part of the time.</summary>
-    private const int CostPart = 200, LeastPauseMs = 100;
+    private const int CostPart = 200, MinPauseMs = 100;
 
     [ThreadStatic]
     private static NetworkView? _ofThread;
@@ -102,7 +102,7 @@ public sealed class NetworkView
             // The daemon reports its want of descriptors. The known routes serve until the next change.
         }
 
-        Volatile.Write(ref _routesAt, began + Math.Max(LeastPauseMs, CostPart * (EventLoop.Now - began)));
+        Volatile.Write(ref _routesAt, began + Math.Max(MinPauseMs, CostPart * (EventLoop.Now - began)));
     }
 
     private T Read<T>(Func<T> result)

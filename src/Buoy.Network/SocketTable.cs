@@ -38,7 +38,7 @@ public sealed class SocketTable : IDisposable
 {
     private const byte FamilyIPv4 = 2, FamilyIPv6 = 10, Tcp = 6;
     /// <summary>Clients that <see cref="SocketFlows.Clients"/> names at most.</summary>
-    public const int MostClients = 16;
+    public const int MaxClients = 16;
 
     private const ushort ByFamily = 20;
     private const int RequestBytes = 56, MessageBytes = 72;
@@ -50,7 +50,7 @@ public sealed class SocketTable : IDisposable
         | (1 << FinWait2) | (1 << CloseWait) | (1 << LastAck) | (1 << Closing) | (1 << NewSynReceived);
 
     /// <summary>Linux repeats a SYN-ACK after 1, 3 and 7 s, and gives up after a minute.</summary>
-    private const int MostSynAcks = 3;
+    private const int MaxSynAcks = 3;
     private readonly NetlinkSocket _socket = NetlinkSocket.OpenSocketDiagnosis();
     private readonly byte[] _buffer = new byte[64 * 1024];
     private Microsoft.Win32.SafeHandles.SafeFileHandle? _snmp;
@@ -364,10 +364,10 @@ public sealed class SocketTable : IDisposable
 
             // One that this node has closed is over once the other end has all that was sent: what is left then is
             // the FIN. A client that ignores its SYN-ACK has repeated its SYN to another node, or has gone.
-            bool over = state == SynReceived ? s[3] >= MostSynAcks
+            bool over = state == SynReceived ? s[3] >= MaxSynAcks
                 : state is not (Established or CloseWait) && BinaryPrimitives.ReadUInt32LittleEndian(s[60..]) <= 1;
             _alive += over ? 0 : 1;
-            if (!over && _clients.Count < MostClients)
+            if (!over && _clients.Count < MaxClients)
             {
                 _clients.TryAdd(flow.Client, flow);
             }

@@ -55,7 +55,7 @@ public enum FrameKind : byte
     /// <summary>To a balancer: the <see cref="ProbeFlows"/>.</summary>
     Probes = 22,
 
-    /// <summary>To a balancer: a <see cref="HeldServer"/>.</summary>
+    /// <summary>To a balancer: a <see cref="ServerStateOverride"/>.</summary>
     Held = 30,
 
     /// <summary>To a balancer: another process is about to replace it, and needs <see cref="FailedServers"/>.</summary>
@@ -81,7 +81,7 @@ public sealed record Frame(FrameKind Kind, string Key = "", long Stamp = 0, Read
 
     /// <summary>
     /// An entry replaces only keys that sort before this one; empty: all that begin with its key. A snapshot has its
-    /// <see cref="Horizon"/> here.
+    /// <see cref="VersionVector"/> here.
     /// </summary>
     public string Until { get; init; } = "";
 

@@ -29,7 +29,7 @@ public enum ExpiringPart : byte
 public sealed record Inventory(
     IReadOnlyList<BoundAddress> Addresses, IReadOnlyList<LoadedCertificate> Certificates, IReadOnlyList<string> Paused)
 {
-    /// <summary>A line of <see cref="PortTerms"/>.</summary>
+    /// <summary>A line of <see cref="PortSettings"/>.</summary>
     public string Ports { get; init; } = "";
 
     /// <summary>Describes the damaged PEM files that it has started with.</summary>

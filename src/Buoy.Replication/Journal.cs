@@ -30,7 +30,7 @@ public sealed class Journal(int origin)
     private long _clock, _bytes;
 
     /// <summary>A snapshot is asked about thousands of entries in a row.</summary>
-    private (string Text, Horizon Value) _horizon = ("", new());
+    private (string Text, VersionVector Value) _horizon = ("", new());
 
     /// <summary>The last bits of this replica's stamps. They keep them apart from those of others.</summary>
     public int Origin { get; set => field = OriginOf(value); } = OriginOf(origin);
@@ -97,19 +97,20 @@ public sealed class Journal(int origin)
 
     /// <summary>Entries that came before this one, and whose effect it would wrongly undo. Oldest first.</summary>
     public IReadOnlyList<Frame> Overtaken(Frame entry) =>
-        Horizon.IsSnapshot(entry) ? [.. Below(entry.Key).Where(e => e.Key != entry.Key).OrderBy(static e => e.Stamp)]
+        VersionVector.IsSnapshot(entry)
+            ? [.. Below(entry.Key).Where(e => e.Key != entry.Key).OrderBy(static e => e.Stamp)]
         : _byStamp.Max?.Stamp > entry.Stamp
             ? [.. Below(entry.Key).Where(e => e.Stamp > entry.Stamp && Reaches(entry, e)).OrderBy(static e => e.Stamp)]
         : [];
 
     private bool Reaches(Frame above, Frame below)
     {
-        if (!Horizon.IsSnapshot(above))
+        if (!VersionVector.IsSnapshot(above))
         {
             return above.Until.Length == 0 || string.CompareOrdinal(below.Key, above.Until) < 0;
         }
 
-        _horizon = _horizon.Text == above.Until ? _horizon : (above.Until, Horizon.Of(above));
+        _horizon = _horizon.Text == above.Until ? _horizon : (above.Until, VersionVector.Of(above));
         return below.Key == above.Key || _horizon.Value.Covers(below.Stamp);
     }
 

@@ -47,7 +47,7 @@ public static class CrmSimulate
         }
 
         string? time = options.Value('t');
-        DateTimeOffset? set = time is null ? null : IsoMoment.Parse(time, now);
+        DateTimeOffset? set = time is null ? null : IsoDateTime.Parse(time, now);
         if (time is not null && set is null)
         {
             write($"crm_simulate: '{time}' is not a date (expected is ISO 8601, such as 2026-01-31 12:00:00Z)\n");

@@ -8,7 +8,7 @@ internal sealed class Run
 {
     private readonly ConfigReader _reader;
     private readonly ActionFactory _actions;
-    private readonly OrderBook _orders;
+    private readonly OrderingTable _orders;
     private readonly Fencing _fencing;
     private readonly SchedulerOptions _options;
     private List<Synapse> _synapses = [];
@@ -19,7 +19,7 @@ internal sealed class Run
         Cluster = cluster;
         _reader = reader;
         _actions = actions;
-        _orders = new OrderBook(cluster);
+        _orders = new OrderingTable(cluster);
         _fencing = fencing;
     }
 
@@ -70,9 +70,9 @@ internal sealed class Run
     /// </summary>
     public Run Decide(PatternMatcher patterns)
     {
-        var opener = new CircleOpener();
+        var opener = new CycleBreaker();
         var restarts = new NeedlessRestarts();
-        var guests = new OffGuests();
+        var guests = new StoppedGuests();
         for (Run run = this; ; run = Unpack(_reader.Cib, Cluster.Now, _options, guests.Names))
         {
             opener.Prepare(run.Cluster);

@@ -12,7 +12,7 @@ namespace Buoy.Service;
 public sealed record AllActive(IReadOnlyList<CibPrimitive> Shared, IReadOnlyList<CibPrimitive> Single)
 {
     /// <summary>So many nodes can forward a shared address's packets to each other.</summary>
-    public const int MostSharingNodes = 8;
+    public const int MaxSharingNodes = 8;
 
     /// <summary>Null: one node serves, and the others stand by.</summary>
     public static AllActive? Of(XElement cib)
@@ -29,7 +29,8 @@ public sealed record AllActive(IReadOnlyList<CibPrimitive> Shared, IReadOnlyList
             return null;
         }
 
-        var (tied, colocations) = (new ResourceTies(cib).Of(clone.Id), new ResourceTies(cib, onOneNode: true));
+        var (tied, colocations) = (new ResourceDependencies(cib).Of(clone.Id),
+            new ResourceDependencies(cib, onOneNode: true));
         List<CibPrimitive> served = [.. addresses[false].Where(p => tied.Contains(p.Id))];
         var families = served.GroupBy(static p => p.Value("ip")?.Contains(':'));
         return families.Any(same => same.DistinctBy(p => colocations.Of(p.Id)).Count() > 1) ? new([], served) : null;

@@ -33,7 +33,7 @@ public static class CheckKinds
     /// <summary>The daemon acts on service-of, so that wins where the two disagree. Null: neither is set.</summary>
     public static CheckKind? Declared(CibResources resources, CibPrimitive check)
     {
-        var (mark, kind) = (check.Meta(ServiceChecks.Mark), Parse(check.Meta(Attribute)));
+        var (mark, kind) = (check.Meta(ServiceChecks.MetaAttribute), Parse(check.Meta(Attribute)));
         if (ServiceChecks.NamesIn(mark).Any(id => ServiceChecks.AddressesIn(resources, id).Any()))
         {
             return CheckKind.Service;

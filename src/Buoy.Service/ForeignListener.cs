@@ -11,7 +11,7 @@ public sealed record ForeignListener(string Node, string Resource, string Text)
 
     public static IEnumerable<ForeignListener> All(XElement cib) =>
         from state in cib.Elements("status").Elements("node_state")
-        from attribute in NodeLack.AttributesOf(state)
+        from attribute in NodeImpairment.AttributesOf(state)
         where attribute.Key.StartsWith(Prefix, StringComparison.Ordinal)
         select new ForeignListener(
             (string?)state.Attribute("uname") ?? "", attribute.Key[Prefix.Length..], attribute.Value);

@@ -55,7 +55,7 @@ public sealed record Preemption(
     /// </summary>
     public static IEnumerable<string> Exempt(
         XElement cib, CibResources resources, IReadOnlyList<CibPrimitive> addresses, XElement active) =>
-        from result in NodeLack.AttributesOf(active)
+        from result in NodeImpairment.AttributesOf(active)
         where result.Value == ServiceChecks.Failed
         let check = resources.Find(result.Key)
         where check is { IsCheck: true } && CheckRules.PenalisedBy(cib, resources, check).Intersect(addresses).Any()
@@ -114,7 +114,7 @@ public sealed record Preemption(
     [
         .. from state in cib.Elements("status").Elements("node_state")
            where (string?)state.Attribute("uname") == node
-           from result in NodeLack.AttributesOf(state)
+           from result in NodeImpairment.AttributesOf(state)
            where result.Value == ServiceChecks.Failed && Checks.Contains(result.Key)
            where ServiceChecks.Passing(cib, result.Key).Count > 0
            select result.Key,
@@ -122,5 +122,5 @@ public sealed record Preemption(
 
     /// <summary>As a conversion or <c>buoy init --service</c> has stored it.</summary>
     public static bool IsStateless(CibPrimitive address) =>
-        address.Value("drain_limit") is not null && !Guessing.UnmarkedChecks.MayHaveData(address);
+        address.Value("drain_limit") is not null && !Guessing.UnclassifiedChecks.MayHaveData(address);
 }

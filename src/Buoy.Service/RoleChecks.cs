@@ -18,7 +18,7 @@ public sealed class RoleChecks
     public static List<string> PassingNodes(XElement cib, string check) =>
     [
         .. from state in cib.Elements("status").Elements("node_state")
-           where NodeLack.AttributesOf(state).GetValueOrDefault(check) == ServiceChecks.Passed
+           where NodeImpairment.AttributesOf(state).GetValueOrDefault(check) == ServiceChecks.Passed
            where LrmHistory.RanLast(state, check)
            select (string?)state.Attribute("uname") ?? "",
     ];

@@ -13,9 +13,9 @@ public sealed record ServiceCheck(CibPrimitive Check, CibPrimitive Address);
 public static class ServiceChecks
 {
     /// <summary>The meta attribute of a check that names floating IPs or their groups, separated by commas.</summary>
-    public const string Mark = "service-of";
+    public const string MetaAttribute = "service-of";
 
-    /// <summary>The value of <see cref="Mark"/> that makes a check a preference.</summary>
+    /// <summary>The value of <see cref="MetaAttribute"/> that makes a check a preference.</summary>
     public const string None = "none";
 
     public const string Passed = "1", Failed = "0";
@@ -24,7 +24,7 @@ public static class ServiceChecks
     [
         .. from check in resources.Primitives
            where check.IsCheck
-           from address in NamesIn(check.Meta(Mark)).SelectMany(id => AddressesIn(resources, id)).Distinct()
+           from address in NamesIn(check.Meta(MetaAttribute)).SelectMany(id => AddressesIn(resources, id)).Distinct()
            select new ServiceCheck(check, address),
     ];
 
@@ -42,7 +42,7 @@ public static class ServiceChecks
     /// </summary>
     public static List<CibPrimitive> AddressesOf(XElement cib, CibResources resources, CibPrimitive check)
     {
-        var marked = NamesIn(check.Meta(Mark)).SelectMany(id => AddressesIn(resources, id)).ToList();
+        var marked = NamesIn(check.Meta(MetaAttribute)).SelectMany(id => AddressesIn(resources, id)).ToList();
         if (marked.Count > 0)
         {
             return marked;
@@ -62,13 +62,13 @@ public static class ServiceChecks
     {
         var resources = new Lazy<CibResources>(() => new CibResources(cib));
         return from state in cib.Elements("status").Elements("node_state")
-               from attribute in NodeLack.AttributesOf(state)
+               from attribute in NodeImpairment.AttributesOf(state)
                where attribute.Value == Failed && resources.Value.Find(attribute.Key) is { IsCheck: true }
                select ((string?)state.Attribute("uname") ?? "", attribute.Key);
     }
 
     /// <summary>A stopped check keeps its last result, which says nothing about the service any more.</summary>
-    internal static IEnumerable<NodeLack> Lacks(XElement cib)
+    internal static IEnumerable<NodeImpairment> Impairments(XElement cib)
     {
         var failures = Failures(cib).ToList();
         if (failures.Count == 0)
@@ -79,13 +79,14 @@ public static class ServiceChecks
         return from service in Marked(new CibResources(cib))
                where !service.Check.IsDisabled
                join failure in failures on service.Check.Id equals failure.Check
-               select Lack(failure.Check, failure.Node, service.Address.Id, Passing(cib, failure.Check));
+               select ToImpairment(failure.Check, failure.Node, service.Address.Id, Passing(cib, failure.Check));
     }
 
-    internal static NodeLack Lack(string check, string node, string address, IReadOnlyList<string> passing) =>
-        new(node, address, NodeLack.Service, $"the check {check} fails on {node}", passing) { Check = check };
+    internal static NodeImpairment ToImpairment(
+        string check, string node, string address, IReadOnlyList<string> passing) =>
+        new(node, address, NodeImpairment.Service, $"the check {check} fails on {node}", passing) { Check = check };
 
     internal static List<string> Passing(XElement cib, string check) => [.. cib.Elements("status")
-        .Elements("node_state").Where(state => NodeLack.AttributesOf(state).GetValueOrDefault(check) == Passed)
+        .Elements("node_state").Where(state => NodeImpairment.AttributesOf(state).GetValueOrDefault(check) == Passed)
         .Attributes("id").Select(static id => id.Value)];
 }

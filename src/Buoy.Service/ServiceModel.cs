@@ -39,7 +39,7 @@ public sealed record HealthCheck(CibPrimitive Resource, CheckKind? Kind, IReadOn
     /// <summary>The configuration gives its kind.</summary>
     public bool IsDeclared { get; init; }
 
-    /// <summary>It has <see cref="ServiceChecks.Mark"/>, so the daemon acts on its failure.</summary>
+    /// <summary>It has <see cref="ServiceChecks.MetaAttribute"/>, so the daemon acts on its failure.</summary>
     public bool IsMarked { get; init; }
 
     public IEnumerable<string> FailsOn => Results.Where(static r => !r.Value).Select(static r => r.Key);
@@ -61,13 +61,13 @@ public sealed class ServiceModel
     {
         (_cib, _scripts, Resources) = (cib, scripts, new CibResources(cib));
         _nodes = [.. cib.Elements("status").Elements("node_state")
-            .Select(static s => ((string?)s.Attribute("uname") ?? "", s, NodeLack.AttributesOf(s)))];
+            .Select(static s => ((string?)s.Attribute("uname") ?? "", s, NodeImpairment.AttributesOf(s)))];
         Layout = AllActive.Of(cib);
     }
 
     public CibResources Resources { get; }
 
-    /// <inheritdoc cref="NodeEvidence.Guesses"/>
+    /// <inheritdoc cref="NodeDiagnostics.Guesses"/>
     public IReadOnlyList<GuessedCheck> Guesses { get; init; } = [];
 
     /// <inheritdoc cref="AllActive.Of"/>
@@ -83,7 +83,8 @@ public sealed class ServiceModel
     public IReadOnlyList<(string Node, string Check)> FailedChecks => field ??= [.. ServiceChecks.Failures(_cib)];
 
     /// <summary>Those on which the daemon acts, and the failed checks that are only reported.</summary>
-    public IReadOnlyList<NodeLack> Lacks => field ??= [.. NodeLack.Certain(_cib), .. ReportedLacks()];
+    public IReadOnlyList<NodeImpairment> Impairments =>
+        field ??= [.. NodeImpairment.Certain(_cib), .. ReportedImpairments()];
 
     public IReadOnlyList<ForeignListener> ForeignListeners => field ??= [.. ForeignListener.All(_cib)];
 
@@ -110,7 +111,7 @@ public sealed class ServiceModel
 
     /// <summary>The nodes that must lack nothing for a while before they get clients.</summary>
     public IEnumerable<string> Recovering =>
-        _nodes.Where(static n => NodeLack.Waits(n.Attributes).Any()).Select(static n => n.Name);
+        _nodes.Where(static n => NodeImpairment.Waits(n.Attributes).Any()).Select(static n => n.Name);
 
     /// <summary>Beside a floating IP that all nodes have, the others are only for the servers' responses.</summary>
     public bool IsReturnAddress(FloatingIp ip) => Layout is { Shared.Count: > 0 } && !ip.Resource.IsSharedFloatingIp;
@@ -120,7 +121,7 @@ public sealed class ServiceModel
 
     private Dictionary<string, FloatingIp> ReadFloatingIps()
     {
-        var (ties, colocations) = (new ResourceTies(_cib), new ResourceTies(_cib, onOneNode: true));
+        var (ties, colocations) = (new ResourceDependencies(_cib), new ResourceDependencies(_cib, onOneNode: true));
         var placed = Locations.Select(static l => l.Resource).ToHashSet();
         var services = Resources.Primitives
             .Where(static p => !p.IsFloatingIp && p.Provider != "buoy" && p.Class != "stonith").ToList();
@@ -137,7 +138,7 @@ public sealed class ServiceModel
                        let value = node.Attributes.GetValueOrDefault(check.Id)
                        where value is ServiceChecks.Passed or ServiceChecks.Failed
                        select (node.Name, value == ServiceChecks.Passed)).DistinctBy(static r => r.Name).ToDictionary();
-        bool isMarked = ServiceChecks.NamesIn(check.Meta(ServiceChecks.Mark))
+        bool isMarked = ServiceChecks.NamesIn(check.Meta(ServiceChecks.MetaAttribute))
             .Any(id => ServiceChecks.AddressesIn(Resources, id).Any());
         var addresses = ServiceChecks.AddressesOf(_cib, Resources, check);
         var declared = CheckKinds.Declared(Resources, check);
@@ -150,9 +151,9 @@ public sealed class ServiceModel
     }
 
     private CheckKind? Guess(CibPrimitive check) => Guesses.FirstOrDefault(g => g.Id == check.Id) is { } known
-        ? CheckKinds.Parse(known.Kind) : UnmarkedChecks.Guess(_cib, Resources, check, _scripts);
+        ? CheckKinds.Parse(known.Kind) : UnclassifiedChecks.Guess(_cib, Resources, check, _scripts);
 
-    private IEnumerable<NodeLack> ReportedLacks() =>
+    private IEnumerable<NodeImpairment> ReportedImpairments() =>
         from check in Checks
         where check is { IsMarked: false, Kind: CheckKind.Service or CheckKind.Role, Resource.IsDisabled: false }
         let passing = ServiceChecks.Passing(_cib, check.Id)
@@ -160,5 +161,5 @@ public sealed class ServiceModel
         from node in _nodes
         where check.FailsOn.Contains(node.Name)
         where check.Kind == CheckKind.Service || LrmHistory.RanLast(node.State, address)
-        select ServiceChecks.Lack(check.Id, node.Name, address, passing) with { IsPresumed = true };
+        select ServiceChecks.ToImpairment(check.Id, node.Name, address, passing) with { IsPresumed = true };
 }

@@ -47,7 +47,7 @@ public sealed class Crm : IDisposable
     }
 
     /// <summary>A state to suppose in simulations; null for the cluster's own.</summary>
-    internal Levels.SupposedStatus? Supposed { get; set; }
+    internal Levels.SimulatedStatus? Supposed { get; set; }
 
     internal ControlConnection Connection => _connection;
 
@@ -87,7 +87,7 @@ public sealed class Crm : IDisposable
         }
         catch (CibException e)
         {
-            crm.Tell(e);
+            crm.ReportError(e);
             return 1;
         }
         finally
@@ -107,7 +107,7 @@ public sealed class Crm : IDisposable
     public void Dispose() => _connection.Dispose();
 
     /// <summary>Tells a failure of the cluster in crmsh's words.</summary>
-    internal void Tell(CibException e)
+    internal void ReportError(CibException e)
     {
         if (e.Status == ControlStatus.NotConnected)
         {
@@ -142,7 +142,7 @@ public sealed class Crm : IDisposable
         }
         catch (CibException e)
         {
-            Tell(e);
+            ReportError(e);
             return false;
         }
     }
@@ -303,10 +303,10 @@ public sealed class Crm : IDisposable
     }
 
     /// <summary>Asks the one at the terminal; null where there is none, or where -F answers.</summary>
-    internal bool? Ask(string question) => Force ? null : _terminal?.Ask(question);
+    internal bool? Ask(string query) => Force ? null : _terminal?.Ask(query);
 
     /// <summary>Asks the person at the terminal, also where the command came as arguments.</summary>
-    internal bool AskAtTerminal(string question) => (_terminal ?? new PromptingReader(this)).Ask(question);
+    internal bool AskAtTerminal(string query) => (_terminal ?? new PromptingReader(this)).Ask(query);
 
     private bool EndAll()
     {
@@ -345,7 +345,7 @@ public sealed class Crm : IDisposable
         }
         catch (CibException e)
         {
-            Tell(e);
+            ReportError(e);
             return false;
         }
     }
@@ -503,13 +503,13 @@ public sealed class Crm : IDisposable
         }
 
         /// <summary>Until it is answered. Who ends the input has not said yes.</summary>
-        public bool Ask(string question)
+        public bool Ask(string query)
         {
             var editor = new LineEditor(_crm.Services.ReadKey, _crm.Output, _crm.Services.Width, new LineHistory(),
                 static _ => []);
             while (true)
             {
-                switch (editor.ReadLine($"{question} (y/n)? ")?.Trim().ToLowerInvariant())
+                switch (editor.ReadLine($"{query} (y/n)? ")?.Trim().ToLowerInvariant())
                 {
                     case "y" or "yes":
                         return true;

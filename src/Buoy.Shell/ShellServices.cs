@@ -26,7 +26,7 @@ public sealed class ShellServices
     /// <summary>
     /// Makes a Lease of Kubernetes a cluster's; a FormatException or an IOException says why not. The program sets it.
     /// </summary>
-    public Func<Cluster.LeaseWish, Cluster.LeaseAccess> ReserveLease { get; init; } =
+    public Func<Cluster.LeaseOptions, Cluster.LeaseAccess> ReserveLease { get; init; } =
         static _ => throw new IOException("this program cannot reach a witness");
 
     /// <summary>
@@ -127,11 +127,11 @@ public sealed class Messages(TextWriter output, TextWriter error)
     /// <summary>Whether the first word is coloured.</summary>
     public bool Colour { get; set; }
 
-    public void Error(string text) => ErrorOutput.Write($"{Word("ERROR", 31)}: {text}\n");
+    public void Error(string text) => ErrorOutput.Write($"{Label("ERROR", 31)}: {text}\n");
 
-    public void Warning(string text) => Output.Write($"{Word("WARNING", 33)}: {text}\n");
+    public void Warning(string text) => Output.Write($"{Label("WARNING", 33)}: {text}\n");
 
-    public void Info(string text) => Output.Write($"{Word("INFO", 32)}: {text}\n");
+    public void Info(string text) => Output.Write($"{Label("INFO", 32)}: {text}\n");
 
-    private string Word(string word, int colour) => Colour ? $"\x1b[{colour}m{word}\x1b[0m" : word;
+    private string Label(string word, int colour) => Colour ? $"\x1b[{colour}m{word}\x1b[0m" : word;
 }

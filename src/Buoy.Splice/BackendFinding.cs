@@ -4,12 +4,12 @@ namespace Buoy.Splice;
 
 /// <summary>Why a running balancer protects no connection through a section of its configuration.</summary>
 /// <param name="Front">The floating IP that it concerns; empty: all.</param>
-/// <param name="Reason"><see cref="Unprotected.None"/>: keywords of the section forbid it.</param>
+/// <param name="Reason"><see cref="UnprotectedReason.None"/>: keywords of the section forbid it.</param>
 /// <param name="Subject">Those keywords, or else the address of the first server with that reason.</param>
-public sealed record BackendFinding(string Section, string Front, Unprotected Reason, string Subject)
+public sealed record BackendFinding(string Section, string Front, UnprotectedReason Reason, string Subject)
 {
     /// <summary>They must fit into one message.</summary>
-    public const int Most = 100;
+    public const int MaxFindings = 100;
 
     /// <summary>
     /// A zero, and a line for each. Earlier releases read a message of an unknown kind as records, and no record begins
@@ -17,7 +17,7 @@ public sealed record BackendFinding(string Section, string Front, Unprotected Re
     /// </summary>
     /// <param name="findings">Null: no balancer has a floating IP with protection, so nothing is known.</param>
     public static byte[] Write(IEnumerable<BackendFinding>? findings) => findings is null ? [0]
-        : [0, .. Encoding.UTF8.GetBytes("\n" + string.Concat(findings.Take(Most)
+        : [0, .. Encoding.UTF8.GetBytes("\n" + string.Concat(findings.Take(MaxFindings)
             .Select(static f => $"{f.Section}\t{f.Front}\t{(byte)f.Reason}\t{f.Subject}\n")))];
 
     /// <summary>Null: nothing is known.</summary>
@@ -34,7 +34,7 @@ public sealed record BackendFinding(string Section, string Front, Unprotected Re
             if (line.Split('\t') is [var section, var front, var number, var subject, ..]
                 && byte.TryParse(number, out byte reason))
             {
-                findings.Add(new BackendFinding(section, front, (Unprotected)reason, subject));
+                findings.Add(new BackendFinding(section, front, (UnprotectedReason)reason, subject));
             }
         }
 

@@ -17,10 +17,10 @@ internal sealed class BalancerLink(string path, int fd, SpliceOutbox outbox)
     /// <summary>Where it listens.</summary>
     public SpliceEntry[] Binds { get; set; } = [];
 
-    /// <summary>Its last answer to <see cref="SpliceWord.Census"/>.</summary>
+    /// <summary>Its last answer to <see cref="SpliceMessageKind.Census"/>.</summary>
     public SpliceEntry[] Census { get; set; } = [];
 
-    /// <summary>Its last <see cref="SpliceWord.Findings"/>; null: it knows nothing.</summary>
+    /// <summary>Its last <see cref="SpliceMessageKind.Findings"/>; null: it knows nothing.</summary>
     public List<BackendFinding>? Findings { get; set; }
 
     /// <summary>It has said that it was stopped.</summary>
@@ -44,11 +44,11 @@ public static class BalancerSockets
     private static int s_made;
 
     /// <summary>A listener for a balancer that is about to start; the caller's to close. Null: none.</summary>
-    public static int? Listen(string folder)
+    public static int? Listen(string directory)
     {
         string name = string.Create(
             CultureInfo.InvariantCulture, $"{Prefix}{EventLoop.Now:x}-{Interlocked.Increment(ref s_made)}");
-        string path = Path.Combine(folder, name);
+        string path = Path.Combine(directory, name);
         int fd;
         lock (Listening)
         {
@@ -66,7 +66,7 @@ public static class BalancerSockets
     }
 
     /// <summary>Connects to those that are not known yet, and removes those at which nobody listens.</summary>
-    public static List<(string Path, int Fd)> Connect(string folder, Func<string, bool> known)
+    public static List<(string Path, int Fd)> Connect(string directory, Func<string, bool> known)
     {
         var found = new List<(string, int)>();
         try
@@ -74,7 +74,7 @@ public static class BalancerSockets
             string[] paths;
             lock (Listening)
             {
-                paths = Directory.GetFiles(folder, Prefix + "*");
+                paths = Directory.GetFiles(directory, Prefix + "*");
             }
 
             foreach (string path in paths.Where(p => !known(p)))

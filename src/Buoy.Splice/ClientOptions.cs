@@ -10,8 +10,8 @@ public static unsafe class ClientOptions
 {
     /// <summary>As in Kernel/sockets.h, which takes the options out of a SYN with such a TTL.</summary>
     private const int AskingTtl = 72, WithoutTimestamps = 1, WithoutSack = 2;
-    private const int WindowClamp = 10, LargestPlainWindow = 65535;
-    private const uint SmallestIPv6Mss = 1220;
+    private const int WindowClamp = 10, MaxPlainWindow = 65535;
+    private const uint MinIPv6Mss = 1220;
 
     /// <summary>Before the socket to the server connects.</summary>
     /// <param name="client">The client's connection.</param>
@@ -26,7 +26,7 @@ public static unsafe class ClientOptions
         }
 
         // No router fragments IPv6, so a server that ICMP does not reach must send what every link takes.
-        uint mss = Math.Min(client.SendMss + client.OptionBytes, v6 ? SmallestIPv6Mss : uint.MaxValue);
+        uint mss = Math.Min(client.SendMss + client.OptionBytes, v6 ? MinIPv6Mss : uint.MaxValue);
         if (mss < ownMss)
         {
             Set(fd, IPPROTO_TCP, TCP_MAXSEG, (int)mss);
@@ -35,7 +35,7 @@ public static unsafe class ClientOptions
         // Its whole window may be smaller than the unit of a scaled one.
         if (client.SendScale == 0)
         {
-            Set(fd, IPPROTO_TCP, WindowClamp, LargestPlainWindow);
+            Set(fd, IPPROTO_TCP, WindowClamp, MaxPlainWindow);
         }
     }
 

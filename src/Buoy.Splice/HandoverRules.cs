@@ -6,25 +6,26 @@ namespace Buoy.Splice;
 public static class HandoverRules
 {
     /// <summary>How long a good moment is waited for; then any moment will do.</summary>
-    public const int PatienceMs = 200;
+    public const int MaxWaitMs = 200;
 
-    /// <summary>Why no moment will do; <see cref="Unprotected.None"/>: one will.</summary>
+    /// <summary>Why no moment will do; <see cref="UnprotectedReason.None"/>: one will.</summary>
     /// <param name="client">The socket to the client.</param>
     /// <param name="server">The socket to the server.</param>
-    public static Unprotected Obstacle(in TcpInfo client, in TcpInfo server, bool v6) =>
-        client.State != TcpInfo.Established || server.State != TcpInfo.Established ? Unprotected.Closing
+    public static UnprotectedReason Obstacle(in TcpInfo client, in TcpInfo server, bool v6) =>
+        client.State != TcpInfo.Established || server.State != TcpInfo.Established ? UnprotectedReason.Closing
         : ((client.Options ^ server.Options) & (TcpInfo.Timestamps | TcpInfo.SelectiveAcks)) != 0
-            ? Unprotected.TcpOptions
+            ? UnprotectedReason.TcpOptions
 
         // The socket shows no more of the server's MSS than it has offered itself. The forecast has seen all of it.
         : Takes(client, Largest(server), v6) && Takes(server, Math.Min(Largest(client), server.AdvertisedMss), v6)
-            ? Unprotected.None : Unprotected.SegmentSize;
+            ? UnprotectedReason.None : UnprotectedReason.SegmentSize;
 
     /// <summary>The same before the server is connected, by an earlier connection to it.</summary>
-    public static Unprotected Forecast(in TcpInfo client, in TcpInfo server, bool v6) =>
-        (client.Options & ~server.Options & (TcpInfo.Timestamps | TcpInfo.SelectiveAcks)) != 0 ? Unprotected.TcpOptions
-        : Takes(server, Largest(client) + client.OptionBytes - server.OptionBytes, v6) ? Unprotected.None
-        : Unprotected.SegmentSize;
+    public static UnprotectedReason Forecast(in TcpInfo client, in TcpInfo server, bool v6) =>
+        (client.Options & ~server.Options & (TcpInfo.Timestamps | TcpInfo.SelectiveAcks)) != 0
+            ? UnprotectedReason.TcpOptions
+        : Takes(server, Largest(client) + client.OptionBytes - server.OptionBytes, v6) ? UnprotectedReason.None
+        : UnprotectedReason.SegmentSize;
 
     /// <summary>A sender that was promised more room than its receiver has would send into a closed window.</summary>
     /// <param name="clientRoom">The client's window, in bytes.</param>

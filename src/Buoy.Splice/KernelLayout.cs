@@ -118,7 +118,7 @@ public enum KernelState : uint
 
 /// <summary>How a spliced connection's packets are treated.</summary>
 [Flags]
-public enum KernelManners : uint
+public enum KernelOptions : uint
 {
     None = 0,
 
@@ -139,7 +139,7 @@ public struct KernelConnection
 {
     public KernelState State;
     public uint Tag, IdleSeconds;
-    public KernelManners Manners;
+    public KernelOptions Manners;
     public Side Client, Server;
 
     /// <summary>When either peer last made progress, ms of the monotonic clock.</summary>

@@ -9,13 +9,13 @@ namespace Buoy.Splice;
 internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind, long since)
 {
     /// <summary>How long a peer is waited for in all, ms.</summary>
-    public const int PatienceMs = 3000;
+    public const int TimeoutMs = 3000;
 
     /// <summary>Bytes that a peer has not acknowledged after so long are lost.</summary>
     public const int InFlightMs = 1000;
 
     private const int AgainMs = 200, Resets = 3;
-    private bool _reset = kind == CloseKind.Reset, _answeredFin;
+    private bool _reset = kind == CloseKind.Reset, _ackedFin;
     private uint? _finAt;
     private int _resets;
     private long _next;
@@ -34,7 +34,7 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
 
         if (kind == CloseKind.IfHere && peer.Packets == peerThen.Packets)
         {
-            IsDone = now - since >= PatienceMs;
+            IsDone = now - since >= TimeoutMs;
             return !IsDone && IsDue(now) ? TcpSegment.Probe(peer, other) : null;
         }
 
@@ -42,7 +42,7 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
         bool hasAll = placed && (!otherThen.Has(SideFlags.Placed) || peer.HasAllOf(otherThen));
         bool told = _finAt is { } at ? peer.Acked == at + 1 : hasAll && otherThen.Has(SideFlags.SaidEnd);
         if (!_reset && ((peerThen.Has(SideFlags.Placed) && peer.Payload > peerThen.Payload)
-            || (!told && now - since >= (hasAll ? PatienceMs : InFlightMs))))
+            || (!told && now - since >= (hasAll ? TimeoutMs : InFlightMs))))
         {
             (_reset, _next) = (true, now);
         }
@@ -51,10 +51,10 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
         if (!_reset && told)
         {
             // Its own FIN may follow, and wants an ACK.
-            IsDone = _answeredFin || now - since >= PatienceMs;
-            bool answer = !_answeredFin && peer.Has(SideFlags.SaidEnd);
-            _answeredFin |= answer;
-            return answer ? new TcpSegment(TcpSegment.AckFlag, peer.Acked, peer.Sequence, clock) : null;
+            IsDone = _ackedFin || now - since >= TimeoutMs;
+            bool acksFin = !_ackedFin && peer.Has(SideFlags.SaidEnd);
+            _ackedFin |= acksFin;
+            return acksFin ? new TcpSegment(TcpSegment.AckFlag, peer.Acked, peer.Sequence, clock) : null;
         }
 
         _next = !_reset && hasAll && _finAt is null ? now : _next;

@@ -10,13 +10,13 @@ namespace Buoy.Splice;
 public static class RecordBatch
 {
     /// <summary>The most bytes that a record adds to a message.</summary>
-    public static int MostBytes => SpliceRecord.MostBytes + Unsafe.SizeOf<Rest>();
+    public static int MaxBytes => SpliceRecord.MaxBytes + Unsafe.SizeOf<RecordTail>();
 
     /// <summary>The message's bytes.</summary>
     /// <param name="whole">False where the records only name their connections.</param>
     public static byte[] Write(ReadOnlySpan<SpliceRecord> records, bool whole)
     {
-        byte[] bytes = new byte[(records.Length * MostBytes) + 1];
+        byte[] bytes = new byte[(records.Length * MaxBytes) + 1];
         int at = 0;
         foreach (var r in records)
         {
@@ -27,8 +27,9 @@ public static class RecordBatch
         foreach (var r in whole ? records : [])
         {
             MemoryMarshal.Write(
-                bytes.AsSpan(at), new Rest(r.Terms, r.Bytes.Client, r.Bytes.Server, r.Ended.Client, r.Ended.Server));
-            at += Unsafe.SizeOf<Rest>();
+                bytes.AsSpan(at),
+                new RecordTail(r.Settings, r.Bytes.Client, r.Bytes.Server, r.Ended.Client, r.Ended.Server));
+            at += Unsafe.SizeOf<RecordTail>();
         }
 
         return bytes[..at];
@@ -43,13 +44,13 @@ public static class RecordBatch
             records.Add(record);
         }
 
-        var rests = bytes is [0, .. var more] ? MemoryMarshal.Cast<byte, Rest>(more) : [];
+        var rests = bytes is [0, .. var more] ? MemoryMarshal.Cast<byte, RecordTail>(more) : [];
         for (int i = 0; i < records.Count && rests.Length >= records.Count; i++)
         {
             var r = rests[i];
             records[i] = records[i] with
             {
-                Terms = r.Terms, Bytes = (r.FromClient, r.FromServer), Ended = (r.ClientEnded, r.ServerEnded),
+                Settings = r.Settings, Bytes = (r.FromClient, r.FromServer), Ended = (r.ClientEnded, r.ServerEnded),
             };
         }
 
@@ -57,6 +58,6 @@ public static class RecordBatch
     }
 
     [StructLayout(LayoutKind.Sequential, Pack = 1)]
-    private readonly record struct Rest(
-        SpliceTerms Terms, ulong FromClient, ulong FromServer, bool ClientEnded, bool ServerEnded);
+    private readonly record struct RecordTail(
+        SpliceSettings Settings, ulong FromClient, ulong FromServer, bool ClientEnded, bool ServerEnded);
 }

@@ -111,7 +111,7 @@ internal sealed unsafe class SocketEnd(int fd)
 
         if (silently)
         {
-            _ = TcpNumbers.CloseSilently(Fd);
+            _ = TcpSequenceState.CloseSilently(Fd);
         }
         else
         {

@@ -33,7 +33,7 @@ public sealed class SourcePorts(ushort start)
     }
 
     /// <summary>A connection without sockets has this port. False: another one has it already.</summary>
-    public bool Mark(in Flow path, int port)
+    public bool Reserve(in Flow path, int port)
     {
         lock (_gate)
         {

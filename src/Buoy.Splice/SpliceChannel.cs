@@ -5,7 +5,7 @@ using Buoy.Linux;
 namespace Buoy.Splice;
 
 /// <summary>What a balancer and the node's daemon say about spliced connections.</summary>
-public enum SpliceWord : byte
+public enum SpliceMessageKind : byte
 {
     /// <summary>Balancer: here are the two sockets of a connection that only passes bytes.</summary>
     Offer = 1,
@@ -42,19 +42,19 @@ public enum SpliceWord : byte
 }
 
 /// <summary>One message. Its word says which fields count.</summary>
-public sealed record SpliceMessage(SpliceWord Word, ulong Tag = 0)
+public sealed record SpliceMessage(SpliceMessageKind Kind, ulong Tag = 0)
 {
     /// <summary>Set in the tags of adopted connections, which the daemon makes; never in a balancer's.</summary>
     public const ulong Adopted = 1ul << 63;
 
-    public SpliceTerms Terms { get; init; }
+    public SpliceSettings Settings { get; init; }
 
     /// <summary>The bytes so far; and how it ended, if it has.</summary>
     public SpliceEnd End { get; init; }
 
-    public Unprotected Reason { get; init; }
+    public UnprotectedReason Reason { get; init; }
 
-    /// <summary>A source port; of <see cref="SpliceWord.Fronts"/> the first and the last.</summary>
+    /// <summary>A source port; of <see cref="SpliceMessageKind.Fronts"/> the first and the last.</summary>
     public (int First, int Last) Ports { get; init; }
 
     /// <summary>The port is taken; hand-overs are paused.</summary>
@@ -70,7 +70,9 @@ public sealed record SpliceMessage(SpliceWord Word, ulong Tag = 0)
         init => Entries = [new(value.From, value.FromPortWire), new(value.To, 0)];
     }
 
-    /// <summary>Of <see cref="SpliceWord.Fronts"/>: this daemon names the <see cref="Path"/> of each port.</summary>
+    /// <summary>
+    /// Of <see cref="SpliceMessageKind.Fronts"/>: this daemon names the <see cref="Path"/> of each port.
+    /// </summary>
     public bool NamesPaths => Tag == 1;
 
     public byte[] ForServer { get; init; } = [];
@@ -81,7 +83,7 @@ public sealed record SpliceMessage(SpliceWord Word, ulong Tag = 0)
 
     public int ServerFd { get; init; } = -1;
 
-    private enum Use
+    private enum SpliceUse
     {
         On,
         Auto,
@@ -98,35 +100,37 @@ public sealed record SpliceMessage(SpliceWord Word, ulong Tag = 0)
         Kubernetes,
     }
 
-    /// <summary>What a <see cref="SpliceWord.Fronts"/> says.</summary>
-    public SpliceFronts ReadFronts()
+    /// <summary>What a <see cref="SpliceMessageKind.Fronts"/> says.</summary>
+    public ProtectionScope ReadFronts()
     {
-        return new SpliceFronts([.. With(Use.On), .. With(Use.Auto), .. With(Use.Kubernetes)],
+        return new ProtectionScope([.. With(SpliceUse.On), .. With(SpliceUse.Auto), .. With(SpliceUse.Kubernetes)],
             Ports.First, Ports.Last)
         {
-            Auto = [.. With(Use.Auto)], Nodes = [.. With(Use.Node)], Shared = [.. With(Use.Shared)], Paused = Flag,
-            Elsewhere = [.. With(Use.Elsewhere)], Kubernetes = [.. With(Use.Kubernetes)],
-            Encrypted = [.. Entries.Where(static e => e.Kind == (int)Use.Encrypted)
+            Auto = [.. With(SpliceUse.Auto)], Nodes = [.. With(SpliceUse.Node)], Shared = [.. With(SpliceUse.Shared)],
+            Paused = Flag,
+            Elsewhere = [.. With(SpliceUse.Elsewhere)], Kubernetes = [.. With(SpliceUse.Kubernetes)],
+            Encrypted = [.. Entries.Where(static e => e.Kind == (int)SpliceUse.Encrypted)
                 .Select(static e => new System.Net.IPNetwork(e.Address.Address, e.Number))],
         };
 
-        IEnumerable<System.Net.IPAddress> With(Use use) =>
+        IEnumerable<System.Net.IPAddress> With(SpliceUse use) =>
             Entries.Where(e => e.Kind == (int)use).Select(static e => e.Address.Address);
     }
 
     /// <summary>The message that tells of them.</summary>
-    public static SpliceMessage Of(SpliceFronts f) => new(SpliceWord.Fronts, Tag: 1)
+    public static SpliceMessage Of(ProtectionScope f) => new(SpliceMessageKind.Fronts, Tag: 1)
     {
         Ports = (f.FirstPort, f.LastPort), Flag = f.Paused,
         Entries =
         [
             .. f.Addresses.Select(a => new SpliceEntry(WireAddress.Of(a), 0,
-                (int)(f.Kubernetes.Contains(a) ? Use.Kubernetes : f.Auto.Contains(a) ? Use.Auto : Use.On))),
-            .. f.Nodes.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)Use.Node)),
-            .. f.Shared.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)Use.Shared)),
-            .. f.Elsewhere.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)Use.Elsewhere)),
+                (int)(f.Kubernetes.Contains(a)
+                    ? SpliceUse.Kubernetes : f.Auto.Contains(a) ? SpliceUse.Auto : SpliceUse.On))),
+            .. f.Nodes.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)SpliceUse.Node)),
+            .. f.Shared.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)SpliceUse.Shared)),
+            .. f.Elsewhere.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)SpliceUse.Elsewhere)),
             .. f.Encrypted.Select(static n =>
-                new SpliceEntry(WireAddress.Of(n.BaseAddress), n.PrefixLength, (int)Use.Encrypted)),
+                new SpliceEntry(WireAddress.Of(n.BaseAddress), n.PrefixLength, (int)SpliceUse.Encrypted)),
         ],
     };
 }
@@ -159,11 +163,12 @@ public static class SpliceChannel
     /// <summary>Sends one. Returns 0 or an errno(3); <see cref="SpliceOutbox"/> waits for room.</summary>
     public static int Send(int channel, SpliceMessage m)
     {
-        var head = new Head(Version, m.Word, m.Reason, m.Flag, m.Tag, m.Terms, m.End, m.Ports.First, m.Ports.Last,
+        var head = new SpliceHeader(
+            Version, m.Kind, m.Reason, m.Flag, m.Tag, m.Settings, m.End, m.Ports.First, m.Ports.Last,
             m.ForServer.Length, m.ForClient.Length);
         byte[] bytes =
         [
-            .. MemoryMarshal.AsBytes(new ReadOnlySpan<Head>(in head)), .. m.ForServer, .. m.ForClient,
+            .. MemoryMarshal.AsBytes(new ReadOnlySpan<SpliceHeader>(in head)), .. m.ForServer, .. m.ForClient,
             .. MemoryMarshal.AsBytes(m.Entries.AsSpan()),
         ];
         return Math.Max(0, -DescriptorPassing.Send(channel, bytes, m.ClientFd >= 0 ? [m.ClientFd, m.ServerFd] : []));
@@ -198,27 +203,27 @@ public static class SpliceChannel
 
     private static SpliceMessage? Read(ReadOnlySpan<byte> bytes, List<int> descriptors)
     {
-        if (!MemoryMarshal.TryRead(bytes, out Head h) || h.Version != Version)
+        if (!MemoryMarshal.TryRead(bytes, out SpliceHeader h) || h.Version != Version)
         {
             return null;
         }
 
-        var rest = bytes[Unsafe.SizeOf<Head>()..];
+        var rest = bytes[Unsafe.SizeOf<SpliceHeader>()..];
         if ((ulong)(uint)h.ForServer + (uint)h.ForClient > (ulong)rest.Length)
         {
             return null;
         }
 
         // The kernel leaves descriptors out when the receiver has too many. Then the connection is lost.
-        bool sockets = h.Word is SpliceWord.Offer or SpliceWord.Returned && descriptors.Count == 2;
+        bool sockets = h.Kind is SpliceMessageKind.Offer or SpliceMessageKind.Returned && descriptors.Count == 2;
         if (!sockets)
         {
             descriptors.ForEach(static fd => DataSyscalls.close(fd));
         }
 
-        return new SpliceMessage(h.Word, h.Tag)
+        return new SpliceMessage(h.Kind, h.Tag)
         {
-            Reason = h.Reason, Flag = h.Flag, Terms = h.Terms, End = h.End, Ports = (h.FirstPort, h.LastPort),
+            Reason = h.Reason, Flag = h.Flag, Settings = h.Settings, End = h.End, Ports = (h.FirstPort, h.LastPort),
             ForServer = rest[..h.ForServer].ToArray(), ForClient = rest.Slice(h.ForServer, h.ForClient).ToArray(),
             Entries = MemoryMarshal.Cast<byte, SpliceEntry>(rest[(h.ForServer + h.ForClient)..]).ToArray(),
             ClientFd = sockets ? descriptors[0] : -1, ServerFd = sockets ? descriptors[1] : -1,
@@ -226,7 +231,8 @@ public static class SpliceChannel
     }
 
     [StructLayout(LayoutKind.Sequential, Pack = 1)]
-    private readonly record struct Head(
-        int Version, SpliceWord Word, Unprotected Reason, bool Flag, ulong Tag, SpliceTerms Terms, SpliceEnd End,
+    private readonly record struct SpliceHeader(
+        int Version, SpliceMessageKind Kind, UnprotectedReason Reason, bool Flag, ulong Tag, SpliceSettings Settings,
+        SpliceEnd End,
         int FirstPort, int LastPort, int ForServer, int ForClient);
 }

@@ -24,13 +24,13 @@ public interface ISpliceNetwork
 public sealed record SpliceLink(int Index, string Name, IReadOnlyList<IPAddress> Addresses);
 
 /// <summary>Keeps the programs attached where and while they are needed. On the splicer's thread only.</summary>
-internal sealed class SpliceInterfaces(Attachments attachments, ISpliceNetwork network, Action<string> log)
+internal sealed class SpliceInterfaces(BpfAttachments attachments, ISpliceNetwork network, Action<string> log)
 {
     private readonly Dictionary<int, string> _failed = [];
     private IReadOnlyList<SpliceLink> _links = [];
 
     /// <summary>Why an interface cannot have the programs; null: all can.</summary>
-    public string? Lack { get; private set; }
+    public string? Impairment { get; private set; }
 
     /// <summary>The interfaces that have one of these addresses.</summary>
     public int[] With(IReadOnlyList<IPAddress> addresses) =>
@@ -91,7 +91,7 @@ internal sealed class SpliceInterfaces(Attachments attachments, ISpliceNetwork n
             }
 
             // If only some fail, the connections that use those say so.
-            Lack = _links.Count(l => Attach(l.Index)) == 0 ? _failed.Values.FirstOrDefault() : null;
+            Impairment = _links.Count(l => Attach(l.Index)) == 0 ? _failed.Values.FirstOrDefault() : null;
         }
         catch (LinuxException)
         {

@@ -9,20 +9,20 @@ namespace Buoy.Splice;
 /// </summary>
 public sealed unsafe class SpliceKernel : IDisposable
 {
-    private const int Block = KernelPlaces.Block;
-    private const int EventBytes = 1 << 18, MostDatagrams = 4096, MostAddresses = 1024;
+    private const int Block = KernelSlots.Block;
+    private const int EventBytes = 1 << 18, MaxDatagrams = 4096, MaxAddresses = 1024;
     private readonly int[] _maps;
     private readonly int _flows, _floating;
     private readonly HashSet<WireAddress> _addresses = [];
     private readonly byte* _eventRead;
     private readonly byte* _eventWritten;
-    private readonly KernelPlaces _places;
+    private readonly KernelSlots _places;
     private bool _disposed;
 
-    private SpliceKernel(int[] maps, Attachments attachments, int first)
+    private SpliceKernel(int[] maps, BpfAttachments attachments, int first)
     {
         (_maps, _flows, EventsFd, _floating, Attachments) = (maps, maps[0], maps[2], maps[4], attachments);
-        _places = new KernelPlaces(maps[1], maps[5], maps[6], maps[7], first);
+        _places = new KernelSlots(maps[1], maps[5], maps[6], maps[7], first);
         _eventRead = Bpf.Map(EventsFd, Environment.SystemPageSize);
         // The kernel shows the ring's memory twice in a row, so that an entry never breaks at its end.
         _eventWritten = Bpf.Map(EventsFd, Environment.SystemPageSize + (2 * EventBytes), Environment.SystemPageSize,
@@ -36,13 +36,13 @@ public sealed unsafe class SpliceKernel : IDisposable
     public int EventsFd { get; }
 
     /// <summary>Where the programs are attached.</summary>
-    internal Attachments Attachments { get; }
+    internal BpfAttachments Attachments { get; }
 
     /// <summary>A connection's place.</summary>
     public ref KernelConnection this[int index] => ref _places[index];
 
     /// <summary>Whether a former process left the programs at one of these interfaces.</summary>
-    public static bool IsLeft(IEnumerable<int> links) => links.Any(static l => Attachments.Left(l) is not null);
+    public static bool IsLeft(IEnumerable<int> links) => links.Any(static l => BpfAttachments.Left(l) is not null);
 
     /// <summary>
     /// Loads the programs, with the connections that a former process left at one of these interfaces. Throws
@@ -51,36 +51,36 @@ public sealed unsafe class SpliceKernel : IDisposable
     /// <param name="classic">Attach as tc filters even where the kernel has tcx.</param>
     public static SpliceKernel Open(IReadOnlyCollection<int> links, bool classic = false)
     {
-        ProcessControl.LiftLockedMemory();
-        int[] former = [.. links.Where(static l => Attachments.Left(l) is not null)];
-        List<int> opened = former.Length > 0 && Attachments.Left(former[0]) is { } id ? [.. Bpf.MapsOf(id)] : [];
+        ProcessControl.RaiseMemlockLimit();
+        int[] former = [.. links.Where(static l => BpfAttachments.Left(l) is not null)];
+        List<int> opened = former.Length > 0 && BpfAttachments.Left(former[0]) is { } id ? [.. Bpf.MapsOf(id)] : [];
         try
         {
             // The number in a name is that of the map's layout.
             var (n, first) = opened.Exists(static m => Bpf.NameOf(m) == "buoy_conns_1") ? (1, Block)
-                : (2, KernelPlaces.Few);
+                : (2, KernelSlots.Few);
             int[] maps =
             [
                 Map($"buoy_flows_{n}", Bpf.Hash, sizeof(Flow), sizeof(uint), 2 * Block, Bpf.WithoutReserve),
                 Map($"buoy_conns_{n}", Bpf.Array, sizeof(uint), sizeof(KernelConnection), first, Bpf.Mappable),
                 Map("buoy_events_1", Bpf.RingBuffer, 0, 0, EventBytes, 0),
-                Map("buoy_frags_1", Bpf.RecentHash, 3 * sizeof(uint), sizeof(uint), MostDatagrams, 0),
-                Map("buoy_addrs_1", Bpf.Hash, sizeof(WireAddress), sizeof(uint), MostAddresses, Bpf.WithoutReserve),
-                Map($"buoy_terms_{n}", Bpf.Array, sizeof(uint), sizeof(SpliceTerms), first, Bpf.Mappable),
-                Map($"buoy_blocks_{n}", Bpf.ArrayOfMaps, sizeof(uint), sizeof(uint), KernelPlaces.MostBlocks + 1, 0,
-                    KernelPlaces.CreateBlock),
-                Map($"buoy_tables_{n}", Bpf.ArrayOfMaps, sizeof(uint), sizeof(uint), 1, 0, KernelPlaces.CreateFlows),
+                Map("buoy_frags_1", Bpf.RecentHash, 3 * sizeof(uint), sizeof(uint), MaxDatagrams, 0),
+                Map("buoy_addrs_1", Bpf.Hash, sizeof(WireAddress), sizeof(uint), MaxAddresses, Bpf.WithoutReserve),
+                Map($"buoy_terms_{n}", Bpf.Array, sizeof(uint), sizeof(SpliceSettings), first, Bpf.Mappable),
+                Map($"buoy_blocks_{n}", Bpf.ArrayOfMaps, sizeof(uint), sizeof(uint), KernelSlots.MaxBlocks + 1, 0,
+                    KernelSlots.CreateBlock),
+                Map($"buoy_tables_{n}", Bpf.ArrayOfMaps, sizeof(uint), sizeof(uint), 1, 0, KernelSlots.CreateFlows),
             ];
             string[] symbols =
                 ["flows", "connections", "events", "datagrams", "floating", "", "more_connections", "more_flows"];
             using var file = typeof(SpliceKernel).Assembly.GetManifestResourceStream("splice.bpf.o")!;
             byte[] bytes = new byte[file.Length];
             file.ReadExactly(bytes);
-            var programs = new KernelObject(bytes);
-            int arriving = Load(Attachments.ArrivingName, "tc/arriving");
-            int leaving = Load(Attachments.LeavingName, "tc/leaving");
+            var programs = new BpfObject(bytes);
+            int arriving = Load(BpfAttachments.ArrivingName, "tc/arriving");
+            int leaving = Load(BpfAttachments.LeavingName, "tc/leaving");
             Bpf.BindMap(arriving, maps[5]);
-            var kernel = new SpliceKernel(maps, new Attachments(arriving, leaving, classic), first);
+            var kernel = new SpliceKernel(maps, new BpfAttachments(arriving, leaving, classic), first);
             _ = opened.RemoveAll(fd => maps.Contains(fd) || fd == arriving || fd == leaving);
             foreach (int link in former)
             {
@@ -109,12 +109,12 @@ public sealed unsafe class SpliceKernel : IDisposable
     }
 
     /// <summary>What only the daemon needs of a place. The kernel keeps it for the next daemon.</summary>
-    public ref SpliceTerms TermsOf(int index) => ref _places.TermsOf(index);
+    public ref SpliceSettings SettingsOf(int index) => ref _places.SettingsOf(index);
 
-    /// <inheritdoc cref="KernelPlaces.PlaceAt"/>
+    /// <inheritdoc cref="KernelSlots.PlaceAt"/>
     public int PlaceAt(int n) => _places.PlaceAt(n);
 
-    /// <inheritdoc cref="KernelPlaces.Grow"/>
+    /// <inheritdoc cref="KernelSlots.Grow"/>
     public bool Grow() => _places.Grow();
 
     /// <summary>SYNs from this address may ask for fewer TCP options (<see cref="ClientOptions"/>).</summary>

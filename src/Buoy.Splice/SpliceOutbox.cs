@@ -28,7 +28,7 @@ public sealed class SpliceOutbox(int channel, Action<bool> watchRoom) : IDisposa
             return;
         }
 
-        if (message.Word == SpliceWord.Port && !_ports.TryAdd(PortOf(message), message))
+        if (message.Kind == SpliceMessageKind.Port && !_ports.TryAdd(PortOf(message), message))
         {
             _ports[PortOf(message)] = message;
             return;
@@ -45,7 +45,7 @@ public sealed class SpliceOutbox(int channel, Action<bool> watchRoom) : IDisposa
     public void Flush()
     {
         while (_waiting.TryPeek(out var next)
-            && Deliver(next.Word == SpliceWord.Port ? _ports[PortOf(next)] : next))
+            && Deliver(next.Kind == SpliceMessageKind.Port ? _ports[PortOf(next)] : next))
         {
             Forget(_waiting.Dequeue());
         }
@@ -73,10 +73,10 @@ public sealed class SpliceOutbox(int channel, Action<bool> watchRoom) : IDisposa
     private bool Deliver(SpliceMessage message)
     {
         int error = SpliceChannel.Send(channel, message);
-        if (error is not (0 or EAGAIN) && message.Word == SpliceWord.Returned)
+        if (error is not (0 or EAGAIN) && message.Kind == SpliceMessageKind.Returned)
         {
             // Its sockets cannot travel, so it ends here.
-            error = SpliceChannel.Send(channel, new SpliceMessage(SpliceWord.Ended, message.Tag)
+            error = SpliceChannel.Send(channel, new SpliceMessage(SpliceMessageKind.Ended, message.Tag)
             {
                 End = message.End with { Cause = SpliceCause.Closed },
             });
@@ -87,7 +87,7 @@ public sealed class SpliceOutbox(int channel, Action<bool> watchRoom) : IDisposa
 
     private void Forget(SpliceMessage message)
     {
-        if (message.Word == SpliceWord.Port)
+        if (message.Kind == SpliceMessageKind.Port)
         {
             _ = _ports.Remove(PortOf(message));
         }

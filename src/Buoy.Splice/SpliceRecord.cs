@@ -17,17 +17,17 @@ namespace Buoy.Splice;
 /// <param name="Clocks">The same for the clocks in their segments.</param>
 /// <param name="Scales">How the windows are scaled at the four sockets.</param>
 /// <param name="Delivered">Up to where each end's bytes have arrived at the other, in the sender's numbers.</param>
-/// <param name="Terms">What the balancer's configuration says of it.</param>
+/// <param name="Settings">What the balancer's configuration says of it.</param>
 public readonly record struct SpliceRecord(
-    Endpoint Client, Endpoint Front, Endpoint Source, Endpoint Server, BothWays Numbers, BothWays Clocks,
-        WindowScales Scales, BothWays Delivered,
-    SpliceTerms Terms)
+    Endpoint Client, Endpoint Front, Endpoint Source, Endpoint Server, PerDirection Numbers, PerDirection Clocks,
+        WindowScales Scales, PerDirection Delivered,
+    SpliceSettings Settings)
 {
     private const byte Version = 1, Wide = 0x80;
     private const int FixedBytes = 1 + 8 + 28 + 2;
 
     /// <summary>The most bytes that one takes.</summary>
-    public const int MostBytes = FixedBytes + 64;
+    public const int MaxBytes = FixedBytes + 64;
 
     /// <summary>Bytes of the client and of the server up to <see cref="Delivered"/>. A FIN counts as one.</summary>
     public (ulong Client, ulong Server) Bytes { get; init; }
@@ -64,7 +64,7 @@ public readonly record struct SpliceRecord(
         }
 
         foreach (uint n in (ReadOnlySpan<uint>)[Numbers.ToServer, Numbers.ToClient, Clocks.ToServer, Clocks.ToClient,
-            Delivered.ToServer, Delivered.ToClient, Terms.IdleSeconds])
+            Delivered.ToServer, Delivered.ToClient, Settings.IdleSeconds])
         {
             BinaryPrimitives.WriteUInt32LittleEndian(to[at..], n);
             at += 4;
@@ -108,12 +108,12 @@ public readonly record struct SpliceRecord(
         var rest = from[at..length];
         record = new SpliceRecord(ends[0], ends[1], ends[2], ends[3], Pair(rest), Pair(rest[8..]),
             new WindowScales(rest[28] & 15, rest[28] >> 4, rest[29] & 15, rest[29] >> 4), Pair(rest[16..]),
-            SpliceTerms.OfIdleSeconds(BinaryPrimitives.ReadUInt32LittleEndian(rest[24..])));
+            SpliceSettings.OfIdleSeconds(BinaryPrimitives.ReadUInt32LittleEndian(rest[24..])));
         from = from[length..];
         return true;
     }
 
-    private static BothWays Pair(ReadOnlySpan<byte> at) =>
+    private static PerDirection Pair(ReadOnlySpan<byte> at) =>
         new(BinaryPrimitives.ReadUInt32LittleEndian(at), BinaryPrimitives.ReadUInt32LittleEndian(at[4..]));
 
     [System.Runtime.CompilerServices.InlineArray(4)]
@@ -137,7 +137,7 @@ public readonly record struct Endpoint(WireAddress Address, ushort PortWire)
 }
 
 /// <summary>One number for each direction.</summary>
-public readonly record struct BothWays(uint ToServer, uint ToClient);
+public readonly record struct PerDirection(uint ToServer, uint ToClient);
 
 /// <summary>Window scales: of the client and what it was told of ours, of the server and what that was told.</summary>
 public readonly record struct WindowScales(int Client, int ForClient, int Server, int ForServer);

@@ -39,7 +39,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     private readonly ISpliceJournal _journal;
     private readonly NetlinkSocket _notices = NetlinkSocket.Open(NetlinkSocket.GroupTrafficControl);
     private readonly IpsecPolicies _ipsec = new();
-    private readonly string _folder;
+    private readonly string _directory;
     private readonly Action<string> _log;
 
     /// <summary>The one that began to serve last stands last.</summary>
@@ -47,9 +47,9 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
 
     /// <summary>Records of other nodes for which there is no route or no room here.</summary>
     private readonly Dictionary<Flow, SpliceRecord> _unkept = [];
-    private readonly HashSet<Unprotected> _logged = [];
+    private readonly HashSet<UnprotectedReason> _logged = [];
     private readonly byte[] _buffer = new byte[SpliceChannel.BufferBytes];
-    private SpliceFronts _fronts = SpliceFronts.None;
+    private ProtectionScope _fronts = ProtectionScope.None;
     private int[] _floating = [];
     private ulong _lastTag;
     private long _keptAt;
@@ -59,14 +59,14 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
 
     /// <param name="kernel">The programs; ours from now on.</param>
     /// <param name="journal">Who tells the other nodes.</param>
-    /// <param name="folder">Where the <see cref="BalancerSockets"/> are.</param>
+    /// <param name="directory">Where the <see cref="BalancerSockets"/> are.</param>
     /// <param name="log">Gets what an operator should know; on the splicer's thread.</param>
     public SpliceService(
-        SpliceKernel kernel, ISpliceNetwork network, ISpliceJournal journal, string folder, Action<string> log)
+        SpliceKernel kernel, ISpliceNetwork network, ISpliceJournal journal, string directory, Action<string> log)
     {
-        (_kernel, _journal, _folder, _log) = (kernel, journal, folder, log);
+        (_kernel, _journal, _directory, _log) = (kernel, journal, directory, log);
         _interfaces = new SpliceInterfaces(kernel.Attachments, network, log);
-        _splicer = new Splicer(kernel, this, journal, LookAround);
+        _splicer = new Splicer(kernel, this, journal, Sweep);
         _splicer.Post(() =>
         {
             _splicer.Watch(_notices.Fd, OnNotice);
@@ -82,7 +82,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     }
 
     /// <summary>Why this node could not continue another one's connections now; null: it could.</summary>
-    public string? Lack { get; private set; }
+    public string? Impairment { get; private set; }
 
     /// <summary>What the balancers that listen have found; null: none knows anything. Any thread may read it.</summary>
     public IReadOnlyList<BackendFinding>? Findings { get; private set; }
@@ -103,14 +103,14 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     public void FindBalancers() => _splicer.Post(Reach);
 
     /// <summary>Which connections may be protected from now on.</summary>
-    public void Use(SpliceFronts fronts) => _splicer.Post(() =>
+    public void Use(ProtectionScope fronts) => _splicer.Post(() =>
     {
         _fronts = fronts with { Encrypted = _fronts.Encrypted };
         Connections.Colocated = [.. fronts.Colocated.Select(WireAddress.Of)];
         if (fronts.LastPort > 0 && (fronts.FirstPort < _ownPorts.First || fronts.LastPort > _ownPorts.Last))
         {
             _ownPorts = (Math.Min(_ownPorts.First, fronts.FirstPort), Math.Max(_ownPorts.Last, fronts.LastPort));
-            _balancers.ForEach(TellPorts);
+            _balancers.ForEach(SendPorts);
         }
 
         foreach (var address in fronts.Addresses)
@@ -119,7 +119,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         }
 
         KeepAttached();
-        TellAll(SpliceMessage.Of(_fronts));
+        Broadcast(SpliceMessage.Of(_fronts));
     });
 
     /// <summary>Another node's connections: they go on here when their address is here.</summary>
@@ -127,7 +127,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
 
     /// <summary>What a passive node keeps. It may have missed their end, or this node may have lost them.</summary>
     public void Compare(IReadOnlyList<SpliceRecord> kept) =>
-        _splicer.Post(() => Put([.. kept.Where(r => Connections.Lacks(r))]));
+        _splicer.Post(() => Put([.. kept.Where(r => Connections.IsMissing(r))]));
 
     /// <summary>They are over.</summary>
     public void Drop(IReadOnlyList<SpliceRecord> records) => _splicer.Post(() =>
@@ -211,7 +211,8 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     /// Those that pass here and those that are kept, for a new view. They may be read over many turns of the splicer's
     /// thread: each record is made when it is read, and what has ended by then is left out.
     /// </summary>
-    public void Tell(Action<IEnumerable<SpliceRecord>, IEnumerable<SpliceRecord>> joined) => _splicer.Post(() =>
+    public void ReportRecords(Action<IEnumerable<SpliceRecord>, IEnumerable<SpliceRecord>> joined) =>
+        _splicer.Post(() =>
     {
         var all = Connections.All.ToLookup(static c => c.IsOurs);
         joined(all[true].Where(static c => c.IsOpen).Select(Connections.RecordOf),
@@ -231,19 +232,19 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         var open = Connections.Open;
         var reasons = _balancers.SelectMany(static b => b.Census)
             .Concat(_splicer.Offered.Select(static p =>
-                new SpliceEntry(p.Record.Front.Address, 1, (int)Unprotected.Young)))
+                new SpliceEntry(p.Record.Front.Address, 1, (int)UnprotectedReason.Young)))
             .ToLookup(static e => e.Address);
         counted(open.Keys.Select(static k => k.Address).Union(reasons.Select(static r => r.Key)).ToDictionary(
             static a => a.Address,
             a => new SpliceCensus(open.GetValueOrDefault((a, true)), open.GetValueOrDefault((a, false)),
-                reasons[a].AggregateBy(static e => (Unprotected)e.Kind, 0, static (n, e) => n + e.Number)
+                reasons[a].AggregateBy(static e => (UnprotectedReason)e.Kind, 0, static (n, e) => n + e.Number)
                     .ToDictionary())));
 
         // Questions must not pile up for a balancer that hangs.
         foreach (var balancer in _balancers.Where(b =>
             !b.Outbox.IsFull && ((hasSockets && _fronts.Addresses.Count > 0) || b.Census.Length > 0)))
         {
-            balancer.Outbox.Send(new SpliceMessage(SpliceWord.Census));
+            balancer.Outbox.Send(new SpliceMessage(SpliceMessageKind.Census));
         }
     });
 
@@ -257,27 +258,30 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     Links? ISpliceOwner.LinksOf(in SpliceRecord record) => _interfaces.Of(record);
 
     /// <inheritdoc/>
-    void ISpliceOwner.Returned(in SpliceOffer offer, Unprotected reason, SpliceCause cause)
+    void ISpliceOwner.Returned(in SpliceOffer offer, UnprotectedReason reason, SpliceCause cause)
     {
-        if (reason is Unprotected.Unseen or Unprotected.Interface or Unprotected.Full && _logged.Add(reason))
+        if (reason is UnprotectedReason.Unseen or UnprotectedReason.Interface or UnprotectedReason.Full
+            && _logged.Add(reason))
         {
             _log($"the connection from {offer.Record.Client} to {offer.Record.Front} is not protected: " + reason switch
             {
-                Unprotected.Unseen => "its packets do not reach Buoy's BPF program. Look for a tc filter that ends the "
+                UnprotectedReason.Unseen =>
+                    "its packets do not reach Buoy's BPF program. Look for a tc filter that ends the "
                     + "chain before it, or for NAT on this node",
-                Unprotected.Full when DescriptorBudget.IsReserved(offer.ServerFd) =>
+                UnprotectedReason.Full when DescriptorBudget.IsReserved(offer.ServerFd) =>
                     $"the daemon's limit of {ControlSocket.DescriptorLimit()} open files is too low",
-                Unprotected.Full => $"{_kernel.Capacity} connections are protected already",
-                _ => _interfaces.Lack ?? "its packets use an interface that is no Ethernet, or that has no floating IP",
+                UnprotectedReason.Full => $"{_kernel.Capacity} connections are protected already",
+                _ => _interfaces.Impairment
+                    ?? "its packets use an interface that is no Ethernet, or that has no floating IP",
             });
         }
 
-        TcpNumbers.LimitUnsent(offer.ClientFd, 0);
-        TcpNumbers.LimitUnsent(offer.ServerFd, 0);
-        TellAll(PortOf(offer.Record, taken: false));
+        TcpSequenceState.LimitUnsent(offer.ClientFd, 0);
+        TcpSequenceState.LimitUnsent(offer.ServerFd, 0);
+        Broadcast(PortOf(offer.Record, taken: false));
 
         // If the balancer is gone, the outbox closes the sockets.
-        offer.Claim.Balancer.Outbox.Send(new SpliceMessage(SpliceWord.Returned, offer.Claim.Tag)
+        offer.Claim.Balancer.Outbox.Send(new SpliceMessage(SpliceMessageKind.Returned, offer.Claim.Tag)
         {
             ClientFd = offer.ClientFd, ServerFd = offer.ServerFd, Reason = reason,
             ForServer = offer.ForServer.ToArray(), ForClient = offer.ForClient.ToArray(),
@@ -287,18 +291,18 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
 
     /// <inheritdoc/>
     void ISpliceOwner.Left(Claim claim, in SpliceEnd end) =>
-        claim.Balancer.Outbox.Send(new SpliceMessage(SpliceWord.Ended, claim.Tag) { End = end });
+        claim.Balancer.Outbox.Send(new SpliceMessage(SpliceMessageKind.Ended, claim.Tag) { End = end });
 
     /// <inheritdoc/>
     void ISpliceOwner.Ended(in SpliceRecord record) => _journal.Ended(record);
 
     /// <inheritdoc/>
-    void ISpliceOwner.Forgotten(in SpliceRecord record) => TellPort(record, taken: false);
+    void ISpliceOwner.Forgotten(in SpliceRecord record) => SendPort(record, taken: false);
 
     /// <summary>Connections that pass here go on. Without any, the programs are detached.</summary>
     public void Dispose()
     {
-        _splicer.Post(() => TellAll(SpliceMessage.Of(_fronts with { Paused = true })));
+        _splicer.Post(() => Broadcast(SpliceMessage.Of(_fronts with { Paused = true })));
         _splicer.Dispose();
         if (!Connections.Ours.Any())
         {
@@ -317,7 +321,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         _kernel.Dispose();
     }
 
-    private void LookAround(long now)
+    private void Sweep(long now)
     {
         if (now - _keptAt >= KeepMs)
         {
@@ -325,7 +329,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
             KeepAttached();
             Put([.. _unkept.Values]);
             var first = _unkept.Values.FirstOrDefault();
-            Lack = _interfaces.Lack ?? (_unkept.Count == 0 ? null
+            Impairment = _interfaces.Impairment ?? (_unkept.Count == 0 ? null
                 : Connections.Count.All >= _kernel.Capacity ? "its table of connections is full"
                 : $"no Ethernet route to {first.Client.Address} or {first.Server.Address}");
         }
@@ -335,7 +339,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     {
         if (_ipsec.Destinations() is var now && !now.SequenceEqual(_fronts.Encrypted))
         {
-            TellAll(SpliceMessage.Of(_fronts = _fronts with { Encrypted = now }));
+            Broadcast(SpliceMessage.Of(_fronts = _fronts with { Encrypted = now }));
         }
     }
 
@@ -370,59 +374,59 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
             }
 
             _ = _unkept.Remove(record.FromServer);
-            TellPort(record, taken: true);
+            SendPort(record, taken: true);
         }
     }
 
     private void Reach()
     {
-        foreach (var (path, fd) in BalancerSockets.Connect(_folder, p => _balancers.Exists(b => b.Path == p)))
+        foreach (var (path, fd) in BalancerSockets.Connect(_directory, p => _balancers.Exists(b => b.Path == p)))
         {
-            var balancer = new BalancerLink(path, fd, new SpliceOutbox(fd, room => _splicer.WatchRoom(fd, room)));
+            var balancer = new BalancerLink(path, fd, new SpliceOutbox(fd, room => _splicer.WatchWritable(fd, room)));
             _balancers.Add(balancer);
-            _splicer.Watch(fd, () => Hear(balancer));
-            TellPorts(balancer);
+            _splicer.Watch(fd, () => ReceiveMessages(balancer));
+            SendPorts(balancer);
             balancer.Outbox.Send(SpliceMessage.Of(_fronts));
         }
     }
 
-    private void Hear(BalancerLink balancer)
+    private void ReceiveMessages(BalancerLink balancer)
     {
         balancer.Outbox.Flush();
         balancer.IsPaused &= balancer.Outbox.IsFull;
         bool closed = false;
         while (!balancer.IsPaused && SpliceChannel.Receive(balancer.Fd, _buffer, out closed) is { } message)
         {
-            switch (message.Word)
+            switch (message.Kind)
             {
-                case SpliceWord.Offer:
+                case SpliceMessageKind.Offer:
                     Begin(new Claim(balancer, message.Tag), message);
 
                     // Returned sockets are open while they wait in the outbox. Unread ones take no descriptor.
                     if (balancer.Outbox.IsFull && DescriptorBudget.IsReserved(message.ServerFd))
                     {
                         balancer.IsPaused = true;
-                        _splicer.WatchOnlyRoom(balancer.Fd);
+                        _splicer.WatchOnlyWritable(balancer.Fd);
                     }
 
                     break;
-                case SpliceWord.Close:
+                case SpliceMessageKind.Close:
                     _splicer.Close(new Claim(balancer, message.Tag));
                     break;
-                case SpliceWord.Serving:
+                case SpliceMessageKind.Serving:
                     balancer.Binds = message.Entries;
                     _ = _balancers.Remove(balancer);
                     _balancers.Add(balancer);
                     AssignAll();
                     CollectFindings();
                     break;
-                case SpliceWord.Leaving:
+                case SpliceMessageKind.Leaving:
                     balancer.IsLeaving = true;
                     break;
-                case SpliceWord.Census:
+                case SpliceMessageKind.Census:
                     balancer.Census = message.Entries;
                     break;
-                case SpliceWord.Findings:
+                case SpliceMessageKind.Findings:
                     balancer.Findings = BackendFinding.Read(message.ForServer);
                     CollectFindings();
                     break;
@@ -471,9 +475,9 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
             var r = c.Record;
             ulong tag = SpliceMessage.Adopted | ++_lastTag;
             Connections.Own(c, new Claim(next, tag));
-            next.Outbox.Send(new SpliceMessage(SpliceWord.Adopt, tag)
+            next.Outbox.Send(new SpliceMessage(SpliceMessageKind.Adopt, tag)
             {
-                Terms = r.Terms, End = Connections.EndOf(c, default),
+                Settings = r.Settings, End = Connections.EndOf(c, default),
                 Entries = [new(r.Client.Address, r.Client.Port), new(front.Address, front.Port),
                     new(r.Source.Address, r.Source.Port), new(r.Server.Address, r.Server.Port)],
             });
@@ -487,14 +491,14 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
 
     private void Begin(Claim claim, SpliceMessage m)
     {
-        var terms = m.Terms with
+        var settings = m.Settings with
         {
-            Client = SocketTerms.WithKeepAlive(m.Terms.Client, m.ClientFd),
-            Server = SocketTerms.WithKeepAlive(m.Terms.Server, m.ServerFd),
+            Client = SpliceSocketOptions.WithKeepAlive(m.Settings.Client, m.ClientFd),
+            Server = SpliceSocketOptions.WithKeepAlive(m.Settings.Server, m.ServerFd),
         };
-        var record = TcpNumbers.EndsOf(m.ClientFd) is { } c && TcpNumbers.EndsOf(m.ServerFd) is { } s
+        var record = TcpSequenceState.EndsOf(m.ClientFd) is { } c && TcpSequenceState.EndsOf(m.ServerFd) is { } s
             ? new SpliceRecord(Endpoint.Of(c.Remote), Endpoint.Of(c.Local), Endpoint.Of(s.Local), Endpoint.Of(s.Remote),
-                default, default, default, default, terms)
+                default, default, default, default, settings)
             : default(SpliceRecord) with
             {
                 Source = new Endpoint(m.Path.To, Flow.Wire((ushort)m.Ports.First)),
@@ -509,23 +513,24 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         bool v6 = !record.Front.Address.IsIPv4;
         if (record.Client == default)
         {
-            ((ISpliceOwner)this).Returned(offer, Unprotected.Closing, default);
+            ((ISpliceOwner)this).Returned(offer, UnprotectedReason.Closing, default);
         }
-        else if (SocketTerms.NeedsSocket(m.ClientFd, v6) || SocketTerms.NeedsSocket(m.ServerFd, v6, terms.Server))
+        else if (SpliceSocketOptions.NeedsSocket(m.ClientFd, v6)
+            || SpliceSocketOptions.NeedsSocket(m.ServerFd, v6, settings.Server))
         {
-            ((ISpliceOwner)this).Returned(offer, Unprotected.SocketOption, default);
+            ((ISpliceOwner)this).Returned(offer, UnprotectedReason.SocketOption, default);
         }
         else if (DescriptorBudget.IsReserved(m.ServerFd))
         {
-            ((ISpliceOwner)this).Returned(offer, Unprotected.Full, default);
+            ((ISpliceOwner)this).Returned(offer, UnprotectedReason.Full, default);
         }
         else if (_interfaces.Of(record) is not { } links)
         {
-            ((ISpliceOwner)this).Returned(offer, Unprotected.Interface, default);
+            ((ISpliceOwner)this).Returned(offer, UnprotectedReason.Interface, default);
         }
         else if (_interfaces.IsBehindNode(record, links, _floating))
         {
-            ((ISpliceOwner)this).Returned(offer, Unprotected.OnNode, default);
+            ((ISpliceOwner)this).Returned(offer, UnprotectedReason.OnNode, default);
         }
         else
         {
@@ -539,19 +544,19 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         }
     }
 
-    private void TellAll(SpliceMessage message) => _balancers.ForEach(b => b.Outbox.Send(message));
+    private void Broadcast(SpliceMessage message) => _balancers.ForEach(b => b.Outbox.Send(message));
 
     private bool HasOwnPort(SpliceRecord r) => r.Source.Port >= _ownPorts.First && r.Source.Port <= _ownPorts.Last;
 
-    private void TellPort(in SpliceRecord record, bool taken)
+    private void SendPort(in SpliceRecord record, bool taken)
     {
         if (HasOwnPort(record))
         {
-            TellAll(PortOf(record, taken));
+            Broadcast(PortOf(record, taken));
         }
     }
 
-    private void TellPorts(BalancerLink balancer)
+    private void SendPorts(BalancerLink balancer)
     {
         foreach (var record in Connections.All.Select(static c => c.Record)
             .Concat(_splicer.Offered.Select(static p => p.Record)).Where(HasOwnPort))
@@ -562,5 +567,5 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
 
     /// <summary>The kernel's TCP thinks that a spliced connection's port is free: balancers must know better.</summary>
     private static SpliceMessage PortOf(in SpliceRecord record, bool taken) =>
-        new(SpliceWord.Port) { Ports = (record.Source.Port, 0), Path = record.FromServer, Flag = taken };
+        new(SpliceMessageKind.Port) { Ports = (record.Source.Port, 0), Path = record.FromServer, Flag = taken };
 }

@@ -22,7 +22,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
                 kernel.Switch(place, state == KernelState.Overlap ? KernelState.Closing : state);
                 _next = Math.Max(_next, n + 1);
                 found.Add(place);
-                if (kernel.TermsOf(place).BegunAt == 0)
+                if (kernel.SettingsOf(place).BegunAt == 0)
                 {
                     Upgrade(ref kernel[place].Client, kernel[place].Server);
                     Upgrade(ref kernel[place].Server, kernel[place].Client);
@@ -72,8 +72,9 @@ public sealed class SpliceTable(SpliceKernel kernel)
     public void Fill(int place, in SpliceRecord record, in Links links)
     {
         ref var c = ref kernel[place];
-        (c.IdleSeconds, c.Manners) = (record.Terms.IdleSeconds, record.Terms.StripsEcn ? KernelManners.StripsEcn : 0);
-        kernel.TermsOf(place) = record.Terms;
+        (c.IdleSeconds, c.Manners) = (record.Settings.IdleSeconds,
+            record.Settings.StripsEcn ? KernelOptions.StripsEcn : 0);
+        kernel.SettingsOf(place) = record.Settings;
         Fill(ref c.Client, record.Source, record.Server, links.Server, record.Numbers.ToServer, record.Numbers.ToClient,
             record.Clocks.ToServer, record.Clocks.ToClient, record.Scales.Client, record.Scales.ForServer);
         Fill(ref c.Server, record.Front, record.Client, links.Client, record.Numbers.ToClient, record.Numbers.ToServer,
@@ -124,18 +125,18 @@ public sealed class SpliceTable(SpliceKernel kernel)
         {
             var c = kernel[place];
             var (client, server) = (Delivered(c.Client, c.Server), Delivered(c.Server, c.Client));
-            var terms = kernel.TermsOf(place) is { BegunAt: > 0 } kept ? kept
-                : SpliceTerms.OfIdleSeconds(c.IdleSeconds);
+            var settings = kernel.SettingsOf(place) is { BegunAt: > 0 } kept ? kept
+                : SpliceSettings.OfIdleSeconds(c.IdleSeconds);
             return new SpliceRecord(
                 new Endpoint(c.Server.NewTo, c.Server.NewToPortWire),
                     new Endpoint(c.Server.NewFrom, c.Server.NewFromPortWire),
                 new Endpoint(c.Client.NewFrom, c.Client.NewFromPortWire),
                     new Endpoint(c.Client.NewTo, c.Client.NewToPortWire),
-                new BothWays(c.Client.AddSequence, c.Server.AddSequence),
-                    new BothWays(c.Client.AddClock, c.Server.AddClock),
+                new PerDirection(c.Client.AddSequence, c.Server.AddSequence),
+                    new PerDirection(c.Client.AddClock, c.Server.AddClock),
                 new WindowScales(c.Client.WindowScale, c.Server.WindowScale - c.Server.ShiftWindow,
                     c.Server.WindowScale, c.Client.WindowScale - c.Client.ShiftWindow),
-                new BothWays(client.Number, server.Number), terms)
+                new PerDirection(client.Number, server.Number), settings)
             {
                 Bytes = (client.Bytes, server.Bytes), Ended = (client.Ended, server.Ended),
             };

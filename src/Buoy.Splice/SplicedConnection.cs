@@ -34,7 +34,7 @@ internal readonly unsafe record struct SplicedConnection(nint Address, int Place
     public ref long? OrphanUntil => ref State->OrphanUntil;
 
     /// <summary>When the other nodes last heard how far it has come.</summary>
-    public ref long ToldAt => ref State->ToldAt;
+    public ref long ReportedAt => ref State->ToldAt;
 
     /// <summary>When its route was last looked up, or its peers were last asked where they stand.</summary>
     public ref long AskedAt => ref State->AskedAt;

@@ -6,7 +6,7 @@ namespace Buoy.Splice;
 internal interface ISpliceOwner
 {
     /// <summary>It needs its sockets. They are the balancer's again, and so is what waits for them.</summary>
-    void Returned(in SpliceOffer offer, Unprotected reason, SpliceCause cause);
+    void Returned(in SpliceOffer offer, UnprotectedReason reason, SpliceCause cause);
 
     /// <summary>Any node that has the record can go on with it. Told again when it has moved on.</summary>
     void Protected(in SpliceRecord record);
@@ -31,9 +31,10 @@ internal interface ISpliceOwner
 /// Looks after the connections that the kernel passes on: those of the floating IPs that are here, and those that this
 /// node would go on with. On the splicer's thread only.
 /// </summary>
-internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table, Injector injector, ISpliceOwner owner)
+internal sealed class SplicedConnections(
+    SpliceKernel kernel, SpliceTable table, PacketInjector injector, ISpliceOwner owner)
 {
-    private const int LingerMs = 3000, LongestLingerMs = 60_000, RestMs = 1000, RestlessMs = 30_000, GoneMs = 3000;
+    private const int LingerMs = 3000, MaxLingerMs = 60_000, RestMs = 1000, RestlessMs = 30_000, GoneMs = 3000;
     private const int AssignedAtOnce = 128, AskedPerMs = 2;
 
     /// <summary>A node whose daemon alone has died responds again when its lease ends.</summary>
@@ -53,7 +54,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     /// <summary>Those whose packets come here, also while they wait for a successor.</summary>
     private readonly HashSet<WireAddress> _active = [];
     private HashSet<WireAddress> _shared = [];
-    private int _all, _ours, _looked;
+    private int _all, _ours, _sweepStart;
 
     /// <summary>A burst of packets asks once.</summary>
     private (int Place, long At) _probed;
@@ -61,7 +62,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     /// <summary>How many there are, and how many of them pass here; from any thread.</summary>
     public (int All, int Ours) Count => (Volatile.Read(ref _all), Volatile.Read(ref _ours));
 
-    /// <inheritdoc cref="SpliceFronts.Colocated"/>
+    /// <inheritdoc cref="ProtectionScope.Colocated"/>
     public HashSet<WireAddress> Colocated { get; set; } = [];
 
     /// <summary>Hears of each end.</summary>
@@ -210,7 +211,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     /// A record that a passive node keeps. True: it is missing here, and should be put. The active node knows all that
     /// lives, and reports the end of the rest. The record may be old, so it replaces nothing.
     /// </summary>
-    public bool Lacks(in SpliceRecord record)
+    public bool IsMissing(in SpliceRecord record)
     {
         if (!_held.Contains(record.Home))
         {
@@ -273,7 +274,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         _ = _held.Remove(front);
         foreach (var c in Of(front).Where(static c => c.IsOurs))
         {
-            if (c.IsOpen && kernel[c.Place].MovedAt >= c.ToldAt)
+            if (c.IsOpen && kernel[c.Place].MovedAt >= c.ReportedAt)
             {
                 owner.Protected(RecordOf(c));
             }
@@ -342,7 +343,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     }
 
     /// <summary>The kernel has something to tell of a place.</summary>
-    public void Heard(in KernelEvent what, long now)
+    public void OnKernelEvent(in KernelEvent what, long now)
     {
         if (kernel[what.Index].Tag != what.Tag
             || kernel[what.Index].State is not (KernelState.Overlap or KernelState.Spliced or KernelState.Closing))
@@ -375,11 +376,11 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     /// <summary>
     /// A few times a second, for one block of places: time-outs, keepalives, and ends whose event found no room.
     /// </summary>
-    public void LookAround(long now)
+    public void Sweep(long now)
     {
-        _looked = (_looked + KernelPlaces.Block) % kernel.Capacity;
-        var some = _byPlace.Count <= KernelPlaces.Block ? _byPlace.Values
-            : Enumerable.Range(_looked, KernelPlaces.Block).Select(kernel.PlaceAt).Where(_byPlace.ContainsKey)
+        _sweepStart = (_sweepStart + KernelSlots.Block) % kernel.Capacity;
+        var some = _byPlace.Count <= KernelSlots.Block ? _byPlace.Values
+            : Enumerable.Range(_sweepStart, KernelSlots.Block).Select(kernel.PlaceAt).Where(_byPlace.ContainsKey)
                 .Select(p => _byPlace[p]);
         foreach (var c in some)
         {
@@ -432,17 +433,17 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     private void Direct(SplicedConnection c)
     {
         ref var manners = ref kernel[c.Place].Manners;
-        var (home, away) = (c.Record.Home, KernelManners.None);
+        var (home, away) = (c.Record.Home, KernelOptions.None);
         if (!_active.Contains(home) && _shared.Contains(home))
         {
-            away = KernelManners.Away | KernelManners.ServerAway;
+            away = KernelOptions.Away | KernelOptions.ServerAway;
         }
         else if (!_active.Contains(home) && home != c.Record.Front.Address)
         {
-            away = KernelManners.Away;
+            away = KernelOptions.Away;
         }
 
-        manners = (manners & ~(KernelManners.Away | KernelManners.ServerAway)) | away;
+        manners = (manners & ~(KernelOptions.Away | KernelOptions.ServerAway)) | away;
     }
 
     private void Step(SplicedConnection c, long now)
@@ -487,7 +488,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
             // The last segments may have been lost, and be repeated. They go to the node that has the address.
             bool delivered = !c.IsOurs || (k.Client.HasAllOf(k.Server) && k.Server.HasAllOf(k.Client));
             if (k.Client.Has(SideFlags.OpenedAnew)
-                || now - Math.Max(c.OverSince!.Value, k.MovedAt) >= (delivered ? LingerMs : LongestLingerMs))
+                || now - Math.Max(c.OverSince!.Value, k.MovedAt) >= (delivered ? LingerMs : MaxLingerMs))
             {
                 End(c, SpliceCause.Ended);
             }
@@ -509,7 +510,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
             : c.ClientAlive.IsDead || (isLate && MayBeLost(c.Record.Client, k.Client)) ? SpliceCause.ResetByClient
             : c.ServerAlive.IsDead || (isLate && MayBeLost(c.Record.Server, k.Server)) ? SpliceCause.ResetByServer
             : now >= c.OrphanUntil && !c.AwaitsOwner ? SpliceCause.Closed
-            : Timeouts.Of(c.Record.Terms, k, now - Math.Max(c.Since, k.MovedAt));
+            : Timeouts.Of(c.Record.Settings, k, now - Math.Max(c.Since, k.MovedAt));
         if (cause is { } end)
         {
             Close(c, end, now);
@@ -545,21 +546,21 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
                 owner.LinksOf(c.Record) ?? new Links(k.Server.Interface, k.Client.Interface);
         }
 
-        if (c.ClientAlive.Probes(c.Record.Terms.Client, k.Client.Packets, c.Since, now) || stuck)
+        if (c.ClientAlive.Probes(c.Record.Settings.Client, k.Client.Packets, c.Since, now) || stuck)
         {
             injector.Probe(c.Place, server: false);
         }
 
-        if (c.ServerAlive.Probes(c.Record.Terms.Server, k.Server.Packets, c.Since, now) || stuck)
+        if (c.ServerAlive.Probes(c.Record.Settings.Server, k.Server.Packets, c.Since, now) || stuck)
         {
             injector.Probe(c.Place, server: true);
         }
 
         // A successor needs the numbers of a resting connection to probe it through a firewall; a busy one tells them
         // itself. All together cost the ring at most one record a millisecond.
-        if (placed && k.MovedAt >= c.ToldAt && now - c.ToldAt >= Math.Max(rests ? RestMs : RestlessMs, _ours))
+        if (placed && k.MovedAt >= c.ReportedAt && now - c.ReportedAt >= Math.Max(rests ? RestMs : RestlessMs, _ours))
         {
-            c.ToldAt = now;
+            c.ReportedAt = now;
             owner.Protected(RecordOf(c));
         }
     }

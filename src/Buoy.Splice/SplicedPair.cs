@@ -17,7 +17,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     /// <summary>
     /// What a socket may hold unsent. A slow reader must take all that the sockets hold before it is protected.
     /// </summary>
-    public const int MostUnsent = 1 << 15;
+    public const int MaxUnsent = 1 << 15;
 
     private const int FairReads = 8, SettleMs = 2, FirstTryMs = 2, LastTryMs = 250, UnseenMs = 2000;
     private readonly SocketEnd _client = new(offer.ClientFd), _server = new(offer.ServerFd);
@@ -31,7 +31,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     public PairState State { get; private set; }
 
     /// <summary>Why the kernel cannot take it.</summary>
-    public Unprotected Refusal { get; private set; }
+    public UnprotectedReason Refusal { get; private set; }
 
     /// <summary>Why it is over.</summary>
     public SpliceCause Cause { get; private set; }
@@ -72,7 +72,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         // The balancer knows how connections end.
         if (!HasSwitched && (State == PairState.Over || _client.Ended || _server.Ended))
         {
-            Refuse(Unprotected.Closing);
+            Refuse(UnprotectedReason.Closing);
         }
 
         if (_client.Read + _server.Read != before || _client.Write + _server.Write != written)
@@ -96,7 +96,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     public void Turn(long now, PacketBarrier barrier, Span<byte> buffer)
     {
         // A hand-over may never come to its end, and the balancer's time-outs hold meanwhile.
-        if (Timeouts.Of(_record.Terms, kernel[place], now - Math.Max(_moved, kernel[place].MovedAt)) is { } idle)
+        if (Timeouts.Of(_record.Settings, kernel[place], now - Math.Max(_moved, kernel[place].MovedAt)) is { } idle)
         {
             End(idle);
         }
@@ -133,7 +133,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     public void End(SpliceCause cause) => (Cause, State) = (cause, PairState.Over);
 
     /// <summary>It goes back to its balancer; only before the switch.</summary>
-    public void Refuse(Unprotected reason) => (Refusal, State) = (reason, PairState.Refused);
+    public void Refuse(UnprotectedReason reason) => (Refusal, State) = (reason, PairState.Refused);
 
     /// <summary>Closes the sockets.</summary>
     public void Close()
@@ -146,9 +146,10 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     {
         Due = now + _pause;
         _pause = Math.Min(_pause * 2, LastTryMs);
-        _ = TcpNumbers.Info(_client.Fd, out var client);
-        _ = TcpNumbers.Info(_server.Fd, out var server);
-        if (HandoverRules.Obstacle(client, server, !_record.Front.Address.IsIPv4) is not Unprotected.None and var why)
+        _ = TcpSequenceState.Info(_client.Fd, out var client);
+        _ = TcpSequenceState.Info(_server.Fd, out var server);
+        if (HandoverRules.Obstacle(client, server, !_record.Front.Address.IsIPv4) is not UnprotectedReason.None
+            and var why)
         {
             Refuse(why);
             return;
@@ -160,7 +161,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         bool isSeen = IsSeen(_client.Fd, k.Client) & (awake && IsSeen(_server.Fd, k.Server));
         if (NeedsMark(k.Client, _record.Client, _record.Front) || NeedsMark(k.Server, _record.Server, _record.Source))
         {
-            Refuse(Unprotected.Marked);
+            Refuse(UnprotectedReason.Marked);
             return;
         }
 
@@ -170,7 +171,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
             var (c, s) = _first ??= (client, server);
             if (now - _since >= (IsMissed(k.Client, c, client) || IsMissed(k.Server, s, server) ? LastTryMs : UnseenMs))
             {
-                Refuse(awake ? Unprotected.Unseen : Unprotected.Silent);
+                Refuse(awake ? UnprotectedReason.Unseen : UnprotectedReason.Silent);
             }
 
             return;
@@ -180,15 +181,15 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         if (k.Client.Has(SideFlags.OddOptions) || k.Server.Has(SideFlags.OddOptions)
             || HandoverRules.IsTooSmall(server, client, serverRoom))
         {
-            Refuse(Unprotected.TcpOptions);
+            Refuse(UnprotectedReason.TcpOptions);
         }
         else if (k.Server.Expected != k.Client.Expected && k.Server.Expected != Links.Loopback
             && !offer.Floating.Contains((int)k.Server.Expected))
         {
             // The server's packets would not follow the floating IP.
-            Refuse(Unprotected.Interface);
+            Refuse(UnprotectedReason.Interface);
         }
-        else if (now - _since >= HandoverRules.PatienceMs
+        else if (now - _since >= HandoverRules.MaxWaitMs
             || HandoverRules.IsGoodMoment(client, server, clientRoom, serverRoom))
         {
             Switch(client, server, now);
@@ -205,7 +206,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         bool seen = side.Has(SideFlags.Heard) && side.Has(SideFlags.Reached);
         if (!seen)
         {
-            TcpNumbers.Ask(fd);
+            TcpSequenceState.Ask(fd);
         }
 
         return seen;
@@ -221,15 +222,15 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         // What the sockets have taken they acknowledge now, not later.
         QuickAck(_client.Fd);
         QuickAck(_server.Fd);
-        if (!TcpNumbers.Read(_client.Fd, out _client.Write, out _client.Read)
-            || !TcpNumbers.Read(_server.Fd, out _server.Write, out _server.Read))
+        if (!TcpSequenceState.Read(_client.Fd, out _client.Write, out _client.Read)
+            || !TcpSequenceState.Read(_server.Fd, out _server.Write, out _server.Read))
         {
-            Refuse(Unprotected.Unseen);
+            Refuse(UnprotectedReason.Unseen);
             return;
         }
 
         // An end that came meanwhile would be one number too many.
-        if (!TcpNumbers.Info(_client.Fd, out var c) || !TcpNumbers.Info(_server.Fd, out var s)
+        if (!TcpSequenceState.Info(_client.Fd, out var c) || !TcpSequenceState.Info(_server.Fd, out var s)
             || c.State != TcpInfo.Established || s.State != TcpInfo.Established)
         {
             return;
@@ -240,12 +241,14 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         // Two ticks ahead: what passes must not look older than what the sockets have said.
         _record = _record with
         {
-            Numbers = new BothWays(_server.SentTo - _client.Read, _client.SentTo - _server.Read),
+            Numbers = new PerDirection(_server.SentTo - _client.Read, _client.SentTo - _server.Read),
             Clocks = clocks
-                ? new BothWays(TcpNumbers.Clock(_server.Fd) + 2 - k.Client.Clock, TcpNumbers.Clock(_client.Fd)
+                ? new PerDirection(
+                    TcpSequenceState.Clock(_server.Fd) + 2 - k.Client.Clock, TcpSequenceState.Clock(_client.Fd)
                     + 2 - k.Server.Clock) : default,
             Scales = new WindowScales(client.SendScale, client.ReceiveScale, server.SendScale, server.ReceiveScale),
-            Terms = _record.Terms with { StripsEcn = ((client.Options ^ server.Options) & TcpInfo.Congestion) != 0 },
+            Settings = _record.Settings with { StripsEcn =
+                ((client.Options ^ server.Options) & TcpInfo.Congestion) != 0 },
         };
         table.Fill(place, _record, offer.Links);
         Begin(_client, ref k.Client, Bytes.Client, now);
@@ -258,10 +261,10 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
 
     private static void Begin(SocketEnd end, ref Side side, ulong bytes, long now)
     {
-        uint unread = (uint)TcpNumbers.Unread(end.Fd);
+        uint unread = (uint)TcpSequenceState.Unread(end.Fd);
         side.SentTo = end.SentTo;
         side.Expected = side.Sequence = end.Read + unread;
-        side.Ack = side.Acked = end.Write - (uint)TcpNumbers.Unacknowledged(end.Fd);
+        side.Ack = side.Acked = end.Write - (uint)TcpSequenceState.Unacknowledged(end.Fd);
         (side.Bytes, side.Last) = (bytes + unread, (ulong)now * 1_000_000);
         side.Flags |= SideFlags.Placed;
     }
@@ -275,8 +278,8 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         return Has(_client, _server, k.Client) && Has(_server, _client, k.Server);
 
         static bool Has(SocketEnd to, SocketEnd from, in Side side) => side.Has(SideFlags.SaidReset)
-            || (to.Waiting == 0 && TcpNumbers.Unread(from.Fd) == 0
-                && (TcpNumbers.Unacknowledged(to.Fd) == 0 || (int)(side.Acked - to.SentTo) >= 0));
+            || (to.Waiting == 0 && TcpSequenceState.Unread(from.Fd) == 0
+                && (TcpSequenceState.Unacknowledged(to.Fd) == 0 || (int)(side.Acked - to.SentTo) >= 0));
     }
 
     private void Settle(long now)
@@ -318,8 +321,8 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         State = PairState.Overlap;
     }
 
-    private static bool HasMore(SocketEnd end) => TcpNumbers.Unread(end.Fd) != 0
-        || (!end.Ended && TcpNumbers.Info(end.Fd, out var info) && info.PeerHasEnded);
+    private static bool HasMore(SocketEnd end) => TcpSequenceState.Unread(end.Fd) != 0
+        || (!end.Ended && TcpSequenceState.Info(end.Fd, out var info) && info.PeerHasEnded);
 
     private bool Pump(SocketEnd from, SocketEnd to, ref Side toSide, Span<byte> buffer)
     {
@@ -371,7 +374,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         Volatile.Write(ref k.Client.Expected, Expected(_client));
         Volatile.Write(ref k.Server.Expected, Expected(_server));
 
-        static uint Expected(SocketEnd end) => end.Read + (uint)TcpNumbers.Unread(end.Fd) + (end.Ended ? 1u : 0);
+        static uint Expected(SocketEnd end) => end.Read + (uint)TcpSequenceState.Unread(end.Fd) + (end.Ended ? 1u : 0);
     }
 
     private static unsafe void QuickAck(int fd)

@@ -10,7 +10,7 @@ namespace Buoy.Splice;
 /// </summary>
 internal sealed unsafe class Splicer : IDisposable
 {
-    private const int BufferBytes = 1 << 16, MostEvents = 256, LookAroundMs = 250, BusyMs = 5, EPOLL_CTL_MOD = 3;
+    private const int BufferBytes = 1 << 16, MaxEvents = 256, SweepMs = 250, BusyMs = 5, EPOLL_CTL_MOD = 3;
 
     /// <summary>
     /// How long a daemon that stops waits for hand-overs, for FINs and for late packets. A peer that misses bytes gets
@@ -26,19 +26,19 @@ internal sealed unsafe class Splicer : IDisposable
     private readonly SpliceTable _table;
     private readonly ISpliceOwner _owner;
     private readonly ISpliceJournal _journal;
-    private readonly Action<long> _lookAround;
+    private readonly Action<long> _sweep;
     private readonly ConcurrentQueue<Action> _mail = new();
     private readonly Dictionary<int, SplicedPair> _pairs = [];
     private readonly Dictionary<int, Action> _others = [];
     private readonly PriorityQueue<SplicedPair, long> _due = new();
     private readonly PacketBarrier _barrier;
-    private readonly Injector _injector;
+    private readonly PacketInjector _injector;
     private readonly Conntrack _conntrack = new();
     private readonly SplicedConnections _connections;
     private readonly byte[] _buffer = new byte[BufferBytes];
     private readonly int _poller, _wake;
     private readonly Thread _thread;
-    private readonly List<WakeUp> _wakeUps = [];
+    private readonly List<RetransmitTrigger> _wakeUps = [];
     private uint _tags;
     private long _lookedAround, _nextBatch, _turned;
     private long? _stopAt;
@@ -47,13 +47,13 @@ internal sealed unsafe class Splicer : IDisposable
     public Splicer(SpliceKernel kernel, ISpliceOwner owner, ISpliceJournal journal, Action<long> lookAround)
     {
         _journal = journal;
-        (_kernel, _owner, _lookAround, _table) = (kernel, owner, lookAround, new SpliceTable(kernel));
+        (_kernel, _owner, _sweep, _table) = (kernel, owner, lookAround, new SpliceTable(kernel));
         _poller = epoll_create1(SOCK_CLOEXEC);
         _wake = eventfd(0, SOCK_NONBLOCK | SOCK_CLOEXEC);
         Watch(_wake, Woken, EPOLLIN, EPOLL_CTL_ADD);
         Watch(kernel.EventsFd, KernelSpoke, EPOLLIN, EPOLL_CTL_ADD);
         _barrier = new PacketBarrier(() => Post(TurnSettling));
-        _injector = new Injector(kernel);
+        _injector = new PacketInjector(kernel);
         _connections = new SplicedConnections(kernel, _table, _injector, owner) { Conntrack = _conntrack };
         long now = _lookedAround = MonotonicMs();
         foreach (int place in _table.Adopt())
@@ -83,11 +83,11 @@ internal sealed unsafe class Splicer : IDisposable
     }
 
     /// <summary>Whether it also calls back when there is room to write.</summary>
-    internal void WatchRoom(int fd, bool room) =>
+    internal void WatchWritable(int fd, bool room) =>
         Watch(fd, Others | (uint)fd, room ? EPOLLIN | EPOLLOUT : EPOLLIN, EPOLL_CTL_MOD);
 
-    /// <summary>Until the next <see cref="WatchRoom"/> it calls back only when there is room to write.</summary>
-    internal void WatchOnlyRoom(int fd) => Watch(fd, Others | (uint)fd, EPOLLOUT, EPOLL_CTL_MOD);
+    /// <summary>Until the next <see cref="WatchWritable"/> it calls back only when there is room to write.</summary>
+    internal void WatchOnlyWritable(int fd) => Watch(fd, Others | (uint)fd, EPOLLOUT, EPOLL_CTL_MOD);
 
     /// <summary>Ends <see cref="Watch(int, Action)"/>.</summary>
     internal void Forget(int fd)
@@ -101,7 +101,7 @@ internal sealed unsafe class Splicer : IDisposable
     {
         if (taken.Count > 0)
         {
-            _wakeUps.Add(new WakeUp(_kernel, _injector, taken));
+            _wakeUps.Add(new RetransmitTrigger(_kernel, _injector, taken));
         }
     }
 
@@ -142,7 +142,7 @@ internal sealed unsafe class Splicer : IDisposable
             _stopAt = MonotonicMs() + FarewellMs;
             foreach (var pair in _pairs.Values.Where(static p => !p.HasSwitched).ToList())
             {
-                pair.Refuse(Unprotected.Young);
+                pair.Refuse(UnprotectedReason.Young);
                 After(pair);
             }
         });
@@ -162,11 +162,11 @@ internal sealed unsafe class Splicer : IDisposable
 
     private void Run()
     {
-        var events = stackalloc EpollEvent[MostEvents];
+        var events = stackalloc EpollEvent[MaxEvents];
         while (_stopAt is not { } stop || (MonotonicMs() < stop && IsNeeded()))
         {
             long now = MonotonicMs();
-            int pause = _connections.All.Count > 0 ? LookAroundMs : RestMs;
+            int pause = _connections.All.Count > 0 ? SweepMs : RestMs;
             long wait = Math.Min(_lookedAround + pause, _journal.Flush(now, all: _stopAt is not null)) - now;
             if (_due.TryPeek(out _, out long next))
             {
@@ -175,7 +175,7 @@ internal sealed unsafe class Splicer : IDisposable
 
             wait = _wakeUps.Count > 0 || _connections.IsAssigning ? Math.Min(wait, _nextBatch - now)
                 : _connections.IsBusy || _stopAt is not null ? Math.Min(wait, BusyMs) : wait;
-            int n = epoll_wait(_poller, events, MostEvents, (int)Math.Max(0, wait));
+            int n = epoll_wait(_poller, events, MaxEvents, (int)Math.Max(0, wait));
             now = MonotonicMs();
             for (int i = 0; i < n; i++)
             {
@@ -191,12 +191,12 @@ internal sealed unsafe class Splicer : IDisposable
                 }
             }
 
-            if (now - _lookedAround >= LookAroundMs)
+            if (now - _lookedAround >= SweepMs)
             {
                 _lookedAround = now;
-                _connections.LookAround(now);
+                _connections.Sweep(now);
                 _conntrack.Turn(now);
-                _lookAround(now);
+                _sweep(now);
             }
 
             if (_connections.IsBusy && now != _turned)
@@ -215,7 +215,7 @@ internal sealed unsafe class Splicer : IDisposable
 
     /// <summary>Neighbours send to the former node of an address for a moment, and its TCP would reset them.</summary>
     private bool IsNeeded() => _pairs.Count > 0 || _connections.IsBusy
-        || _connections.All.Any(c => !c.IsOurs && MonotonicMs() - _kernel[c.Place].MovedAt < LookAroundMs);
+        || _connections.All.Any(c => !c.IsOurs && MonotonicMs() - _kernel[c.Place].MovedAt < SweepMs);
 
     private void End(Func<SplicedPair, bool> which)
     {
@@ -265,7 +265,7 @@ internal sealed unsafe class Splicer : IDisposable
         {
             while (_kernel.Next(out var what))
             {
-                _connections.Heard(what, now);
+                _connections.OnKernelEvent(what, now);
             }
         }
         else if ((key & Others) != 0)
@@ -286,15 +286,15 @@ internal sealed unsafe class Splicer : IDisposable
         int place = _stopAt is null ? _table.Learn(offer.Record, ++_tags) : -1;
         if (place < 0)
         {
-            _owner.Returned(offer, _stopAt is null ? Unprotected.Full : Unprotected.Young, default);
+            _owner.Returned(offer, _stopAt is null ? UnprotectedReason.Full : UnprotectedReason.Young, default);
             return;
         }
 
         (_kernel[place].Server.Interface, _kernel[place].Client.Interface) = offer.Links;
         var pair = new SplicedPair(_kernel, _table, offer, place, MonotonicMs());
         _pairs.Add(place, pair);
-        TcpNumbers.LimitUnsent(offer.ClientFd, SplicedPair.MostUnsent);
-        TcpNumbers.LimitUnsent(offer.ServerFd, SplicedPair.MostUnsent);
+        TcpSequenceState.LimitUnsent(offer.ClientFd, SplicedPair.MaxUnsent);
+        TcpSequenceState.LimitUnsent(offer.ServerFd, SplicedPair.MaxUnsent);
         _ = pair.Client.Send(offer.ForClient.Span) & pair.Server.Send(offer.ForServer.Span);
         After(pair);
     }

@@ -7,21 +7,21 @@ internal static class Timeouts
     private const uint ClosedWindow = 2048;
 
     /// <summary>Whose time is up after so long without progress; null: nobody's.</summary>
-    public static SpliceCause? Of(in SpliceTerms terms, in KernelConnection k, long quietMs)
+    public static SpliceCause? Of(in SpliceSettings settings, in KernelConnection k, long quietMs)
     {
         bool toClient = Holds(k.Client, k.Server), toServer = Holds(k.Server, k.Client);
-        long client = Allowed(terms.Client, k.Client, k.Server, toClient, toServer);
-        long server = Allowed(terms.Server, k.Server, k.Client, toServer, toClient);
+        long client = Allowed(settings.Client, k.Client, k.Server, toClient, toServer);
+        long server = Allowed(settings.Server, k.Server, k.Client, toServer, toClient);
         return quietMs < Math.Min(client, server) ? null
             : server < client ? SpliceCause.ServerIdle : SpliceCause.ClientIdle;
     }
 
     /// <summary>A peer's time-out runs only while it is to take something, or to speak.</summary>
-    private static long Allowed(in PeerTerms terms, in Side peer, in Side other, bool holds, bool isHeld)
+    private static long Allowed(in SplicePeerSettings settings, in Side peer, in Side other, bool holds, bool isHeld)
     {
-        uint ms = holds ? terms.TimeoutMs
+        uint ms = holds ? settings.TimeoutMs
             : isHeld || peer.Has(SideFlags.SaidEnd) ? 0
-            : other.Has(SideFlags.SaidEnd) && terms.FinTimeoutMs > 0 ? terms.FinTimeoutMs : terms.TimeoutMs;
+            : other.Has(SideFlags.SaidEnd) && settings.FinTimeoutMs > 0 ? settings.FinTimeoutMs : settings.TimeoutMs;
         return ms == 0 ? long.MaxValue : ms;
     }
 
@@ -36,7 +36,7 @@ internal struct KeepAlive
 {
     private uint _packets;
     private int _probes;
-    private long _heard;
+    private long _lastReceived;
 
     /// <summary>The peer has missed all its probes.</summary>
     public bool IsDead { get; private set; }
@@ -44,19 +44,20 @@ internal struct KeepAlive
     /// <summary>Whether a probe is due.</summary>
     /// <param name="packets">How many the peer has sent.</param>
     /// <param name="since">Since when this node would have seen them.</param>
-    public bool Probes(in PeerTerms terms, uint packets, long since, long now)
+    public bool Probes(in SplicePeerSettings settings, uint packets, long since, long now)
     {
-        if (packets != _packets || _heard < since)
+        if (packets != _packets || _lastReceived < since)
         {
-            (_packets, _probes, _heard) = (packets, 0, now);
+            (_packets, _probes, _lastReceived) = (packets, 0, now);
         }
 
-        if (terms.KeepIdle == 0 || now - _heard < (terms.KeepIdle + ((long)_probes * terms.KeepInterval)) * 1000)
+        if (settings.KeepIdle == 0
+            || now - _lastReceived < (settings.KeepIdle + ((long)_probes * settings.KeepInterval)) * 1000)
         {
             return false;
         }
 
-        IsDead = _probes++ >= terms.KeepCount;
+        IsDead = _probes++ >= settings.KeepCount;
         return !IsDead;
     }
 }

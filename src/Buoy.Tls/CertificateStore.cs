@@ -28,13 +28,13 @@ public sealed class CertificateStore
     public bool DropsExtension { get; set; }
 
     /// <summary>issuers-chain-path: a folder of chains for certificates that come without one.</summary>
-    public string? ChainFolder { get; set; }
+    public string? ChainDirectory { get; set; }
 
     /// <summary>ocsp-update, of the certificates for which a line says it.</summary>
     public Dictionary<string, bool> UpdatesStatus { get; } = new(StringComparer.Ordinal);
 
     /// <summary>All listeners that use its files, also those of peers and log-forward.</summary>
-    public List<TlsEntrance> Entrances { get; } = [];
+    public List<ListenerTlsContext> Entrances { get; } = [];
 
     /// <summary>All servers that name its files.</summary>
     public IEnumerable<TlsClient> Clients => _clients.SelectMany(static find => find());
@@ -92,15 +92,15 @@ public sealed class CertificateStore
     {
         first = 1;
         string[] files = [path];
-        if (NamedFiles.IsDirectory(path))
+        if (ReferencedFiles.IsDirectory(path))
         {
-            files = [.. NamedFiles.GetFiles(path).Where(f => !Path.GetFileName(f).StartsWith('.')
+            files = [.. ReferencedFiles.GetFiles(path).Where(f => !Path.GetFileName(f).StartsWith('.')
                 && !f.EndsWith(".key.state", StringComparison.Ordinal)
                 && !Extras.Any(e => f.EndsWith(e, StringComparison.Ordinal))).Order(StringComparer.Ordinal)];
         }
-        else if (!NamedFiles.Exists(path) && !_certificates.ContainsKey(path) && Beside.Contains("bundle"))
+        else if (!ReferencedFiles.Exists(path) && !_certificates.ContainsKey(path) && Beside.Contains("bundle"))
         {
-            string[] bundle = [.. Kinds.Select(k => path + k).Where(NamedFiles.Exists)];
+            string[] bundle = [.. Kinds.Select(k => path + k).Where(ReferencedFiles.Exists)];
             files = bundle.Length > 0 ? bundle : files;
             first = files.Length;
         }
@@ -139,16 +139,16 @@ public sealed class CertificateStore
             return known;
         }
 
-        if (!NamedFiles.Exists(path))
+        if (!ReferencedFiles.Exists(path))
         {
             problem = $"unable to stat SSL certificate from file '{path}' : No such file or directory.";
             return null;
         }
 
-        NamedFiles.Name(name, path);
+        ReferencedFiles.Name(name, path);
         byte[]? pem = ReadFile(path);
         string key = others.TryGetValue(".key", out string? given) ? given : NameBeside(path, ".key");
-        if (others.Values.FirstOrDefault(static f => !NamedFiles.Exists(f)) is { } missing)
+        if (others.Values.FirstOrDefault(static f => !ReferencedFiles.Exists(f)) is { } missing)
         {
             problem = $"unable to load '{missing}' : No such file or directory.";
             return null;
@@ -191,7 +191,7 @@ public sealed class CertificateStore
         return _certificates[name] = certificate;
 
         byte[]? Extra(string ending) => others.TryGetValue(ending, out string? file) ? ReadFile(file)
-            : Beside.Contains(ending[1..]) && NameBeside(path, ending) is var usual && NamedFiles.Exists(usual)
+            : Beside.Contains(ending[1..]) && NameBeside(path, ending) is var usual && ReferencedFiles.Exists(usual)
             ? ReadFile(usual) : null;
     }
 
@@ -280,9 +280,9 @@ public sealed class CertificateStore
     }
 
     /// <summary>An issuer's answer counts for the certificates that it is about. False where there are none.</summary>
-    public bool SetStatus(byte[] answer)
+    public bool SetStatus(byte[] reply)
     {
-        if (CertificateStatus.Read(answer) is not { } status)
+        if (OcspResponse.Read(reply) is not { } status)
         {
             return false;
         }
@@ -348,15 +348,15 @@ public sealed class CertificateStore
     /// <summary>The chain that begins with the certificate's issuer; null where the folder has none.</summary>
     private (string File, byte[] Pem)? ChainOf(TlsCertificate certificate)
     {
-        if (ChainFolder is null || CertificateFacts.OnOneLine(certificate.Facts.Issuer) is var issuer
-            && issuer == CertificateFacts.OnOneLine(certificate.Facts.Subject))
+        if (ChainDirectory is null || CertificateInfo.OnOneLine(certificate.Facts.Issuer) is var issuer
+            && issuer == CertificateInfo.OnOneLine(certificate.Facts.Subject))
         {
             return null;
         }
 
         _chains ??=
         [
-            .. from file in NamedFiles.GetFiles(ChainFolder).Order(StringComparer.Ordinal)
+            .. from file in ReferencedFiles.GetFiles(ChainDirectory).Order(StringComparer.Ordinal)
             let pem = ReadFile(file)
             where pem is not null
             select (TlsCertificate.FirstSubject(pem), file, pem),
@@ -368,7 +368,7 @@ public sealed class CertificateStore
     {
         try
         {
-            return NamedFiles.ReadAllBytes(path);
+            return ReferencedFiles.ReadAllBytes(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -12,8 +12,8 @@ namespace Buoy.Tls;
 internal unsafe ref struct ChainReader(ReadOnlySpan<byte> pem)
 {
     /// <summary>Those that are kept stay until the process exits.</summary>
-    private const int MostIssuers = 64;
-    private static readonly ConcurrentDictionary<string, (nint Certificate, CertificateFacts? Facts)> Issuers = new();
+    private const int MaxIssuers = 64;
+    private static readonly ConcurrentDictionary<string, (nint Certificate, CertificateInfo? Facts)> Issuers = new();
     private ReadOnlySpan<byte> _rest = pem;
 
     /// <summary>The caller frees it. 0: there is none, and OpenSSL's queue of errors says why.</summary>
@@ -30,7 +30,7 @@ internal unsafe ref struct ChainReader(ReadOnlySpan<byte> pem)
     }
 
     /// <summary>As <see cref="Next"/>, but the certificate may be shared, and must not be changed.</summary>
-    public (nint Certificate, CertificateFacts? Facts) NextIssuer()
+    public (nint Certificate, CertificateInfo? Facts) NextIssuer()
     {
         var end = "-----END CERTIFICATE-----\n"u8;
         bool isNext = _rest.TrimStart((byte)'\n').StartsWith("-----BEGIN CERTIFICATE-----\n"u8);
@@ -46,7 +46,7 @@ internal unsafe ref struct ChainReader(ReadOnlySpan<byte> pem)
         nint certificate = Next();
         var issuer = (certificate, certificate == 0 ? null : TlsCertificate.FactsOf(certificate));
         bool isThatText = certificate != 0 && before - _rest.Length == length;
-        if (isThatText && Issuers.Count < MostIssuers && Issuers.TryAdd(text, issuer))
+        if (isThatText && Issuers.Count < MaxIssuers && Issuers.TryAdd(text, issuer))
         {
             _ = X509_up_ref(certificate);
         }

@@ -22,17 +22,17 @@ public static class PemFiles
         bool system = path == SystemAuthorities;
         foreach (string place in system ? Places : [path])
         {
-            bool folder = NamedFiles.IsDirectory(place);
+            bool directory = ReferencedFiles.IsDirectory(place);
 
             // A folder of the system names its certificates several times, by links.
-            var files = folder
+            var files = directory
                 ? (system ? Directory.GetFiles(place) : InUse(place)).Order(StringComparer.Ordinal)
                     .DistinctBy(f => (Path.Exists(f) ? File.ResolveLinkTarget(f, true)?.FullName : null) ?? f)
                 : (IEnumerable<string>)[place];
             foreach (string file in files)
             {
                 string? wrong = Read(file, texts, system);
-                problem = folder || system ? problem : wrong ?? problem;
+                problem = directory || system ? problem : wrong ?? problem;
             }
         }
 
@@ -46,7 +46,8 @@ public static class PemFiles
     private static IEnumerable<string> InUse(string directory)
     {
         string[] endings = [".pem", ".crt", ".cer", ".crl"];
-        var files = NamedFiles.GetFiles(directory).Where(static f => !Path.GetFileName(f).StartsWith('.')).ToList();
+        var files = ReferencedFiles.GetFiles(directory).Where(static f => !Path.GetFileName(f).StartsWith('.'))
+            .ToList();
         return files.Exists(f => endings.Any(Path.GetFileName(f).Contains))
             ? files.Where(f => endings.Contains(Path.GetExtension(f))) : files;
     }
@@ -63,7 +64,7 @@ public static class PemFiles
     {
         try
         {
-            byte[] text = system ? File.ReadAllBytes(file) : NamedFiles.ReadAllBytes(file);
+            byte[] text = system ? File.ReadAllBytes(file) : ReferencedFiles.ReadAllBytes(file);
             if (text.AsSpan().IndexOf("-----BEGIN "u8) >= 0)
             {
                 texts.Add((file, text));

@@ -18,7 +18,7 @@ public sealed unsafe class TicketKeys
     public const int ShortKey = 48, LongKey = 80;
 
     /// <summary>How many there are at most.</summary>
-    public const int Most = 3;
+    public const int MaxKeys = 3;
     private const int NameSize = 16, VectorSize = 16;
 
     /// <summary>A key that was made here seals so long, ms: who learns it can read no more than that.</summary>
@@ -43,7 +43,7 @@ public sealed unsafe class TicketKeys
     {
         _self = GCHandle.ToIntPtr(GCHandle.Alloc(this));
         _isGiven = true;
-        _keys = keys.Count < Most ? [.. keys] : [keys[^2], keys[^1], keys[^3]];
+        _keys = keys.Count < MaxKeys ? [.. keys] : [keys[^2], keys[^1], keys[^3]];
         _since = Environment.TickCount64;
     }
 
@@ -57,7 +57,7 @@ public sealed unsafe class TicketKeys
         {
             lock (_changing)
             {
-                return _isGiven && _keys.Length == Most ? [_keys[2], _keys[0], _keys[1]] : _keys;
+                return _isGiven && _keys.Length == MaxKeys ? [_keys[2], _keys[0], _keys[1]] : _keys;
             }
         }
     }
@@ -67,7 +67,7 @@ public sealed unsafe class TicketKeys
     {
         lock (_changing)
         {
-            if (next.Length != _keys[0].Length || _keys.Length < Most)
+            if (next.Length != _keys[0].Length || _keys.Length < MaxKeys)
             {
                 return false;
             }
@@ -77,7 +77,7 @@ public sealed unsafe class TicketKeys
         }
     }
 
-    /// <summary>For <see cref="ContextNotes"/>.</summary>
+    /// <summary>For <see cref="TlsCallbackData"/>.</summary>
     internal nint Self => _self;
 
     /// <summary>Goes on with the keys of the process before this one, as <see cref="Export"/> gave them.</summary>
@@ -90,7 +90,7 @@ public sealed unsafe class TicketKeys
 
         lock (_changing)
         {
-            _keys = [.. former[sizeof(long)..].ToArray().Chunk(LongKey).Take(Most)];
+            _keys = [.. former[sizeof(long)..].ToArray().Chunk(LongKey).Take(MaxKeys)];
             Volatile.Write(ref _since, Environment.TickCount64 - Math.Clamp(BitConverter.ToInt64(former), 0, Life));
         }
     }
@@ -118,7 +118,7 @@ public sealed unsafe class TicketKeys
             {
                 if (now - _since >= Life)
                 {
-                    _keys = [RandomNumberGenerator.GetBytes(LongKey), .. _keys.Take(Most - 1)];
+                    _keys = [RandomNumberGenerator.GetBytes(LongKey), .. _keys.Take(MaxKeys - 1)];
                     Volatile.Write(ref _since, now);
                 }
             }
@@ -145,7 +145,7 @@ public sealed unsafe class TicketKeys
     private static int OnTicket(nint ssl, byte* name, byte* vector, nint cipher, nint hash, int makes)
     {
         const int Unknown = 0, Good = 1, Renew = 2, Failed = -1;
-        var keys = (TicketKeys)GCHandle.FromIntPtr(ContextNotes.Of(ssl)->Tickets).Target!;
+        var keys = (TicketKeys)GCHandle.FromIntPtr(TlsCallbackData.Of(ssl)->Tickets).Target!;
         byte[]? key;
         int result = Good;
         if (makes == 1)

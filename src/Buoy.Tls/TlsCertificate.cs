@@ -57,13 +57,13 @@ public sealed unsafe class TlsCertificate : SafeHandle
     public CertificateTexts Texts { get; }
 
     /// <summary>What it says.</summary>
-    public CertificateFacts Facts { get; private set; } = null!;
+    public CertificateInfo Facts { get; private set; } = null!;
 
     /// <summary>Its chain, from the one that signed it on.</summary>
-    public IReadOnlyList<CertificateFacts> Chain { get; private set; } = [];
+    public IReadOnlyList<CertificateInfo> Chain { get; private set; } = [];
 
     /// <summary>Its issuer's certificate in <see cref="Chain"/>, and of several the one that ends last.</summary>
-    public CertificateFacts? IssuerInChain =>
+    public CertificateInfo? IssuerInChain =>
         field ??= Chain.Where(c => c.Subject.SequenceEqual(Facts.Issuer)).MaxBy(static c => c.NotAfter);
 
     /// <summary>
@@ -74,7 +74,7 @@ public sealed unsafe class TlsCertificate : SafeHandle
         ? issuer.NotAfter : Facts.NotAfter;
 
     /// <summary>What its issuer says of it; null = nothing that could be read.</summary>
-    public CertificateStatus? Status { get; private set; }
+    public OcspResponse? Status { get; private set; }
 
     /// <summary>RSA2048, EC256 …</summary>
     public string KeyName { get; private set; } = "";
@@ -124,7 +124,7 @@ public sealed unsafe class TlsCertificate : SafeHandle
     /// <inheritdoc/>
     protected override bool ReleaseHandle()
     {
-        CertificateStatus.Forget(handle);
+        OcspResponse.Forget(handle);
         OpenSsl.X509_free(handle);
         _chain.ForEach(OpenSsl.X509_free);
         OpenSsl.X509_free(_issuerBeside);
@@ -193,11 +193,11 @@ public sealed unsafe class TlsCertificate : SafeHandle
         }
 
         // After a renewal, the response beside it may still be about the certificate before.
-        Status = Texts.Status is { Length: > 0 } answer && CertificateStatus.Read(answer) is { } status
+        Status = Texts.Status is { Length: > 0 } reply && OcspResponse.Read(reply) is { } status
             && !status.IsUnknown && status.IsAbout(Facts) ? status : null;
         if (Status is not null)
         {
-            CertificateStatus.Set(handle, Status);
+            OcspResponse.Set(handle, Status);
         }
 
         KeyKind = KindOf(_key);
@@ -213,10 +213,10 @@ public sealed unsafe class TlsCertificate : SafeHandle
     }
 
     /// <summary>Its issuer says something newer.</summary>
-    internal void SetStatus(CertificateStatus status)
+    internal void SetStatus(OcspResponse status)
     {
         Status = status;
-        CertificateStatus.Set(handle, status);
+        OcspResponse.Set(handle, status);
     }
 
     /// <summary>Connections of a context show it, with its chain. False where OpenSSL refuses either.</summary>
@@ -244,7 +244,7 @@ public sealed unsafe class TlsCertificate : SafeHandle
         {
             nint bio = OpenSsl.BIO_new_mem_buf(p, pem.Length);
             nint first = OpenSsl.PEM_read_bio_X509_AUX(bio, 0, 0, 0);
-            string subject = first != 0 && FactsOf(first) is { } facts ? CertificateFacts.OnOneLine(facts.Subject) : "";
+            string subject = first != 0 && FactsOf(first) is { } facts ? CertificateInfo.OnOneLine(facts.Subject) : "";
             OpenSsl.X509_free(first);
             _ = OpenSsl.BIO_free(bio);
             OpenSsl.ERR_clear_error();
@@ -270,7 +270,7 @@ public sealed unsafe class TlsCertificate : SafeHandle
     private static string KindOf(nint key) => EVP_PKEY_is_a(key, Rsa) == 1 ? Rsa : EVP_PKEY_is_a(key, Ec) == 1 ? Ec
         : EVP_PKEY_is_a(key, Dsa) == 1 ? Dsa : "other";
 
-    internal static CertificateFacts? FactsOf(nint certificate)
+    internal static CertificateInfo? FactsOf(nint certificate)
     {
         byte[] der = new byte[Math.Max(0, i2d_X509(certificate, null))];
         fixed (byte* p = der)
@@ -280,6 +280,6 @@ public sealed unsafe class TlsCertificate : SafeHandle
             _ = der.Length > 0 ? i2d_X509(certificate, &into) : 0;
         }
 
-        return CertificateFacts.Read(der);
+        return CertificateInfo.Read(der);
     }
 }

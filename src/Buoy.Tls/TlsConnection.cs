@@ -14,7 +14,7 @@ public sealed unsafe class TlsConnection : IDisposable
     private static readonly string[] UsualProtocols = ["h2", "http/1.1", "h3"];
     private readonly TlsShard _shard;
     private nint _ssl;
-    private LateMessages _late;
+    private PostHandshakeBudget _late;
 
     private TlsConnection(nint ssl, TlsShard shard, bool isClient)
     {
@@ -87,7 +87,7 @@ public sealed unsafe class TlsConnection : IDisposable
 
     /// <summary>What the handshake that is under way on this thread has told.</summary>
     [ThreadStatic]
-    private static List<string>? _told;
+    private static List<string>? _keyLogLines;
 
     /// <summary>Keeps the first message out of records that are about to be read, as far as it is not whole.</summary>
     public void KeepHello(ReadOnlySpan<byte> records)
@@ -104,12 +104,12 @@ public sealed unsafe class TlsConnection : IDisposable
 
     [UnmanagedCallersOnly]
     internal static void OnSecret(nint ssl, byte* line) =>
-        _told?.Add(Marshal.PtrToStringUTF8((nint)line) ?? "");
+        _keyLogLines?.Add(Marshal.PtrToStringUTF8((nint)line) ?? "");
 
     /// <summary>Was an OCSP response sent? Null: the client did not ask, or the certificate has none.</summary>
     public bool? IsStapled { get; private set; }
 
-    /// <summary>For <see cref="ConnectionFacts"/>; the connection must live.</summary>
+    /// <summary>For <see cref="TlsConnectionInfo"/>; the connection must live.</summary>
     internal nint Pointer => _ssl != 0 ? _ssl : throw new ObjectDisposedException(nameof(TlsConnection));
 
     /// <summary>A client's connection.</summary>
@@ -155,10 +155,10 @@ public sealed unsafe class TlsConnection : IDisposable
         (notes->CertificateError, notes->AuthorityError, notes->AuthorityDepth) = (0, 0, 0);
 
         // Only a thread that shakes hands here collects secrets, and none of an earlier call's.
-        (_told ??= []).Clear();
+        (_keyLogLines ??= []).Clear();
         int result = OpenSsl.SSL_do_handshake(_ssl);
-        IsStapled = CertificateStatus.TakeResult() ?? IsStapled;
-        if (_told is { Count: > 0 } told)
+        IsStapled = OcspResponse.TakeResult() ?? IsStapled;
+        if (_keyLogLines is { Count: > 0 } told)
         {
             Secrets = [.. Secrets, .. told];
             told.Clear();
@@ -181,7 +181,7 @@ public sealed unsafe class TlsConnection : IDisposable
             return Why(result) == OpenSsl.ErrorWantRead ? HandshakeState.Waiting : HandshakeState.Failed;
         }
 
-        LateMessages.Watch(_ssl);
+        PostHandshakeBudget.Watch(_ssl);
         return HandshakeState.Done;
     }
 

@@ -73,7 +73,7 @@ public sealed unsafe class TlsServerContext : SafeHandle
         CertificateStore store, out ServerProblem problem)
     {
         var made = new TlsServerContext(settings) { Trust = store.TrustOf(settings), Certificates = [.. certificates] };
-        ContextNotes.Give(made.handle, tickets, settings.IgnoredErrors, settings.IgnoredAuthorityErrors);
+        TlsCallbackData.Give(made.handle, tickets, settings.IgnoredErrors, settings.IgnoredAuthorityErrors);
         if (tickets is not null)
         {
             TicketKeys.Use(made.handle);
@@ -83,7 +83,7 @@ public sealed unsafe class TlsServerContext : SafeHandle
         foreach (var certificate in made.Certificates)
         {
             // Its status may come later.
-            CertificateStatus.Offer(made.handle);
+            OcspResponse.Offer(made.handle);
             if (!certificate.ShowIn(made.handle, settings.SkipsRoots) && !certificate.Texts.IsFromFile)
             {
                 problem = ServerProblem.WeakCertificate;
@@ -215,7 +215,7 @@ public sealed unsafe class TlsServerContext : SafeHandle
         }
 
         OpenSsl.SSL_CTX_set_verify(handle, VerifyMode, OnVerifyPointer);
-        Trust.UseIn(handle, !Settings.TellsNoAuthorities);
+        Trust.UseIn(handle, !Settings.NoCaNames);
 
         // Ticket keys outlive a reload, so a session counts only while the files hold what it was verified with.
         return Trust.Problem != ServerProblem.None ? Trust.Problem : SetSessionContext(
@@ -231,9 +231,9 @@ public sealed unsafe class TlsServerContext : SafeHandle
         }
 
         // To OpenSSL a size of 0 is no limit; the mode 0 turns the cache off.
-        if (Settings.CachedSessions is { } most)
+        if (Settings.CachedSessions is { } max)
         {
-            _ = OpenSsl.SSL_CTX_ctrl(handle, most == 0 ? OpenSsl.SetCacheMode : OpenSsl.SetCacheSize, most, 0);
+            _ = OpenSsl.SSL_CTX_ctrl(handle, max == 0 ? OpenSsl.SetCacheMode : OpenSsl.SetCacheSize, max, 0);
         }
     }
 
@@ -285,7 +285,7 @@ public sealed unsafe class TlsServerContext : SafeHandle
         }
 
         nint ssl = X509_STORE_CTX_get_ex_data(verification, SSL_get_ex_data_X509_STORE_CTX_idx());
-        var notes = (TlsShard.Trays*)BIO_get_data(SSL_get_rbio(ssl));
+        var notes = (TlsShard.RecordBuffers*)BIO_get_data(SSL_get_rbio(ssl));
         int error = X509_STORE_CTX_get_error(verification), depth = X509_STORE_CTX_get_error_depth(verification);
         if (depth > 0 && notes->AuthorityError == 0)
         {
@@ -296,7 +296,7 @@ public sealed unsafe class TlsServerContext : SafeHandle
             notes->CertificateError = error;
         }
 
-        if (ContextNotes.Of(ssl)->Ignores(error, depth))
+        if (TlsCallbackData.Of(ssl)->Ignores(error, depth))
         {
             return 1;
         }

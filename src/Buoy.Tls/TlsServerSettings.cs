@@ -76,7 +76,7 @@ public sealed record TlsServerSettings
     public string? UntoldAuthorities { get; init; }
 
     /// <summary>No names of authorities are told.</summary>
-    public bool TellsNoAuthorities { get; init; }
+    public bool NoCaNames { get; init; }
 
     /// <summary>File of revoked certificates.</summary>
     public string? Revocations { get; init; }

@@ -15,18 +15,18 @@ public sealed unsafe class TlsShard : IDisposable
     public const int InSize = 65536;
 
     /// <summary>The longest record on the wire (RFC 8446, 5.2), with room to spare.</summary>
-    public const int LongestRecord = 16384 + 256 + 5;
+    public const int MaxRecord = 16384 + 256 + 5;
 
     private const int FirstOutSize = 81920;
-    private readonly Trays* _trays;
+    private readonly RecordBuffers* _trays;
     private readonly nint _method;
     private readonly nint _bio;
 
     /// <summary>Needs <see cref="TlsLibrary.Problem"/> to be null.</summary>
     public TlsShard()
     {
-        _trays = (Trays*)NativeMemory.AllocZeroed((nuint)sizeof(Trays));
-        _trays->In = (byte*)NativeMemory.Alloc(InSize + LongestRecord);
+        _trays = (RecordBuffers*)NativeMemory.AllocZeroed((nuint)sizeof(RecordBuffers));
+        _trays->In = (byte*)NativeMemory.Alloc(InSize + MaxRecord);
         _trays->Out = (byte*)NativeMemory.Alloc(FirstOutSize);
         _trays->OutSize = FirstOutSize;
         fixed (byte* name = "trays"u8)
@@ -43,7 +43,7 @@ public sealed unsafe class TlsShard : IDisposable
     }
 
     /// <summary>Records that came, and what was noted of the connection that is being worked for.</summary>
-    internal struct Trays
+    internal struct RecordBuffers
     {
         public byte* In;
         public int InAt;
@@ -60,7 +60,7 @@ public sealed unsafe class TlsShard : IDisposable
         /// <summary>A reference to the peer's certificate, if its verification has failed.</summary>
         public nint Refused;
 
-        /// <summary>What is left of the connection's <see cref="LateMessages"/>.</summary>
+        /// <summary>What is left of the connection's <see cref="PostHandshakeBudget"/>.</summary>
         public int MessagesLeft;
     }
 
@@ -75,7 +75,7 @@ public sealed unsafe class TlsShard : IDisposable
 
     internal nint Bio => _bio;
 
-    internal Trays* Notes => _trays;
+    internal RecordBuffers* Notes => _trays;
 
     /// <summary>So many bytes stand in <see cref="In"/>.</summary>
     public void Fill(int length) => (_trays->InAt, _trays->InEnd) = (0, length);
@@ -104,7 +104,7 @@ public sealed unsafe class TlsShard : IDisposable
     [UnmanagedCallersOnly]
     private static int Read(nint bio, byte* into, int length)
     {
-        var t = (Trays*)BIO_get_data(bio);
+        var t = (RecordBuffers*)BIO_get_data(bio);
         int n = Math.Min(length, t->InEnd - t->InAt);
         if (n <= 0)
         {
@@ -121,7 +121,7 @@ public sealed unsafe class TlsShard : IDisposable
     [UnmanagedCallersOnly]
     private static int Write(nint bio, byte* data, int length)
     {
-        var t = (Trays*)BIO_get_data(bio);
+        var t = (RecordBuffers*)BIO_get_data(bio);
         BIO_clear_flags(bio, RetryAny);
         if (t->OutLength + length > t->OutSize)
         {

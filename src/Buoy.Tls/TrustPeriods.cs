@@ -24,7 +24,7 @@ public sealed unsafe class TrustPeriods
     {
         if (TlsCertificate.FactsOf(certificate) is { } facts)
         {
-            KeepLater(_authorities, new(CertificateFacts.OnOneLine(facts.Subject), facts.NotBefore, facts.NotAfter));
+            KeepLater(_authorities, new(CertificateInfo.OnOneLine(facts.Subject), facts.NotBefore, facts.NotAfter));
         }
     }
 
@@ -37,9 +37,9 @@ public sealed unsafe class TrustPeriods
             _ = der.Length > 0 ? i2d_X509_CRL(list, &next) : 0;
         }
 
-        if (RevocationFacts.Read(der, withEntries: false) is { NextAt: { } end } facts)
+        if (CrlInfo.Read(der, withEntries: false) is { NextAt: { } end } facts)
         {
-            KeepLater(_lists, new(CertificateFacts.OnOneLine(facts.Issuer), facts.MadeAt, end));
+            KeepLater(_lists, new(CertificateInfo.OnOneLine(facts.Issuer), facts.MadeAt, end));
         }
     }
 

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Buoy.Linux;
 using static Buoy.Linux.OpenSslCertificates;
-using static Buoy.Linux.OpenSslStatus;
+using static Buoy.Linux.OpenSslOcsp;
 
 namespace Buoy.Tls;
 

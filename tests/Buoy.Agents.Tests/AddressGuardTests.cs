@@ -145,10 +145,11 @@ public sealed class AddressGuardTests
 
         Assert.True(NetNamespace.IsGuarded());
         var node = bench.Options.Addresses!;
-        var serves = new AddressStatus { Role = AddressRole.Active, IsStarted = true, Answers = true, Epoch = 1 };
+        var serves = new AddressStatus { Role = AddressRole.Active, IsStarted = true, AnswersArp = true, Epoch = 1 };
         node.SetNodes([node.Node, 2], []);
-        node.Hear(2, [AddressNode.StatusMark, 1, .. new byte[Heartbeats.KeyBytes]]);
-        node.Hear(2, [AddressNode.StatusMark, 2, .. new StatusMessage("r", 1, serves, AddressDetails.None).Write()]);
+        node.Receive(2, [AddressNode.StatusPrefix, 1, .. new byte[Heartbeats.KeyBytes]]);
+        node.Receive(
+            2, [AddressNode.StatusPrefix, 2, .. new StatusMessage("r", 1, serves, AddressDetails.None).Write()]);
         Assert.Equal(7, Run(bench, "monitor", ("ip", "10.9.0.20"), ("nic", "v0")).Rc);
         Assert.DoesNotContain("10.9.0.20/", NetNamespace.Ip("-o addr show dev v0"));
         Assert.False(NetNamespace.IsGuarded());

@@ -18,19 +18,19 @@ internal sealed class Bench : IDisposable
         {
             OcfRoot = Folder,
             FenceRetryMs = 0,
-            FenceFolders = [Path.Combine(Folder, "sbin")],
+            FenceDirectories = [Path.Combine(Folder, "sbin")],
             StateDirectory = Path.Combine(Folder, "run"),
             AgentStateDirectory = Path.Combine(Folder, "state"),
             BalancerCommand = balancer is null ? ["/nowhere/balancer"]
                 : ["/bin/sh", Script("balancer", Supervised + balancer), "balancer"],
             HeartbeatLimitMs = heartbeatLimitMs,
             FlapMs = flapMs,
-            SystemdRunFolder = Directory.CreateDirectory(Path.Combine(Folder, "systemd")).FullName,
+            SystemdRunDirectory = Directory.CreateDirectory(Path.Combine(Folder, "systemd")).FullName,
             Log = Lines.Add,
-            ToolFolder = hasTools ? Folder : null,
+            ToolDirectory = hasTools ? Folder : null,
             Addresses = guard,
             Balancers = balancers,
-            KeptLookMs = keptMs,
+            DrainPollMs = keptMs,
         };
         Executor = new AgentExecutor(Loop, Options);
     }

@@ -19,7 +19,7 @@ public sealed class CatalogTests
         var balancer = new Noted();
         Assert.True(HaproxyParameters.Read(Bench.Request(AgentCatalog.Haproxy, "start") with { Attributes = balancer },
             new AgentExecutorOptions(), out failure) is not null, failure.Reason);
-        Assert.Null(OneBalancer.BalancerTuning.Read(balancer).Problem);
+        Assert.Null(Balancer.BalancerTuning.Read(balancer).Problem);
         Assert.Equal(Names(BuiltInAgents.Haproxy), balancer.Read.Order(StringComparer.Ordinal));
 
         static IEnumerable<string> Names(AgentDeclaration a) =>

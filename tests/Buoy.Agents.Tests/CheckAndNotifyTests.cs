@@ -94,11 +94,11 @@ public sealed class CheckAndNotifyTests : IDisposable
     [Fact]
     public void LastResult_StandsOnlyForABoundedTime()
     {
-        var results = new Fitness.CheckResults();
+        var results = new NodeHealth.CheckResults();
         Assert.True(results.Excuse(began: 0, now: 100));
         Assert.True(results.Excuse(began: 14_000, now: 14_999));
         Assert.False(results.Excuse(began: 15_000, now: 15_000));
-        results.Answered();
+        results.OnResponse();
         Assert.True(results.Excuse(began: 16_000, now: 16_100));
     }
 

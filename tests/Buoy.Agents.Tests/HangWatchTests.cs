@@ -22,7 +22,8 @@ public sealed class HangWatchTests
     [Fact]
     public void Starvation_ThatNeverEnds_IsAHangAfterAll() =>
         Assert.InRange(
-            AccusedAt(900, int.MaxValue, false), HangWatch.Patience * Limit, (HangWatch.Patience + 1) * Limit);
+            AccusedAt(900, int.MaxValue, false), HangWatch.MaxSilentWindows * Limit,
+            (HangWatch.MaxSilentWindows + 1) * Limit);
 
     [Theory]
     [InlineData('R', 0, "", true)] // It is ready and never gets its turn.
@@ -40,7 +41,7 @@ public sealed class HangWatchTests
                 new(1, "shard 0", 'R', 1 + (ms * 500_000), 0, ""),
                 new(2, "shard 1", state, 1 + (ms * runsPerSecond * 1000), 0, channel),
             ], false));
-        Assert.Equal(excused ? HangWatch.Patience * Limit : Limit, at);
+        Assert.Equal(excused ? HangWatch.MaxSilentWindows * Limit : Limit, at);
     }
 
     [Fact]
@@ -61,23 +62,24 @@ public sealed class HangWatchTests
 
     [Fact]
     public void Tracer_Excuses() =>
-        Assert.InRange(AccusedAt(0, 0, true), HangWatch.Patience * Limit, (HangWatch.Patience + 1) * Limit);
+        Assert.InRange(
+            AccusedAt(0, 0, true), HangWatch.MaxSilentWindows * Limit, (HangWatch.MaxSilentWindows + 1) * Limit);
 
     [Fact]
     public void LateLook_GivesHalfAWindowMore()
     {
         var w = new HangWatch(Limit);
-        w.Beat(10_000);
-        Assert.False(w.Look(10_000, Idle));
-        Assert.False(w.Look(15_000, Idle));
+        w.OnHeartbeat(10_000);
+        Assert.False(w.Poll(10_000, Idle));
+        Assert.False(w.Poll(15_000, Idle));
         long now = 15_000;
-        while (!w.Look(now += w.Next(now), Idle))
+        while (!w.Poll(now += w.Next(now), Idle))
         {
             Assert.InRange(now, 15_000, 15_000 + Limit);
         }
 
         Assert.Equal(15_000 + (Limit / 2), now);
-        Assert.True(w.Beat(now + 1));
+        Assert.True(w.OnHeartbeat(now + 1));
         Assert.False(w.Hangs);
     }
 
@@ -86,11 +88,11 @@ public sealed class HangWatchTests
     {
         var w = new HangWatch(Limit);
         long now = 5000;
-        w.Beat(now);
+        w.OnHeartbeat(now);
         int looks = 0;
-        while (!w.Look(now += w.Next(now) + (Limit * 3 / 4), Idle))
+        while (!w.Poll(now += w.Next(now) + (Limit * 3 / 4), Idle))
         {
-            Assert.InRange(++looks, 1, HangWatch.LatePatience + 2);
+            Assert.InRange(++looks, 1, HangWatch.MaxLatePolls + 2);
         }
     }
 
@@ -100,15 +102,15 @@ public sealed class HangWatchTests
         {
             var w = new HangWatch(Limit);
             long now = 1000, beat = 1000;
-            w.Beat(now);
+            w.OnHeartbeat(now);
             foreach (int gap in gaps)
             {
                 for (beat += gap; now + w.Next(now) < beat;)
                 {
-                    Assert.False(w.Look(now += w.Next(now), Idle));
+                    Assert.False(w.Poll(now += w.Next(now), Idle));
                 }
 
-                Assert.False(w.Beat(now = beat));
+                Assert.False(w.OnHeartbeat(now = beat));
             }
         });
 
@@ -122,8 +124,8 @@ public sealed class HangWatchTests
     {
         var w = new HangWatch(Limit);
         long now = 5000;
-        w.Beat(now);
-        while (!w.Look(now, () => after(now - 5000)))
+        w.OnHeartbeat(now);
+        while (!w.Poll(now, () => after(now - 5000)))
         {
             now += w.Next(now);
         }

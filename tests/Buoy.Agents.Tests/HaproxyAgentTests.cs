@@ -101,7 +101,7 @@ public sealed class HaproxyAgentTests
         return bench;
     }
 
-    private static string[] Workers(Bench bench) => KeptDrain
+    private static string[] Workers(Bench bench) => DetachedDrain
         .TextOf(Path.Combine(bench.Options.StateDirectory, "balancer-r.workers"))
         .Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
@@ -223,7 +223,7 @@ public sealed class HaproxyAgentTests
     [InlineData("200ms", "false", null, false, "parameter hang_timeout=\"200ms\": expected a time from 1s to 1h")]
     [InlineData("5s", "maybe", 5000, true, "parameter share_runtime_state=\"maybe\": expected true or false")]
     public void Tuning_WrongValue_HasItsDefault(string timeout, string sharing, int? ms, bool shares, string? why) =>
-        Assert.Equal(new(ms, shares, why), OneBalancer.BalancerTuning.Read(
+        Assert.Equal(new(ms, shares, why), Agents.Balancer.BalancerTuning.Read(
             new Dictionary<string, string> { ["hang_timeout"] = timeout, ["share_runtime_state"] = sharing }));
 
     [Fact]

@@ -341,6 +341,6 @@ public sealed class IpAddressAgentTests
 
         public void OnGivenBack(string resource) => Steps.Add("given back");
 
-        public void SendStations() => Steps.Add("stations");
+        public void SendMacs() => Steps.Add("stations");
     }
 }

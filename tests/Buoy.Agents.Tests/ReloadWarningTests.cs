@@ -1,4 +1,4 @@
-using Buoy.Agents.OneBalancer;
+using Buoy.Agents.Balancer;
 using Buoy.Replication;
 
 namespace Buoy.Agents.Tests;
@@ -13,7 +13,7 @@ public sealed class ReloadWarningTests
     [InlineData("443,tls,,", "no longer leads to a backend")]
     public void Port_ThatChangesForItsClients_IsNamed(string next, string? loss) =>
         Assert.Equal(loss is null ? [] : [$"port 443 {loss}"], ReloadWarnings.OfPorts(
-            new([], [], []) { Ports = PortTerms.Line([new(443, true, false, true)]) }, [$"ports: {next}"]));
+            new([], [], []) { Ports = PortSettings.Line([new(443, true, false, true)]) }, [$"ports: {next}"]));
 
     [Fact]
     public void RuntimeState_IsNamed_WithoutHealthOrSecrets()

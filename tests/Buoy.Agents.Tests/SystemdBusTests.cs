@@ -20,7 +20,7 @@ public sealed class SystemdBusTests
         Assert.Equal(7, bench.Run(Bench.Request(web, "monitor")).Rc);
         Assert.Equal(0, bench.Run(Bench.Request(web, "start")).Rc);
         Assert.Equal("active", systemd.State("web.service"));
-        string dropIn = Path.Combine(bench.Options.SystemdRunFolder, "web.service.d", "50-buoy.conf");
+        string dropIn = Path.Combine(bench.Options.SystemdRunDirectory, "web.service.d", "50-buoy.conf");
         Assert.Contains("Restart=no", File.ReadAllText(dropIn));
         Assert.Contains("Before=buoy.service", File.ReadAllText(dropIn));
         Assert.Equal(1, systemd.Reloads);
@@ -84,7 +84,7 @@ public sealed class SystemdBusTests
         using var bus = new PrivateBus(bench.Folder);
         using var systemd = Systemd.Start(bus.Address);
         bench.Executor = new AgentExecutor(bench.Loop, bench.Options with { SystemBus = bus.Address });
-        string dropIns = Path.Combine(bench.Options.SystemdRunFolder, "web.service.d");
+        string dropIns = Path.Combine(bench.Options.SystemdRunDirectory, "web.service.d");
         File.WriteAllText(Path.Combine(Directory.CreateDirectory(dropIns).FullName, "50-pacemaker.conf"), "");
         systemd.Set("web.service", "active");
         systemd.LosesSignals = true;

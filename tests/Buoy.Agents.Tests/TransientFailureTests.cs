@@ -90,7 +90,7 @@ public sealed class TransientFailureTests
         while (now < 1_000_000)
         {
             failures.Note("r", TransientFailure.Unknown);
-            for (int before = tries.Count; tries.Count == before; failures.Look())
+            for (int before = tries.Count; tries.Count == before; failures.Check())
             {
                 now += 1000;
             }
@@ -112,7 +112,7 @@ public sealed class TransientFailureTests
         for (int i = 1; i <= 3; i++)
         {
             failures.Note("r", TransientFailure.Until(static () => true));
-            failures.Look();
+            failures.Check();
             while (said.Count < i)
             {
                 Assert.InRange(now, 0, 20_000);

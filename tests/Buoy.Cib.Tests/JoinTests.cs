@@ -77,7 +77,7 @@ public sealed class JoinTests
     public void TwoWriters_AreJoined_UnlessBothChangeTheSame(string mine, string theirs, string conflict)
     {
         CibDocument read = CibDocument.Parse(Read), my = Changed(mine), their = Changed(theirs);
-        (CibDocument joined, IReadOnlyList<CibConflict> conflicts) = CibJoin.Of(read, my, their);
+        (CibDocument joined, IReadOnlyList<CibConflict> conflicts) = CibThreeWayMerge.Of(read, my, their);
         Assert.Equal(conflict, string.Join(", ", conflicts.Select(c => $"{c.Id} {c.Option}")));
         if (conflict.Length > 0)
         {
@@ -85,7 +85,7 @@ public sealed class JoinTests
         }
 
         // Whoever comes first: the other one's operations make the same of his CIB.
-        Assert.Equal(Sorted(joined), Sorted(CibJoin.Of(read, their, my).Joined));
+        Assert.Equal(Sorted(joined), Sorted(CibThreeWayMerge.Of(read, their, my).Joined));
         CibDocument applied = their.Clone();
         applied.Apply(CibChanges.Between(their, joined).Operations);
         Assert.Equal(CibText.Compact(joined.Root), CibText.Compact(applied.Root));

@@ -38,7 +38,8 @@ public sealed class MomentTests
     [InlineData("epoch", "1970-01-01 00:00:00")]
     public void Parse_OfWhatTheOriginalTakes_IsTheSameMoment(string text, string utc) =>
         Assert.Equal(
-            utc, IsoMoment.Parse(text, Now)?.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture));
+            utc, IsoDateTime.Parse(text, Now)?.UtcDateTime.ToString(
+                "yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture));
 
     /// <summary>Pacemaker 2.1.5 passes over an offset that no blank precedes; ISO 8601 has no blank there.</summary>
     [Theory]
@@ -46,7 +47,7 @@ public sealed class MomentTests
     [InlineData("20261222T1000-0500", 15)]
     [InlineData("10:00-05:00", 15)]
     public void Parse_OfAnOffsetWithoutBlank_HeedsIt(string text, int hour) =>
-        Assert.Equal(hour, IsoMoment.Parse(text, Now)?.UtcDateTime.Hour);
+        Assert.Equal(hour, IsoDateTime.Parse(text, Now)?.UtcDateTime.Hour);
 
     [Theory]
     [InlineData("")]
@@ -63,5 +64,5 @@ public sealed class MomentTests
     [InlineData("Dec 22 2026")]
     [InlineData("2026-12-22 10:00 foo")]
     [InlineData("0001-01-01 00:00 +01:00")]
-    public void Parse_OfWhatIsNone_GivesNull(string text) => Assert.Null(IsoMoment.Parse(text, Now));
+    public void Parse_OfWhatIsNone_GivesNull(string text) => Assert.Null(IsoDateTime.Parse(text, Now));
 }

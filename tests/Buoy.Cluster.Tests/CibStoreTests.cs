@@ -17,7 +17,7 @@ public sealed class CibStoreTests : IDisposable
             <constraints/></configuration><status/></cib>
             """;
 
-    private CibStore Store(int keep = 10) => new(_folder, FolderSync.Sync, keep);
+    private CibStore Store(int keep = 10) => new(_folder, DirectorySync.Sync, keep);
 
     private string Current => Path.Combine(_folder, CibStore.FileName);
 

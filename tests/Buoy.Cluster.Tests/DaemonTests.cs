@@ -139,8 +139,8 @@ public sealed partial class DaemonTests : IDisposable
         var thread = new Thread(() => status = ClusterDaemon.Run(
             new ClusterDaemonOptions
             {
-                StateFolder = Path.Combine(_folder, "cib"),
-                RunFolder = Path.Combine(_folder, "run"),
+                StateDirectory = Path.Combine(_folder, "cib"),
+                RunDirectory = Path.Combine(_folder, "run"),
                 HandleSignals = false,
                 Ready = ready.Set,
                 Logger = new LineLogger((_, line) => _log.Add(line)),
@@ -329,8 +329,8 @@ public sealed partial class DaemonTests : IDisposable
 
     private ClusterDaemonOptions Options(Action? ready = null) => new()
     {
-        StateFolder = Path.Combine(_folder, "cib"),
-        RunFolder = Path.Combine(_folder, "run"),
+        StateDirectory = Path.Combine(_folder, "cib"),
+        RunDirectory = Path.Combine(_folder, "run"),
         HandleSignals = false,
         Ready = ready,
         Logger = new LineLogger((_, line) => _log.Add(line)),
@@ -378,7 +378,7 @@ public sealed partial class DaemonTests : IDisposable
         using var loop = new EventLoop();
         var answers = new List<string?>();
         bool recovered = false;
-        using var writer = new CibWriter(new CibStore(folder, FolderSync.Sync), loop, (_, error) => answers.Add(error),
+        using var writer = new CibWriter(new CibStore(folder, DirectorySync.Sync), loop, (_, error) => answers.Add(error),
             () => recovered = true, TimeSpan.FromMilliseconds(20));
         Directory.Delete(folder);
         writer.Write(1, "<cib/>");

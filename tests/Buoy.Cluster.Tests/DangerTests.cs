@@ -372,7 +372,7 @@ public sealed class DangerTests
         }
     }
 
-    private sealed class FaultyScheduler : ISchedulerSeam
+    private sealed class FaultyScheduler : IClusterScheduler
     {
         private readonly ScriptedScheduler _good = new();
 

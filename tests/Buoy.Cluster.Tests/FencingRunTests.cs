@@ -169,7 +169,7 @@ public sealed class FencingRunTests
         var cib = Cib(Device("d", parameters),
             level == "" ? "" : $"<fencing-level id='l' target='c' index='1' devices='{level}'/>",
             ban == "" ? "" : $"<rsc_location id='ban' rsc='d' node='{ban}' score='-INFINITY'/>");
-        var outlook = FencingOutlooks.Describe("c", FencingPlan.For(cib, Now, "c", ["a"], null));
+        var outlook = FencingForecasts.Describe("c", FencingPlan.For(cib, Now, "c", ["a"], null));
         var devices = outlook.Levels.SelectMany(static l => l)
             .Select(static d => d.HasDynamicList ? $"{d.Id} is asked" : d.Id);
         Assert.Equal(text, string.Join(", ", devices.Concat(outlook.Unusable)));

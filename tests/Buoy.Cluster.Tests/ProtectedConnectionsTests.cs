@@ -1,7 +1,7 @@
 using System.Net;
 using Buoy.Cluster.Host;
 using Buoy.Control;
-using Figure = Buoy.Cluster.Host.ProtectedConnections.Figure;
+using AddressCounts = Buoy.Cluster.Host.ProtectedConnections.AddressCounts;
 
 namespace Buoy.Cluster.Tests;
 
@@ -13,7 +13,7 @@ public sealed class ProtectedConnectionsTests
     [Fact]
     public void Figures_WrittenAndRead_AreTheSame()
     {
-        Figure[] figures = [new(s_first, true, 5000, 20), new(s_second, false, 7, 0)];
+        AddressCounts[] figures = [new(s_first, true, 5000, 20), new(s_second, false, 7, 0)];
         Assert.Equal(figures, ProtectedConnections.Read(ProtectedConnections.Write(figures)));
     }
 
@@ -41,7 +41,7 @@ public sealed class ProtectedConnectionsTests
     public void Report_WithoutConnections_IsEmpty() =>
         Assert.Empty(Report((1, [new(s_first, true, 0, 0)]), (2, [new(s_first, false, 0, 0)])));
 
-    private static IReadOnlyList<ProtectionReport> Report(params (uint Node, Figure[] Figures)[] told) =>
+    private static IReadOnlyList<ProtectionReport> Report(params (uint Node, AddressCounts[] Figures)[] told) =>
         ProtectedConnections.Report(told.ToDictionary(static t => t.Node, static t => t.Figures),
             told.Select(static t => t.Node).ToHashSet(), static n => $"n{n}");
 }

@@ -4,7 +4,7 @@ using Buoy.Cluster.Host;
 using Buoy.Control;
 using Buoy.Membership;
 using Buoy.Splice;
-using Figure = Buoy.Cluster.Host.ProtectedConnections.Figure;
+using AddressCounts = Buoy.Cluster.Host.ProtectedConnections.AddressCounts;
 
 namespace Buoy.Cluster.Tests;
 
@@ -13,7 +13,7 @@ public sealed class ProtectionLedgerTests
 {
     private const long Later = 60_000;
     private static readonly IPAddress s_vip = IPAddress.Parse("192.0.2.1"), s_other = IPAddress.Parse("2001:db8::1");
-    private static readonly ProtectionNote s_ready = new(true, null, []), s_refused = new(true, "no BPF", []);
+    private static readonly ProtectionStatusMessage s_ready = new(true, null, []), s_refused = new(true, "no BPF", []);
     private readonly ProtectionLedger _ledger = new();
 
     public ProtectionLedgerTests()
@@ -25,7 +25,7 @@ public sealed class ProtectionLedgerTests
     [Fact]
     public void Findings_OfAMember_AreKnownUntilItLeaves_AndNoRecordToAnEarlierRelease()
     {
-        byte[] bytes = BackendFinding.Write([new("api", "192.0.2.1", Unprotected.NoAnswer, "192.0.2.9")]);
+        byte[] bytes = BackendFinding.Write([new("api", "192.0.2.1", UnprotectedReason.NoAnswer, "192.0.2.9")]);
         Assert.Empty(RecordBatch.Read(bytes));
         _ledger.SetFindings(1, BackendFinding.Read(BackendFinding.Write(null)));
         Assert.Null(_ledger.Findings(static id => $"n{id}"));
@@ -48,25 +48,26 @@ public sealed class ProtectionLedgerTests
     [Fact]
     public void Note_WrittenAndRead_IsTheSame_AndNoRecordToAnEarlierRelease()
     {
-        var note = new ProtectionNote(true, "kein Zugriff für BPF",
-            [new(s_vip, Unprotected.NoAnswer, 70_000), new(s_other, Unprotected.Young, 1)]);
+        var note = new ProtectionStatusMessage(true, "kein Zugriff für BPF",
+            [new(s_vip, UnprotectedReason.NoAnswer, 70_000), new(s_other, UnprotectedReason.Young, 1)]);
         byte[] bytes = note.Write();
-        var read = ProtectionNote.Read(bytes)!;
-        Assert.Equal((true, note.Lack), (read.Wants, read.Lack));
+        var read = ProtectionStatusMessage.Read(bytes)!;
+        Assert.Equal((true, note.Impairment), (read.Wants, read.Impairment));
         Assert.Equal(note.Reasons, read.Reasons);
         Assert.Equal(0, bytes[0]);
-        Assert.Null(ProtectionNote.Read(bytes.AsSpan(0, 10)));
-        Assert.Equal((false, null), ProtectionNote.Read(new ProtectionNote(false, null, []).Write()) is { } idle
-            ? (idle.Wants, idle.Lack) : (true, "unreadable"));
+        Assert.Null(ProtectionStatusMessage.Read(bytes.AsSpan(0, 10)));
+        Assert.Equal((false, null),
+            ProtectionStatusMessage.Read(new ProtectionStatusMessage(false, null, []).Write()) is { } idle
+            ? (idle.Wants, idle.Impairment) : (true, "unreadable"));
     }
 
     [Fact]
     public void KeptRecords_BeyondTheActiveNodesConnections_AreFound()
     {
-        _ledger.Set(1, [new Figure(s_vip, false, 3, 0), new Figure(s_other, false, 9, 0)]);
-        _ledger.Set(2, [new Figure(s_vip, true, 3, 0)]);
+        _ledger.Set(1, [new AddressCounts(s_vip, false, 3, 0), new AddressCounts(s_other, false, 9, 0)]);
+        _ledger.Set(2, [new AddressCounts(s_vip, true, 3, 0)]);
         Assert.Equal(0, _ledger.KeptWithSurplus(1));
-        _ledger.Set(2, [new Figure(s_vip, true, 2, 5)]);
+        _ledger.Set(2, [new AddressCounts(s_vip, true, 2, 5)]);
         Assert.Equal((3, 0), (_ledger.KeptWithSurplus(1), _ledger.KeptWithSurplus(2)));
     }
 
@@ -74,8 +75,8 @@ public sealed class ProtectionLedgerTests
     public void Member_ThatSendsNothing_PausesAtOnce_AndIsNamedLater()
     {
         Assert.True(Fronts(Plan()).Paused);
-        Assert.Empty(_ledger.Lacks(Name, 1000));
-        var lack = Assert.Single(_ledger.Lacks(Name, Later));
+        Assert.Empty(_ledger.Impairments(Name, 1000));
+        var lack = Assert.Single(_ledger.Impairments(Name, Later));
         Assert.Equal("n2", lack.Node);
         Assert.Contains("earlier release", lack.Lack, StringComparison.Ordinal);
     }
@@ -83,9 +84,9 @@ public sealed class ProtectionLedgerTests
     [Fact]
     public void Member_OfTheSecondRelease_IsAbleByItsFigures()
     {
-        _ledger.Set(2, Array.Empty<Figure>());
+        _ledger.Set(2, Array.Empty<AddressCounts>());
         Assert.False(Fronts(Plan()).Paused);
-        Assert.Empty(_ledger.Lacks(Name, Later));
+        Assert.Empty(_ledger.Impairments(Name, Later));
     }
 
     [Fact]
@@ -93,7 +94,7 @@ public sealed class ProtectionLedgerTests
     {
         Report(2, s_refused);
         Assert.True(Fronts(Plan()).Paused);
-        Assert.Equal([new ProtectionLackReport("n2", "no BPF")], _ledger.Lacks(Name, 0));
+        Assert.Equal([new ProtectionGapReport("n2", "no BPF")], _ledger.Impairments(Name, 0));
         Assert.False(Plan().IsQuiet(_ledger));
         Report(2, s_ready);
         Assert.False(Fronts(Plan()).Paused);
@@ -124,12 +125,12 @@ public sealed class ProtectionLedgerTests
     [Fact]
     public void Service_IsNeeded_OnlyWhereSomeMemberProtects()
     {
-        var idle = new ProtectionNote(false, null, []);
+        var idle = new ProtectionStatusMessage(false, null, []);
         _ledger.Set(1, idle);
         Assert.True(Plan().NeedsService(_ledger));
         Assert.False(Plan(variable: false).NeedsService(_ledger));
         Assert.False(Plan(ProtectionMode.Off).NeedsService(_ledger));
-        _ledger.Set(2, Array.Empty<Figure>());
+        _ledger.Set(2, Array.Empty<AddressCounts>());
         Assert.True(Plan(ProtectionMode.Off).NeedsService(_ledger));
         _ledger.Set(2, idle);
         Assert.False(Plan(ProtectionMode.Off).NeedsService(_ledger));
@@ -158,9 +159,10 @@ public sealed class ProtectionLedgerTests
     [Fact]
     public void Reasons_AddUpToTheUnprotected()
     {
-        Report(1, s_ready with { Reasons = [new(s_vip, Unprotected.NoAnswer, 7), new(s_other, Unprotected.Full, 9)] },
-            new Figure(s_vip, true, 100, 10));
-        Report(2, s_ready, new Figure(s_vip, false, 95, 0));
+        Report(1, s_ready with { Reasons = [new(s_vip, UnprotectedReason.NoAnswer, 7),
+            new(s_other, UnprotectedReason.Full, 9)] },
+            new AddressCounts(s_vip, true, 100, 10));
+        Report(2, s_ready, new AddressCounts(s_vip, false, 95, 0));
         Assert.Equal([new ProtectionReport("192.0.2.1", "n1", 95, 110)], _ledger.Shares(Name));
         Assert.Equal("no_answer=7 unconfirmed=5 terminated=3", Reasons());
         Assert.Equal("no_answer=7 unconfirmed=5 off=3", Reasons(isOff: true));
@@ -169,16 +171,17 @@ public sealed class ProtectionLedgerTests
     [Fact]
     public void Reasons_CountedBeforeConnectionsEnded_DoNotExceedTheOpenOnes()
     {
-        Report(1, s_ready with { Reasons = [new(s_vip, Unprotected.Young, 7), new(s_vip, Unprotected.Full, 9)] },
-            new Figure(s_vip, true, 0, 4));
+        Report(1, s_ready with { Reasons = [new(s_vip, UnprotectedReason.Young, 7),
+            new(s_vip, UnprotectedReason.Full, 9)] },
+            new AddressCounts(s_vip, true, 0, 4));
         Assert.Equal("young=4", Reasons());
     }
 
     [Fact]
     public void Reasons_OfSplicedConnections_NameTheMissingSuccessor()
     {
-        Report(1, s_ready, new Figure(s_vip, true, 6, 0));
-        Report(2, s_refused, new Figure(s_vip, false, 6, 0));
+        Report(1, s_ready, new AddressCounts(s_vip, true, 6, 0));
+        Report(2, s_refused, new AddressCounts(s_vip, false, 6, 0));
         Assert.Equal("successor=6", Reasons());
         _ledger.OnView([new ViewMember(1, null, 4)], 0);
         Assert.Equal("no_other_node=6", Reasons());
@@ -187,13 +190,13 @@ public sealed class ProtectionLedgerTests
     [Fact]
     public void Reasons_OfAnEarlierRelease_AreUnknown()
     {
-        _ledger.Set(2, [new Figure(s_vip, true, 0, 2)]);
+        _ledger.Set(2, [new AddressCounts(s_vip, true, 0, 2)]);
         Assert.Equal("unknown=2", Reasons());
     }
 
     [Fact]
     public void EveryReason_HasALabelOfItsOwn() => Assert.Distinct(
-        Enum.GetValues<Unprotected>().Select(static r => UnprotectedReasons.Of(r).Label));
+        Enum.GetValues<UnprotectedReason>().Select(static r => UnprotectedReasons.Of(r).Label));
 
     [Theory]
     [InlineData(false, true, false, false)]
@@ -204,7 +207,7 @@ public sealed class ProtectionLedgerTests
         bool moves, bool decides, bool otherHolds, bool goesOn)
     {
         _ledger.Set(2, s_ready);
-        _ledger.Set(2, [new Figure(s_vip, otherHolds, 1, 0)]);
+        _ledger.Set(2, [new AddressCounts(s_vip, otherHolds, 1, 0)]);
         Assert.Equal(goesOn, ProtectionPlan.GoesOn(_ledger, s_vip, 1, moves, decides));
     }
 
@@ -214,10 +217,10 @@ public sealed class ProtectionLedgerTests
         ProtectionMode mode = ProtectionMode.Auto, bool isGiven = false, bool? variable = null) =>
         new([new("vip", s_vip, mode, isGiven), new("other", s_other, mode, isGiven)], variable);
 
-    private SpliceFronts Fronts(ProtectionPlan plan) => plan.Fronts(_ledger, new HashSet<IPAddress> { s_vip },
+    private ProtectionScope Fronts(ProtectionPlan plan) => plan.Fronts(_ledger, new HashSet<IPAddress> { s_vip },
         [s_vip, s_other, .. ((string[])["192.0.2.7", "fe80::1", "192.0.2.7"]).Select(IPAddress.Parse)], (1, 2));
 
-    private void Report(uint node, ProtectionNote note, params Figure[] figures)
+    private void Report(uint node, ProtectionStatusMessage note, params AddressCounts[] figures)
     {
         _ledger.Set(node, note);
         _ledger.Set(node, figures);

@@ -15,14 +15,14 @@ public sealed class QuicLedgerTests
     [Fact]
     public void OnlyOpenClientsOfALostNode_AreReset_AndThenForgotten()
     {
-        _ledger.Hear(1, [Open(9)]);
-        _ledger.Hear(1, [Open(1), Open(2), Open(2) with { IsOpen = false }], replaces: true);
-        _ledger.Hear(2, [Open(3)]);
+        _ledger.Receive(1, [Open(9)]);
+        _ledger.Receive(1, [Open(1), Open(2), Open(2) with { IsOpen = false }], replaces: true);
+        _ledger.Receive(2, [Open(3)]);
         Assert.Empty(Run(10_000));
         _lost = 1;
         Assert.Equal([1], Run(20));
         Assert.Equal([1, 1, 1, 1], Run(60_000));
-        _ledger.Hear(2, [Open(3) with { IsOpen = false }]);
+        _ledger.Receive(2, [Open(3) with { IsOpen = false }]);
         Assert.Empty(Run(20));
         Assert.True(_ledger.IsEmpty);
     }
@@ -31,7 +31,7 @@ public sealed class QuicLedgerTests
     [Fact]
     public void NodeThatIsBack_KeepsItsClients()
     {
-        _ledger.Hear(1, [Open(1)]);
+        _ledger.Receive(1, [Open(1)]);
         _lost = 1;
         Assert.Equal([1], Run(20));
         _lost = null;
@@ -43,7 +43,7 @@ public sealed class QuicLedgerTests
     [Fact]
     public void ManyClientsOfADeadBalancer_AreResetInSlices()
     {
-        _ledger.Hear(null, Enumerable.Range(1, 1200).Select(Open));
+        _ledger.Receive(null, Enumerable.Range(1, 1200).Select(Open));
         Assert.Equal(Enumerable.Range(1, QuicLedger.AtOnce), Run(20));
         Assert.Equal(Enumerable.Range(QuicLedger.AtOnce + 1, 1200 - QuicLedger.AtOnce), Run(40));
     }

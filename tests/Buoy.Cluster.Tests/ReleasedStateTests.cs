@@ -28,7 +28,7 @@ public sealed class ReleasedStateTests : IDisposable
     {
         string folder = Path.Combine(_folder, "cib");
         string stored = File.ReadAllText(Path.Combine(folder, CibStore.FileName));
-        var load = new CibStore(folder, FolderSync.Sync).Load();
+        var load = new CibStore(folder, DirectorySync.Sync).Load();
         Assert.Empty(load.Messages);
         Assert.True(XNode.DeepEquals(CibDocument.Parse(stored).Root, load.Document!.Root));
         Assert.Empty(load.Document.Validate());
@@ -41,7 +41,7 @@ public sealed class ReleasedStateTests : IDisposable
     {
         string folder = Path.Combine(_folder, "cib");
         File.WriteAllText(Path.Combine(folder, CibStore.FileName), "");
-        Assert.Single(new CibStore(folder, FolderSync.Sync).Load().Document!.Root.Descendants("primitive"));
+        Assert.Single(new CibStore(folder, DirectorySync.Sync).Load().Document!.Root.Descendants("primitive"));
     }
 
     [Fact]

@@ -151,14 +151,14 @@ public sealed class RingDaemonTests : IDisposable
             {
                 Config = CorosyncConfig.Parse(Conf, "lab.conf"),
                 AuthkeyPath = Path.Combine(_folder, "authkey"),
-                StateFolder = folder,
+                StateDirectory = folder,
                 LocalName = $"n{id}",
             });
             using var daemon = new ClusterDaemon(
                 new ClusterDaemonOptions
                 {
-                    StateFolder = Path.Combine(folder, "cib"),
-                    RunFolder = Path.Combine(folder, "run"),
+                    StateDirectory = Path.Combine(folder, "cib"),
+                    RunDirectory = Path.Combine(folder, "run"),
                     HandleSignals = false,
                     Ready = ready.Set,
                     Logger = new LineLogger((_, line) =>

@@ -10,7 +10,7 @@ namespace Buoy.Cluster.Tests;
 /// node that is
 /// online, not in standby and without too many failures; all primitives together, started in file order.
 /// </summary>
-internal sealed class ScriptedScheduler : ISchedulerSeam
+internal sealed class ScriptedScheduler : IClusterScheduler
 {
     public int Runs { get; private set; }
 

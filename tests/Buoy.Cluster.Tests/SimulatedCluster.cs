@@ -35,7 +35,7 @@ internal sealed class SimulatedCluster
 
     /// <summary>Agents that do nothing and are killed when their timeout is over.</summary>
     public Func<SimulatedNode, AgentRequest, bool> Hangs { get; set; } = static (_, _) => false;
-    public Func<ISchedulerSeam> Scheduler { get; set; } = static () => new ScriptedScheduler();
+    public Func<IClusterScheduler> Scheduler { get; set; } = static () => new ScriptedScheduler();
     public CibEditor Editor { get; set; } = TinyEditor.Apply;
     public Func<uint, string> NameOf { get; set; } = static id => $"node{id}";
     public bool StartsInStandby { get; set; }
@@ -266,7 +266,7 @@ internal sealed class SimulatedCluster
     public long Ask(uint node, string command, string? body = null, params (string Name, string Value)[] arguments)
     {
         long id = ++_requests;
-        Nodes[node].Feed(new ControlAsked(id,
+        Nodes[node].Feed(new ControlRequested(id,
             new ControlRequest(command, arguments.ToDictionary(a => a.Name, a => a.Value), body)));
         return id;
     }
@@ -330,7 +330,7 @@ internal sealed class SimulatedNode
 
     /// <summary>It stays in the ring when it is told to leave, as one that hands an address over.</summary>
     public bool Lingers { get; set; }
-    public EndFenced? Fenced { get; private set; }
+    public ExitFenced? Fenced { get; private set; }
     public HashSet<string> Running { get; private set; } = [];
 
     /// <summary>When the agents that run now will have ended, by resource.</summary>
@@ -447,7 +447,7 @@ internal sealed class SimulatedNode
                 }
 
                 break;
-            case AnswerControl a:
+            case RespondToControl a:
                 _cluster.Answers.Add(a.RequestId, a.Response);
                 break;
             case WakeAt w:
@@ -488,7 +488,7 @@ internal sealed class SimulatedNode
             case RunAlert a:
                 Alerts.Add(a);
                 break;
-            case EndFenced fenced:
+            case ExitFenced fenced:
                 (Left, Fenced) = (true, fenced);
                 break;
             case LeaveAndExit:

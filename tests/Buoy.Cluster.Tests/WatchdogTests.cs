@@ -133,7 +133,7 @@ public sealed class WatchdogTests
     {
         Cluster.Hangs = (_, r) => r.Task == "stop" && !stops;
         _world.Split([1], [2, 3]);
-        Cluster.Nodes[1].Feed(new ShutdownAsked());
+        Cluster.Nodes[1].Feed(new ShutdownRequested());
         Run(1000);
         Assert.Equal(stops, Cluster.Nodes[1].Controller.MayDisarm);
     }

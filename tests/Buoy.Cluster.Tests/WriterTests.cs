@@ -171,7 +171,7 @@ public sealed class WriterTests
         var c = RestartedAlone("stop");
         long id = c.Apply(1, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(1)));
         c.Run(100);
-        c.Nodes[1].Feed(new ControlGone(id));
+        c.Nodes[1].Feed(new ControlClientGone(id));
         c.Run(10_100);
         Assert.DoesNotContain("w1-x", c.Nodes[1].Controller.Cib.ToString(), StringComparison.Ordinal);
     }

@@ -89,7 +89,7 @@ public sealed class AcmeTests
 
         c.StartDaemons();
         c.AwaitAllOnline();
-        c.Configure(Demo.SeedFiles.Load().ClusterCrm);
+        c.Configure(Demo.ExampleFiles.Load().ClusterCrm);
         c.WaitIdle();
         return authority;
     }

@@ -23,6 +23,7 @@ public sealed class ChainCheckTests
         File.Delete(path);
         Assert.NotNull(config);
         Assert.Equal(warnings,
-            Traps.Of(new CheckedFiles(config, null, null)).Count(t => t.Text.Contains("passes its clients to b")));
+            ConfigWarnings.Of(new CheckedFiles(config, null, null))
+                .Count(t => t.Text.Contains("passes its clients to b")));
     }
 }

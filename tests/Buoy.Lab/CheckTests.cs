@@ -61,7 +61,7 @@ public sealed class CheckTests
               <operations><op id="m" name="monitor" interval="20"/></operations>
             </primitive>
             """));
-        var budget = Budget.Of(new CheckedFiles(null, null, cib)).ToDictionary();
+        var budget = DetectionTimes.Of(new CheckedFiles(null, null, cib)).ToDictionary();
         Assert.StartsWith("about 1.5 s", budget["planned move, cluster stop"], StringComparison.Ordinal);
         Assert.StartsWith("21.5 s", budget["the balancer dies"], StringComparison.Ordinal);
     }
@@ -78,7 +78,7 @@ public sealed class CheckTests
         var ring = Buoy.Membership.Configuration.CorosyncConfig.Load(
             Path.Combine(Buoy.Tests.SharedData.Repository, "examples", "seed", "corosync.conf"));
         Assert.Equal("8.08 s and the time of the fence agent (token 3000 ms, fence delays 5000 ms)",
-            Budget.Of(new CheckedFiles(null, ring, cib)).ToDictionary()["a node dies"]);
+            DetectionTimes.Of(new CheckedFiles(null, ring, cib)).ToDictionary()["a node dies"]);
     }
 
     /// <summary>
@@ -133,7 +133,8 @@ public sealed class CheckTests
             <nvpair id="e" name="any" value="1"/></instance_attributes></primitive>
             </resources><constraints/></configuration></cib>
             """);
-        var trap = Assert.Single(Traps.Of(new CheckedFiles(null, null, cib)), t => t.Text.Contains("is not known"));
+        var trap = Assert.Single(
+            ConfigWarnings.Of(new CheckedFiles(null, null, cib)), t => t.Text.Contains("is not known"));
         Assert.Equal(("address", "parameter \"protecton\" is not known, and has no effect"), (trap.Place, trap.Text));
         Assert.StartsWith("did you mean protection?", trap.Advice);
     }
@@ -150,7 +151,7 @@ public sealed class CheckTests
             <cib><configuration><crm_config><cluster_property_set id="o">{string.Concat(pairs)}</cluster_property_set>
             </crm_config><nodes/><resources/><constraints/></configuration></cib>
             """);
-        Assert.Equal(named, Traps.Of(new CheckedFiles(null, null, cib))
+        Assert.Equal(named, ConfigWarnings.Of(new CheckedFiles(null, null, cib))
             .Any(t => t.ToString().Contains("partition causes split brain", StringComparison.Ordinal)));
     }
 

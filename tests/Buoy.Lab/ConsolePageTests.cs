@@ -57,7 +57,7 @@ public sealed class ConsolePageTests
         var servers = Enumerable.Range(0, 500)
             .Select(i => new ServerRow("web", $"s{i}", i == 499 ? "DOWN" : "UP", 0, ""));
         var certificates = Enumerable.Range(0, 200)
-            .Select(i => new CertificateEvidence($"/{i}.pem", 0, 90 * Day, false))
+            .Select(i => new CertificateDiagnostics($"/{i}.pem", 0, 90 * Day, false))
             .Append(new("/renewed.pem", 0, 99 * Day, false, "refused")).ToList();
         var ring = Pair with { Evidence = [new("a", [new("lb", true) { Certificates = certificates }], null)] };
         var site = SiteFacts.Parse("#\nhttps\tbind\t0.0.0.0:443 ssl\nhttps\tbackend\tweb\n",
@@ -130,7 +130,7 @@ public sealed class ConsolePageTests
     public void Names_OfUsers_StayText()
     {
         const string Name = "\"><i>";
-        BalancerEvidence balancer = new("lb", true) { Certificates = [new(Name, 0, Day, true, Name)] };
+        BalancerDiagnostics balancer = new("lb", true) { Certificates = [new(Name, 0, Day, true, Name)] };
         var ring = Pair with { ClusterName = Name, Evidence = [new("a", [balancer], null) { Version = Name }] };
         var site = SiteFacts.Parse(
             $"#\n{Name}\tbind\t{Name}\n{Name}\tbackend\t{Name}\n", $"#\n-\t{Name}\t-\t-\t{Name}\n");

@@ -34,7 +34,7 @@ public sealed class ConsoleTests
     [InlineData("a:b", false, "POST", "Authorization: Basic dTphOmI=|X-Requested-With: x", "403")]
     public void Site_ByWhoAsks_AnswersOrRefuses(
         string? password, bool actions, string method, string headers, string status) =>
-        Assert.StartsWith(status, new ConsoleSite(password, actions).Answer(new WebRequest(method, "/console.js",
+        Assert.StartsWith(status, new ConsoleSite(password, actions).Respond(new WebRequest(method, "/console.js",
             headers.Split('|').Select(h => h.Split(": ")).ToDictionary(h => h[0], h => h[1]))).Status);
 
     [Fact]

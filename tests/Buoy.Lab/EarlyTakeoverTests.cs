@@ -32,13 +32,13 @@ public sealed class EarlyTakeoverTests
             }
 
             string waiting = early ? Waiting(c, other) : "";
-            _ = c.Client!.Mark("before");
+            _ = c.Client!.EndInterval("before");
             c.World.Crash(active);
             Assert.True(c.Client.WaitUp(PatienceMs), "no answer after the crash\n" + c.Logs());
             c.WaitFor(() => c.World.InNode(other, ["cat", "/run/haproxy.pid"]).Status == 0, "the balancer is started");
             c.WaitIdle();
             Thread.Sleep(1000);
-            var seen = c.Client.Mark("crash");
+            var seen = c.Client.EndInterval("crash");
             TestContext.Current.TestOutputHelper?.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"early {early}: outage {seen.OutageMs:0} ms, {seen.Failed} of {seen.Requests} requests failed"));
             Assert.Equal(other, c.Holder());
@@ -72,7 +72,7 @@ public sealed class EarlyTakeoverTests
 
         // Its servers are known, and it is heard.
         Thread.Sleep(2000);
-        _ = c.Client!.Mark("before");
+        _ = c.Client!.EndInterval("before");
         int logged = c.Log(other).Length;
         c.World.BlockFor(active, CutMs);
         Assert.True(c.Client.WaitUp(PatienceMs), "no answer after the cut\n" + c.Logs());
@@ -80,10 +80,10 @@ public sealed class EarlyTakeoverTests
             "the standby has answered");
 
         // It gives way to the holder's beat or to its announcement, whichever it hears first.
-        c.WaitFor(() => c.World.Holders().SequenceEqual([active]), "the address is given back");
+        c.WaitFor(() => c.World.OwnerNodes().SequenceEqual([active]), "the address is given back");
         Thread.Sleep(4000);
         c.WaitIdle();
-        var seen = c.Client.Mark("cut");
+        var seen = c.Client.EndInterval("cut");
         TestContext.Current.TestOutputHelper?.WriteLine(string.Create(CultureInfo.InvariantCulture,
             $"outage {seen.OutageMs:0} ms, {seen.Failed} of {seen.Requests} requests failed, {seen.LongEnded} ended"));
         Assert.Equal((active, balancer), (c.Holder(), c.BalancerPid(active)));

@@ -75,7 +75,7 @@ public sealed class FailoverTests
             c.World.Network.Nic]).Require("ip addr del");
 
         c.WaitFor(() => c.Logs().Contains("it is put back", StringComparison.Ordinal), "it is logged", 10_000);
-        c.WaitFor(() => c.World.Holders().Count == 1, "the address is back", 10_000);
+        c.WaitFor(() => c.World.OwnerNodes().Count == 1, "the address is back", 10_000);
         Assert.True(c.Client!.WaitUp(10_000), c.Logs());
         c.WaitIdle();
         Assert.Equal(active, c.Holder());
@@ -119,10 +119,10 @@ public sealed class FailoverTests
         using var c = LabCluster.Running();
         c.World.Buoy(c.First, null, "crm", "resource", "stop", "haproxy-resource").Require("stop");
         c.WaitIdle();
-        Assert.Empty(c.World.Holders()); // The address may only be where the balancer runs.
+        Assert.Empty(c.World.OwnerNodes()); // The address may only be where the balancer runs.
         c.World.Buoy(c.First, null, "crm", "resource", "start", "haproxy-resource").Require("start");
         c.WaitIdle();
-        Assert.Single(c.World.Holders());
+        Assert.Single(c.World.OwnerNodes());
         Assert.True(c.Client!.WaitUp(10_000), c.Logs());
     }
 
@@ -135,7 +135,7 @@ public sealed class FailoverTests
         c.World.Split(false);
         c.AwaitAllOnline("one view again");
         c.WaitIdle();
-        c.WaitFor(() => c.World.Holders().Count == 1, "one holder");
+        c.WaitFor(() => c.World.OwnerNodes().Count == 1, "one holder");
         Assert.True(c.Client!.WaitUp(15_000), c.Logs());
         c.AwaitSameCib();
     }
@@ -155,14 +155,14 @@ public sealed class FailoverTests
         c.WaitFor(HasFailedStart, "the passive node cannot start the address");
 
         // Nobody could take over, so the active node waits for its carrier.
-        Assert.Equal([active], c.World.Holders());
+        Assert.Equal([active], c.World.OwnerNodes());
         foreach (string node in c.World.Nodes)
         {
             c.World.CutLink(node, down: false);
         }
 
         c.AwaitAllOnline("one view again");
-        c.WaitFor(() => c.World.Holders().Count == 1, "one holder");
+        c.WaitFor(() => c.World.OwnerNodes().Count == 1, "one holder");
         Assert.True(c.Client!.WaitUp(15_000), c.Logs());
         c.WaitFor(() => !HasFailedStart(), "the failed start is forgotten");
     }
@@ -174,12 +174,13 @@ public sealed class FailoverTests
         string active = c.Holder(), other = c.Other(active);
         string daemon = c.World.InNode(active, ["cat", "/run/buoy/cluster.pid"]).Output.Trim();
         c.World.Signal(active, "STOP", daemon).Require("stop");
-        c.WaitFor(() => !c.Online(other).Contains(active) && c.World.Holders().Contains(other), "the other takes over");
+        c.WaitFor(() => !c.Online(other).Contains(active) && c.World.OwnerNodes().Contains(other),
+            "the other takes over");
         Assert.True(c.Client!.WaitUp(CrashPatienceMs), "no answer from the other\n" + c.Logs());
         c.World.Buoy(other, null, "crm_resource", "--wait").Require("idle without the sleeper");
         string balancer = c.BalancerPid(other);
         int logged = c.Log(other).Length;
-        c.Client.Mark("the other node serves");
+        c.Client.EndInterval("the other node serves");
         c.World.Signal(active, "CONT", daemon).Require("continue");
         c.AwaitAllOnline("the sleeper is back");
         c.WaitIdle();
@@ -188,7 +189,7 @@ public sealed class FailoverTests
 
         // The cluster sees both run, and restarts in place as after a split brain. The service must go on through that.
         Assert.False(c.Log(other)[logged..].Contains(" handover: ", StringComparison.Ordinal), c.Logs());
-        Assert.True(c.Client.Mark("the sleeper is back") is { Requests: > 0, Failed: 0 }, c.Logs());
+        Assert.True(c.Client.EndInterval("the sleeper is back") is { Requests: > 0, Failed: 0 }, c.Logs());
     }
 
     [Fact]
@@ -208,7 +209,7 @@ public sealed class FailoverTests
 
         c.StartDaemons();
         c.AwaitAllOnline();
-        c.WaitFor(() => c.World.Holders().Count == 1, "the address is up again");
+        c.WaitFor(() => c.World.OwnerNodes().Count == 1, "the address is up again");
         Assert.True(c.Client!.WaitUp(15_000), c.Logs());
         c.WaitIdle();
         Assert.Equal(shown, c.World.Buoy(c.First, null, "crm", "configure", "show").Output);
@@ -223,7 +224,7 @@ public sealed class FailoverTests
             active,
             ["sh", "-c", "p=$(cat /run/buoy/cluster.pid); kill $p; while kill -0 $p 2>/dev/null; do sleep 0.02; done"])
             .Require("stop");
-        c.WaitFor(() => c.World.Holders() is [var h] && h == c.Other(active), "the other holds the address");
+        c.WaitFor(() => c.World.OwnerNodes() is [var h] && h == c.Other(active), "the other holds the address");
         c.WaitFor(() => c.Online(c.Other(active)) is [var n] && n == c.Other(active), "the other is alone");
         Assert.True(c.Client!.WaitUp(10_000), c.Logs());
     }

@@ -131,7 +131,7 @@ public sealed class FaultTests
     /// <summary>Three nodes, two devices (the first does not work), one resource.</summary>
     private static LabCluster Running(string more = "")
     {
-        var c = LabCluster.Bare(SeedFiles.Load() with { CorosyncConf = ConformanceWorld.Conf() }, nodes: 3);
+        var c = LabCluster.Bare(ExampleFiles.Load() with { CorosyncConf = ConformanceWorld.Conf() }, nodes: 3);
         try
         {
             string script = Shared(c, "only");

@@ -69,7 +69,7 @@ public sealed class FencingTests
         c.WaitFor(
             () =>
             {
-                if (Runner(c).Length > 1 || c.World.Holders().Count > 1)
+                if (Runner(c).Length > 1 || c.World.OwnerNodes().Count > 1)
                 {
                     Assert.Fail("it runs twice\n" + c.Logs());
                 }
@@ -84,7 +84,7 @@ public sealed class FencingTests
         c.WaitFor(() => History().Contains(success, StringComparison.Ordinal), () => $"it is on record: {History()}");
         c.WaitIdle();
         Assert.Single(Runner(c));
-        Assert.Equal(Runner(c), c.World.Holders());
+        Assert.Equal(Runner(c), c.World.OwnerNodes());
         Assert.Equal(["reboot hapx-node02"], c.Power.Done);
 
         string History() => c.World.Buoy(c.First, null, "stonith_admin", "-H", "*").Output;

@@ -32,7 +32,7 @@ public sealed class GuardTests
             c.WaitFor(() => c.World.Nodes.All(n => c.Online(n).Length == 1), "each node alone in its view");
             c.WaitFor(() => c.Status(other)
                 .Contains("only the ring has failed", StringComparison.Ordinal), "the refusal is shown");
-            Assert.Equal([active], c.World.Holders());
+            Assert.Equal([active], c.World.OwnerNodes());
             Cut(c, "mend");
             c.AwaitAllOnline("one view again");
             c.WaitFor(() => !c.Status(other)
@@ -55,7 +55,7 @@ public sealed class GuardTests
         var net = c.World.Network;
         c.World.InNode(other, ["ip", "address", "add", $"{net.Vip}/32", "dev", net.Nic]).Require("add");
         c.WaitFor(() => c.Log(other).Contains("perhaps keepalived", StringComparison.Ordinal), "the log says why");
-        Assert.Equal([active], c.World.Holders());
+        Assert.Equal([active], c.World.OwnerNodes());
     }
 
     [Theory]
@@ -70,7 +70,7 @@ public sealed class GuardTests
         using var owners = new Owners(c);
         long signalled = EventLoop.Now;
         c.World.Signal(active, signal, daemon).Require(signal);
-        c.WaitFor(() => c.World.Holders().Contains(other), "the other node has the address");
+        c.WaitFor(() => c.World.OwnerNodes().Contains(other), "the other node has the address");
         Assert.True(c.Client!.WaitUp(15_000), c.Logs());
         if (signal == "STOP")
         {
@@ -86,12 +86,12 @@ public sealed class GuardTests
         else
         {
             // The address was left behind, silent: the daemon that is started next takes it off.
-            Assert.Contains(active, c.World.Holders());
+            Assert.Contains(active, c.World.OwnerNodes());
             c.World.StartDaemon(active);
             c.AwaitAllOnline("it is back");
         }
 
-        c.WaitFor(() => c.World.Holders().Count == 1, "one holder is left");
+        c.WaitFor(() => c.World.OwnerNodes().Count == 1, "one holder is left");
         c.WaitIdle();
         long answered = owners.AssertOneAtATime();
         TestContext.Current.TestOutputHelper?.WriteLine(
@@ -129,7 +129,7 @@ public sealed class GuardTests
 
             // One node may have the address before the other one's daemon listens.
             c.AwaitAllOnline();
-            c.WaitFor(() => c.World.Holders().Count == 1, "the address is up");
+            c.WaitFor(() => c.World.OwnerNodes().Count == 1, "the address is up");
             c.WaitIdle();
         }
 
@@ -139,7 +139,7 @@ public sealed class GuardTests
     [Fact]
     public void Stranger_HasTheAddress_StartIsRefusedWithItsStation()
     {
-        var files = SeedFiles.Load();
+        var files = ExampleFiles.Load();
         using var c = LabCluster.Bare(files);
         c.StartServers();
         string server = LabNetwork.Servers[2];
@@ -152,13 +152,13 @@ public sealed class GuardTests
             .Contains("is no node of this cluster", StringComparison.Ordinal), "the conflict is shown");
         c.WaitIdle();
         Assert.Contains(mac, c.Status(c.First));
-        Assert.Empty(c.World.Holders());
+        Assert.Empty(c.World.OwnerNodes());
     }
 
     [Fact]
     public void Router_WithProxyArpForTheAddress_IsNoOwner()
     {
-        var files = SeedFiles.Load();
+        var files = ExampleFiles.Load();
         using var c = LabCluster.Bare(files);
         c.StartServers();
         c.World.InHost(LabNetwork.Servers[2], ["sh", "-ec", $"""
@@ -170,7 +170,7 @@ public sealed class GuardTests
             """]).Require("proxy ARP");
         c.StartDaemons();
         c.Configure(files.ClusterCrm);
-        c.WaitFor(() => c.World.Holders().Count == 1, "the address is up");
+        c.WaitFor(() => c.World.OwnerNodes().Count == 1, "the address is up");
         c.WaitIdle();
         Assert.DoesNotContain("Failed", c.Status(c.First));
     }
@@ -178,7 +178,7 @@ public sealed class GuardTests
     [Fact]
     public void Stop_LeavesNoRuleBehind_AndGuardOffMakesNone()
     {
-        var files = SeedFiles.Load();
+        var files = ExampleFiles.Load();
         using var c = LabCluster.Running();
         string active = c.Holder();
         Assert.True(IsGuarded(c, active));
@@ -199,7 +199,7 @@ public sealed class GuardTests
         using var c = LabCluster.Running(streams: Streams, drains: true);
 
         // Streams that were begun before the address was up open later than the first answer comes.
-        c.WaitFor(() => c.Client!.Mark("streams").LongAlive == Streams, "the streams are open");
+        c.WaitFor(() => c.Client!.EndInterval("streams").LongAlive == Streams, "the streams are open");
         string former = c.Holder(), holder = c.Other(former), vip = $"{c.World.Network.Vip}";
         c.World.Buoy(c.First, null, "crm", "node", "standby", former).Require("standby");
         c.WaitIdle();

@@ -75,7 +75,7 @@ public sealed class KubectlTests
         {
             RedirectStandardError = true,
         }) is { } probe && Ended(probe), "Debian's python3-h2 is not installed");
-        var files = SeedFiles.Load();
+        var files = ExampleFiles.Load();
         using var c = LabCluster.Bare(files);
         c.World.Splices = true;
         StartServers(c);

@@ -17,7 +17,7 @@ public sealed class LostClientTests
     [InlineData(true)]
     public async Task ListeningClient_WhenItsNodeDies_IsTold(bool splices)
     {
-        var files = SeedFiles.Load();
+        var files = ExampleFiles.Load();
         files = files with
         {
             HaproxyCfg = files.HaproxyCfg.Replace("timeout client 20s", "timeout client 10m", StringComparison.Ordinal),
@@ -26,7 +26,7 @@ public sealed class LostClientTests
         c.World.Splices = splices;
         c.StartDaemons();
         c.Configure(files.ClusterCrm);
-        c.WaitFor(() => c.World.Holders().Count == 1 && c.Online(c.First).Length == 2, "the address is up");
+        c.WaitFor(() => c.World.OwnerNodes().Count == 1 && c.Online(c.First).Length == 2, "the address is up");
         c.WaitIdle();
         string active = c.Holder(), other = c.Other(active);
         var client = c.World.StartInHost("client",

@@ -15,7 +15,7 @@ public sealed class MetricsTests
         c.StartDaemons();
         c.Configure("property stonith-enabled=false no-quorum-policy=ignore\n"
             + $"primitive vip IPaddr2 params ip={c.World.Network.Vip} cidr_netmask=24 op monitor interval=10s\n");
-        c.WaitFor(() => c.World.Holders().Count == 1 && c.Online(c.First).Length == 2, "the address is up");
+        c.WaitFor(() => c.World.OwnerNodes().Count == 1 && c.Online(c.First).Length == 2, "the address is up");
         c.WaitIdle();
         string lost = c.Holder(), asked = c.Other(lost);
         c.World.InNode(asked, ["sh", "-c", "setsid \"$1\" metrics --listen 127.0.0.1:9664 </dev/null >/dev/null 2>&1 &",

@@ -116,7 +116,7 @@ public sealed class MigrateTests
     [InlineData(null, "-f /srv/more -S /run/master.sock -L one", "extraconf=-f /srv/more -L one")]
     public void Balancer_ReadsTheFilesOfHaproxysService(string? config, string? options, string parameters) =>
         Assert.Equal(parameters, string.Join(' ',
-            OwnParsers.Read(MigrateCommand.Plan([("a", Instance())], [], new(true, config, options))).Root
+            ConversionValidator.Read(MigrateCommand.Plan([("a", Instance())], [], new(true, config, options))).Root
                 .Descendants("primitive").Last().Descendants("nvpair")
                 .Select(static p => $"{p.Attribute("name")!.Value}={p.Attribute("value")!.Value}")));
 
@@ -126,7 +126,7 @@ public sealed class MigrateTests
     [InlineData("meta")]
     [InlineData("\"a b/\u00e4\"")]
     public void Instance_OfAnyName_GivesAnAddressAndABalancer(string name) => Assert.Equal(["IPaddr2", "haproxy"],
-        OwnParsers.Read(MigrateCommand.Plan([("a", Instance(name: name))], [], new(true))).Root
+        ConversionValidator.Read(MigrateCommand.Plan([("a", Instance(name: name))], [], new(true))).Root
             .Descendants("primitive").Select(static p => p.Attribute("type")!.Value));
 
     [Theory]
@@ -134,7 +134,7 @@ public sealed class MigrateTests
     [InlineData(@"/bin/grep -q a\\b\ /file\")]
     public void Script_ArrivesAsItWasWritten(string script)
     {
-        var cib = OwnParsers.Read(Of(Script($"script '{script}'") + Instance("track_script { c }")));
+        var cib = ConversionValidator.Read(Of(Script($"script '{script}'") + Instance("track_script { c }")));
         Assert.Equal(script, cib.Root.Descendants("nvpair").Single(static p => p.Attribute("name")!.Value == "script")
             .Attribute("value")!.Value);
     }
@@ -203,7 +203,7 @@ public sealed class MigrateTests
     [InlineData("state MASTER", "3600ms")]
     public void PreemptDelay_IsEachNodesOwn(string state, string delay)
     {
-        var cib = OwnParsers.Read(Of(Instance("priority 90\npreempt_delay 60"),
+        var cib = ConversionValidator.Read(Of(Instance("priority 90\npreempt_delay 60"),
             Mirrored(Instance("preempt_delay 6")).Replace("nopreempt", state, StringComparison.Ordinal))).Root;
         var preemption = Assert.Single(Buoy.Service.Preemption.Of(cib, new Buoy.Cib.CibResources(cib)));
         Assert.Equal(("63600ms", delay), (preemption.DelayOn("node1"), preemption.DelayOn("node2")));
@@ -557,7 +557,7 @@ public sealed class MigrateTests
             System.IO.File.WriteAllText($"{directory}/f", content);
         }
 
-        string script = OwnParsers
+        string script = ConversionValidator
             .Read(Of($"track_file f {{\nfile \"{directory}/f\"\nweight 0\n}}\n" + Instance("track_file { f }"))).Root
             .Descendants("nvpair").Single(static p => p.Attribute("name")!.Value == "script").Attribute("value")!.Value;
         using var shell = System.Diagnostics.Process.Start("/bin/sh", ["-c", script]);
@@ -710,7 +710,7 @@ public sealed class MigrateTests
     private static IMigrationPlan Of(params string[] files)
     {
         var plan = MigrateCommand.Plan([.. files.Select(static (text, i) => ($"{i}", text))], []);
-        OwnParsers.Read(plan);
+        ConversionValidator.Read(plan);
         return plan;
     }
 

@@ -19,7 +19,7 @@ public sealed class OwnServiceCheckTests
     [InlineData("", "false", false)]
     public void Check_WithoutItsMark_GetsTheCommand(string mark, string isEarly, bool isNamed) => Assert.Equal(
         isNamed ? ["crm resource meta alive set service-of vip"] : [],
-        ServiceTraps.Of(Files(mark, isEarly)).Select(static trap => trap.Advice.Split('\'')[1]));
+        ServiceWarnings.Of(Files(mark, isEarly)).Select(static trap => trap.Advice.Split('\'')[1]));
 
     [Theory]
     [InlineData("-A DOCKER ! -i docker0 -p tcp -m tcp --dport 80 -j DNAT --to-destination 172.17.0.2:8080", "80")]
@@ -35,12 +35,12 @@ public sealed class OwnServiceCheckTests
     {
         var published = PublishedPorts.In(rule, Floating, [IPAddress.Parse("192.0.2.11")]);
         Assert.StartsWith(ports is null ? "nothing" : $"open connections to port {ports} end",
-            new ServiceBudget(Files("vip", "") with { Published = published }).PlannedMove());
+            new ServiceDetectionTimes(Files("vip", "") with { Published = published }).PlannedMove());
     }
 
     [Fact]
     public void MaintenanceFile_IsNotSaidToWatchTheService() => Assert.StartsWith("for ever",
-        Assert.Single(new ServiceBudget(Files("", "", "test ! -e /run/maintenance")).Failures()).Text);
+        Assert.Single(new ServiceDetectionTimes(Files("", "", "test ! -e /run/maintenance")).Failures()).Text);
 
     [Theory]
     [InlineData("127.0.0.1:53 192.0.2.12:53 127.0.0.1:953", "53")]

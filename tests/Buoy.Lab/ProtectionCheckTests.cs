@@ -67,7 +67,7 @@ public sealed class ProtectionCheckTests
     [Fact]
     public void RunningCluster_ReportsWhatTheBalancerHasFound_AndNotTheFile()
     {
-        static List<Trap> With(params BackendReport[] found) => Check("on", Plain + " tcp-ut 5s",
+        static List<ConfigWarning> With(params BackendReport[] found) => Check("on", Plain + " tcp-ut 5s",
             Tests.Memberships.Pair with { ProtectionDetails = new("on", [], [], false) { Backends = found } });
         Assert.Empty(With());
         Assert.Equal("connections through b are not protected: from 192.0.2.1 on n2 to 192.0.2.11, why",
@@ -78,7 +78,7 @@ public sealed class ProtectionCheckTests
     public void WrongValue_IsNamed() =>
         Assert.Contains("expected auto, on or off", Assert.Single(Check("yes", Plain)).Text, StringComparison.Ordinal);
 
-    private static List<Trap> Check(string mode, string lines, MembershipReport? daemon = null)
+    private static List<ConfigWarning> Check(string mode, string lines, MembershipReport? daemon = null)
     {
         var cib = CibDocument.Empty();
         cib.Apply([new CibOperation(CibOperationKind.Create, "resources", Xml: $"""
@@ -92,7 +92,7 @@ public sealed class ProtectionCheckTests
             File.WriteAllText(path, $"listen b\nbind :8000\n{lines}\n");
             var loaded = ConfigurationLoader.Load([path]);
             Assert.True(loaded.Config is not null, string.Join('\n', loaded.Diagnostics));
-            return [.. SpliceTraps.Of(new CheckedFiles(loaded.Config, null, cib), daemon)];
+            return [.. SpliceWarnings.Of(new CheckedFiles(loaded.Config, null, cib), daemon)];
         }
         finally
         {

@@ -16,8 +16,8 @@ public sealed class ProtectionTests
         c.World.Splices = null;
         c.StartDaemons();
         c.AwaitAllOnline();
-        c.Configure(SeedFiles.Load().ClusterCrm.Replace(" nic=", " protection=off nic=", StringComparison.Ordinal));
-        c.WaitFor(() => c.World.Holders().Count == 1, "the address is up");
+        c.Configure(ExampleFiles.Load().ClusterCrm.Replace(" nic=", " protection=off nic=", StringComparison.Ordinal));
+        c.WaitFor(() => c.World.OwnerNodes().Count == 1, "the address is up");
         c.WaitIdle();
         Assert.DoesNotContain(c.World.Nodes, HasPrograms);
         Set(c, "auto");
@@ -37,7 +37,7 @@ public sealed class ProtectionTests
         c.World.Splices = false;
         c.World.StartDaemon(c.Second);
         c.AwaitAllOnline();
-        c.Configure(SeedFiles.Load().ClusterCrm);
+        c.Configure(ExampleFiles.Load().ClusterCrm);
         c.WaitIdle();
 
         string line = $"{c.Second} cannot continue connections: it has BUOY_SPLICE=off";
@@ -68,7 +68,7 @@ public sealed class ProtectionTests
         }
 
         c.AwaitAllOnline();
-        c.Configure(SeedFiles.Load().ClusterCrm);
+        c.Configure(ExampleFiles.Load().ClusterCrm);
         c.WaitFor(() => c.World.Buoy(c.First, null, "metrics").Output.Split(lack).Length == 3, "both nodes lack BPF");
         c.WaitIdle();
         Assert.DoesNotContain("Protected", c.Status(c.First), StringComparison.Ordinal);

@@ -18,7 +18,7 @@ public sealed class QuicCheckTests
             + "bind quic4@192.0.2.1:443 ssl strict-sni\n");
         var config = ConfigurationLoader.Load([path], new LoadOptions { QuicProblem = static () => null }).Config;
         File.Delete(path);
-        Assert.Equal(warnings, Traps.Of(new CheckedFiles(config, null, null))
+        Assert.Equal(warnings, ConfigWarnings.Of(new CheckedFiles(config, null, null))
             .Count(t => t.Place == $"{path}:5" && t.Text.Contains("has no TCP bind")));
     }
 }

@@ -18,10 +18,10 @@ public sealed class ReloadTests
         c.StartServers();
         c.StartDaemons();
         c.AwaitAllOnline();
-        c.Configure(SeedFiles.Load().ClusterCrm.Replace(
+        c.Configure(ExampleFiles.Load().ClusterCrm.Replace(
             "commit", $"location here haproxy-resource 1000: {bad}\ncommit", StringComparison.Ordinal));
-        c.WaitFor(() => c.World.Holders() is [var h] && h == good, "the other node serves");
+        c.WaitFor(() => c.World.OwnerNodes() is [var h] && h == good, "the other node serves");
         c.World.InNode(bad, ["sed", "-i", "/^nonsense/d", File]).Require("sed");
-        c.WaitFor(() => c.World.Holders() is [var h] && h == bad, "it is tried again where it is preferred");
+        c.WaitFor(() => c.World.OwnerNodes() is [var h] && h == bad, "it is tried again where it is preferred");
     }
 }

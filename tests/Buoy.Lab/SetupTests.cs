@@ -25,7 +25,7 @@ public sealed class SetupTests
     [Fact]
     public void WithNode_ForAFileWithoutNodeList_ChangesNothing()
     {
-        string text = Demo.SeedFiles.Load().CorosyncConf;
+        string text = Demo.ExampleFiles.Load().CorosyncConf;
         Assert.Equal(text, StarterFiles.WithNode(text, "two", "192.0.2.2"));
     }
 
@@ -46,7 +46,7 @@ public sealed class SetupTests
     {
         var code = JoinCode.Create();
         byte[] salt = [1, 2, 3], message = Encoding.UTF8.GetBytes("hello");
-        byte[] text = code.Seal("request", salt, message);
+        byte[] text = code.Encrypt("request", salt, message);
         string typed = $" {code.ToString().ToLowerInvariant().Replace('-', ' ')}";
         Assert.Equal(message, JoinCode.Parse(typed)!.Open("request", salt, text));
         Assert.Null(code.Open("answer", salt, text));

@@ -44,7 +44,7 @@ public sealed class SpareLinkTests
         Assert.Equal(active, c.Holder());
 
         c.World.Crash(active);
-        c.WaitFor(() => c.World.Holders().Contains(other), "the other node has the address");
+        c.WaitFor(() => c.World.OwnerNodes().Contains(other), "the other node has the address");
         Assert.True(c.Client.WaitUp(30_000), c.Logs());
     }
 

@@ -17,7 +17,7 @@ public sealed class SpliceTests
         c.World.InNode(c.Second, ["sh", "-c", "BUOY_SPLICE=yes setsid \"$0\" cluster </dev/null >/dev/null 2>&1 &",
             c.Program]).Require("start of the daemon");
         c.AwaitAllOnline();
-        c.Configure(SeedFiles.Load().ClusterCrm);
+        c.Configure(ExampleFiles.Load().ClusterCrm);
         c.WaitIdle();
 
         Assert.Contains(trap, Check(c.Second), StringComparison.Ordinal);

@@ -38,7 +38,7 @@ public sealed class StartTests
         int Holders()
         {
             Thread.Sleep(10);
-            int count = c.World.Holders().Count;
+            int count = c.World.OwnerNodes().Count;
             if (count > 1)
             {
                 Assert.Fail("both hold the address\n" + c.Logs());
@@ -76,7 +76,7 @@ public sealed class StartTests
         c.World.InNode(c.First, ["sh", "-c", damage]).Require(what);
         c.StartDaemons();
         c.AwaitAllOnline();
-        c.WaitFor(() => c.World.Holders().Count == 1, "the address is up");
+        c.WaitFor(() => c.World.OwnerNodes().Count == 1, "the address is up");
         c.WaitIdle();
         Assert.Equal(shown, c.World.Buoy(c.First, null, "crm", "configure", "show").Output);
         Assert.Contains(
@@ -97,7 +97,7 @@ public sealed class StartTests
     [Fact]
     public void CorosyncConf_Broken_DaemonNamesTheLine()
     {
-        var files = SeedFiles.Load();
+        var files = ExampleFiles.Load();
         using var c = LabCluster.Bare(files with { CorosyncConf = files.CorosyncConf.Replace(
             "token: 3000", "token: fast", StringComparison.Ordinal) });
         var r = c.World.InNode(c.First, [c.Program, "cluster"], timeoutMs: 20_000);
@@ -109,7 +109,7 @@ public sealed class StartTests
     [Fact]
     public void HaproxyCfg_Broken_StartFailsWithItsMessage_AndAddressGoesNowhere()
     {
-        var files = SeedFiles.Load();
+        var files = ExampleFiles.Load();
         using var c = LabCluster.Bare(files with { HaproxyCfg = files.HaproxyCfg.Replace(
             "balance roundrobin", "balanse roundrobin", StringComparison.Ordinal) });
         c.StartServers();
@@ -124,7 +124,7 @@ public sealed class StartTests
     [Fact]
     public void NodelistFile_OfTheSeed_WorksAsWell()
     {
-        using var c = LabCluster.Running(SeedFiles.Load("corosync-nodelist.conf"));
+        using var c = LabCluster.Running(ExampleFiles.Load("corosync-nodelist.conf"));
         Assert.Equal(2, c.Online(c.First).Length);
         Assert.Contains("hapx-node02", c.World.Buoy(c.First, null, "corosync-quorumtool", "-s").Output);
     }

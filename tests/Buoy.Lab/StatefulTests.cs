@@ -70,7 +70,7 @@ public sealed class StatefulTests
     private static LabCluster Running(string crm)
     {
         Assert.SkipUnless(Installed, "ocf:pacemaker:Stateful is not installed");
-        var c = LabCluster.Bare(SeedFiles.Load() with { ClusterCrm = crm });
+        var c = LabCluster.Bare(ExampleFiles.Load() with { ClusterCrm = crm });
         try
         {
             c.StartDaemons();

@@ -18,7 +18,7 @@ public sealed class VanishedServerTests
     [InlineData("  setenv BUOY_HEDGE off\n")]
     public void VanishedServer_UntilTheChecksNotice_CostsNoRequest_UnlessTurnedOff(string global)
     {
-        var files = SeedFiles.Load();
+        var files = ExampleFiles.Load();
         using var c = LabCluster.Running(files with
         {
             HaproxyCfg = files.HaproxyCfg.Replace("global\n  log", $"global\n{global}  log", StringComparison.Ordinal),
@@ -30,9 +30,9 @@ public sealed class VanishedServerTests
         using var client = new LabObserver(c.World, c.Program, streams: 0, PatienceMs);
         Assert.True(client.WaitUp(15_000));
         c.World.CutServer(3, down: true);
-        client.Mark("before"); // what was under way at that moment may be lost
+        client.EndInterval("before"); // what was under way at that moment may be lost
         c.WaitFor(() => Column("kube-mast03", 17).StartsWith("DOWN", StringComparison.Ordinal), "the checks notice");
-        var seen = client.Mark("after");
+        var seen = client.EndInterval("after");
         if (global.Length > 0)
         {
             Assert.True(seen.Failed > 0, $"none of {seen.Requests} requests waited in vain\n{c.Logs()}");

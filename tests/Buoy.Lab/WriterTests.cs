@@ -18,7 +18,7 @@ public sealed class WriterTests
     [Fact]
     public void ConcurrentWriters_DaemonsKilled_EveryAcknowledgedChangeIsOnAllNodes()
     {
-        using var c = LabCluster.Bare(SeedFiles.Load(), nodes: 3);
+        using var c = LabCluster.Bare(ExampleFiles.Load(), nodes: 3);
         c.StartDaemons();
         c.AwaitAllOnline();
         var acknowledged = new ConcurrentBag<int>();
@@ -66,7 +66,7 @@ public sealed class WriterTests
     public void CrmOnAllNodesAtOnce_DifferentObjects_NoneIsRefused()
     {
         const int Each = 8;
-        using var c = LabCluster.Bare(SeedFiles.Load(), nodes: 3);
+        using var c = LabCluster.Bare(ExampleFiles.Load(), nodes: 3);
         c.World.StartDaemon(c.First);
         c.WaitFor(() => c.World.Buoy(c.First, null, "cibadmin", "-Q").Status == 0, "the first daemon answers");
         // The session is open while the daemon writes its own options and the others join.

@@ -25,7 +25,7 @@ internal static class LabOwners
             return 64;
         }
 
-        _ = RealTime.GoFirst(1);
+        _ = RealTime.UseFifo(1);
         using var loop = new EventLoop();
         using var socket = PacketSocket.Open(link.Index, Announcer.ProtocolFor(address), receive: true);
         var own = IPAddress.Any;
@@ -85,7 +85,7 @@ internal static class LabOwners
         byte[]? Answer(ReadOnlySpan<byte> packet) => own.Equals(IPAddress.Any)
             ? ArpPacket.Read(packet) is { IsReply: true } p && p.SenderAddress.Equals(address)
                 && p.TargetMac.AsSpan().SequenceEqual(link.Mac) ? p.SenderMac : null
-            : NeighbourSolicitation.Answer(packet, own, address);
+            : NeighbourSolicitation.ReadResponse(packet, own, address);
 
         void Ask()
         {

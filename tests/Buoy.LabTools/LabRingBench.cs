@@ -135,7 +135,7 @@ internal static class LabRingBench
     {
         string program = LabTools.Measured;
         var world = LabWorld.Create(
-            program, SeedFiles.Load() with { CorosyncConf = Conf(nodes) }, nodes, shared: LabTools.Home);
+            program, ExampleFiles.Load() with { CorosyncConf = Conf(nodes) }, nodes, shared: LabTools.Home);
         foreach (string node in world.Nodes)
         {
             if (engine == "ring")

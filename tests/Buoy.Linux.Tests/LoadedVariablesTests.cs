@@ -10,7 +10,8 @@ public sealed class LoadedVariablesTests
         var list = FileList.Read(file)!;
         Assert.Empty(list.Variables);
 
-        Assert.Equal("secret", NamedFiles.Record(list, null, static () => NamedFiles.Variable("KEY", "secret")));
+        Assert.Equal(
+            "secret", ReferencedFiles.Record(list, null, static () => ReferencedFiles.Variable("KEY", "secret")));
         list.Write(file);
         Assert.Matches(@"^7 /a\0#9 /a\0\$\d+ KEY\0$", File.ReadAllText(file));
         Assert.Equal(list.Variables, FileList.Read(file)!.Variables);

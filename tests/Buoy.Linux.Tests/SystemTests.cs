@@ -28,12 +28,12 @@ public sealed unsafe class SystemTests
     }
 
     [Fact]
-    public void FolderSync_OfAFolder_Works() => FolderSync.Sync(Path.GetTempPath());
+    public void FolderSync_OfAFolder_Works() => DirectorySync.Sync(Path.GetTempPath());
 
     [Fact]
-    public void Missing_Here_Nothing() => Assert.Null(SystemNeeds.Missing());
+    public void Missing_Here_Nothing() => Assert.Null(SystemRequirements.Missing());
 
     [Fact]
     public void MissingLibrary_OfOneThatIsNotThere_NamesThePackage() =>
-        Assert.Contains("package libssl3", SystemNeeds.MissingLibrary("libnone.so.3"));
+        Assert.Contains("package libssl3", SystemRequirements.MissingLibrary("libnone.so.3"));
 }

@@ -60,13 +60,13 @@ public sealed class EngineFuzzTests
                     datagram = datagram[..random.Next(datagram.Length)];
                     break;
                 case 2:
-                    random.NextBytes(datagram.AsSpan(random.Next(2) == 0 ? 0 : DatagramSeal.HeaderSize));
+                    random.NextBytes(datagram.AsSpan(random.Next(2) == 0 ? 0 : DatagramCrypto.HeaderSize));
                     break;
                 case 3:
                     datagram = [.. datagram, .. new byte[random.Next(1, 2000)]];
                     break;
                 default:
-                    random.NextBytes(datagram.AsSpan(DatagramSeal.HeaderSize));
+                    random.NextBytes(datagram.AsSpan(DatagramCrypto.HeaderSize));
                     break;
             }
 
@@ -100,7 +100,7 @@ public sealed class EngineFuzzTests
         using var socket = third;
         using var all = lab;
         var random = new Random(seed);
-        using var seal = new DatagramSeal(
+        using var seal = new DatagramCrypto(
             new CryptoSettings(256, "sha256"), File.ReadAllBytes(lab.KeyPath), "lab", 3, ulong.MaxValue >> 8, 600);
         byte[] buffer = new byte[65536];
         byte[] datagram = new byte[65536 + 256];
@@ -114,7 +114,7 @@ public sealed class EngineFuzzTests
             }
 
             length = random.Next(10) == 0 ? random.Next(length + 1) : length;
-            int n = seal.Seal(buffer.AsSpan(0, length), datagram);
+            int n = seal.Protect(buffer.AsSpan(0, length), datagram);
             third.Send(datagram.AsSpan(0, n), lab.Endpoint((uint)random.Next(1, 3)));
             if (i % 20 == 0)
             {

@@ -152,7 +152,7 @@ internal sealed class EngineLab : IDisposable
             Loses = (link, _) => Cut.Contains((link, null)) || Cut.Contains((link, id)),
             Fatal = why => Fatal.Add((id, why)),
             AuthkeyPath = keyPath ?? KeyPath,
-            StateFolder = Path.Combine(_folder, $"state{id}"),
+            StateDirectory = Path.Combine(_folder, $"state{id}"),
             SpareAddress = HasSpare ? UdpAddress.Parse(Address((int)id, SpareNetwork)) : null,
             LocalName = $"n{id}",
             Log = (warning, line) => Log.Add($"n{id}: {line}"),

@@ -18,9 +18,9 @@ public sealed class HeartbeatProcessTests
         Gen.Select(Gen.Int[5, 400], Gen.Int[1, 1500], Gen.Long[1, 1_000_000], Gen.Int[0, 3000]).SampleFixed(
             (interval, limit, start, alive) =>
             {
-                limit = Math.Min(limit, interval * (VoucherRing.Slots - 2));
-                var plan = new VoucherPlan(interval, limit);
-                var ring = new VoucherRing();
+                limit = Math.Min(limit, interval * (HeartbeatQueue.Slots - 2));
+                var plan = new HeartbeatSchedule(interval, limit);
+                var ring = new HeartbeatQueue();
                 ring.Begin(interval);
                 long lastLook = start, nextLook = start, lastSent = start;
                 for (long now = start; now < start + alive + (3 * limit) + (3 * interval); now++)
@@ -28,7 +28,7 @@ public sealed class HeartbeatProcessTests
                     if (now >= nextLook && now <= start + alive)
                     {
                         lastLook = now;
-                        nextLook = now + plan.LookMs;
+                        nextLook = now + plan.PollMs;
                         var (first, count) = plan.Owed(now);
                         for (int i = 0; i < count; i++)
                         {
@@ -68,7 +68,7 @@ public sealed class HeartbeatProcessTests
         int allocating = 0;
         for (byte slot = 1; slot <= 100; slot++)
         {
-            packet[0] = HeartbeatWire.Voucher;
+            packet[0] = HeartbeatWire.HeartbeatKind;
             BinaryPrimitives.WriteInt64LittleEndian(packet.AsSpan(1), slot);
             packet[9] = slot;
             Send(packet.AsSpan(0, 10));

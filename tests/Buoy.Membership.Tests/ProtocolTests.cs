@@ -66,7 +66,7 @@ public sealed class ProtocolTests
         private readonly EngineLab _lab;
         private readonly uint _id;
         private readonly UdpSocket _socket;
-        private readonly DatagramSeal _seal;
+        private readonly DatagramCrypto _seal;
         private readonly MessagePacker _packer = new(1000);
         private readonly TotemCore _core;
         private readonly Queue<Effect> _effects = new();
@@ -77,7 +77,7 @@ public sealed class ProtocolTests
         {
             (_lab, _id) = (lab, id);
             _socket = UdpSocket.Open(lab.Endpoint(id), 1 << 22, reuseAddress: false);
-            _seal = new DatagramSeal(
+            _seal = new DatagramCrypto(
                 new CryptoSettings(256, "sha256"), File.ReadAllBytes(lab.KeyPath), "lab", id, 99, lab.Token);
             _core = new TotemCore(
                 new TotemParameters { Token = lab.Token, Consensus = lab.Token * 12 / 10 }, id, 99, 0, _packer, n => 0,
@@ -150,7 +150,8 @@ public sealed class ProtocolTests
             if (to != _id)
             {
                 int length = MessageCodec.Encode(message, _plain);
-                _socket.Send(_datagram.AsSpan(0, _seal.Seal(_plain.AsSpan(0, length), _datagram)), _lab.Endpoint(to));
+                _socket.Send(
+                    _datagram.AsSpan(0, _seal.Protect(_plain.AsSpan(0, length), _datagram)), _lab.Endpoint(to));
             }
         }
     }

@@ -15,17 +15,17 @@ public sealed class SealTests
     private static readonly CryptoSettings Gcm = new(256, "none", Gcm: true);
     private readonly byte[] _plain = new byte[65536];
 
-    private static DatagramSeal Seal(uint id, ulong incarnation, CryptoSettings? crypto = null, byte[]? key = null,
+    private static DatagramCrypto Seal(uint id, ulong incarnation, CryptoSettings? crypto = null, byte[]? key = null,
         string cluster = "c") =>
         new(crypto ?? Aes256, key ?? Key, cluster, id, incarnation, deadAfter: 1000);
 
-    private static byte[] Sealed(DatagramSeal seal, byte[] message)
+    private static byte[] Sealed(DatagramCrypto seal, byte[] message)
     {
         var to = new byte[message.Length + seal.Overhead];
-        return to[..seal.Seal(message, to)];
+        return to[..seal.Protect(message, to)];
     }
 
-    private string? Open(DatagramSeal by, byte[] datagram, long now = 0) =>
+    private string? Open(DatagramCrypto by, byte[] datagram, long now = 0) =>
         by.Open(now, datagram, _plain, out _, out _, out _);
 
     [Theory]
@@ -79,7 +79,7 @@ public sealed class SealTests
         byte[] Voucher(bool isLast)
         {
             byte[] to = new byte[3 + one.Overhead];
-            return to[..one.SealVoucher([1, 2, 3], to, isLast)];
+            return to[..one.ProtectHeartbeat([1, 2, 3], to, isLast)];
         }
     }
 
@@ -90,7 +90,7 @@ public sealed class SealTests
         var blocks = new HashSet<UInt128>();
         for (int i = 0; i < 2000; i++)
         {
-            var body = Sealed(one, new byte[40]).AsSpan(DatagramSeal.HeaderSize..^one.TagSize);
+            var body = Sealed(one, new byte[40]).AsSpan(DatagramCrypto.HeaderSize..^one.TagSize);
             for (; !body.IsEmpty; body = body[16..])
             {
                 Assert.True(blocks.Add(MemoryMarshal.Read<UInt128>(body)), $"datagram {i} repeats a block");
@@ -109,7 +109,7 @@ public sealed class SealTests
             for (int i = 0; i < 50; i++)
             {
                 Assert.True(
-                    bodies.Add(Convert.ToHexString(Sealed(seal, new byte[40]).AsSpan(DatagramSeal.HeaderSize, 40))));
+                    bodies.Add(Convert.ToHexString(Sealed(seal, new byte[40]).AsSpan(DatagramCrypto.HeaderSize, 40))));
             }
         }
     }
@@ -123,7 +123,7 @@ public sealed class SealTests
         byte[] late = Sealed(before, [1]);
         Assert.Null(Open(two, Sealed(before, [2])));
         Assert.Null(Open(two, Sealed(after, [3])));
-        Assert.Equal(DatagramSeal.Superseded, Open(two, late));
+        Assert.Equal(DatagramCrypto.Superseded, Open(two, late));
         Assert.Null(Open(two, Sealed(after, [4])));
     }
 
@@ -206,12 +206,12 @@ public sealed class SealTests
         using var first = Seal(1, 10);
         using var second = Seal(1, 11);
         using var two = Seal(2, 20);
-        string? At(long now, DatagramSeal from) => two.Open(now, Sealed(from, [1]), _plain, out _, out _, out _);
+        string? At(long now, DatagramCrypto from) => two.Open(now, Sealed(from, [1]), _plain, out _, out _, out _);
         long token = 0;
         Assert.Null(At(0, first));
         Assert.Null(At(1, second));
-        Assert.Equal(DatagramSeal.Superseded, At(2, first));
-        while (At(token, first) is DatagramSeal.Superseded)
+        Assert.Equal(DatagramCrypto.Superseded, At(2, first));
+        while (At(token, first) is DatagramCrypto.Superseded)
         {
             two.OnProvenAlive(token, 1);
             if (At(token, second) is { } refused)

@@ -15,18 +15,18 @@ public sealed class WitnessTests
     public void Right_IsOneNodes_UntilATokenAfterItsLastQuestion()
     {
         var witness = Started();
-        Assert.Equal(WitnessWord.Granted, Ask(witness, 1, 1000));
-        Assert.Equal(WitnessWord.Refused, Ask(witness, 2, 1000 + Token - 1));
-        Assert.Equal(WitnessWord.Granted, Ask(witness, 2, 1000 + Token));
-        Assert.Equal(WitnessWord.Refused, Ask(witness, 1, 1000 + Token + 1));
+        Assert.Equal(WitnessVerdict.Granted, Ask(witness, 1, 1000));
+        Assert.Equal(WitnessVerdict.Refused, Ask(witness, 2, 1000 + Token - 1));
+        Assert.Equal(WitnessVerdict.Granted, Ask(witness, 2, 1000 + Token));
+        Assert.Equal(WitnessVerdict.Refused, Ask(witness, 1, 1000 + Token + 1));
     }
 
     [Fact]
     public void Witness_JustStarted_GivesNothingForAToken()
     {
         var witness = Started();
-        Assert.Equal(WitnessWord.NotYet, Ask(witness, 1, Token - 1));
-        Assert.Equal(WitnessWord.Granted, Ask(witness, 1, Token));
+        Assert.Equal(WitnessVerdict.NotYet, Ask(witness, 1, Token - 1));
+        Assert.Equal(WitnessVerdict.Granted, Ask(witness, 1, Token));
     }
 
     [Fact]
@@ -42,9 +42,9 @@ public sealed class WitnessTests
 
         Assert.Equal(new WitnessRecord(1, false), disk);
         var next = new WitnessCluster(Run + 1, 2010, disk);
-        Assert.Equal(WitnessWord.NotYet, Ask(next, 1, 2011));
-        Assert.Equal(WitnessWord.Granted, Ask(next, 1, 2012));
-        Assert.Equal(WitnessWord.Refused, Ask(next, 2, 2013));
+        Assert.Equal(WitnessVerdict.NotYet, Ask(next, 1, 2011));
+        Assert.Equal(WitnessVerdict.Granted, Ask(next, 1, 2012));
+        Assert.Equal(WitnessVerdict.Refused, Ask(next, 2, 2013));
     }
 
     [Fact]
@@ -52,22 +52,22 @@ public sealed class WitnessTests
     {
         var witness = new WitnessCluster(Run, 0, new WitnessRecord(1, false));
         Ask(witness, 2, 1000);
-        Assert.Equal(WitnessWord.NotYet, Ask(witness, 2, 1001));
+        Assert.Equal(WitnessVerdict.NotYet, Ask(witness, 2, 1001));
         Assert.Equal(new WitnessRecord(2, false), witness.TakeRecord());
-        Assert.Equal(WitnessWord.NotYet, Ask(witness, 2, 1002));
+        Assert.Equal(WitnessVerdict.NotYet, Ask(witness, 2, 1002));
         witness.OnStored(done: false);
-        Assert.Equal(WitnessWord.NotYet, Ask(witness, 2, 1003));
+        Assert.Equal(WitnessVerdict.NotYet, Ask(witness, 2, 1003));
         Assert.Equal(new WitnessRecord(2, false), Store(witness));
-        Assert.Equal(WitnessWord.Granted, Ask(witness, 2, 1004));
+        Assert.Equal(WitnessVerdict.Granted, Ask(witness, 2, 1004));
     }
 
     [Fact]
     public void LongRight_EndsWithItsOwnersFarewell_AndNoOthers()
     {
         var witness = new WitnessCluster(7, 0, new WitnessRecord(1, true));
-        witness.OnQuestion(new(2, 1, new(7, 0), 1, false), 5000);
+        witness.OnRequest(new(2, 1, new(7, 0), 1, false), 5000);
         Assert.Equal(1u, witness.OwnerAt(5000));
-        witness.OnQuestion(new(1, 1, new(7, 0), 1, false), 5000);
+        witness.OnRequest(new(1, 1, new(7, 0), 1, false), 5000);
         Assert.Equal((0u, WitnessRecord.Nobody), (witness.OwnerAt(5000), witness.TakeRecord()));
     }
 
@@ -84,18 +84,18 @@ public sealed class WitnessTests
 
         Assert.True(witness.IsLong);
         Assert.True(Answer(witness, 1, t).IsLong);
-        Assert.Equal(WitnessWord.Refused, Ask(witness, 2, t + 10_000));
+        Assert.Equal(WitnessVerdict.Refused, Ask(witness, 2, t + 10_000));
 
         // The first answer says so; the second question proves that it was read.
         Assert.False(Answer(witness, 1, t + 10_001).IsLong);
-        Assert.Equal(WitnessWord.Refused, Ask(witness, 2, t + 60_000));
+        Assert.Equal(WitnessVerdict.Refused, Ask(witness, 2, t + 60_000));
         Assert.True(witness.IsLong);
         Ask(witness, 1, t + 60_001);
         Assert.False(witness.IsLong);
-        Assert.Equal(WitnessWord.Refused, Ask(witness, 2, t + 60_002));
+        Assert.Equal(WitnessVerdict.Refused, Ask(witness, 2, t + 60_002));
         Ask(witness, 2, t + 60_001 + Token);
         Store(witness);
-        Assert.Equal(WitnessWord.Granted, Ask(witness, 2, t + 60_002 + Token));
+        Assert.Equal(WitnessVerdict.Granted, Ask(witness, 2, t + 60_002 + Token));
     }
 
     [Fact]
@@ -103,12 +103,12 @@ public sealed class WitnessTests
     {
         var witness = Started();
         Ask(witness, 1, 1000);
-        var old = new WitnessQuestion(1, _nodes[1].Number, _nodes[1].Seen, Token, Wants: true);
+        var old = new WitnessRequest(1, _nodes[1].Number, _nodes[1].Seen, Token, Wants: true);
         Ask(witness, 1, 1010);
-        Assert.Null(witness.OnQuestion(old, 1020));
-        Assert.Equal(WitnessWord.Granted, Ask(witness, 2, 1010 + Token));
+        Assert.Null(witness.OnRequest(old, 1020));
+        Assert.Equal(WitnessVerdict.Granted, Ask(witness, 2, 1010 + Token));
         var other = new WitnessCluster(Run + 1, 0, WitnessRecord.Nobody);
-        Assert.Equal(WitnessWord.NotYet, other.OnQuestion(old, 5000)!.Value.Word);
+        Assert.Equal(WitnessVerdict.NotYet, other.OnRequest(old, 5000)!.Value.Verdict);
         Assert.Equal(0u, other.OwnerAt(5000));
     }
 
@@ -116,22 +116,22 @@ public sealed class WitnessTests
     public void Datagrams_AreReadAsWritten_AndByNobodyWithAnotherKey()
     {
         byte[] datagram = new byte[WitnessCodec.Size];
-        var question = new WitnessQuestion(3, 99, new WitnessStamp(5, 6), Token, Wants: true);
+        var question = new WitnessRequest(3, 99, new WitnessStamp(5, 6), Token, Wants: true);
         WitnessCodec.Write(datagram, question, Key);
         Assert.Equal(WitnessCodec.IdOf(Key), WitnessCodec.ClusterOf(datagram));
-        Assert.Equal(question, WitnessCodec.ReadQuestion(datagram, Key));
-        Assert.Null(WitnessCodec.ReadAnswer(datagram, Key));
-        Assert.Null(WitnessCodec.ReadQuestion(datagram, new byte[WitnessCodec.KeyBytes]));
+        Assert.Equal(question, WitnessCodec.ReadRequest(datagram, Key));
+        Assert.Null(WitnessCodec.ReadResponse(datagram, Key));
+        Assert.Null(WitnessCodec.ReadRequest(datagram, new byte[WitnessCodec.KeyBytes]));
         for (int i = 0; i < datagram.Length; i++)
         {
             datagram[i] ^= 1;
-            Assert.Null(WitnessCodec.ReadQuestion(datagram, Key));
+            Assert.Null(WitnessCodec.ReadRequest(datagram, Key));
             datagram[i] ^= 1;
         }
 
-        var answer = new WitnessAnswer(99, new WitnessStamp(5, 7), WitnessWord.Refused, IsLong: true);
+        var answer = new WitnessResponse(99, new WitnessStamp(5, 7), WitnessVerdict.Refused, IsLong: true);
         WitnessCodec.Write(datagram, answer, Key);
-        Assert.Equal(answer, WitnessCodec.ReadAnswer(datagram, Key));
+        Assert.Equal(answer, WitnessCodec.ReadResponse(datagram, Key));
         Assert.Null(WitnessCodec.ClusterOf(datagram));
     }
 
@@ -169,13 +169,13 @@ public sealed class WitnessTests
     }
 
     /// <summary>A node's next question, after it has taken the answer before; a first one is repeated.</summary>
-    private WitnessWord Ask(WitnessCluster witness, uint node, long now) => Answer(witness, node, now).Word;
+    private WitnessVerdict Ask(WitnessCluster witness, uint node, long now) => Answer(witness, node, now).Verdict;
 
-    private WitnessAnswer Answer(WitnessCluster witness, uint node, long now)
+    private WitnessResponse Answer(WitnessCluster witness, uint node, long now)
     {
         var (number, seen) = _nodes.GetValueOrDefault(node);
         bool knows = seen.Run != 0;
-        var answer = witness.OnQuestion(new WitnessQuestion(node, ++number, seen, Token, Wants: true), now)!.Value;
+        var answer = witness.OnRequest(new WitnessRequest(node, ++number, seen, Token, Wants: true), now)!.Value;
         _nodes[node] = (number, answer.Stamp);
         return knows ? answer : Answer(witness, node, now);
     }

@@ -24,7 +24,7 @@ public sealed class AddressHostTests
         Assert.All(t.Problems, static p => Assert.EndsWith(
             "they are in place again [event=rules-restored resource=vip address=10.9.0.20 epoch=1]",
             p, StringComparison.Ordinal));
-        Assert.True(t.Host.Answers);
+        Assert.True(t.Host.AnswersArp);
         Assert.True(NetNamespace.IsGuarded());
         using var asker = new AddressAsker(Vip);
         Assert.True(asker.Answers(patienceMs: 60_000));
@@ -34,13 +34,13 @@ public sealed class AddressHostTests
     public void FirewallReloaded_WhileOldConnectionsDrain_TheAddressStaysSilent() => Run(Vip, t =>
     {
         t.Take();
-        t.Host.Stop(new StopAsked(Moves: true));
+        t.Host.Stop(new StopRequested(Moves: true));
         t.Request();
         Assert.True(t.Host.Machine!.Drains);
         using var asker = new AddressAsker(Vip);
         Assert.False(asker.Answers());
         NetNamespace.FlushRules();
-        Assert.False(!t.Rules.Trials.Lacks(Rules.RuleFeatures.Owner) && asker.Answers());
+        Assert.False(!t.Rules.Trials.IsMissing(Rules.RuleFeatures.Owner) && asker.Answers());
         t.Loop.Until(() => t.Problems.Count > 0);
         Assert.False(asker.Answers());
     });
@@ -51,8 +51,8 @@ public sealed class AddressHostTests
         bool IsListed() => NetNamespace.Ip("address").Contains(" 10.9.0.20/", StringComparison.Ordinal);
         t.Take();
         t.Node.SetDenied("no quorum");
-        t.Host.OnGuardEvent(new RightChanged("no quorum", AtOnce: true));
-        t.Host.Stop(new StopAsked(Moves: true, IsInPlace: true));
+        t.Host.OnGuardEvent(new PermissionChanged("no quorum", AtOnce: true));
+        t.Host.Stop(new StopRequested(Moves: true, IsInPlace: true));
         t.Loop.Until(() => !IsListed());
         Assert.True(t.Host.Machine!.AwaitsQuorum);
         Assert.Contains("local 10.9.0.20", NetNamespace.Ip("route show table all"), StringComparison.Ordinal);
@@ -62,8 +62,8 @@ public sealed class AddressHostTests
         t.Node.SetDenied(null);
         t.Take();
         Assert.True(IsListed());
-        t.Loop.Until(() => t.Host.Answers);
-        t.Host.Stop(new StopAsked(Moves: false));
+        t.Loop.Until(() => t.Host.AnswersArp);
+        t.Host.Stop(new StopRequested(Moves: false));
         Assert.DoesNotContain("10.9.0.20", NetNamespace.Ip("route show table all"), StringComparison.Ordinal);
     });
 
@@ -75,7 +75,7 @@ public sealed class AddressHostTests
         t.Host.Repair();
         using var asker = new AddressAsker(Vip);
         Assert.True(asker.Answers(patienceMs: 60_000));
-        t.Host.Stop(new StopAsked(Moves: false));
+        t.Host.Stop(new StopRequested(Moves: false));
         Assert.DoesNotContain("10.9.0.20", NetNamespace.Ip("route show table all"), StringComparison.Ordinal);
         Assert.False(NetNamespace.IsGuarded());
     });
@@ -235,7 +235,7 @@ public sealed class AddressHostTests
         using var client = new TcpClient(new IPEndPoint(IPAddress.Parse("10.9.0.2"), 0)) { ReceiveTimeout = 30_000 };
         client.Connect(Vip, 8443);
         using var accepted = listener.AcceptSocket();
-        t.Host.Stop(new StopAsked(Moves: true));
+        t.Host.Stop(new StopRequested(Moves: true));
         t.Request();
         t.Host.Remove();
         Assert.Equal(-1, client.GetStream().ReadByte());
@@ -313,7 +313,7 @@ public sealed class AddressHostTests
         using var accepted = listener.AcceptSocket();
         t.Protected.Add(FlowKey.Of([10, 9, 0, 2], 5001, 8443));
         t.Host.StoreClients();
-        long nextLook = EventLoop.Now + ClientLedger.LookMs;
+        long nextLook = EventLoop.Now + ClientLedger.PollMs;
         t.Loop.Until(() => EventLoop.Now > nextLook);
         t.Host.Remove();
         Assert.Equal([FlowKey.Of([10, 9, 0, 2], 5000, 8443), t.Protected[0]], t.Stored.ToHashSet());
@@ -322,12 +322,13 @@ public sealed class AddressHostTests
     [Fact]
     public void EarlierRelease_ThatLeavesOnTheRequest_HasReleasedTheAddressAndDrains() => Run(Vip, t =>
     {
-        t.Host.Hear(2, new HandoverWord(HandoverWordKind.Offer) { Alive = 1, LeftMs = 600_000 }, isLegacy: true);
+        t.Host.Receive(
+            2, new HandoverMessage(HandoverMessageKind.Offer) { Alive = 1, LeftMs = 600_000 }, isLegacy: true);
         t.Host.Start(static _ => { });
         t.Loop.Until(() => t.Host.Machine!.Role == AddressRole.Requesting);
         t.Node.SetNodes([1], [2]);
         Assert.True(t.Host.PeerOf(2).Status.Drains);
-        t.Loop.Until(() => t.Host.Answers);
+        t.Loop.Until(() => t.Host.AnswersArp);
     });
 
     [Theory]
@@ -380,7 +381,7 @@ public sealed class AddressHostTests
     {
         t.Node.SetPlans(new Dictionary<string, AddressPlan> { ["vip"] = new(null, true, "no", null) });
         t.Take();
-        t.Host.Stop(new StopAsked(Moves: true));
+        t.Host.Stop(new StopRequested(Moves: true));
         t.Request();
         Assert.True(NetNamespace.IsGuarded());
         t.Node.SetPlans(new Dictionary<string, AddressPlan>());
@@ -485,7 +486,7 @@ public sealed class AddressHostTests
         public void Send(ReadOnlySpan<byte> datagram) => Told.AddRange(
             NewClients.Is(datagram) ? NewClients.Read(datagram, _receiver)!.Value.Flows : []);
 
-        public void HearKey(byte[] key) => _node.Hear(2, [AddressNode.StatusMark, 1, .. key]);
+        public void HearKey(byte[] key) => _node.Receive(2, [AddressNode.StatusPrefix, 1, .. key]);
 
         /// <summary>The other node reports a client, and nothing wakes this one for it.</summary>
         public FlowKey QueueReport()
@@ -501,11 +502,11 @@ public sealed class AddressHostTests
         {
             while (_unread.TryDequeue(out byte[]? report))
             {
-                _node.HearHeartbeat(report);
+                _node.ReceiveHeartbeat(report);
             }
         }
 
-        public void Ask(LinkAddress mac, IPAddress address, Action<bool> answered) => answered(false);
+        public void Ask(MacAddress mac, IPAddress address, Action<bool> answered) => answered(false);
 
         public void Take()
         {
@@ -519,7 +520,8 @@ public sealed class AddressHostTests
         /// <summary>The other node asks for the address.</summary>
         public void Request()
         {
-            Host.PeerOf(2).Hear(1, new AddressStatus { IsStarted = true, Role = AddressRole.Requesting, Request = 1 });
+            Host.PeerOf(2)
+                .Receive(1, new AddressStatus { IsStarted = true, Role = AddressRole.Requesting, Request = 1 });
             Host.Turn();
             Loop.Until(() => !Host.Machine!.IsOffering);
         }

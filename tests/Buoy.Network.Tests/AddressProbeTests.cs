@@ -46,7 +46,7 @@ public sealed class AddressProbeTests
         probe.OnTime(0);
         probe.OnPacket(new ArpPacket(reply, Other, Vip, Own, IPAddress.Any));
         Assert.Equal(ProbeVerdict.Taken, probe.Verdict);
-        Assert.Equal(Other, probe.HolderMac);
+        Assert.Equal(Other, probe.OwnerMac);
         Assert.False(probe.OnTime(40));
     }
 

@@ -147,7 +147,7 @@ public sealed class KernelForwardingTests
         // The active node's set is only a cache.
         var active = nodes[2];
         active.Reading = static (_, read) => read([]);
-        active.Peers.Add(LinkAddress.From(nodes[1].Link.Mac));
+        active.Peers.Add(MacAddress.From(nodes[1].Link.Mac));
         active.Change(() => active.Forwarding.Apply(Plan(nodes[0], true, 3) with { Filling = 1 }));
         Assert.Equal(["a", "b", "c"], clients.Select(Ask));
         clients.ForEach(static c => c.Dispose());
@@ -204,7 +204,7 @@ public sealed class KernelForwardingTests
             Assert.Equal(["c", "c"], new[] { old, young }.Select(Ask));
 
             // The active node does not take the response to a SYN of the draining one, whatever its port is.
-            if (!b.Rules.Trials.Lacks(RuleFeatures.Egress))
+            if (!b.Rules.Trials.IsMissing(RuleFeatures.Egress))
             {
                 a.ForwardTo(b, isActive: false);
                 late.Connect(IPAddress.Parse(server), 80);
@@ -310,12 +310,12 @@ public sealed class KernelForwardingTests
         using var b = new Holder(12, address, bits, rewrites: rewrites);
         a.Drain();
         b.ForwardTo(a, isActive: true);
-        var mac = LinkAddress.From(a.Link.Mac);
+        var mac = MacAddress.From(a.Link.Mac);
         using var sender = b.Host.Do(() => PacketSocket.OpenSender(bits == 24 ? (ushort)0x0800 : (ushort)0x86DD));
         bool Probe() => b.Host.Do(() =>
             sender.Send(b.Forwarding.Probe(null), a.Link.Mac, b.Link.Index) == 0 && b.Forwarding.HasReturned(mac));
         Assert.DoesNotContain(true, Enumerable.Range(0, 20).Select(_ => Probe()));
-        a.Peers.Add(LinkAddress.From(b.Link.Mac));
+        a.Peers.Add(MacAddress.From(b.Link.Mac));
         a.Change(() => a.Forwarding.Apply(new ForwardPlan(null, 1, IsActive: false, [])));
         Assert.True(SpinWait.SpinUntil(Probe, 60_000));
     });
@@ -363,7 +363,7 @@ public sealed class KernelForwardingTests
         b.Speak();
         Point(address, b);
         b.Host.Do(NetNamespace.FlushRules);
-        Assert.SkipWhen(own && b.Rules.Trials.Lacks(RuleFeatures.Owner),
+        Assert.SkipWhen(own && b.Rules.Trials.IsMissing(RuleFeatures.Owner),
             "tables that outlive their owner need Linux 6.9");
         if (!own)
         {
@@ -445,11 +445,11 @@ public sealed class KernelForwardingTests
     });
 
     private static ForwardPlan Plan(Holder next, bool isActive, int hops) =>
-        new(LinkAddress.From(next.Link.Mac), hops, isActive, [LinkAddress.From(next.Link.Mac)]);
+        new(MacAddress.From(next.Link.Mac), hops, isActive, [MacAddress.From(next.Link.Mac)]);
 
     /// <summary>The client sends packets for the address to this node, whatever it hears.</summary>
     private static void Point(IPAddress address, Holder node) =>
-        NetNamespace.Ip($"neigh replace {address} lladdr {LinkAddress.From(node.Link.Mac)} dev br0 nud permanent");
+        NetNamespace.Ip($"neigh replace {address} lladdr {MacAddress.From(node.Link.Mac)} dev br0 nud permanent");
 
     private static Socket Connect(IPAddress address)
     {
@@ -512,9 +512,9 @@ public sealed class KernelForwardingTests
 
         public SocketTable Sockets { get; }
 
-        public List<LinkAddress> Peers { get; } = [];
+        public List<MacAddress> Peers { get; } = [];
 
-        IEnumerable<LinkAddress> IForwardingOwner.Peers => Peers;
+        IEnumerable<MacAddress> IForwardingOwner.Peers => Peers;
 
         public int Exit => _tunnel?.Index ?? Link.Index;
 
@@ -551,7 +551,7 @@ public sealed class KernelForwardingTests
         {
             _tunnel = new Tunnel(_stack, "vip", _address);
             Change(() =>
-                _tunnel.Connect(Link, [(LinkAddress.From(next.Link.Mac), [IPAddress.Parse(at)])], Rules, _lease));
+                _tunnel.Connect(Link, [(MacAddress.From(next.Link.Mac), [IPAddress.Parse(at)])], Rules, _lease));
             ForwardTo(next, isActive);
             return _tunnel;
         }

@@ -254,7 +254,7 @@ public sealed class KernelLeaseTests
 
         public LinkInfo Link { get; }
 
-        public IEnumerable<LinkAddress> Peers => [new(2)];
+        public IEnumerable<MacAddress> Peers => [new(2)];
 
         public IEnumerable<int> Entrances => [LocalRules.LoopbackIndex];
 

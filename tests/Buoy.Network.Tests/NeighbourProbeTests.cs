@@ -15,7 +15,7 @@ public sealed class NeighbourProbeTests
     {
         using var neighbour = new SegmentHost(1);
         using var standby = new SegmentHost(2);
-        var station = LinkAddress.From(neighbour.Do(Link).Mac);
+        var station = MacAddress.From(neighbour.Do(Link).Mac);
         standby.Do(() =>
         {
             NetNamespace.Ip($"neigh replace {address} lladdr {station} dev eth0 nud stale");

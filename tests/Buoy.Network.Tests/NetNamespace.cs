@@ -56,7 +56,7 @@ internal static partial class NetNamespace
     public static void Batch(IEnumerable<string> lines)
     {
         using var process = BeginBatch(lines);
-        ProcessEnd? end = null;
+        ProcessExitStatus? end = null;
         Assert.True(SpinWait.SpinUntil(() => (end = process.TryReap()) is not null, 60_000));
         Assert.Equal(0, end!.Value.Code);
     }

@@ -297,6 +297,6 @@ public sealed class NetworkStackTests
         using var host = new AddressProbeHost(loop, stack.Link("v0")!, Vip, p => result = p);
         loop.Until(() => result is not null);
         Assert.Equal(held ? ProbeVerdict.Taken : ProbeVerdict.Free, result!.Verdict);
-        Assert.Equal(held ? stack.Link("v1")!.Mac : null, result.HolderMac);
+        Assert.Equal(held ? stack.Link("v1")!.Mac : null, result.OwnerMac);
     });
 }

@@ -40,7 +40,7 @@ public sealed class NewClientsTests
 
     [Fact]
     public void LongestDatagram_FitsTheHeartbeatsBuffer() => Assert.True(
-        NewClients.Write(_keys, 3, 9, new FlowKey[NewClients.AtOnce], v4: false).Length <= Heartbeats.MostBytes);
+        NewClients.Write(_keys, 3, 9, new FlowKey[NewClients.AtOnce], v4: false).Length <= Heartbeats.MaxBytes);
 
     [Fact]
     public void Clients_OfTheLastTwoSecondsOfANodesLife_AreKept()

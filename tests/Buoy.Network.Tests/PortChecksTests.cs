@@ -1,4 +1,4 @@
-using Buoy.Network.Fitness;
+using Buoy.Network.NodeHealth;
 
 namespace Buoy.Network.Tests;
 
@@ -63,9 +63,9 @@ public sealed class PortChecksTests
     public void Loss_HasFollowed_IfItHasEndedWhereTheAddressWas(bool wasLossy, bool isLossy, int now, Certainty meaning)
     {
         var origin = new LossOrigin();
-        origin.Look(hasAddress: false, () => true, now: 0);
-        origin.Look(hasAddress: true, () => wasLossy, now: 1000);
-        origin.Look(hasAddress: true, () => !wasLossy, now: 2000);
+        origin.Poll(hasAddress: false, () => true, now: 0);
+        origin.Poll(hasAddress: true, () => wasLossy, now: 1000);
+        origin.Poll(hasAddress: true, () => !wasLossy, now: 2000);
         Assert.Equal(meaning, origin.Judge(isLossy, now));
     }
 
@@ -73,9 +73,9 @@ public sealed class PortChecksTests
     public void Loss_ThatComesInWaves_KeepsFollowingUntilTheAddressLeaves()
     {
         var origin = new LossOrigin();
-        origin.Look(hasAddress: true, () => true, now: 0);
+        origin.Poll(hasAddress: true, () => true, now: 0);
         Assert.All([500_000, 1_000_000, 1_500_000], now => Assert.Equal(Certainty.Follows, origin.Judge(false, now)));
-        origin.Look(hasAddress: false, () => true, now: 1_500_001);
+        origin.Poll(hasAddress: false, () => true, now: 1_500_001);
         Assert.Equal(Certainty.Relative, origin.Judge(false, 1_500_002));
     }
 
@@ -96,7 +96,7 @@ public sealed class PortChecksTests
 
                 byte[] report = _nodes[from].TakeReport();
                 _reports += Math.Sign(report.Length);
-                others.ForEach(to => _nodes[to].Hear((uint)from, report, _now));
+                others.ForEach(to => _nodes[to].Receive((uint)from, report, _now));
             }
         }
     }

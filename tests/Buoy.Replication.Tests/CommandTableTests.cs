@@ -33,7 +33,7 @@ public sealed class CommandTableTests
     [Fact]
     public void ReplicatedCommands_AllSendAChange()
     {
-        Assert.All(Named(CliReach.Replicated).Except(OfTls), static words =>
+        Assert.All(Named(CliScope.Replicated).Except(OfTls), static words =>
             Assert.Contains(Examples, line => line.StartsWith(words, StringComparison.Ordinal)));
         using var c = new SimulatedCluster(1, active: 0)
         {
@@ -64,12 +64,12 @@ public sealed class CommandTableTests
         + "experimental-mode, expert-mode, operator, set profiling, set severity-output, set ssl ca-file, "
         + "set ssl cert, set ssl crl-file, set timeout, shutdown session, shutdown sessions server, "
         + "update ssl ocsp-response, user, prompt, quit",
-        string.Join(", ", Named(CliReach.Local)));
+        string.Join(", ", Named(CliScope.Local)));
 
     [Fact]
     public void ReadingCommands_HaveNoVerbThatChanges() => Assert.All(
-        Named(CliReach.Reads), static words => Assert.Matches("^(show|get|dump|echo|help|wait|acme status)", words));
+        Named(CliScope.Reads), static words => Assert.Matches("^(show|get|dump|echo|help|wait|acme status)", words));
 
-    private static IEnumerable<string> Named(CliReach reach) =>
+    private static IEnumerable<string> Named(CliScope reach) =>
         CliCommands.All.Where(c => c.Reach == reach).Select(static c => c.Words);
 }

@@ -18,7 +18,7 @@ internal sealed partial class SimulatedBalancer : IDataPlane
 
     private readonly ControlPlane _plane;
     private readonly ReplicaHub? _hub;
-    private readonly Roster? _roster;
+    private readonly BalancerRoster? _roster;
     private readonly Socket? _link;
     private readonly FrameReader _reader = new();
     private Frame? _publishing;
@@ -26,10 +26,10 @@ internal sealed partial class SimulatedBalancer : IDataPlane
 
     /// <param name="hub">Null: it runs without a cluster.</param>
     public SimulatedBalancer(
-        string file, ReplicaHub? hub, Roster? roster = null, bool sums = false, bool isReload = false)
+        string file, ReplicaHub? hub, BalancerRoster? roster = null, bool sums = false, bool isReload = false)
     {
         var files = new FileList();
-        var config = NamedFiles.Record(files, null, () => ConfigurationLoader.Load([file])).Config! with
+        var config = ReferencedFiles.Record(files, null, () => ConfigurationLoader.Load([file])).Config! with
         {
             Files = new LoadedFiles(files, [file]),
         };
@@ -182,7 +182,7 @@ internal sealed partial class SimulatedBalancer : IDataPlane
         }
     }
 
-    private void SendRoles() => Send(Roster.FrameOf(_roster!.RolesOf(_isCurrent)));
+    private void SendRoles() => Send(BalancerRoster.FrameOf(_roster!.RolesOf(_isCurrent)));
 
     [GeneratedRegex(@"(?m)^((?:\S+ ){9})\d+ ")]
     private static partial Regex Age();

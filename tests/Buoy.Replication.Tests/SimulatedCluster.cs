@@ -11,7 +11,7 @@ internal sealed class SimulatedCluster : IDisposable
     public SimulatedCluster(int count, int active = 1, bool sums = false, Random? random = null)
     {
         (Ring, _sums) = (new SimulatedRing(random ?? new Random(1)), sums);
-        (Hubs, Rosters, Nodes) = (new ReplicaHub[count], new Roster[count], new SimulatedBalancer[count]);
+        (Hubs, Rosters, Nodes) = (new ReplicaHub[count], new BalancerRoster[count], new SimulatedBalancer[count]);
         for (int i = 0; i < count; i++)
         {
             Boot(i);
@@ -25,7 +25,7 @@ internal sealed class SimulatedCluster : IDisposable
 
     public ReplicaHub[] Hubs { get; }
 
-    public Roster[] Rosters { get; }
+    public BalancerRoster[] Rosters { get; }
 
     public SimulatedBalancer[] Nodes { get; }
 
@@ -69,7 +69,7 @@ internal sealed class SimulatedCluster : IDisposable
     public void Boot(int node)
     {
         Hubs[node] = new ReplicaHub(node) { Self = (uint)node + 1, IsEncrypted = true };
-        Rosters[node] = new Roster(Hubs[node], "");
+        Rosters[node] = new BalancerRoster(Hubs[node], "");
         Restart(node);
     }
 

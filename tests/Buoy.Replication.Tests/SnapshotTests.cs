@@ -75,7 +75,7 @@ public sealed class SnapshotTests : IDisposable
     {
         string[] expected = [.. lines.Order(StringComparer.Ordinal)];
         _c.Settle();
-        Assert.Contains(_c.Hubs[0][""].Entries, Horizon.IsSnapshot);
+        Assert.Contains(_c.Hubs[0][""].Entries, VersionVector.IsSnapshot);
         Assert.All(_c.Nodes, Check);
         _c.Restart(1);
         Check(_c[1]);

@@ -22,7 +22,8 @@ internal sealed partial record SchedulerCase(string Name, string Folder)
         string? time = Arguments();
         DateTimeOffset now = time is null
             ? DefaultNow
-            : IsoMoment.Parse(time, DefaultNow) ?? throw new InvalidOperationException($"cannot read the time {time}");
+            : IsoDateTime.Parse(time, DefaultNow)
+                ?? throw new InvalidOperationException($"cannot read the time {time}");
         SimulateReport report = SimulateReport.Create(cib, now, PosixRegex.Match, setTime: time);
         text = report.Text;
         var differences = new List<string>();
@@ -40,7 +41,7 @@ internal sealed partial record SchedulerCase(string Name, string Folder)
         XElement cib = XElement.Load(Path.Combine(Folder, "xml", Name + ".xml"));
         string? time = Arguments();
         SimulateReport report = SimulateReport.Create(
-            cib, time is null ? DefaultNow : IsoMoment.Parse(time, DefaultNow) ?? DefaultNow, PosixRegex.Match,
+            cib, time is null ? DefaultNow : IsoDateTime.Parse(time, DefaultNow) ?? DefaultNow, PosixRegex.Match,
                 setTime: time);
         string path = Path.Combine(Folder, "scores", Name + ".scores");
         var differences = new List<string>();

@@ -11,7 +11,7 @@ namespace Buoy.Service.Tests;
 public sealed class FencingForecastTests
 {
     private static readonly FencingDevice Power = new("power", false, ["b"]);
-    private static readonly FencingOutlook Usable = new("a", [[Power]], false, []), Empty = new("a", [], false, []);
+    private static readonly FencingPreview Usable = new("a", [[Power]], false, []), Empty = new("a", [], false, []);
 
     [Fact]
     public void DeviceThatRuns_AllowsAFailover()
@@ -77,7 +77,7 @@ public sealed class FencingForecastTests
         Assert.Contains(advice, problem.Advice);
     }
 
-    private static ServiceSummary Summary(CibDocument cib, FencingOutlook outlook) =>
+    private static ServiceSummary Summary(CibDocument cib, FencingPreview outlook) =>
         ServiceSummary.Of(Of(cib, Pair with { Fencing = [outlook] }), []);
 
     private static CibDocument Site(int startCode = 0)

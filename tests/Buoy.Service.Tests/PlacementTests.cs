@@ -43,7 +43,7 @@ public sealed class PlacementTests
     public void EarlySuccessor_KeepsTheAddress_IfItOnlyWaitsForAFailback()
     {
         var cib = Trio(Location("b", "100"));
-        cib.SetTransientAttribute("2", "b", NodeLack.FitterName("lb"), NodeLack.Nobody);
+        cib.SetTransientAttribute("2", "b", NodeImpairment.HealthierName("lb"), NodeImpairment.Nobody);
         string Forecast(string? obstacle) => ServiceSummary.Of(
             Of(cib, Three with { Takeovers = [new("ip", "b", 300, obstacle, true)] }), []).Failover[0];
         Assert.StartsWith("b is ready", Forecast(null));
@@ -110,7 +110,7 @@ public sealed class PlacementTests
     public void WaitingFailback_IsNamedByExplanationAndStatus()
     {
         var cib = Cluster(Together + Location("b", "100"));
-        cib.SetTransientAttribute("2", "b", NodeLack.FitterName("lb"), NodeLack.Nobody);
+        cib.SetTransientAttribute("2", "b", NodeImpairment.HealthierName("lb"), NodeImpairment.Nobody);
         Assert.Contains(Explain(cib, Pair).Why, static why => why.Contains("a failback to it waits"));
         Assert.StartsWith("b gets 192.0.2.9", Assert.Single(ServiceSummary.Of(Of(cib), []).Failback));
     }
@@ -135,7 +135,7 @@ public sealed class PlacementTests
     [InlineData("#fitter-lb", null, "b is ready again, and takes its clients back")]
     [InlineData("site", "east", null)]
     public void History_NamesWhatAnAttributeMeans(string attribute, string? value, string? cause) =>
-        Assert.Equal(cause, LackText.Change(Impair(Cluster(), "b").Root, "b", attribute, value));
+        Assert.Equal(cause, ImpairmentText.Change(Impair(Cluster(), "b").Root, "b", attribute, value));
 
     [Theory]
     [InlineData("4s,b:never", "a")]
@@ -156,7 +156,7 @@ public sealed class PlacementTests
     [InlineData("#fitter-ip=none #still-failing-ip=c c=1", true)]
     [InlineData("#fitter-ip=none c=0", true)]
     public void Node_Waits_OnceItsFailingCheckPasses(string attributes, bool waits) => Assert.Equal(waits,
-        NodeLack.Waits(attributes.Split(' ').Select(static a => a.Split('=')).ToDictionary(a => a[0], a => a[1]))
+        NodeImpairment.Waits(attributes.Split(' ').Select(static a => a.Split('=')).ToDictionary(a => a[0], a => a[1]))
             .Contains("ip"));
 
     [Fact]
@@ -167,8 +167,8 @@ public sealed class PlacementTests
             """<primitive id="other" class="ocf" provider="heartbeat" type="haproxy"/>"""));
         cib.Root.Descendants("constraints").Single().Add(XElement.Parse(
             """<rsc_location id="elsewhere" rsc="other" node="b" score="-INFINITY"/>"""));
-        cib.SetTransientAttribute("2", "b", NodeLack.NameOf("other", "port"), "closed");
-        cib.SetTransientAttribute("2", "b", NodeLack.FitterName("other"), "1");
+        cib.SetTransientAttribute("2", "b", NodeImpairment.NameOf("other", "port"), "closed");
+        cib.SetTransientAttribute("2", "b", NodeImpairment.HealthierName("other"), "1");
         Assert.Equal(["b is ready to take over if a fails"], ServiceSummary.Of(Of(cib), []).Failover);
     }
 
@@ -206,8 +206,8 @@ public sealed class PlacementTests
     private static CibDocument Impair(CibDocument cib, string node)
     {
         string id = node == "b" ? "2" : "3";
-        cib.SetTransientAttribute(id, node, NodeLack.NameOf("lb", "servers"), "no server");
-        cib.SetTransientAttribute(id, node, NodeLack.FitterName("lb"), "1");
+        cib.SetTransientAttribute(id, node, NodeImpairment.NameOf("lb", "servers"), "no server");
+        cib.SetTransientAttribute(id, node, NodeImpairment.HealthierName("lb"), "1");
         return cib;
     }
 }

@@ -12,7 +12,7 @@ namespace Buoy.Service.Tests;
 public sealed class VerdictTests
 {
     private const int Day = 86_400;
-    private static readonly BalancerEvidence Healthy = new("lb", true) { Binds = [new("0.0.0.0", "f:1", false)] };
+    private static readonly BalancerDiagnostics Healthy = new("lb", true) { Binds = [new("0.0.0.0", "f:1", false)] };
 
     [Theory]
     [InlineData(90, 15, true, null)]
@@ -38,7 +38,7 @@ public sealed class VerdictTests
     [Fact]
     public void ExpiredRevocationList_CountsBesideAGoodCertificate()
     {
-        CertificateEvidence list = new("/a.crl", -Day, -1, false) { Part = CertificateEvidence.RevocationList };
+        CertificateDiagnostics list = new("/a.crl", -Day, -1, false) { Part = CertificateDiagnostics.RevocationList };
         var verdict = Judge(Plain(), With(Healthy with { Certificates = [new("/a.pem", 0, 90 * Day, false), list] }));
         Assert.StartsWith("The revocation list /a.crl expired", Assert.Single(verdict.Problems).Title);
         Assert.Null(verdict.Served);
@@ -182,7 +182,7 @@ public sealed class VerdictTests
     [Fact]
     public void MaskedUnit_IsUnmaskedFirst()
     {
-        MachineEvidence machine = new()
+        MachineDiagnostics machine = new()
         {
             IsUnitDisabled = true, DisabledServices = ["x.service", "y.service"], StoppedServices = ["x.service"],
             MaskedUnits = ["x.service", "buoy.service"],
@@ -207,7 +207,7 @@ public sealed class VerdictTests
         string id, string node, string kind, string resource, bool isServed)
     {
         var cib = WithSecondAddress();
-        cib.SetTransientAttribute(id, node, NodeLack.NameOf(resource, kind), "no host responds");
+        cib.SetTransientAttribute(id, node, NodeImpairment.NameOf(resource, kind), "no host responds");
         var verdict = Judge(cib);
         Assert.Equal(isServed, verdict.Served);
         Assert.Equal(isServed ? ServiceState.Warning : ServiceState.Critical, verdict.State);
@@ -249,9 +249,9 @@ public sealed class VerdictTests
     public void Standby_WithoutARoute_IsNotToldAboutSnat()
     {
         var cib = Plain();
-        cib.SetTransientAttribute("2", "b", NodeLack.NameOf("lb", "servers"), "no server of backend web passes");
-        cib.SetTransientAttribute("2", "b", NodeLack.FitterName("lb"), "1");
-        cib.SetTransientAttribute("2", "b", NodeLack.NameOf("ip", "route"), "there is no default route");
+        cib.SetTransientAttribute("2", "b", NodeImpairment.NameOf("lb", "servers"), "no server of backend web passes");
+        cib.SetTransientAttribute("2", "b", NodeImpairment.HealthierName("lb"), "1");
+        cib.SetTransientAttribute("2", "b", NodeImpairment.NameOf("ip", "route"), "there is no default route");
         Assert.Equal(
             [
                 "This may follow from another problem of b: there is no default route",
@@ -266,12 +266,12 @@ public sealed class VerdictTests
 
     [Theory]
     [InlineData("1", true)]
-    [InlineData(NodeLack.Nobody, false)]
+    [InlineData(NodeImpairment.Nobody, false)]
     public void Standby_ThatAloneReachesNoServer_IsToldAboutSnat(string reachedBy, bool isTold)
     {
         var cib = Plain();
-        cib.SetTransientAttribute("2", "b", NodeLack.NameOf("lb", "servers"), "no server of backend web passes");
-        cib.SetTransientAttribute("2", "b", NodeLack.FitterName("lb"), reachedBy);
+        cib.SetTransientAttribute("2", "b", NodeImpairment.NameOf("lb", "servers"), "no server of backend web passes");
+        cib.SetTransientAttribute("2", "b", NodeImpairment.HealthierName("lb"), reachedBy);
         Assert.Equal(isTold, Judge(cib).Problems[0].Advice!.EndsWith("line: source 192.0.2.9"));
     }
 
@@ -352,7 +352,7 @@ public sealed class VerdictTests
         return cib;
     }
 
-    private static MembershipReport With(BalancerEvidence active, BalancerEvidence? standby = null) =>
+    private static MembershipReport With(BalancerDiagnostics active, BalancerDiagnostics? standby = null) =>
         Pair with { Evidence = [new("a", [active], null), new("b", [standby ?? Healthy], null)] };
 
     private static string MetricsOf(CibDocument cib, MembershipReport ring)

@@ -114,7 +114,7 @@ public sealed class FuzzTests
     private static ulong Mark(Random random) => random.Next(6) switch
     {
         0 => ulong.MaxValue - (ulong)random.Next(3),
-        1 => TotemLimits.Mark - (ulong)random.Next(3),
+        1 => TotemLimits.MaxSeq - (ulong)random.Next(3),
         2 => (ulong)random.Next(100_000),
         _ => (ulong)random.Next(60),
     };

@@ -101,7 +101,7 @@ public sealed class HeartbeatTests
         s.Node(3).Kill(s.Now);
         s.Run(1);
         Assert.InRange(Without(s, 3, since), 1, 50);
-        Assert.False(s.Node(1).Core!.HasSaidGoodbye(3));
+        Assert.False(s.Node(1).Core!.HasSentLeave(3));
         s.Node(3).Start(s.Now);
         Assert.True(s.RunUntil(s.IsOneRing, 3000));
     }
@@ -113,7 +113,7 @@ public sealed class HeartbeatTests
         var s = Started(2);
         s.Loses = (from, _, m) => from == 2;
         long since = s.Now;
-        s.Node(1).Injected.Add((2, s.Node(2).Incarnation, new VoucherMessage(2, 600, IsLast: false)));
+        s.Node(1).Injected.Add((2, s.Node(2).Incarnation, new HeartbeatMessage(2, 600, IsLast: false)));
         s.Node(1).Turn(s.Now);
         Assert.InRange(Without(s, 2, since), 600, 700);
     }

@@ -9,8 +9,8 @@ namespace Buoy.Simulation;
 /// </content>
 internal sealed partial class SimulatedNode
 {
-    private VoucherPlan? _plan;
-    private VoucherRing? _vouchers;
+    private HeartbeatSchedule? _plan;
+    private HeartbeatQueue? _vouchers;
     private long _lookAt = long.MaxValue;
 
     /// <summary>When the heartbeat process must run next.</summary>
@@ -21,8 +21,8 @@ internal sealed partial class SimulatedNode
         NextBeat = _lookAt = long.MaxValue;
         if (_simulation.HasHeartbeats)
         {
-            _plan = new VoucherPlan(_simulation.Parameters.ProbeInterval, _simulation.Parameters.StallLimit);
-            _vouchers = new VoucherRing();
+            _plan = new HeartbeatSchedule(_simulation.Parameters.ProbeInterval, _simulation.Parameters.StallLimit);
+            _vouchers = new HeartbeatQueue();
             _vouchers.Begin(_simulation.Parameters.ProbeInterval);
             Vouch(now);
             NextBeat = now;
@@ -33,13 +33,13 @@ internal sealed partial class SimulatedNode
     private void Vouch(long now)
     {
         var (first, count) = _plan!.Owed(Local(now));
-        var message = new VoucherMessage(Id, 0, IsLast: false);
+        var message = new HeartbeatMessage(Id, 0, IsLast: false);
         for (int i = 0; i < count; i++)
         {
             Assert.True(_vouchers!.Keep(first + i, SealedVoucher(message).Bytes));
         }
 
-        _lookAt = Local(now) + _plan.LookMs;
+        _lookAt = Local(now) + _plan.PollMs;
     }
 
     /// <summary>The heartbeat process has its turn.</summary>
@@ -48,7 +48,7 @@ internal sealed partial class SimulatedNode
         var datagram = _vouchers!.Take(Local(now));
         if (!datagram.IsEmpty)
         {
-            SendForDaemon(new VoucherMessage(Id, 0, IsLast: false), new Packet(datagram.ToArray()));
+            SendForDaemon(new HeartbeatMessage(Id, 0, IsLast: false), new Packet(datagram.ToArray()));
         }
 
         NextBeat = now + _vouchers.WaitMs(Local(now));
@@ -60,12 +60,12 @@ internal sealed partial class SimulatedNode
     /// <summary>Only the daemon's process ends; the machine goes on.</summary>
     public void Kill(long now)
     {
-        var last = new VoucherMessage(Id, 0, IsLast: true);
+        var last = new HeartbeatMessage(Id, 0, IsLast: true);
         SendForDaemon(last, SealedVoucher(last));
         Crash(now);
     }
 
-    private void SendForDaemon(VoucherMessage message, Packet datagram)
+    private void SendForDaemon(HeartbeatMessage message, Packet datagram)
     {
         foreach (var node in _simulation.Nodes.Where(n => n.Id != Id))
         {
@@ -76,11 +76,11 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    private Packet SealedVoucher(VoucherMessage message)
+    private Packet SealedVoucher(HeartbeatMessage message)
     {
         byte[] buffer = new byte[MessageCodec.MaxSize(message)];
         int length = MessageCodec.Encode(message, buffer);
         byte[] sealed_ = new byte[length + _seal!.Overhead];
-        return new Packet(sealed_[.._seal.SealVoucher(buffer.AsSpan(0, length), sealed_, message.IsLast)]);
+        return new Packet(sealed_[.._seal.ProtectHeartbeat(buffer.AsSpan(0, length), sealed_, message.IsLast)]);
     }
 }

@@ -65,7 +65,7 @@ internal sealed partial class SimulatedNode
     private Packet Sealed(ReadOnlySpan<byte> message)
     {
         byte[] buffer = new byte[message.Length + _seal!.Overhead];
-        int length = _seal.Seal(message, buffer);
+        int length = _seal.Protect(message, buffer);
         return new Packet(length == buffer.Length ? buffer : buffer[..length]);
     }
 }

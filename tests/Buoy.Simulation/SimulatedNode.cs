@@ -25,7 +25,7 @@ internal sealed partial class SimulatedNode
     private readonly MessageHandler _onContents;
     private Outbox _outbox = new PlainOutbox(gated: false);
     private ViewSync? _sync;
-    private DatagramSeal? _seal;
+    private DatagramCrypto? _seal;
     private ulong _incarnation;
     private bool _quorate;
     private bool _silent;
@@ -110,7 +110,7 @@ internal sealed partial class SimulatedNode
         Inbox.Clear();
         Injected.Clear();
         PausedUntil = 0;
-        _seal = new DatagramSeal(
+        _seal = new DatagramCrypto(
             s.Crypto, s.KeyOf(Id), "simulated", Id, _incarnation, s.Parameters.Token);
         Core = new TotemCore(
             Parameters, Id, _incarnation, s.Mutation.ForgetsDisk ? 0 : Disk, _outbox.Queue, n => s.Random.Next(n),
@@ -289,7 +289,7 @@ internal sealed partial class SimulatedNode
                 _simulation.OnAccepted(datagram);
             }
 
-            if (drop == DatagramSeal.Superseded && MessageCodec.Decode(_plain.AsSpan(0, length)) is ProbeMessage probe
+            if (drop == DatagramCrypto.Superseded && MessageCodec.Decode(_plain.AsSpan(0, length)) is ProbeMessage probe
                 && Core!.ProvesLife(local, probe))
             {
                 _seal.OnProvenAlive(local, sender);
@@ -398,7 +398,7 @@ internal sealed partial class SimulatedNode
     private void OnConfigured(long now, ConfigurationChange change)
     {
         Configuration = change.Transitional ? change.ConfId : change.RingId;
-        if (_sync?.OnConfiguration(change, $"n{Id}", "", 0, Core!.HasSaidGoodbye) is { } record)
+        if (_sync?.OnConfiguration(change, $"n{Id}", "", 0, Core!.HasSentLeave) is { } record)
         {
             _outbox.OnConfiguration();
             _outbox.AddUrgent(Sync, record.Encode());

@@ -29,7 +29,7 @@ public sealed class AttachmentTests
     public void Filters_OfOthers_Stay() => Segment.Run(() =>
     {
         using var node = new SplicedNode(11, classic: true);
-        _ = node.Connect(SpliceFronts.None with { IsWanted = true });
+        _ = node.Connect(ProtectionScope.None with { IsWanted = true });
         _ = Tc(node, "filter add dev eth0 egress protocol ip u32 match ip dport 9 0xffff classid 1:1");
         node.StopDaemon();
         Assert.False(IsAttached(node));
@@ -59,7 +59,7 @@ public sealed class AttachmentTests
         node.Take();
         using var client = world.Talk(1)[0];
         Until(() => !node.Refusals.IsEmpty);
-        Assert.Equal([Unprotected.Unseen], node.Refusals);
+        Assert.Equal([UnprotectedReason.Unseen], node.Refusals);
         Assert.Contains("tc filter", Assert.Single(node.Log));
     });
 

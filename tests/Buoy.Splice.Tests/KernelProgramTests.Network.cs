@@ -65,7 +65,7 @@ public sealed partial class KernelProgramTests
             Ecn = 2,
         };
         Splice(kernel, packet, default, KernelState.Spliced);
-        kernel[Place].Manners = KernelManners.StripsEcn;
+        kernel[Place].Manners = KernelOptions.StripsEcn;
         Assert.Equal(Moved(packet with { Ecn = 0, Flags = Packet.AckFlag }, default).ToString(),
             Packet.Read(Run(kernel, packet.ToFrame()).Frame).ToString());
         Assert.Equal(Drop, Run(kernel, (packet with { Ecn = 3 }).ToFrame()).Verdict);

@@ -22,6 +22,6 @@ internal static class Loss
             0xB7, 0, 0, 0, 2, 0, 0, 0,                   // r0 = TC_ACT_SHOT
             0x95, 0, 0, 0, 0, 0, 0, 0,                   // exit
         ];
-        TrafficFilter.Attach(link, Bpf.LoadClassifier("loss", drop, "MIT"), Bpf.LoadClassifier("no_loss", Pass, "MIT"));
+        TcFilter.Attach(link, Bpf.LoadClassifier("loss", drop, "MIT"), Bpf.LoadClassifier("no_loss", Pass, "MIT"));
     }
 }

@@ -12,14 +12,14 @@ public sealed class OwnershipTests
     {
         using var host = new SegmentHost(11);
         using var kernel = host.Do(() => SpliceKernel.Open([]));
-        using var injector = new Injector(kernel);
+        using var injector = new PacketInjector(kernel);
         var connections = new SplicedConnections(kernel, new SpliceTable(kernel), injector, new Nobody());
-        var record = Record(1) with { Terms = SpliceTerms.OfIdleSeconds(20) };
+        var record = Record(1) with { Settings = SpliceSettings.OfIdleSeconds(20) };
         Assert.True(connections.Put(record, default, now: 0));
         _ = connections.Take(record.Front.Address, now: 3_600_000);
-        connections.LookAround(3_619_999);
+        connections.Sweep(3_619_999);
         Assert.False(connections.IsBusy);
-        connections.LookAround(3_620_000);
+        connections.Sweep(3_620_000);
         Assert.True(connections.IsBusy);
     });
 
@@ -88,13 +88,13 @@ public sealed class OwnershipTests
     {
         using var host = new SegmentHost(11);
         using var kernel = host.Do(() => SpliceKernel.Open([]));
-        using var injector = new Injector(kernel);
+        using var injector = new PacketInjector(kernel);
         var connections = new SplicedConnections(kernel, new SpliceTable(kernel), injector, new Nobody());
         Assert.True(connections.Put(Record(1), default, now: 0));
         int place = Assert.Single(connections.Take(Record(1).Front.Address, now: 0)).Place;
         kernel[place].Client.Flags |= SideFlags.Placed | SideFlags.StrayReset;
         kernel[place].Server.Flags |= SideFlags.StrayReset;
-        connections.LookAround(3000);
+        connections.Sweep(3000);
         Assert.True(connections.IsBusy);
     });
 
@@ -128,20 +128,20 @@ public sealed class OwnershipTests
     {
         using var host = new SegmentHost(11);
         using var kernel = host.Do(() => SpliceKernel.Open([]));
-        using var injector = new Injector(kernel);
+        using var injector = new PacketInjector(kernel);
         var connections = new SplicedConnections(kernel, new SpliceTable(kernel), injector, new Nobody());
         Assert.True(connections.Put(Record(1), default, now: 0));
         int place = Assert.Single(connections.Take(Record(1).Front.Address, now: 0)).Place;
         kernel[place].Client.Flags |= SideFlags.Placed | SideFlags.SaidEnd;
         kernel[place].Server.Flags |= SideFlags.Placed | SideFlags.SaidEnd;
         kernel[place].Server.Sequence += 1;
-        connections.LookAround(0);
+        connections.Sweep(0);
         if (!isActive)
         {
             connections.Give(Record(1).Front.Address);
         }
 
-        connections.LookAround(3000);
+        connections.Sweep(3000);
         Assert.Equal(left, connections.Count.All);
     });
 
@@ -191,19 +191,19 @@ public sealed class OwnershipTests
         const int Many = 5000;
         using var node = new SplicedNode(11);
         node.Keep(Enumerable.Range(0, Many).Select(Record));
-        int channel = node.Connect(new SpliceFronts([IPAddress.Parse(SplicedNode.Front)], 1, 65535));
+        int channel = node.Connect(new ProtectionScope([IPAddress.Parse(SplicedNode.Front)], 1, 65535));
         node.Settle();
         byte[] buffer = new byte[1024];
         int ports = 0;
         Until(() =>
         {
-            SpliceWord? word;
-            while ((word = SpliceChannel.Receive(channel, buffer, out _)?.Word) == SpliceWord.Port)
+            SpliceMessageKind? word;
+            while ((word = SpliceChannel.Receive(channel, buffer, out _)?.Kind) == SpliceMessageKind.Port)
             {
                 ports++;
             }
 
-            return word == SpliceWord.Fronts;
+            return word == SpliceMessageKind.Fronts;
         });
         _ = Linux.DataSyscalls.close(channel);
         Assert.Equal(Many, ports);
@@ -227,7 +227,7 @@ public sealed class OwnershipTests
         world.ForgetNeighbours();
         Until(() => !second.Adopted.IsEmpty);
         var adopted = Assert.Single(second.Adopted);
-        Assert.Equal((7ul, SplicedNode.Port), (adopted.Terms.ServerKey, adopted.Entries[1].Number));
+        Assert.Equal((7ul, SplicedNode.Port), (adopted.Settings.ServerKey, adopted.Entries[1].Number));
         client.Ask(31_001, 500);
         second.Close(adopted.Tag);
         client.ReadEnd();
@@ -254,7 +254,8 @@ public sealed class OwnershipTests
         node.StartBalancer();
         Until(() => !node.Adopted.IsEmpty);
         var adopted = Assert.Single(node.Adopted);
-        Assert.Equal((7ul, 1000ul, 1000ul), (adopted.Terms.ServerKey, adopted.End.FromClient, adopted.End.FromServer));
+        Assert.Equal(
+            (7ul, 1000ul, 1000ul), (adopted.Settings.ServerKey, adopted.End.FromClient, adopted.End.FromServer));
     });
 
     [Fact]
@@ -308,8 +309,8 @@ public sealed class OwnershipTests
     });
 
     [Theory]
-    [InlineData(KernelPlaces.Few + 10)]
-    [InlineData(KernelPlaces.Block + 10)]
+    [InlineData(KernelSlots.Few + 10)]
+    [InlineData(KernelSlots.Block + 10)]
     public void Connection_BeyondTheFirstBlock_PassesAndOutlivesItsDaemon(int many) => Segment.Run(() =>
     {
         using var node = new SplicedNode(11);
@@ -326,7 +327,7 @@ public sealed class OwnershipTests
         node.StartBalancer();
         Until(() => !node.Adopted.IsEmpty);
         Assert.Equal((0, 1, many), node.Count);
-        Assert.Equal(7ul, Assert.Single(node.Adopted).Terms.ServerKey);
+        Assert.Equal(7ul, Assert.Single(node.Adopted).Settings.ServerKey);
         client.Ask(11_001, 10_000);
     });
 
@@ -340,7 +341,7 @@ public sealed class OwnershipTests
 
     private sealed class Nobody : ISpliceOwner
     {
-        public void Returned(in SpliceOffer offer, Unprotected reason, SpliceCause cause) { }
+        public void Returned(in SpliceOffer offer, UnprotectedReason reason, SpliceCause cause) { }
 
         public void Protected(in SpliceRecord record) { }
 

@@ -7,7 +7,8 @@ namespace Buoy.Splice.Tests;
 public sealed class RulesTests
 {
     private const byte Both = TcpInfo.Timestamps | TcpInfo.SelectiveAcks;
-    private static readonly SpliceTerms Terms = new(new PeerTerms(9000, 2000), new PeerTerms(5000, 1000), 0, 0);
+    private static readonly SpliceSettings Terms =
+        new(new SplicePeerSettings(9000, 2000), new SplicePeerSettings(5000, 1000), 0, 0);
 
     [Theory]
     [InlineData("idle", 5000, SpliceCause.ServerIdle)]
@@ -30,7 +31,7 @@ public sealed class RulesTests
     [Fact]
     public void KeepAlive_ProbesASilentPeer_UntilItAnswersOrIsDead()
     {
-        var terms = new PeerTerms(0, 0, KeepIdle: 5, KeepInterval: 2, KeepCount: 3);
+        var terms = new SplicePeerSettings(0, 0, KeepIdle: 5, KeepInterval: 2, KeepCount: 3);
         var alive = default(KeepAlive);
         var probes = new List<int>();
         int second = 1;
@@ -48,21 +49,22 @@ public sealed class RulesTests
     }
 
     [Theory]
-    [InlineData(Both, 1448, Both, 1448, 1500, Unprotected.None)]
-    [InlineData(0, 1460, Both, 1448, 1500, Unprotected.None)]
-    [InlineData(Both | TcpInfo.Congestion, 1398, Both, 1448, 1500, Unprotected.None)]
-    [InlineData(Both, 1448, TcpInfo.SelectiveAcks, 1460, 1500, Unprotected.TcpOptions)]
-    [InlineData(Both, 1448, Both, 1440, 1500, Unprotected.SegmentSize)]
-    [InlineData(Both, 1448, Both, 1348, 1400, Unprotected.None)]
+    [InlineData(Both, 1448, Both, 1448, 1500, UnprotectedReason.None)]
+    [InlineData(0, 1460, Both, 1448, 1500, UnprotectedReason.None)]
+    [InlineData(Both | TcpInfo.Congestion, 1398, Both, 1448, 1500, UnprotectedReason.None)]
+    [InlineData(Both, 1448, TcpInfo.SelectiveAcks, 1460, 1500, UnprotectedReason.TcpOptions)]
+    [InlineData(Both, 1448, Both, 1440, 1500, UnprotectedReason.SegmentSize)]
+    [InlineData(Both, 1448, Both, 1348, 1400, UnprotectedReason.None)]
     public void Forecast_RefusesOnlyWhatTheServerLacks(
-        byte client, uint clientMss, byte server, uint serverMss, uint serverPath, Unprotected expected) =>
+        byte client, uint clientMss, byte server, uint serverMss, uint serverPath, UnprotectedReason expected) =>
         Assert.Equal(expected,
             HandoverRules.Forecast(Info(client, clientMss, 1500), Info(server, serverMss, serverPath), v6: false));
 
     /// <summary>PPPoE takes eight bytes, fewer than the timestamps do.</summary>
     [Fact]
     public void Server_ThatWasOfferedMoreThanTheClientTakes_KeepsItsSockets() => Assert.Equal(
-        Unprotected.SegmentSize, HandoverRules.Obstacle(Info(Both, 1440, 1500), Info(Both, 1448, 1500), v6: false));
+        UnprotectedReason.SegmentSize,
+        HandoverRules.Obstacle(Info(Both, 1440, 1500), Info(Both, 1448, 1500), v6: false));
 
     /// <summary>By level and number: tcp-ut, set-tos, and one that does no harm.</summary>
     [Theory]
@@ -73,7 +75,7 @@ public sealed class RulesTests
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.SetRawSocketOption(level, option, BitConverter.GetBytes(16));
-        Assert.Equal(needed, SocketTerms.NeedsSocket((int)socket.Handle, v6: false));
+        Assert.Equal(needed, SpliceSocketOptions.NeedsSocket((int)socket.Handle, v6: false));
     }
 
     private static TcpInfo Info(byte options, uint mss, uint path) => new()

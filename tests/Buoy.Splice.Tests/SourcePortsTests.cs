@@ -13,12 +13,12 @@ public sealed class SourcePortsTests
         {
             int[] given = [.. Enumerable.Range(0, 300).Select(_ => ports.Next(path, 1000, 1299))];
             Assert.Equal(Enumerable.Range(1000, 300), given.Order());
-            Assert.All(given, port => Assert.True(ports.Mark(path, port)));
-            Assert.False(ports.Mark(path, 1000));
+            Assert.All(given, port => Assert.True(ports.Reserve(path, port)));
+            Assert.False(ports.Reserve(path, 1000));
         }
 
         // As it comes from the daemon.
-        ports.Free(new SpliceMessage(SpliceWord.Port) { Path = paths[1] }.Path, 1087);
+        ports.Free(new SpliceMessage(SpliceMessageKind.Port) { Path = paths[1] }.Path, 1087);
         Assert.Equal([0, 1087, 0], paths.Select(path => ports.Next(path, 1000, 1299)));
     }
 

@@ -5,7 +5,8 @@ namespace Buoy.Splice.Tests;
 
 public sealed class SpliceRecordTests
 {
-    private static readonly Gen<BothWays> Pairs = Gen.Select(Gen.UInt, Gen.UInt, static (a, b) => new BothWays(a, b));
+    private static readonly Gen<PerDirection> Pairs =
+        Gen.Select(Gen.UInt, Gen.UInt, static (a, b) => new PerDirection(a, b));
 
     private static Gen<Endpoint> Ends(bool wide) => Gen.Select(Gen.Byte.Array[wide ? 16 : 4], Gen.UShort,
         static (a, p) => new Endpoint(WireAddress.Of(new System.Net.IPAddress(a)), p));
@@ -17,8 +18,8 @@ public sealed class SpliceRecordTests
         {
             var scales = new WindowScales((int)(t.Item8 & 15), 7, 14, (int)(t.Item8 >> 28));
             var record = new SpliceRecord(t.Item1, t.Item2, t.Item3, t.Item4, t.Item5, t.Item6, scales, t.Item7,
-                SpliceTerms.OfIdleSeconds(t.Item8 % 4_000_000));
-            byte[] bytes = new byte[SpliceRecord.MostBytes + 1];
+                SpliceSettings.OfIdleSeconds(t.Item8 % 4_000_000));
+            byte[] bytes = new byte[SpliceRecord.MaxBytes + 1];
             int length = record.Write(bytes);
             ReadOnlySpan<byte> rest = bytes.AsSpan(0, length + 1);
             Assert.True(SpliceRecord.Read(ref rest, out var read));
@@ -34,7 +35,7 @@ public sealed class SpliceRecordTests
         Gen.Select(Ends(wide), Ends(wide), Pairs, Gen.ULong, Gen.Bool)).Array[1, 7].SampleFixed(all =>
     {
         SpliceRecord[] records = [.. all.Select(t => new SpliceRecord(t.Item1, t.Item2, t.Item1, t.Item2, t.Item3,
-            t.Item3, default, t.Item3, new SpliceTerms(new(0, 5, 6, 7, 8), new(1500, 9), t.Item4, 77, t.Item5))
+            t.Item3, default, t.Item3, new SpliceSettings(new(0, 5, 6, 7, 8), new(1500, 9), t.Item4, 77, t.Item5))
         {
             Bytes = (t.Item4, 3), Ended = (t.Item5, !t.Item5),
         })];
@@ -49,7 +50,8 @@ public sealed class SpliceRecordTests
         }
 
         Assert.Equal(
-            records.Select(r => r with { Terms = SpliceTerms.OfIdleSeconds(2), Bytes = default, Ended = default }),
+            records.Select(
+                r => r with { Settings = SpliceSettings.OfIdleSeconds(2), Bytes = default, Ended = default }),
             former);
         Assert.Equal(former, RecordBatch.Read(bytes.AsSpan(0, bytes.Length - rest.Length)));
     });
@@ -57,5 +59,5 @@ public sealed class SpliceRecordTests
     /// <summary>A new daemon takes the maps of the former one.</summary>
     [Fact]
     public void Layouts_AreThoseOfTheMaps() => Assert.Equal(
-        (36, 256, 56), (Unsafe.SizeOf<Flow>(), Unsafe.SizeOf<KernelConnection>(), Unsafe.SizeOf<SpliceTerms>()));
+        (36, 256, 56), (Unsafe.SizeOf<Flow>(), Unsafe.SizeOf<KernelConnection>(), Unsafe.SizeOf<SpliceSettings>()));
 }

@@ -48,7 +48,7 @@ internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
     /// <summary>What the balancer was told, by its tag.</summary>
     public ConcurrentDictionary<ulong, SpliceEnd> Ends { get; } = new();
 
-    public ConcurrentQueue<Unprotected> Refusals { get; } = new();
+    public ConcurrentQueue<UnprotectedReason> Refusals { get; } = new();
 
     /// <summary>What the balancer was told to adopt.</summary>
     public ConcurrentQueue<SpliceMessage> Adopted { get; } = new();
@@ -127,10 +127,10 @@ internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
     public void Give() => _service.Give(IPAddress.Parse(Front));
 
     /// <summary>The balancer ends a session.</summary>
-    public void Close(ulong tag) => _ = SpliceChannel.Send(_channel, new SpliceMessage(SpliceWord.Close, tag));
+    public void Close(ulong tag) => _ = SpliceChannel.Send(_channel, new SpliceMessage(SpliceMessageKind.Close, tag));
 
     /// <summary>The socket of one more balancer, which has not read anything yet.</summary>
-    public int Connect(SpliceFronts fronts)
+    public int Connect(ProtectionScope fronts)
     {
         _service.Use(fronts);
         int listener = BalancerSockets.Listen(_folder)!.Value;
@@ -145,7 +145,7 @@ internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
     public void Settle()
     {
         var done = new TaskCompletionSource();
-        _service.Tell((_, _) => done.SetResult());
+        _service.ReportRecords((_, _) => done.SetResult());
         done.Task.Wait();
     }
 
@@ -177,8 +177,8 @@ internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
     /// <summary>A balancer that listens for the floating IP's port.</summary>
     public void StartBalancer()
     {
-        int channel = _channel = Connect(SpliceFronts.None);
-        Say(new SpliceMessage(SpliceWord.Serving) { Entries = [new SpliceEntry(default, Port)] });
+        int channel = _channel = Connect(ProtectionScope.None);
+        Say(new SpliceMessage(SpliceMessageKind.Serving) { Entries = [new SpliceEntry(default, Port)] });
 
         // This balancer has no poller: it waits for what it is told.
         _ = DataSyscalls.fcntl(channel, DataSyscalls.F_SETFL, 0);
@@ -193,15 +193,15 @@ internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
                     return;
                 }
 
-                switch (message?.Word)
+                switch (message?.Kind)
                 {
-                    case SpliceWord.Ended:
+                    case SpliceMessageKind.Ended:
                         Ends[message.Tag] = message.End;
                         break;
-                    case SpliceWord.Adopt:
+                    case SpliceMessageKind.Adopt:
                         Adopted.Enqueue(message);
                         break;
-                    case SpliceWord.Returned:
+                    case SpliceMessageKind.Returned:
                         Refusals.Enqueue(message.Reason);
                         _ = DataSyscalls.close(message.ClientFd);
                         _ = DataSyscalls.close(message.ServerFd);
@@ -225,10 +225,10 @@ internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
                 server.Bind(new IPEndPoint(IPAddress.Parse(six ? Front6 : Front), _firstPort + tag));
                 server.Connect(new IPEndPoint(IPAddress.Parse(six ? Server6 : Server), ServerPort));
                 client.NoDelay = server.NoDelay = true;
-                Say(new SpliceMessage(SpliceWord.Offer, (ulong)tag)
+                Say(new SpliceMessage(SpliceMessageKind.Offer, (ulong)tag)
                 {
                     ClientFd = (int)client.Handle, ServerFd = (int)server.Handle,
-                    Terms = SpliceTerms.OfIdleSeconds(IdleSeconds) with { ServerKey = 7, BegunAt = 1 },
+                    Settings = SpliceSettings.OfIdleSeconds(IdleSeconds) with { ServerKey = 7, BegunAt = 1 },
                 });
             }
         }

@@ -41,7 +41,7 @@ public sealed class SplicedPairTests
         // As a packet does that looked at the state before the switch.
         kernel.Switch(place, KernelState.Learning);
         asked = Task.Run(() => client.Ask(101, 100));
-        Until(() => TcpNumbers.Unread(pair.Client.Fd) == 100, static () => { });
+        Until(() => TcpSequenceState.Unread(pair.Client.Fd) == 100, static () => { });
         kernel.Switch(place, KernelState.Spliced);
         Pump();
         Assert.Equal(PairState.Overlap, pair.State);

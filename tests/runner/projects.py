@@ -21,7 +21,7 @@ LIST_SECONDS = 300
 
 # The longest start first, so that the short ones fill the gaps at the end.
 LONGEST = [BALANCER, "Buoy.Simulation", LAB, "Buoy.Cluster.Tests", "Buoy.Network.Tests", "Buoy.Splice.Tests",
-           "Buoy.House.Tests", "Buoy.Shell.Tests", "Buoy.Replication.Tests", "Buoy.Agents.Tests"]
+           "Buoy.Repository.Tests", "Buoy.Shell.Tests", "Buoy.Replication.Tests", "Buoy.Agents.Tests"]
 
 
 class Failure(Exception):

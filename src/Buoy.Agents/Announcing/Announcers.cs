@@ -9,52 +9,55 @@ using Buoy.Network.GuardHost;
 namespace Buoy.Agents.Announcing;
 
 /// <summary>The announcers and tunnels of a node's floating IPs, and whether it could announce each.</summary>
-/// <param name="tell">This node could not announce a resource's address, for this reason; null: it could again.</param>
+/// <param name="report">
+/// This node could not announce a resource's address, for this reason; null: it could again.
+/// </param>
 internal sealed class Announcers(
-    EventLoop loop, AgentExecutorOptions options, AddressNode node, Action<string, string?> tell) : IDisposable
+    EventLoop loop, AgentExecutorOptions options, AddressNode node, Action<string, string?> report) : IDisposable
 {
     /// <summary>What each host's kernel was made with.</summary>
-    private readonly Dictionary<string, AnnounceTerms> _terms = [];
+    private readonly Dictionary<string, AnnounceSettings> _settings = [];
     private readonly Dictionary<string, string> _obstacles = [], _unplaced = [];
     private BgpSessions? _sessions;
     private bool _disposed;
 
     /// <summary>A configuration that was written for Pacemaker in a cloud says so only by its agents.</summary>
-    public AnnounceTerms TermsOf(string id, IpAddressParameters p) => p.Announce with
+    public AnnounceSettings SettingsOf(string id, IpAddressParameters p) => p.Announce with
     {
         Kind = p.Announce.Kind
             ?? (node.Plans.GetValueOrDefault(id).HasCloudAgent ? AnnounceKind.Agent : AnnounceKind.Arp),
     };
 
     /// <summary>The address as it must be on its interface.</summary>
-    public static AddressInfo Fit(AddressInfo address, AnnounceTerms terms)
+    public static AddressInfo Fit(AddressInfo address, AnnounceSettings settings)
     {
         if (address.Address.AddressFamily == AddressFamily.InterNetwork)
         {
-            return terms.Kind == AnnounceKind.Route && BgpSessions.HasFrr ? RouteAnnouncer.ForFrr(address) : address;
+            return settings.Kind == AnnounceKind.Route && BgpSessions.HasFrr ? RouteAnnouncer.ForFrr(address) : address;
         }
 
         // Else IPv6 may choose it as the source of the tunnel, or of the BGP session.
-        return terms.IsBeyondSegment || terms.UsesTunnel == true ? address with { PreferredLifetime = 0 } : address;
+        return settings.IsBeyondSegment || settings.UsesTunnel == true
+            ? address with { PreferredLifetime = 0 } : address;
     }
 
     /// <summary>Whether a resource's kernel was made with these terms. Being cloned needs no new one.</summary>
-    public bool Has(string id, AnnounceTerms terms) =>
-        _terms.TryGetValue(id, out var made) && made == terms with { IsShared = made.IsShared };
+    public bool Has(string id, AnnounceSettings settings) =>
+        _settings.TryGetValue(id, out var made) && made == settings with { IsShared = made.IsShared };
 
     /// <param name="problem">Why the address has no interface on this node; null: it has one.</param>
     public void NotePlace(string id, string? problem)
     {
         if (problem is null ? _unplaced.Remove(id) : _unplaced.TryAdd(id, problem))
         {
-            loop.Post(LookAtAnnouncers);
+            loop.Post(CheckAnnouncers);
         }
     }
 
     public void Forget(string id)
     {
-        _ = _terms.Remove(id) | _unplaced.Remove(id);
-        loop.Post(LookAtAnnouncers);
+        _ = _settings.Remove(id) | _unplaced.Remove(id);
+        loop.Post(CheckAnnouncers);
     }
 
     public void Dispose()
@@ -63,36 +66,36 @@ internal sealed class Announcers(
         _sessions?.Dispose();
     }
 
-    public AddressKernelOptions WithAnnouncer(AddressKernelOptions kernel, AnnounceTerms terms)
+    public AddressKernelOptions WithAnnouncer(AddressKernelOptions kernel, AnnounceSettings settings)
     {
         var (id, address) = (kernel.Resource, kernel.Address.Address);
-        _terms[id] = terms;
-        loop.Post(LookAtAnnouncers);
+        _settings[id] = settings;
+        loop.Post(CheckAnnouncers);
         return kernel with
         {
-            Kind = terms.Kind!.Value,
-            AnnouncerPort = terms.Port,
-            Tunnel = HasTunnel(terms) && kernel.Rules is not null ? new Tunnel(kernel.Stack, id, address) : null,
-            Announcer = terms.Kind switch
+            Kind = settings.Kind!.Value,
+            AnnouncerPort = settings.Port,
+            Tunnel = HasTunnel(settings) && kernel.Rules is not null ? new Tunnel(kernel.Stack, id, address) : null,
+            Announcer = settings.Kind switch
             {
                 AnnounceKind.Route => new RouteAnnouncer(kernel.Stack, address, kernel.Link.Index,
                     () => _sessions?.ProblemOf(address.AddressFamily) is null),
                 AnnounceKind.Command =>
-                    new CommandAnnouncer(loop, options, id, terms.Command!, address, LookAtAnnouncers),
+                    new CommandAnnouncer(loop, options, id, settings.Command!, address, CheckAnnouncers),
                 AnnounceKind.Probe =>
-                    new ProbeAnnouncer(loop, address.AddressFamily, terms.Port!.Value, LookAtAnnouncers),
+                    new ProbeAnnouncer(loop, address.AddressFamily, settings.Port!.Value, CheckAnnouncers),
                 _ => null,
             },
         };
     }
 
-    private static bool HasTunnel(AnnounceTerms terms) => terms.UsesTunnel ?? terms.IsBeyondSegment;
+    private static bool HasTunnel(AnnounceSettings settings) => settings.UsesTunnel ?? settings.IsBeyondSegment;
 
     private IEnumerable<IPAddress> Routes() => node.Hosts
         .Where(static h => h.Kernel?.Announcer is RouteAnnouncer { IsWritten: true })
         .Select(static h => h.Kernel!.Address).Distinct();
 
-    private void LookAtAnnouncers()
+    private void CheckAnnouncers()
     {
         if (_disposed)
         {
@@ -101,14 +104,14 @@ internal sealed class Announcers(
 
         if (node.Hosts.Any(static h => h.Kernel?.Announcer is RouteAnnouncer))
         {
-            (_sessions ??= new BgpSessions(loop, options, Routes, () => loop.Post(LookAtAnnouncers))).Begin();
+            (_sessions ??= new BgpSessions(loop, options, Routes, () => loop.Post(CheckAnnouncers))).Begin();
         }
         else
         {
             _sessions?.Dispose();
         }
 
-        foreach (string id in _terms.Keys.Union(_obstacles.Keys).Union(_unplaced.Keys).ToList())
+        foreach (string id in _settings.Keys.Union(_obstacles.Keys).Union(_unplaced.Keys).ToList())
         {
             string? obstacle = _unplaced.GetValueOrDefault(id) ?? node.Find(id)?.Kernel?.Announcer switch
             {
@@ -120,7 +123,7 @@ internal sealed class Announcers(
             {
                 _ = _obstacles.Remove(id);
                 _ = obstacle is not null && _obstacles.TryAdd(id, obstacle);
-                tell(id, obstacle);
+                report(id, obstacle);
             }
         }
 
@@ -144,7 +147,7 @@ internal sealed class Announcers(
             RouteAnnouncer.Remove(stack, p.Address);
         }
 
-        if (HasTunnel(TermsOf(id, p)))
+        if (HasTunnel(SettingsOf(id, p)))
         {
             Tunnel.Remove(stack, id);
         }

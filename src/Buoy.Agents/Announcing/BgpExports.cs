@@ -9,7 +9,7 @@ namespace Buoy.Agents.Announcing;
 internal sealed class BgpExports
 {
     /// <summary>FRR takes up to 5 s to apply a policy. A route that was exported is asked for as seldom.</summary>
-    private const int PatienceMs = 6000;
+    private const int GraceMs = 6000;
 
     private readonly Dictionary<IPAddress, Search> _searches = [];
     private readonly HashSet<IPAddress> _missing = [];
@@ -34,7 +34,7 @@ internal sealed class BgpExports
         _searches.Keys.Except(open).ToList().ForEach(a => _searches.Remove(a));
         open.ForEach(a => _searches.TryAdd(a, new Search()));
         var address = open.Find(a => _searches[a].Misses > 0 && !IsMissing(a)) ?? open
-            .Where(a => _searches[a].AskedAt is null || IsMissing(a) || now - _askedAt >= PatienceMs)
+            .Where(a => _searches[a].AskedAt is null || IsMissing(a) || now - _askedAt >= GraceMs)
             .MinBy(a => _searches[a].AskedAt ?? long.MinValue);
         if (address is null)
         {
@@ -52,7 +52,7 @@ internal sealed class BgpExports
         search.Since = search.Misses == 0 ? now : search.Since;
         (search.Misses, search.Session) = isExported ? (0, search.Session) : (search.Misses + 1, search.Session + 1);
         _ = isExported ? _missing.Remove(address)
-            : search.Misses > search.Sessions && now - search.Since >= PatienceMs && _missing.Add(address);
+            : search.Misses > search.Sessions && now - search.Since >= GraceMs && _missing.Add(address);
     }
 
     private sealed class Search

@@ -30,7 +30,7 @@ internal sealed partial class BgpSessions(
     private string _exporter = "";
     private EventLoop.LoopTimer? _timer;
     private ProcessRun? _run;
-    private bool _looks;
+    private bool _isPolling;
     private Problems _problem;
 
     private readonly record struct Problems(string? V4, string? V6);
@@ -73,9 +73,9 @@ internal sealed partial class BgpSessions(
     /// <summary>Begins to look, unless it does.</summary>
     public void Begin()
     {
-        if (!_looks)
+        if (!_isPolling)
         {
-            _looks = true;
+            _isPolling = true;
             Ask(0, null);
         }
     }
@@ -83,7 +83,7 @@ internal sealed partial class BgpSessions(
     /// <summary>Ends the looks, until the next <see cref="Begin"/>.</summary>
     public void Dispose()
     {
-        (_looks, _problem) = (false, default);
+        (_isPolling, _problem) = (false, default);
         _timer?.Cancel();
         _run?.Abort();
     }
@@ -96,14 +96,14 @@ internal sealed partial class BgpSessions(
         {
             string[] installed = [.. Speakers.Where(static s => File.Exists(s.Program)).Select(static s => s.Name)];
             string? none = installed.Length == 0 ? null : $"{string.Join(" or ", installed)} does not run";
-            Tell(problem ?? new(none, none), Speakers[Math.Max(0, from - 1)].EveryMs);
+            Report(problem ?? new(none, none), Speakers[Math.Max(0, from - 1)].EveryMs);
             return;
         }
 
         var speaker = Speakers[index];
         Run(speaker, speaker.Arguments, (output, isWell) =>
         {
-            string? silent = isWell ? null : $"{speaker.Name} {Catalog.BuiltInAgents.SilentBgpDaemon}";
+            string? silent = isWell ? null : $"{speaker.Name} {Catalog.BuiltInAgents.UnresponsiveBgpDaemon}";
             var (v4, v6) = (silent ?? Judge(speaker.Name, output, 4), silent ?? Judge(speaker.Name, output, 6));
             var first = problem ?? new(v4, v6);
             AskForRoute(speaker, output,
@@ -187,11 +187,11 @@ internal sealed partial class BgpSessions(
         catch (LinuxException)
         {
             // This machine's want of memory or processes says nothing about the session.
-            Tell(_problem, speaker.EveryMs);
+            Report(_problem, speaker.EveryMs);
         }
     }
 
-    private void Tell(Problems problem, int againMs)
+    private void Report(Problems problem, int againMs)
     {
         _timer = loop.Schedule(againMs, () => Ask(0, null));
         if (problem != _problem)

@@ -50,7 +50,7 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
     /// <summary>The program of an agent; null: not installed.</summary>
     public static string? Find(string type, AgentExecutorOptions options) =>
         (type.Contains('/') ? null
-            : options.FenceFolders.Select(f => Path.Combine(f, type)).FirstOrDefault(File.Exists))
+            : options.FenceDirectories.Select(f => Path.Combine(f, type)).FirstOrDefault(File.Exists))
             ?? GluePlugin.Find(type, options);
 
     public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
@@ -80,7 +80,7 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
 
         if (Find(request.Agent.Type, options) is not { } path)
         {
-            end(ProgramRunner.NotInstalled(Path.Combine(options.FenceFolders[^1], request.Agent.Type)));
+            end(ProgramRunner.NotInstalled(Path.Combine(options.FenceDirectories[^1], request.Agent.Type)));
             return null;
         }
 
@@ -173,7 +173,7 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
 
             if (wait > 0)
             {
-                owner.Say(request, $"waits {Interval.Text(wait)} before it fences {Target}");
+                owner.Log(request, $"waits {Interval.Text(wait)} before it fences {Target}");
                 _timer = owner.Loop.Schedule(wait, Enter);
             }
             else
@@ -226,7 +226,7 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
                     break;
                 case "reboot" when !_metaData.Actions.Contains("reboot"):
                     // Pacemaker Explained, "Remapping Reboots".
-                    owner.Say(request, $"{request.Agent.Type} has no action reboot: {Target} is turned off");
+                    owner.Log(request, $"{request.Agent.Type} has no action reboot: {Target} is turned off");
                     _deadline = EventLoop.Now + Timeout("off");
                     Try("off", Finish);
                     break;
@@ -241,14 +241,14 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
             string plug = _options.PlugOf(Target ?? "");
             if (_options.CanFence(Target ?? "") is { } known)
             {
-                Answer(known);
+                Respond(known);
             }
             else if (_options.Check == HostCheck.DynamicList
                 || (_options.Check == HostCheck.Automatic && _metaData.Actions.Contains("list")))
             {
                 if (device.Listed is { } listed && listed.Until > EventLoop.Now)
                 {
-                    Answer(listed.Names.Contains(plug));
+                    Respond(listed.Names.Contains(plug));
                     return;
                 }
 
@@ -269,7 +269,7 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
 
                     var names = FenceOptions.ReadHosts(r.Output);
                     device.Listed = (names, EventLoop.Now + ListHoldsMs);
-                    Answer(names.Contains(plug));
+                    Respond(names.Contains(plug));
                 });
             }
             else
@@ -282,15 +282,15 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
         {
             if (_options.Check == HostCheck.Status || _metaData.Actions.Contains("status"))
             {
-                Try("status", r => Answer(r.Rc is 0 or 2), static rc => rc is 0 or 2);
+                Try("status", r => Respond(r.Rc is 0 or 2), static rc => rc is 0 or 2);
             }
             else
             {
-                Answer(true);
+                Respond(true);
             }
         }
 
-        private void Answer(bool can) => Finish(new Outcome(
+        private void Respond(bool can) => Finish(new Outcome(
             can ? Ocf.Ok : Ocf.NotRunning, can ? "" : $"does not know {Target}"));
 
         private int Timeout(string action) => _options.TimeoutMs(action, request.TimeoutMs);
@@ -310,7 +310,7 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
                 }
                 else
                 {
-                    owner.Say(request, $"{action} failed ({outcome.Reason}): try {_tries + 1}");
+                    owner.Log(request, $"{action} failed ({outcome.Reason}): try {_tries + 1}");
                     _timer = owner.Loop.Schedule(owner.Options.FenceRetryMs, () => Try(action, done, good));
                 }
             });
@@ -355,7 +355,7 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
                     {
                         if (error)
                         {
-                            owner.Say(request, line);
+                            owner.Log(request, line);
                         }
                     },
                     r =>
@@ -424,7 +424,7 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
 
     private AgentExecutorOptions Options => options;
 
-    private void Say(AgentRequest request, string text) =>
+    private void Log(AgentRequest request, string text) =>
         options.Log(new AgentLogLine(request.Attributes.GetValueOrDefault(FenceTask.Device, request.ResourceId),
             request.Task,
             true, text));

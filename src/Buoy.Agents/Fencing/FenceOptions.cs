@@ -109,8 +109,8 @@ public sealed class FenceOptions
     /// <param name="random">0 to below 1.</param>
     public long DelayMs(string target, double random)
     {
-        long least = BaseDelayMs(target);
-        return least + (long)((LongestDelayMs(target) - least) * random);
+        long min = BaseDelayMs(target);
+        return min + (long)((LongestDelayMs(target) - min) * random);
     }
 
     /// <summary>The parameters that are the agent's own.</summary>

@@ -14,7 +14,7 @@ internal static class GluePlugin
     public static string? Find(string type, AgentExecutorOptions options) =>
         type.StartsWith("fence_", StringComparison.Ordinal) || type.Split('/') is not ([_] or ["external", _])
             || type.EndsWith('/') ? null
-            : options.FenceFolders.Select(f => Path.Combine(f, "stonith")).FirstOrDefault(File.Exists);
+            : options.FenceDirectories.Select(f => Path.Combine(f, "stonith")).FirstOrDefault(File.Exists);
 
     /// <summary>What the program is called with for an action of the fence agents' interface.</summary>
     /// <param name="target">The machine, as the device calls it.</param>

@@ -45,7 +45,7 @@ internal sealed class Operation(AgentRequest request, Action<AgentResult> done)
     public bool Settled { get; set; }
 
     /// <summary>Whether a result is to be handed out: of a recurring operation only news.</summary>
-    public bool IsNews(int rc, OperationStatus status)
+    public bool ShouldReport(int rc, OperationStatus status)
     {
         bool news = Request.IntervalMs == 0 || Last != (rc, status);
         Last = (rc, status);

@@ -7,7 +7,7 @@ namespace Buoy.Agents.Operations;
 internal sealed class OperationQueues
 {
     /// <summary>From this interval on the first one is shorter, by up to a tenth.</summary>
-    private const int LeastSplayedMs = 10_000, SplayPart = 10;
+    private const int MinSplayedMs = 10_000, SplayPart = 10;
 
     private readonly Dictionary<string, ResourceQueue> _queues = [];
 
@@ -223,7 +223,7 @@ internal sealed class OperationQueues
             return interval - ((now - origin) % interval);
         }
 
-        if (operation.Repeated || interval < LeastSplayedMs)
+        if (operation.Repeated || interval < MinSplayedMs)
         {
             return interval;
         }

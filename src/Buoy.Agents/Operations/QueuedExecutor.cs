@@ -30,7 +30,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         (_loop, _node) = (loop, addresses);
         Failures = new TransientFailures(() => loop.Now, (ms, look) => _ = loop.Schedule(ms, look), OnReasonGone);
         addresses?.Operations = this;
-        addresses?.Changed += TellArrivals;
+        addresses?.Changed += ReportArrivals;
     }
 
     /// <inheritdoc cref="IAgentExecutor.ReasonGone"/>
@@ -40,7 +40,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
 
     public bool IsBusy => _operations.IsBusy;
 
-    public void OnMembersChanged() => Failures.LookAtOnce();
+    public void OnMembersChanged() => Failures.CheckAtOnce();
 
     /// <inheritdoc cref="IAgentExecutor.Execute"/>
     public void Execute(AgentRequest request, Action<AgentResult> done)
@@ -213,7 +213,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         return true;
     }
 
-    private void TellArrivals()
+    private void ReportArrivals()
     {
         if (_arrivals.Count > 0 && !_node!.Hosts.Any(static h => h.IsArriving))
         {
@@ -226,7 +226,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
     /// <summary>Hands a result out; of a recurring operation only news.</summary>
     private void Hand(Operation operation, Outcome outcome)
     {
-        if (!operation.IsNews(outcome.Rc, outcome.Status))
+        if (!operation.ShouldReport(outcome.Rc, outcome.Status))
         {
             return;
         }

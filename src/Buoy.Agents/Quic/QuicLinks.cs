@@ -11,7 +11,7 @@ namespace Buoy.Agents.Quic;
 /// Knows the QUIC clients of all balancer processes on this node. Each process has a socket of its own for that,
 /// because its connections outlive a reload and a daemon.
 /// </summary>
-public sealed class QuicLinks(EventLoop loop, string folder) : IQuicConnections, IDisposable
+public sealed class QuicLinks(EventLoop loop, string directory) : IQuicConnections, IDisposable
 {
     private const int NamedClients = 8, ConnectionRefused = 111;
     private readonly Dictionary<string, Link> _links = [];
@@ -29,12 +29,12 @@ public sealed class QuicLinks(EventLoop loop, string folder) : IQuicConnections,
     /// <summary>Finds the balancers, now and later. Call it again when the folder was replaced.</summary>
     public void Listen()
     {
-        _ = (_watch ??= new FileChanges(loop, Connect)).Add(folder);
+        _ = (_watch ??= new FileChanges(loop, Connect)).Add(directory);
         Find();
     }
 
     /// <summary>Finds those that run now.</summary>
-    public void Find() => Array.ForEach(Directory.Exists(folder) ? Directory.GetFiles(folder) : [], Connect);
+    public void Find() => Array.ForEach(Directory.Exists(directory) ? Directory.GetFiles(directory) : [], Connect);
 
     /// <summary>A process that has not reported yet counts as one connection: the drain must not end meanwhile.
     /// </summary>

@@ -4,17 +4,19 @@ namespace Buoy.Agents.Systemd;
 /// The drop-in that a unit has while the cluster runs it: systemd does not restart it on its own, and at the machine's
 /// shutdown the cluster stops first, and stops it in order.
 /// </summary>
-/// <param name="folder">Where systemd reads units that last until the next boot; without it nothing is written.</param>
-internal sealed class ManagedUnit(string folder, string unit)
+/// <param name="directory">
+/// Where systemd reads units that last until the next boot; without it nothing is written.
+/// </param>
+internal sealed class ManagedUnit(string directory, string unit)
 {
-    private readonly string _file = Path.Combine(folder, unit + ".d", "50-buoy.conf");
+    private readonly string _file = Path.Combine(directory, unit + ".d", "50-buoy.conf");
 
     /// <summary>Writes it; false: it is there already.</summary>
     public bool Write()
     {
         string text = $"[Unit]\nDescription=Cluster Controlled {unit}\nBefore=buoy.service\n"
             + (unit.EndsWith(".service", StringComparison.Ordinal) ? "\n[Service]\nRestart=no\n" : "");
-        if (!Directory.Exists(folder) || (File.Exists(_file) && File.ReadAllText(_file) == text))
+        if (!Directory.Exists(directory) || (File.Exists(_file) && File.ReadAllText(_file) == text))
         {
             return false;
         }

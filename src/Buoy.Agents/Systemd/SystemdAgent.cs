@@ -1,4 +1,4 @@
-using Buoy.Agents.OneBalancer;
+using Buoy.Agents.Balancer;
 using Buoy.Linux;
 using Tmds.DBus.Protocol;
 
@@ -137,7 +137,7 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
             {
                 try
                 {
-                    var managed = new ManagedUnit(options.SystemdRunFolder, unit);
+                    var managed = new ManagedUnit(options.SystemdRunDirectory, unit);
                     return write ? managed.Write() : managed.Remove();
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -154,7 +154,7 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
                 Outcome outcome;
                 try
                 {
-                    outcome = await AskUntilAnswered(bus, request.Task, unit, Drop).ConfigureAwait(false);
+                    outcome = await RequestWithRetry(bus, request.Task, unit, Drop).ConfigureAwait(false);
                 }
                 catch (OperationCanceledException)
                 {
@@ -193,7 +193,7 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
             Ocf.Error, $"cannot query systemd: {why}", OperationStatus.Error, Transient: TransientFailure.Unknown);
 
         /// <summary>No response says nothing about the unit, so the request is repeated until the timeout.</summary>
-        private async Task<Outcome> AskUntilAnswered(SystemdBus bus, string task, string unit, Func<bool, bool> drop)
+        private async Task<Outcome> RequestWithRetry(SystemdBus bus, string task, string unit, Func<bool, bool> drop)
         {
             var stop = _stop.Token;
             if (task is "start" or "stop")
@@ -207,7 +207,7 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
             {
                 try
                 {
-                    return await Answer(bus, task, unit, stop).ConfigureAwait(false);
+                    return await RunTask(bus, task, unit, stop).ConfigureAwait(false);
                 }
                 catch (Exception e) when (SystemdBus.IsUnanswered(e))
                 {
@@ -218,7 +218,7 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
             }
         }
 
-        private async Task<Outcome> Answer(SystemdBus bus, string task, string unit, CancellationToken stop)
+        private async Task<Outcome> RunTask(SystemdBus bus, string task, string unit, CancellationToken stop)
         {
             if (task is "monitor" or "status")
             {

@@ -11,7 +11,7 @@ internal sealed partial class SystemdBus(string address) : IDisposable
     private const string Manager = Service + ".Manager", Unit = Service + ".Unit";
     private const string Properties = "org.freedesktop.DBus.Properties", Errors = "org.freedesktop.DBus.Error.";
 
-    private static readonly TimeSpan LookAgain = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly SemaphoreSlim _opening = new(1);
     private DBusConnection? _connection;
@@ -121,7 +121,7 @@ internal sealed partial class SystemdBus(string address) : IDisposable
     {
         try
         {
-            return await signals.WaitToReadAsync(stop).AsTask().WaitAsync(LookAgain, stop).ConfigureAwait(false)
+            return await signals.WaitToReadAsync(stop).AsTask().WaitAsync(PollInterval, stop).ConfigureAwait(false)
                 ? true : throw new DBusConnectionClosedException("systemd's bus was closed");
         }
         catch (TimeoutException)

@@ -44,10 +44,10 @@ internal sealed record AcmeResponse(Uri Url, int Status, Uri? Location, TimeSpan
 /// <param name="delay">Lets time pass.</param>
 internal sealed class AcmeClient(HttpClient http, Uri directory, Func<TimeSpan, Task> delay, CancellationToken cancel)
 {
-    private const int MostBadNonces = 20, MostBusyResponses = 5;
+    private const int MaxBadNonces = 20, MaxBusyResponses = 5;
 
     /// <summary>A longer wait would hold up the other certificates: the attempt ends, and is resumed later.</summary>
-    private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(1), ShortestWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1), MinWait = TimeSpan.FromSeconds(1);
 
     private AcmeResponse? _directory;
     private string? _nonce;
@@ -84,8 +84,8 @@ internal sealed class AcmeClient(HttpClient http, Uri directory, Func<TimeSpan, 
     });
 
     /// <summary>Waits before something that is under way is polled again.</summary>
-    public Task Wait(TimeSpan time, string what) => time <= LongestWait
-        ? delay(time < ShortestWait ? ShortestWait : time)
+    public Task Wait(TimeSpan time, string what) => time <= MaxWait
+        ? delay(time < MinWait ? MinWait : time)
         : throw new AcmeException($"{what}: the CA needs more time") { IsTransient = true, RetryAfter = time };
 
     private async Task<AcmeResponse> Exchange(string what, Func<Task<HttpRequestMessage>> make)
@@ -101,11 +101,11 @@ internal sealed class AcmeClient(HttpClient http, Uri directory, Func<TimeSpan, 
 
             bool badNonce = response.Json.Member("type").EndsWith(":badNonce", StringComparison.Ordinal);
             bool transient = badNonce || response.Status is 429 or >= 500;
-            if (transient && response.RetryAfter <= LongestWait && ++busy <= MostBusyResponses)
+            if (transient && response.RetryAfter <= MaxWait && ++busy <= MaxBusyResponses)
             {
                 await Wait(response.RetryAfter.Value, what);
             }
-            else if (!badNonce || ++badNonces > MostBadNonces)
+            else if (!badNonce || ++badNonces > MaxBadNonces)
             {
                 throw new AcmeException($"{what}: {response.Problem()} (status {response.Status})")
                 {

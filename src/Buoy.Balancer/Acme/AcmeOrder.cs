@@ -14,7 +14,7 @@ internal sealed record PlacedOrder(Uri Url, string Key);
 /// </summary>
 internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey account, IReadOnlyList<string> hosts)
 {
-    private const int MostPolls = 30;
+    private const int MaxPolls = 30;
     private static readonly TimeSpan UsualWait = TimeSpan.FromSeconds(2);
 
     /// <summary>The order of an earlier attempt; null = there is none.</summary>
@@ -154,7 +154,7 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
     /// <summary>Reads an authorization or order until it is valid.</summary>
     private async Task<AcmeResponse> Poll(Uri url, string what)
     {
-        for (int i = 0; i < MostPolls; i++)
+        for (int i = 0; i < MaxPolls; i++)
         {
             var response = await Post(url, "", what);
             if (response.State is not ("pending" or "ready" or "processing"))

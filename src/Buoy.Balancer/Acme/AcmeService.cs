@@ -14,7 +14,7 @@ namespace Buoy.Balancer.Acme;
 /// </summary>
 internal sealed class AcmeService(EventLoop loop, BalancerState balancer, OutboundClient client) : IDisposable
 {
-    private const int LookEveryMs = 5000;
+    private const int PollIntervalMs = 5000;
 
     /// <summary>If no node is active for so long, each started balancer orders for itself.</summary>
     private const int NoCoordinatorMs = 30_000;
@@ -47,16 +47,16 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
     }
 
     /// <summary>Begins to look after the certificates.</summary>
-    public void Start() => Look();
+    public void Start() => Poll();
 
     /// <summary>In a cluster nothing is ordered before <see cref="Follow"/>.</summary>
     public void AwaitCoordinator() => _ordersFrom = EventLoop.Now + NoCoordinatorMs;
 
-    public void Follow(Roles roles)
+    public void Follow(BalancerRoles roles)
     {
-        _ordersFrom = (roles & (Roles.Coordinator | Roles.NoSecrets)) != 0 ? 0
-            : roles.HasFlag(Roles.OtherIsActive) ? long.MaxValue : EventLoop.Now + NoCoordinatorMs;
-        Look();
+        _ordersFrom = (roles & (BalancerRoles.Coordinator | BalancerRoles.NoSecrets)) != 0 ? 0
+            : roles.HasFlag(BalancerRoles.OtherIsActive) ? long.MaxValue : EventLoop.Now + NoCoordinatorMs;
+        Poll();
     }
 
     /// <summary>Sends no more requests.</summary>
@@ -82,7 +82,7 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         }
 
         certificate.IsRequested = true;
-        Look();
+        Poll();
         return true;
     }
 
@@ -98,7 +98,7 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         where why is not null
         select (certificate.Line.Name, Printable(why))).ToDictionary();
 
-    private void Look()
+    private void Poll()
     {
         if (_busy || _store is null || _stop.IsCancellationRequested)
         {
@@ -106,7 +106,7 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         }
 
         _next?.Cancel();
-        _next = loop.Schedule(LookEveryMs, Look);
+        _next = loop.Schedule(PollIntervalMs, Poll);
         _store.Refresh();
         var now = Now;
         var scheduled = MayOrder && _config.Global.Kept.GetValueOrDefault("acme.scheduler") != "off" ? Present : [];
@@ -193,7 +193,7 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         client.Run(job, task =>
         {
             _busy = false;
-            loop.Post(Look);
+            loop.Post(Poll);
             if (certificate.Served is null)
             {
                 return;

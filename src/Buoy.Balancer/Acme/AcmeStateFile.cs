@@ -16,7 +16,7 @@ internal sealed class AcmeStateFile(string path) : IDisposable
     private (long Length, DateTime Written) _seen;
 
     /// <summary>Its secrets; none if it has not changed since the last call.</summary>
-    public IEnumerable<SharedSecret> News()
+    public IEnumerable<SharedSecret> ReadIfChanged()
     {
         IEnumerable<SharedSecret> found = [];
         _file.Use(file =>

@@ -19,7 +19,7 @@ internal sealed class AcmeStore : IDisposable
 
     private readonly BalancerConfig _config;
     private readonly Action<Severity, string> _log;
-    private readonly AcmeShare _share;
+    private readonly AcmeSharedState _share;
     private readonly ILookup<string, AcmeCertificate> _certificates;
 
     /// <summary>Keys that this node has in files of its own: no other node's replaces them.</summary>
@@ -39,18 +39,18 @@ internal sealed class AcmeStore : IDisposable
 
     public AcmeStore(EventLoop loop, BalancerConfig config, Action<Severity, string> log)
     {
-        (_config, _log, _share) = (config, log, new AcmeShare(loop, Use));
+        (_config, _log, _share) = (config, log, new AcmeSharedState(loop, Use));
         _certificates = config.Acme.ToLookup(c => NameOf("certificate", c));
     }
 
     private static long Now => DateTimeOffset.UtcNow.ToUnixTimeSeconds();
 
     /// <summary>Did a CA issue it for all hosts of the line? One that is self-signed is a placeholder.</summary>
-    public static bool IsIssued(CertificateFacts facts, AcmeCertificate wanted) =>
+    public static bool IsIssued(CertificateInfo facts, AcmeCertificate wanted) =>
         !facts.Subject.SequenceEqual(facts.Issuer) && Covers(facts, wanted);
 
     /// <summary>Is it for all hosts that the line names?</summary>
-    public static bool Covers(CertificateFacts facts, AcmeCertificate wanted) =>
+    public static bool Covers(CertificateInfo facts, AcmeCertificate wanted) =>
         !wanted.Hosts.Except(facts.HostNames, StringComparer.OrdinalIgnoreCase).Any();
 
     /// <summary>With its key, wherever that stood.</summary>
@@ -79,7 +79,7 @@ internal sealed class AcmeStore : IDisposable
         }
 
         // The notes say whose a file's content is, so they are read before any stored certificate is used.
-        EachStateFile(file => file.News().ToList().ForEach(_share.Tell));
+        EachStateFile(file => file.ReadIfChanged().ToList().ForEach(_share.Publish));
         foreach (var wanted in _config.Acme)
         {
             if (!_share.IsKept)
@@ -91,7 +91,7 @@ internal sealed class AcmeStore : IDisposable
             if (IsIssued(own.Facts, wanted))
             {
                 long latest = Math.Max(Now + 1, After(NameOf("certificate", wanted)));
-                _share.Tell(SecretOf(wanted, own, IsOperatorsChoice(wanted, own.Facts) ? latest : 0));
+                _share.Publish(SecretOf(wanted, own, IsOperatorsChoice(wanted, own.Facts) ? latest : 0));
                 _filed[NameOf("certificate", wanted)] = TextOf(own);
             }
         }
@@ -107,7 +107,7 @@ internal sealed class AcmeStore : IDisposable
     /// <summary>Takes what another process has written, as the one before a reload may have.</summary>
     public void Refresh() => EachStateFile(file =>
     {
-        foreach (var secret in file.News().Where(s => _share.Known.Take(s, DateTimeOffset.UtcNow)))
+        foreach (var secret in file.ReadIfChanged().Where(s => _share.Known.Take(s, DateTimeOffset.UtcNow)))
         {
             Use(secret);
         }
@@ -120,7 +120,7 @@ internal sealed class AcmeStore : IDisposable
     /// <summary>The account's key in PEM: of its file, else the cluster's, else a new one.</summary>
     public string Account(AcmeConfig section)
     {
-        string name = AcmeShare.Name("account", section.Directory.AbsoluteUri, section.AccountKey);
+        string name = AcmeSharedState.Name("account", section.Directory.AbsoluteUri, section.AccountKey);
         bool filed = File.Exists(section.AccountKey);
         if ((_accounts.GetValueOrDefault(section) ?? (filed ? null : _share.Known[name]?.Text)) is { } known)
         {
@@ -135,14 +135,14 @@ internal sealed class AcmeStore : IDisposable
         }
 
         long made = filed ? new DateTimeOffset(File.GetLastWriteTimeUtc(section.AccountKey)).ToUnixTimeSeconds() : Now;
-        _share.Tell(new SharedSecret(name, made, long.MaxValue, pem));
+        _share.Publish(new SharedSecret(name, made, long.MaxValue, pem));
         return _accounts[section] = pem;
     }
 
     /// <summary>Puts the response to a challenge into the section's map; null takes it out.</summary>
     public void Publish(AcmeConfig section, string token, string? thumbprint)
     {
-        string name = AcmeShare.Name("challenge", section.Name, token);
+        string name = AcmeSharedState.Name("challenge", section.Name, token);
         if (thumbprint is not null || _share.Known[name] is not null)
         {
             Use(Put(section, name, $"{section.Name} {token} {thumbprint}", ChallengeLife));
@@ -162,7 +162,7 @@ internal sealed class AcmeStore : IDisposable
         if (Read(wanted, pem, out string? problem) is { } certificate)
         {
             var secret = SecretOf(wanted, certificate, After(NameOf("certificate", wanted)));
-            _share.Tell(secret);
+            _share.Publish(secret);
             _files.GetValueOrDefault(wanted.Name)?.Supersede();
             bool kept = Append(SectionOf(wanted), secret);
             problem = Serve(wanted, certificate, "Successful update of the certificate", kept);
@@ -179,7 +179,7 @@ internal sealed class AcmeStore : IDisposable
     }
 
     /// <summary>One that is due is rather the stored one's predecessor, and would be renewed at once anyway.</summary>
-    private bool IsOperatorsChoice(AcmeCertificate wanted, CertificateFacts own)
+    private bool IsOperatorsChoice(AcmeCertificate wanted, CertificateInfo own)
     {
         if (!_files.TryGetValue(wanted.Name, out var file) || ManagedCertificate.UsualDue(own) <= DateTimeOffset.UtcNow)
         {
@@ -200,19 +200,19 @@ internal sealed class AcmeStore : IDisposable
     private long After(string name) => (_share.Known[name]?.Version ?? 0) + 1;
 
     /// <summary>Other hosts or another CA make it another certificate.</summary>
-    private string NameOf(string kind, AcmeCertificate wanted) => AcmeShare.Name(
+    private string NameOf(string kind, AcmeCertificate wanted) => AcmeSharedState.Name(
         kind, [wanted.Name, SectionOf(wanted).Directory.AbsoluteUri, .. wanted.Hosts.Order(StringComparer.Ordinal)]);
 
     /// <summary>Its version is the CA's time, so the nodes' clocks decide nothing.</summary>
-    private SharedSecret SecretOf(AcmeCertificate wanted, TlsCertificate certificate, long least) => new(
-        NameOf("certificate", wanted), Math.Max(least, certificate.Facts.NotBefore.ToUnixTimeSeconds()),
+    private SharedSecret SecretOf(AcmeCertificate wanted, TlsCertificate certificate, long min) => new(
+        NameOf("certificate", wanted), Math.Max(min, certificate.Facts.NotBefore.ToUnixTimeSeconds()),
         certificate.Facts.NotAfter.ToUnixTimeSeconds(), TextOf(certificate));
 
     private SharedSecret Put(AcmeConfig section, string name, string text, TimeSpan life)
     {
         // The count alone would start again after an expiry, below what an absent node still has.
         var secret = new SharedSecret(name, Math.Max(After(name), Now), Now + (long)life.TotalSeconds, text);
-        _share.Tell(secret);
+        _share.Publish(secret);
         _ = Append(section, secret);
         return secret;
     }
@@ -300,7 +300,7 @@ internal sealed class AcmeStore : IDisposable
                 PrivateFile.Write(wanted.File, TextOf(certificate));
             }
 
-            FolderSync.Sync(Path.GetDirectoryName(Path.GetFullPath(wanted.File))!);
+            DirectorySync.Sync(Path.GetDirectoryName(Path.GetFullPath(wanted.File))!);
             if (!_confined)
             {
                 _filed[NameOf("certificate", wanted)] = TextOf(certificate);

@@ -14,10 +14,10 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
     /// <summary>The process after a reload may have started before the certificate was stored.</summary>
     private static readonly TimeSpan CompletedOrderLife = TimeSpan.FromMinutes(10);
 
-    private (CertificateFacts? Of, string? Id) _id;
+    private (CertificateInfo? Of, string? Id) _id;
     private DateTimeOffset _pausedUntil;
     private int _failures;
-    private (CertificateFacts? Of, AcmeException? Why) _failure;
+    private (CertificateInfo? Of, AcmeException? Why) _failure;
 
     public AcmeCertificate Line => line;
 
@@ -51,13 +51,13 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
     public DateTimeOffset PausedUntil =>
         store.Note("retry", line) is [var text] && Time(text) is { } time && time > _pausedUntil ? time : _pausedUntil;
 
-    private CertificateFacts Facts => Served!.Facts;
+    private CertificateInfo Facts => Served!.Facts;
 
     /// <summary>An order is resumed only if it would be placed in the same way again.</summary>
     private string Purpose => $"{(AcmeStore.IsIssued(Facts, line) ? Convert.ToHexString(Facts.Sha1) : "first")} "
         + $"{Section.Profile} {Section.ReusesKey} {(Section.UsesRsa ? $"RSA-{Section.Bits}" : Section.Curve)}";
 
-    public static DateTimeOffset UsualDue(CertificateFacts facts) =>
+    public static DateTimeOffset UsualDue(CertificateInfo facts) =>
         facts.NotAfter - ((facts.NotAfter - facts.NotBefore) / 3);
 
     /// <summary>

@@ -14,7 +14,7 @@ internal sealed record RenewalInfo(DateTimeOffset? RenewAt, DateTimeOffset NextP
     private const int Minute = 60, UsualPoll = 6 * 3600, Day = 86400;
 
     /// <summary>The issuer's key identifier and the serial number (4.1); null if the former is missing.</summary>
-    public static string? IdOf(CertificateFacts facts)
+    public static string? IdOf(CertificateInfo facts)
     {
         try
         {

@@ -132,7 +132,7 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
 public sealed record GlobalConfig
 {
     /// <summary>http-err-codes, http-fail-codes.</summary>
-    internal StickTables.StatusFaults Faults { get; } = new();
+    internal StickTables.HttpErrorCodes Faults { get; } = new();
 
     /// <summary>h1-case-adjust: lower-case names of fields, and how bogus peers want them.</summary>
     public IReadOnlyDictionary<string, string> HeaderCase { get; init; } = new Dictionary<string, string>();

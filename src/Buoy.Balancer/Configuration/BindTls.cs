@@ -38,7 +38,7 @@ public sealed record BindTls
     public TlsServerSettings Settings { get; init; } = new();
 
     /// <summary>Where connections come in; null until all of the configuration is read.</summary>
-    public TlsEntrance? Entrance { get; init; }
+    public ListenerTlsContext? Entrance { get; init; }
 }
 
 /// <summary>Certificates that a <c>crt</c>, or a line of a list, names.</summary>

@@ -39,7 +39,7 @@ public sealed record ServerConfig
         : this with { Tls = Tls with { TrafficWire = CheckTls.Wire([WebSockets == "h2" ? "h2" : "http/1.1"]) } };
 
     /// <summary>Does a connection speak HTTP/2 although no handshake has agreed on it?</summary>
-    internal bool SpeaksHttp2(bool webSocket) => webSocket && WebSockets != "auto"
+    internal bool UsesHttp2(bool webSocket) => webSocket && WebSockets != "auto"
         ? WebSockets == "h2" && (!Tls.IsOn || Protocol == "h2")
         : Protocol == "h2";
 

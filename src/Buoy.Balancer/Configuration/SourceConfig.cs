@@ -40,7 +40,7 @@ public sealed record SourceConfig(IPAddress Address, int Port, int LastPort)
     public string? Interface { get; init; }
 
     /// <summary>For a connection that has no client.</summary>
-    public Linux.OwnAddress Own => new(Address, Port, LastPort, Interface);
+    public Linux.SourceBinding Own => new(Address, Port, LastPort, Interface);
 
     /// <summary>A connection is of one client only.</summary>
     public bool IsClients => Use is UseSource.Client or UseSource.ClientIp;

@@ -14,7 +14,7 @@ public sealed partial class ControlPlane
     private readonly Dictionary<(string Section, string Name, bool Ipv4), (IPAddress? Address, long Until)> _names = [];
 
     /// <summary>More names than that are neither remembered nor asked for at once: clients choose them.</summary>
-    private const int MostNames = 10_000;
+    private const int MaxNames = 10_000;
 
     /// <summary>Told once, when no backend waits for its first addresses any more.</summary>
     private Action? _named;
@@ -27,10 +27,10 @@ public sealed partial class ControlPlane
     {
         _named = done;
         _ = _loop.Schedule(limitMs, EndNaming);
-        LookForNames();
+        CheckNames();
     });
 
-    private void LookForNames()
+    private void CheckNames()
     {
         if (_named is not null && !_proxies.Exists(static p => p.Servers.Count > 0
             && p.Servers.Exists(static s => (s.Resolution ?? s.ServiceResolution) is { Status: ResolutionStatus.None })
@@ -48,35 +48,35 @@ public sealed partial class ControlPlane
     }
 
     /// <summary>From any thread: the answer comes on the control thread, null where there is no address.</summary>
-    private void AskName(string section, string name, bool ipv4, Action<IPAddress?> answer) => _loop.Post(() =>
+    private void AskName(string section, string name, bool ipv4, Action<IPAddress?> reply) => _loop.Post(() =>
     {
         var key = (section, name.ToLowerInvariant(), ipv4);
         if (_names.TryGetValue(key, out var known) && known.Until > EventLoop.Now)
         {
-            answer(known.Address);
+            reply(known.Address);
             return;
         }
 
-        if (!DnsMessage.IsName(name) || _askers.Count >= MostNames
+        if (!DnsMessage.IsName(name) || _askers.Count >= MaxNames
             || _resolvers.Join(section, name, ipv4) is not { } resolution)
         {
-            answer(null);
+            reply(null);
             return;
         }
 
         if (_askers.TryGetValue(resolution, out var others))
         {
-            others.Add(answer);
+            others.Add(reply);
             _resolvers.Leave(resolution);
             return;
         }
 
-        _askers.Add(resolution, [answer]);
+        _askers.Add(resolution, [reply]);
         _resolvers.Hurry(resolution);
     });
 
     /// <summary>A round of a resolution ended: rules that wait for it go on.</summary>
-    private void AnswerNames(Resolution resolution)
+    private void CompleteLookups(Resolution resolution)
     {
         if (!_askers.Remove(resolution, out var askers))
         {
@@ -84,7 +84,7 @@ public sealed partial class ControlPlane
         }
 
         var address = resolution.Status == ResolutionStatus.Valid ? resolution.Addresses.FirstOrDefault() : null;
-        if (_names.Count >= MostNames)
+        if (_names.Count >= MaxNames)
         {
             _names.Clear();
         }

@@ -40,7 +40,7 @@ public sealed partial class ControlPlane : IDisposable
     private readonly List<ProxyRuntime> _proxies = [];
     private readonly Cli.CliServer _cli;
     private IDataPlane? _dataPlane;
-    private EventLoop.LoopTimer? _afterAnswers;
+    private EventLoop.LoopTimer? _afterReplies;
     private bool _stopping;
     private bool _changed;
     private bool _started;
@@ -105,7 +105,7 @@ public sealed partial class ControlPlane : IDisposable
         state.Config.Certificates.Register(
             () => state.Config.Servers.Select(static s => s.Tls.AsClient() with { Context = null }));
         Acme = new Balancer.Acme.AcmeService(_loop, state, _client);
-        Statuses = new Outbound.StatusUpdates(state.Config, _client, text => _logs.Message(-1, level: 5, text));
+        Statuses = new Outbound.OcspUpdater(state.Config, _client, text => _logs.Message(-1, level: 5, text));
         _operations = new ServerOperations(
             state, _servers, ReportServer, i => _dataPlane?.ShutdownSessions(i, asked: false), () => _changed = true);
         _checker = new HealthChecker(_loop, state, (s, report, duration) =>
@@ -148,7 +148,7 @@ public sealed partial class ControlPlane : IDisposable
     internal Balancer.Acme.AcmeService Acme { get; }
 
     /// <summary>Fetches what issuers say of them.</summary>
-    internal Outbound.StatusUpdates Statuses { get; }
+    internal Outbound.OcspUpdater Statuses { get; }
 
     private readonly Outbound.OutboundClient _client;
     private readonly Peers.PeerService _peers;
@@ -299,7 +299,7 @@ public sealed partial class ControlPlane : IDisposable
     /// <inheritdoc/>
     public void BeginServing() => _loop.Post(() =>
     {
-        _operations.TrustAnew(EventLoop.Now);
+        _operations.TrustAgain(EventLoop.Now);
         Flush();
     });
 
@@ -407,11 +407,11 @@ public sealed partial class ControlPlane : IDisposable
     private void ReportServer(int proxy, int level, string text)
     {
         Report(proxy, level, text);
-        _mails.Tell(proxy, level, text);
+        _mails.Notify(proxy, level, text);
     }
 
     /// <summary>What <c>show info</c> asks beside the counters.</summary>
-    internal ProcessInfo.Situation Situation() => new(
+    internal ProcessInfo.ExternalState Situation() => new(
         _dataPlane?.ActiveConnections ?? 0,
         State.Config.Binds.Count(b => !_proxies[b.Proxy].Stopped && !_proxies[b.Proxy].Paused) + _cli.Listeners,
         _stopping, _logs.Dropped, _resolvers.Failed, MaxConn)
@@ -452,10 +452,10 @@ public sealed partial class ControlPlane : IDisposable
     {
         // First, so that an exception below does not end the ticks.
         _loop.Schedule(1000, Tick);
-        Statuses.Look();
+        Statuses.Poll();
         long now = EventLoop.Now;
         Statistics.Tick(now);
-        State.Rates.Mark(now);
+        State.Rates.Tick(now);
         Info.Tick(now);
         foreach (var s in _servers)
         {
@@ -468,15 +468,15 @@ public sealed partial class ControlPlane : IDisposable
     /// <summary>A round of a resolution ended: what does it mean for the servers of that name?</summary>
     private void OnResolved(Resolution r)
     {
-        AnswerNames(r);
+        CompleteLookups(r);
         Resolved.Apply(r, EventLoop.Now);
 
         // Both look at all servers, so the answers of one turn share them.
-        _afterAnswers ??= _loop.Schedule(0, () =>
+        _afterReplies ??= _loop.Schedule(0, () =>
         {
-            _afterAnswers = null;
+            _afterReplies = null;
             Flush();
-            LookForNames();
+            CheckNames();
         });
     }
 }

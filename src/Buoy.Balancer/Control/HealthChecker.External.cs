@@ -73,7 +73,7 @@ public sealed partial class HealthChecker
     }
 
     /// <summary>It ended, or (null) its time is up.</summary>
-    private void EndExternal(ServerCheck c, ProcessEnd? end)
+    private void EndExternal(ServerCheck c, ProcessExitStatus? end)
     {
         var report = end is not { } e ? new CheckReport(CheckStatus.ProcessTimeout, 0, "")
             : e.Signalled ? new CheckReport(CheckStatus.ProcessError, -1, "")

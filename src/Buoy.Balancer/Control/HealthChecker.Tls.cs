@@ -90,7 +90,7 @@ public sealed partial class HealthChecker
         c.Ended |= n is 0 or -2;
         if (length > 0)
         {
-            Tell(c, run, clear.AsSpan(0, length));
+            OnPlaintext(c, run, clear.AsSpan(0, length));
         }
         else if (c.Ended)
         {

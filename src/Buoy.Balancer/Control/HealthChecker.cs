@@ -28,7 +28,7 @@ public sealed partial class HealthChecker : IDisposable
     private readonly BalancerConfig _config;
     private readonly PortShortage _ports;
     private readonly Action<ServerRuntime, CheckReport, long> _checked;
-    private readonly Action<ServerRuntime, CheckReport, long> _answered;
+    private readonly Action<ServerRuntime, CheckReport, long> _agentChecked;
     private readonly Func<ServerRuntime, string> _stateHeader;
     private readonly Dictionary<ServerRuntime, ServerCheck> _checks = [];
     private readonly Dictionary<ServerRuntime, ServerCheck> _agents = [];
@@ -49,7 +49,7 @@ public sealed partial class HealthChecker : IDisposable
         _ports = state.PortShortage;
         _scope = new SampleScope { Config = state.Config, State = state, ProcessVariables = state.Variables };
         _checked = whenChecked;
-        _answered = answered;
+        _agentChecked = answered;
         _stateHeader = stateHeader;
     }
 
@@ -57,7 +57,7 @@ public sealed partial class HealthChecker : IDisposable
     private readonly SampleScope _scope;
 
     /// <summary>For checks that speak HTTP/2; null = there was none yet.</summary>
-    private Http2Tools? _tools;
+    private Http2Scratch? _tools;
 
     /// <summary>Begins all checks.</summary>
     public void Start(IReadOnlyList<ServerRuntime> servers)
@@ -71,9 +71,9 @@ public sealed partial class HealthChecker : IDisposable
 
         // A server that is not yet known to be well is asked in shorter intervals: so it is with the first checks.
         long shortest = all.Min(c => c.IsAgent ? Interval(c) : Next(c.Server));
-        if (_config.Global.MaxSpreadChecks is { } most)
+        if (_config.Global.MaxSpreadChecks is { } max)
         {
-            shortest = Math.Min(shortest, most);
+            shortest = Math.Min(shortest, max);
         }
 
         for (int i = 0; i < all.Count; i++)
@@ -213,7 +213,7 @@ public sealed partial class HealthChecker : IDisposable
 
         c.Began = EventLoop.NowMicros;
         c.Ended = c.Connected = false;
-        Mark(c, true);
+        SetRunning(c, true);
         var t = s.Backend.Config.Timeouts;
         long inter = Interval(c);
         SetDeadline(c, t.Check is null ? inter : Math.Min(t.Connect ?? inter, inter));
@@ -234,7 +234,7 @@ public sealed partial class HealthChecker : IDisposable
         Act(c, c.Run.Begin());
     }
 
-    private static void Mark(ServerCheck c, bool running)
+    private static void SetRunning(ServerCheck c, bool running)
     {
         if (c.IsAgent)
         {
@@ -280,7 +280,7 @@ public sealed partial class HealthChecker : IDisposable
         {
             switch (effect.Act)
             {
-                case CheckAct.Connect:
+                case CheckAction.Connect:
                     if (Connect(c, effect.Connect) is not { } failed)
                     {
                         return;
@@ -288,9 +288,9 @@ public sealed partial class HealthChecker : IDisposable
 
                     effect = failed;
                     break;
-                case CheckAct.Send:
-                    Say(c, c.Exchange?.Send(WithHost(c, effect.Data!)) ?? effect.Data!);
-                    c.TellSent = true;
+                case CheckAction.Send:
+                    QueueSend(c, c.Exchange?.Send(WithHost(c, effect.Data!)) ?? effect.Data!);
+                    c.NotifySent = true;
                     if (Flush(c) is not { } after)
                     {
                         return;
@@ -298,10 +298,10 @@ public sealed partial class HealthChecker : IDisposable
 
                     effect = after;
                     break;
-                case CheckAct.Read when c.Ended:
+                case CheckAction.Read when c.Ended:
                     effect = c.Run!.OnClosed(null);
                     break;
-                case CheckAct.Read:
+                case CheckAction.Read:
                     Watch(c);
                     return;
                 default:
@@ -326,7 +326,7 @@ public sealed partial class HealthChecker : IDisposable
             || (server && (s.Config.CheckSendProxy || (s.Config.SendProxy > 0 && !elsewhere))));
         c.Out = [];
         c.Sent = 0;
-        c.TellSent = c.Connected = c.Ended = false;
+        c.NotifySent = c.Connected = c.Ended = false;
         c.Rule = rule;
         c.Tls = c.IsAgent ? null : s.Config.Tls.Open(rule, c.Run);
         c.Exchange = null;
@@ -374,7 +374,7 @@ public sealed partial class HealthChecker : IDisposable
     /// <summary>
     /// Where checks come from: as the traffic, but that there is no client whose address they could have.
     /// </summary>
-    private static OwnAddress? Source(ServerRuntime s) => (s.Config.Source ?? s.Backend.Config.Source)?.Own;
+    private static SourceBinding? Source(ServerRuntime s) => (s.Config.Source ?? s.Backend.Config.Source)?.Own;
 
     private void Watch(ServerCheck c) => _loop.Modify(c.Fd, (c.Sent < c.Out.Length ? PollEvents.Writable : 0)
         | (c.Ended ? 0 : PollEvents.Readable));
@@ -444,7 +444,8 @@ public sealed partial class HealthChecker : IDisposable
 
         c.Exchange = ProtocolOf(c) switch
         {
-            "h2" => new SingleExchange(_tools ??= new(Http2Limits.For(_config.Global.BufferSize)), c.Tls is not null),
+            "h2" => new SerialHttp2Client(
+                _tools ??= new(Http2Limits.For(_config.Global.BufferSize)), c.Tls is not null),
             null or "h1" => null,
             _ => (c.Server.Config.Gateway as ICheckedGateway)?.OpenCheck(_config.Global.BufferSize),
         };
@@ -475,7 +476,7 @@ public sealed partial class HealthChecker : IDisposable
     }
 
     /// <summary>Clear bytes came from the server: the run hears what they say.</summary>
-    private void Tell(ServerCheck c, CheckRun run, ReadOnlySpan<byte> clear)
+    private void OnPlaintext(ServerCheck c, CheckRun run, ReadOnlySpan<byte> clear)
     {
         if (c.Exchange is not { } exchange)
         {
@@ -486,7 +487,7 @@ public sealed partial class HealthChecker : IDisposable
         byte[] text = exchange.Receive(clear, out byte[] reply);
         if (reply.Length > 0)
         {
-            Say(c, reply);
+            QueueSend(c, reply);
             if (Flush(c) is { } after)
             {
                 Act(c, after);
@@ -505,7 +506,8 @@ public sealed partial class HealthChecker : IDisposable
     }
 
     /// <summary>Bytes for the server wait to be sent.</summary>
-    private static void Say(ServerCheck c, byte[] clear) => Queue(c, c.Tls is null ? clear : Encrypt(c.Tls, clear));
+    private static void QueueSend(ServerCheck c, byte[] clear) =>
+        Queue(c, c.Tls is null ? clear : Encrypt(c.Tls, clear));
 
     /// <summary>Asks a SOCKS4 proxy for the server and reads its answer. True once it has connected.</summary>
     private bool PassProxy(ServerCheck c, IPEndPoint target)
@@ -553,7 +555,7 @@ public sealed partial class HealthChecker : IDisposable
     private CheckEffect? Flush(ServerCheck c)
     {
         int n = ControlSocket.Send(c.Fd, c.Out.AsSpan(c.Sent));
-        if (n < 0 && n != -ControlSocket.EAgain && c is { Exchange: not null, TellSent: false })
+        if (n < 0 && n != -ControlSocket.EAgain && c is { Exchange: not null, NotifySent: false })
         {
             // Only an acknowledgement is lost. The server may have responded before it closed: reading will tell.
             n = c.Out.Length - c.Sent;
@@ -566,13 +568,13 @@ public sealed partial class HealthChecker : IDisposable
         }
 
         c.Sent += Math.Max(0, n);
-        if (c.Sent < c.Out.Length || !c.TellSent)
+        if (c.Sent < c.Out.Length || !c.NotifySent)
         {
             Watch(c);
             return null;
         }
 
-        c.TellSent = false;
+        c.NotifySent = false;
         return c.Run!.OnSent();
     }
 
@@ -594,7 +596,7 @@ public sealed partial class HealthChecker : IDisposable
 
         if (n > 0)
         {
-            Tell(c, run, buffer[..n]);
+            OnPlaintext(c, run, buffer[..n]);
         }
         else
         {
@@ -605,11 +607,11 @@ public sealed partial class HealthChecker : IDisposable
     private void End(ServerCheck c, CheckReport report)
     {
         Close(c);
-        Mark(c, false);
+        SetRunning(c, false);
         long duration = (EventLoop.NowMicros - c.Began) / 1000;
         var s = c.Server;
         s.WasChecked |= !c.IsAgent;
-        (c.IsAgent ? _answered : _checked)(s, report, duration);
+        (c.IsAgent ? _agentChecked : _checked)(s, report, duration);
         if ((c.IsAgent ? _agents : _checks).ContainsKey(s))
         {
             Plan(c, Spread(c.IsAgent ? Interval(c)
@@ -622,7 +624,7 @@ public sealed partial class HealthChecker : IDisposable
     {
         c.Fd = -1;
         Close(c);
-        Mark(c, false);
+        SetRunning(c, false);
         Plan(c, Spread(Interval(c)));
     }
 

@@ -39,7 +39,7 @@ internal sealed class LogBackend : ILogBackend
         var link = Loading.ServiceLines.LinkOf(server with { Source = server.Source ?? _proxy.Source });
         return new(name, Locate: null, Ring: new RingConfig
         {
-            Name = name, Size = server.LogBuffer ?? 1 << 20, MaxLength = SessionLine.Longest,
+            Name = name, Size = server.LogBuffer ?? 1 << 20, MaxLength = SessionLine.MaxLength,
             ConnectTimeout = _proxy.Timeouts.Connect, ServerTimeout = _proxy.Timeouts.Server,
             Servers = [new(link, server.CountsOctets) { Locate = locate }],
         });

@@ -53,6 +53,6 @@ internal sealed class ServerCheck(ServerRuntime server, bool agent)
     public int Sent { get; set; }
 
     /// <summary>The run waits to hear that <see cref="Out"/> is sent.</summary>
-    public bool TellSent { get; set; }
+    public bool NotifySent { get; set; }
     public bool Under => Run is not null || Process is not null;
 }

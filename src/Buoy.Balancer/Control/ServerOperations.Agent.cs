@@ -39,9 +39,9 @@ public sealed partial class ServerOperations
             }
         }
 
-        if (reply?.MaxConn is { } most)
+        if (reply?.MaxConn is { } max)
         {
-            s.MaxConn = most;
+            s.MaxConn = max;
             Publish(s, now);
         }
 

@@ -96,7 +96,7 @@ public sealed partial class ServerOperations(
     /// Servers of backends that have none left count as up until their next check, unless the active node found them
     /// down too.
     /// </summary>
-    public void TrustAnew(long now)
+    public void TrustAgain(long now)
     {
         foreach (var s in servers.GroupBy(static s => s.Backend).Where(static b => b.Key.Active + b.Key.Backups == 0)
             .SelectMany(static b => b).Where(static s => s is { CheckEnabled: true, Tracked: null }

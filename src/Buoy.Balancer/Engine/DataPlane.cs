@@ -34,14 +34,14 @@ public sealed class DataPlane : IDataPlane
     {
     }
 
-    internal DataPlane(BalancerState state, ILogSink logs, ILocalService? local, IChannels? channels)
+    internal DataPlane(BalancerState state, ILogSink logs, ILocalService? local, IChannelFactory? channels)
     {
         _state = state;
         _plane = new Plane(state, logs, local, channels);
         _shared = new SharedListeners(state.Config);
         _shards = OpenShards(Pollers.Choose(state.Config.Global));
         _plane.Mailboxes = [.. _shards];
-        _plane.Splices = SpliceDesk.Open(_plane);
+        _plane.Splices = SpliceDaemonClient.Open(_plane);
     }
 
     /// <summary>
@@ -217,10 +217,10 @@ public sealed class DataPlane : IDataPlane
         PostAll(new Command(CommandKind.DrainAddresses, Flag: closesIdle, Payload: moved));
 
     /// <inheritdoc/>
-    public void FindKeptClients(Action<bool> answer)
+    public void FindKeptClients(Action<bool> reply)
     {
         bool isFound = false;
-        var answered = AfterAll(() => answer(Volatile.Read(ref isFound)));
+        var answered = AfterAll(() => reply(Volatile.Read(ref isFound)));
         PostAll(new Command(CommandKind.FindKeptClients, Payload: (Action<bool>)(isHere =>
         {
             if (isHere)
@@ -303,25 +303,25 @@ public sealed class DataPlane : IDataPlane
     }
 
     /// <inheritdoc/>
-    public void Sessions(Action<IReadOnlyList<SessionInfo>> answer)
+    public void Sessions(Action<IReadOnlyList<SessionInfo>> reply)
     {
         var found = new List<SessionInfo>();
         int left = _shards.Length;
-        PostAll(new Command(CommandKind.Sessions, Payload: new SessionQuestion(found, 0, _ =>
+        PostAll(new Command(CommandKind.Sessions, Payload: new SessionQuery(found, 0, _ =>
         {
             if (Interlocked.Decrement(ref left) == 0)
             {
-                answer(found);
+                reply(found);
             }
         })));
     }
 
     /// <inheritdoc/>
-    public void ShutdownSession(long id, Action<bool> answer)
+    public void ShutdownSession(long id, Action<bool> reply)
     {
         int left = _shards.Length;
         int there = 0;
-        PostAll(new Command(CommandKind.KillSession, Payload: new SessionQuestion([], id, found =>
+        PostAll(new Command(CommandKind.KillSession, Payload: new SessionQuery([], id, found =>
         {
             if (found)
             {
@@ -330,7 +330,7 @@ public sealed class DataPlane : IDataPlane
 
             if (Interlocked.Decrement(ref left) == 0)
             {
-                answer(there != 0);
+                reply(there != 0);
             }
         })));
     }

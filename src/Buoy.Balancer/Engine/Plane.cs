@@ -73,7 +73,7 @@ internal enum CommandKind
 }
 
 /// <summary>A question to all shards about their streams.</summary>
-internal sealed record SessionQuestion(List<SessionInfo> Found, long Id, Action<bool> Answered);
+internal sealed record SessionQuery(List<SessionInfo> Found, long Id, Action<bool> Answered);
 
 /// <summary>A mailbox message.</summary>
 internal readonly record struct Command(
@@ -85,7 +85,7 @@ internal interface IMailbox
     void Post(in Command command);
 
     /// <summary>Fills the loan on the caller's thread. False: the shard is busy, or has nothing that fits.</summary>
-    bool TryLend(Loan loan) => false;
+    bool TryLend(BorrowRequest loan) => false;
 }
 
 /// <summary>A shard, whatever poller it uses.</summary>
@@ -136,7 +136,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         public long ChangedAt;
     }
 
-    public Plane(BalancerState state, ILogSink logs, ILocalService? local, IChannels? channels = null)
+    public Plane(BalancerState state, ILogSink logs, ILocalService? local, IChannelFactory? channels = null)
     {
         State = state;
         Udp = new UdpPlane(state);
@@ -147,7 +147,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         SharesIdle = state.Shards > 1
             && !(state.Config.Global.Kept.TryGetValue("tune.idle-pool.shared", out string? shared)
             && shared == "off");
-        SessionRates = [.. state.Config.Proxies.Select(_ => new SecondRate())];
+        SessionRates = [.. state.Config.Proxies.Select(_ => new PerSecondCounter())];
         FrontendMaxConn = [.. state.Config.Proxies.Select(p => p.MaxConn > 0 ? p.MaxConn : int.MaxValue)];
         TlsAcceptRate = state.Config.Global.Tuning.TlsRate;
         Logs = logs;
@@ -238,19 +238,19 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     /// <summary>Until then (ms) no shard says again that descriptors are exhausted: they all see it at once.</summary>
     public long ExhaustedQuietUntil;
 
-    private readonly SecondRate _rate = new();
+    private readonly PerSecondCounter _rate = new();
 
     /// <summary>maxsslrate: clients with TLS that were taken in this second.</summary>
-    public SecondRate TlsRate { get; } = new();
+    public PerSecondCounter TlsRate { get; } = new();
 
     /// <summary>rate-limit sessions: what frontends took in this second, by proxy.</summary>
-    public SecondRate[] SessionRates { get; }
+    public PerSecondCounter[] SessionRates { get; }
 
     /// <summary>Limits of connections of the frontends, by proxy. At 0, all new clients wait.</summary>
     public int[] FrontendMaxConn { get; }
 
     /// <summary>Connections that <see cref="AcceptRate"/> leaves in this second of the clock (ms).</summary>
-    public int RateRoom(long now) => _rate.Room(now, Volatile.Read(ref AcceptRate));
+    public int RateRemaining(long now) => _rate.Remaining(now, Volatile.Read(ref AcceptRate));
 
     /// <summary>One was taken while there is a rate.</summary>
     public void CountRate() => _rate.Count();
@@ -264,7 +264,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public uint NextRequestNumber()
     {
-        SharedMemory.Count(SharedAccess.CommonWrite);
+        SharedAccessCounter.Count(SharedAccess.CommonWrite);
         return Interlocked.Increment(ref *_requests) - 1;
     }
 
@@ -274,7 +274,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     public ILocalService? Local { get; }
 
     /// <summary>What carries connections that are no plain sockets; null = all are.</summary>
-    public IChannels? Channels { get; private set; }
+    public IChannelFactory? Channels { get; private set; }
 
     /// <summary>Serves the binds whose clients arrive in datagrams; null = there are none.</summary>
     public ITransport? Transport { get; }
@@ -284,7 +284,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     public IMailbox[] Mailboxes { get; set; } = [];
 
     /// <summary>Where streams go that only pass bytes; null: they stay.</summary>
-    public SpliceDesk? Splices { get; set; }
+    public SpliceDaemonClient? Splices { get; set; }
 
     /// <summary>Written by all shards (Interlocked): streams that wait in the queue of each backend.</summary>
     public int* Waiting { get; }
@@ -318,7 +318,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
             return (int)State.Counters.Sum(State.Counters.Server(server), Counter.SessionsCurrent);
         }
 
-        SharedMemory.Count(SharedAccess.ServerRead);
+        SharedAccessCounter.Count(SharedAccess.ServerRead);
         return Volatile.Read(ref _loads[server].Connections);
     }
 
@@ -331,7 +331,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     /// <inheritdoc/>
     public int NextTurn(int backend, int length, int loop)
     {
-        SharedMemory.Count(SharedAccess.CommonWrite);
+        SharedAccessCounter.Count(SharedAccess.CommonWrite);
         ref uint turn = ref Turn(backend);
         while (true)
         {
@@ -359,10 +359,10 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         return withheld == 0 || limit <= 0 ? limit : (int)Math.Max(1, limit * (1000L - withheld) / 1000);
     }
 
-    public bool HasRoom(int server) => Limit(server) is var limit && (limit <= 0 || Connections(server) < limit);
+    public bool HasCapacity(int server) => Limit(server) is var limit && (limit <= 0 || Connections(server) < limit);
 
     /// <summary>Does a stream wait for one particular server of the backend, and that server has room?</summary>
-    public bool HasRoomForWaiting(int backend)
+    public bool CanServeWaiting(int backend)
     {
         if (Volatile.Read(ref Waiting[backend]) == Queues.ForAny(backend))
         {
@@ -371,7 +371,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
         foreach (var s in State.Config.Proxies[backend].Servers.Span)
         {
-            if (Volatile.Read(ref ServerQueue(s.Index)) > 0 && HasRoom(s.Index))
+            if (Volatile.Read(ref ServerQueue(s.Index)) > 0 && HasCapacity(s.Index))
             {
                 return true;
             }
@@ -419,7 +419,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
             return true;
         }
 
-        SharedMemory.Count(SharedAccess.ServerWrite);
+        SharedAccessCounter.Count(SharedAccess.ServerWrite);
         ref int connections = ref _loads[server].Connections;
         int limit = Limit(server), seen;
         do
@@ -440,7 +440,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     {
         if (_counted[server])
         {
-            SharedMemory.Count(SharedAccess.ServerWrite);
+            SharedAccessCounter.Count(SharedAccess.ServerWrite);
             Interlocked.Increment(ref _loads[server].Connections);
             Stamp(server);
         }
@@ -450,7 +450,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     {
         if (_counted[server])
         {
-            SharedMemory.Count(SharedAccess.ServerWrite);
+            SharedAccessCounter.Count(SharedAccess.ServerWrite);
             Interlocked.Decrement(ref _loads[server].Connections);
             Stamp(server);
         }
@@ -472,7 +472,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     {
         if (_stamped[server])
         {
-            SharedMemory.Count(SharedAccess.ServerWrite);
+            SharedAccessCounter.Count(SharedAccess.ServerWrite);
             Volatile.Write(ref _loads[server].ChangedAt, Stopwatch.GetTimestamp());
         }
     }

@@ -24,7 +24,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     private readonly TimerWheel _wheel;
     private readonly Workspace _work;
     private readonly PersistenceCookies _cookies;
-    private readonly StickMemory _sticks;
+    private readonly StickPersistence _sticks;
     private readonly ServerChooser _chooser;
     private readonly StreamWakeups _wakeups;
     private readonly SideLinks<TPoller> _sides;
@@ -33,7 +33,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     private readonly Wire<TPoller> _wire;
     private readonly ConnectionPool<TPoller> _pool;
     private readonly Acceptor<TPoller> _acceptor;
-    private readonly IMultiplexer _carriers;
+    private readonly IMultiplexer _multiplexer;
     private readonly StreamFlow<TPoller> _flow;
     private readonly TransportHost _host;
     private IShardTransport? _transport;
@@ -62,33 +62,33 @@ internal sealed unsafe class Shard<TPoller> : IShard
         var streams = new RuleStreams(_shard, _work, destinations);
         var accounts = new SessionAccounting(_shard, _work, destinations, streams);
         _cookies = new PersistenceCookies(_shard, _work, streams);
-        _sticks = new StickMemory(_shard, streams);
+        _sticks = new StickPersistence(_shard, streams);
         _chooser = new ServerChooser(_shard, _work, streams);
         var queue = new ServerQueue(_shard, streams);
-        var names = new ServerNames(_shard, _work, accounts, streams);
+        var names = new SniNames(_shard, _work, accounts, streams);
         var sockets = new ServerSockets(_shard, destinations, streams, names);
         var deadlines = new Deadlines(_shard, streams, _wheel);
         var pages = new LocalPages(_shard);
-        var filters = new AnswerFilters(_shard, streams);
+        var filters = new ResponseFilterStage(_shard, streams);
         var stage = new RuleStage(_shard, _work, destinations, _sticks, _chooser, pages);
-        var heads = new HttpHeads(_shard, _work, destinations, streams, accounts, _cookies);
+        var heads = new ForwardedHeaders(_shard, _work, destinations, streams, accounts, _cookies);
         _wakeups = new StreamWakeups(_shard, streams, _runQueue);
         streams.Run?.Wakeups = _wakeups;
         _sessions = new SessionList(_shard, deadlines, destinations);
         _wire = new Wire<TPoller>(_shard, _work, _wheel, _runQueue);
         streams.Run?.CacheBuffer.Unsent = () => _wire.LargeBytes;
         _sides = new SideLinks<TPoller>(_shard, streams, _wheel, _runQueue, _work, _wire, _chooser, queue);
-        var carried = new CarriedStreams(_shard, _work, destinations, streams, deadlines, _runQueue);
-        _carriers = new Http2Streams<TPoller>(
+        var carried = new MultiplexedStreams(_shard, _work, destinations, streams, deadlines, _runQueue);
+        _multiplexer = new Http2Streams<TPoller>(
             _shard, _work, carried, deadlines, new Http2Pool(_shard, names, sockets), _wire, _wheel, _runQueue);
-        _carriers = plane.Transport is null ? _carriers : new MixedCarriers(_carriers);
-        _pool = new ConnectionPool<TPoller>(_shard, destinations, sockets, names, _carriers, _wire, _wheel);
+        _multiplexer = plane.Transport is null ? _multiplexer : new CompositeMultiplexer(_multiplexer);
+        _pool = new ConnectionPool<TPoller>(_shard, destinations, sockets, names, _multiplexer, _wire, _wheel);
         _acceptor = new Acceptor<TPoller>(_shard, destinations, sockets, _wire, _wheel, _runQueue);
         var relay = new Relay<TPoller>(_shard, _work, streams, _wire, _runQueue, _wheel);
-        var hedges = new Hedges<TPoller>(_shard, _chooser, sockets, names, _wire, _wheel, streams);
-        var path = new ServerPath<TPoller>(
+        var hedges = new HedgedConnects<TPoller>(_shard, _chooser, sockets, names, _wire, _wheel, streams);
+        var path = new ServerConnector<TPoller>(
             _shard, _work, destinations, streams, accounts, _sticks, _chooser, queue, sockets, names, deadlines, heads,
-            _wire, _pool, _carriers, hedges, _sides);
+            _wire, _pool, _multiplexer, hedges, _sides);
         var http = new Http1<TPoller>(
             _shard, _work, streams, accounts, _cookies, _chooser, deadlines, heads, _wire, relay);
         var httpRules = new HttpRules<TPoller>(
@@ -96,7 +96,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         var tcpRules = new TcpRules<TPoller>(
             _shard, _work, streams, accounts, _sticks, deadlines, stage, _wire, _runQueue);
         var replies = new Replies<TPoller>(_shard, _work, streams, accounts, queue, filters, stage, heads, _wire);
-        var local = new LocalAnswers<TPoller>(_shard, _work, streams, accounts, deadlines, stage, filters, _wire);
+        var local = new LocalResponder<TPoller>(_shard, _work, streams, accounts, deadlines, stage, filters, _wire);
         var spliced = _spliced = new SplicedStreams<TPoller>(_shard, streams, deadlines, _wire, accounts,
             new AdoptedStreams<TPoller>(_shard, _acceptor, accounts, _sessions, destinations));
         var exchange = new HttpExchange<TPoller>(
@@ -105,7 +105,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
             _shard, _work, destinations, streams, accounts, deadlines, stage, _wire, _runQueue, tcpRules);
         _flow = new StreamFlow<TPoller>(
             _shard, _work, streams, accounts, _chooser, queue, deadlines, filters, _wire, _runQueue, _pool, hedges,
-            relay, path, http, _carriers, tcpRules, exchange, start, replies, local, spliced, _acceptor);
+            relay, path, http, _multiplexer, tcpRules, exchange, start, replies, local, spliced, _acceptor);
         _host = new TransportHost<TPoller>(_shard, carried, destinations, _wire, _acceptor, _flow);
     }
 
@@ -125,7 +125,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     public void Post(in Command command) => _mail.Post(command);
 
     /// <inheritdoc/>
-    public bool TryLend(Loan loan)
+    public bool TryLend(BorrowRequest loan)
     {
         if (!_turn.TryEnter())
         {
@@ -179,7 +179,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     {
         while (_mail.TryTake(out var m))
         {
-            if (m.Payload is Loan { Fd: >= 0 } loan)
+            if (m.Payload is BorrowRequest { Fd: >= 0 } loan)
             {
                 _ = close(loan.Fd);
             }
@@ -208,7 +208,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
             (extension as IShardExtension)?.Start(_sides);
         }
 
-        (_carriers as MixedCarriers)?.Transport = _transport = _shard.Plane.Transport!.Start(_host);
+        (_multiplexer as CompositeMultiplexer)?.Transport = _transport = _shard.Plane.Transport!.Start(_host);
         var events = stackalloc Readiness[MaxEvents];
         while (!_stop)
         {
@@ -226,14 +226,14 @@ internal sealed unsafe class Shard<TPoller> : IShard
             for (int i = 0; i < n; i++)
             {
                 Serve((Link*)events[i].Key, Cause.Event, events[i].Events);
-                AnswerPulse();
+                AckHeartbeat();
             }
 
             foreach (nint p in _runQueue.TakeAll())
             {
                 ((Link*)p)->Flags &= ~LinkFlags.InRunQueue;
                 Serve((Link*)p, Cause.Share);
-                AnswerPulse();
+                AckHeartbeat();
             }
 
             Link* due;
@@ -244,7 +244,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
             do
             {
-                while ((gone = _carriers.SendAll()) != null)
+                while ((gone = _multiplexer.SendAll()) != null)
                 {
                     Serve(gone, Cause.Gone);
                 }
@@ -254,7 +254,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     Serve(gone, Cause.Gone);
                 }
             }
-            while (_carriers.HasMore);
+            while (_multiplexer.HasMore);
 
             _wire.HandOver();
             _wire.FreeDead();
@@ -294,7 +294,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     }
 
     /// <summary>Only from loops that end by themselves: one that spins must not look alive.</summary>
-    private void AnswerPulse()
+    private void AckHeartbeat()
     {
         if (_pulse is { } answered)
         {
@@ -433,7 +433,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                 _flow.OnTimer((Stream*)c);
                 break;
             case LinkKind.Server when c->Has(LinkFlags.Carrier):
-                _carriers.ExpireServer(c);
+                _multiplexer.ExpireServer(c);
                 break;
             case LinkKind.Server:
                 _pool.OnTimer(c);
@@ -530,7 +530,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     _shard.ShortUntil = MonotonicMs() + DescriptorShortage.Lasts;
                     _wire.ClosePipes();
                     _pool.CloseIdle();
-                    _shard.Plane.Shortage.Answer();
+                    _shard.Plane.Shortage.Acknowledge();
                     break;
                 case CommandKind.Serve:
                     _shard.Plane.CountEnding(m.A, m.Flag ? 1 : 0);
@@ -541,28 +541,28 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     _flow.OnLocalReply(m.A, m.B, (byte[])m.Payload!, m.Flag);
                     break;
                 case CommandKind.Sessions:
-                    _sessions.AddTo(((SessionQuestion)m.Payload!).Found);
-                    ((SessionQuestion)m.Payload!).Answered(true);
+                    _sessions.AddTo(((SessionQuery)m.Payload!).Found);
+                    ((SessionQuery)m.Payload!).Answered(true);
                     break;
                 case CommandKind.Wake:
                     _wakeups.Wake(m.A, m.B);
                     break;
                 case CommandKind.KillSession:
-                    var question = (SessionQuestion)m.Payload!;
-                    var named = _sessions.Find(question.Id);
+                    var query = (SessionQuery)m.Payload!;
+                    var named = _sessions.Find(query.Id);
                     if (named != null)
                     {
                         _flow.Kill(named, 'K');
                     }
 
-                    question.Answered(named != null);
+                    query.Answered(named != null);
                     break;
                 case CommandKind.Lend:
-                    _pool.Lend((Loan)m.Payload!);
+                    _pool.Lend((BorrowRequest)m.Payload!);
                     break;
                 case CommandKind.Lent:
-                    _flow.OnLent((Loan)m.Payload!);
-                    _pool.Recycle((Loan)m.Payload!);
+                    _flow.OnLent((BorrowRequest)m.Payload!);
+                    _pool.Recycle((BorrowRequest)m.Payload!);
                     break;
                 case CommandKind.Spliced:
                     _flow.OnSpliced((Buoy.Splice.SpliceMessage)m.Payload!);
@@ -603,7 +603,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
     private void DrainAddresses(System.Net.IPAddress[] moved, bool closesIdle)
     {
-        _shard.Leaving.Follow(moved, _carriers);
+        _shard.Leaving.Follow(moved, _multiplexer);
         _transport?.DrainAddresses();
         if (closesIdle && !_shard.Draining)
         {

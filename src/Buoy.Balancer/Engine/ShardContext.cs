@@ -52,15 +52,15 @@ internal sealed unsafe class ShardContext(Plane plane, int id)
     /// <summary>A socket for traffic has got this number.</summary>
     public void NoteDescriptor(int fd)
     {
-        if (fd >= _mark)
+        if (fd >= _shortageThreshold)
         {
             Plane.Shortage.Report(Now);
         }
     }
 
-    private readonly int _mark = plane.Shortage.Mark;
+    private readonly int _shortageThreshold = plane.Shortage.Threshold;
 
-    public LeavingClients Leaving => field ??= new(this);
+    public DrainingClients Leaving => field ??= new(this);
 
     public unsafe void ReportGuard(Guard guard, Link* link)
     {

@@ -37,7 +37,7 @@ internal sealed class PrometheusService : ConfigurationExtension, IGateway
             if (!_hasAsked)
             {
                 _hasAsked = true;
-                var head = new StoredHead(new(data, (int)length));
+                var head = new StoredHeaders(new(data, (int)length));
                 var request = new LocalRequest(proxy, ByteText.Of(head.First), ByteText.Of(head.Second), [], [], null)
                 {
                     Old = _isOld,

@@ -6,13 +6,13 @@ namespace Buoy.Balancer.Extensions;
 /// <summary>One thread's cache of variable names that scripts and agents give at run time.</summary>
 internal sealed class RuntimeVariables
 {
-    private const int LongestName = 512;
+    private const int MaxName = 512;
     private readonly Dictionary<string, VariableName> _known = [];
 
     /// <summary>Null and no error: the name is new, and <c>create</c> is false.</summary>
     public VariableName? Find(string prefix, ReadOnlySpan<byte> name, bool create, out string error)
     {
-        error = name.Length > LongestName ? $"a variable's name has at most {LongestName} characters" : "";
+        error = name.Length > MaxName ? $"a variable's name has at most {MaxName} characters" : "";
         if (error.Length > 0)
         {
             return null;
@@ -26,10 +26,10 @@ internal sealed class RuntimeVariables
             return known;
         }
 
-        const int MostNames = 100_000;
+        const int MaxNames = 100_000;
         string whole = new(text);
-        var found = VariableName.Parse(whole, out error, create ? MostNames : 0);
-        error = found is null && create && error.Length == 0 ? $"there are {MostNames} variable names already" : error;
+        var found = VariableName.Parse(whole, out error, create ? MaxNames : 0);
+        error = found is null && create && error.Length == 0 ? $"there are {MaxNames} variable names already" : error;
         return found is { } value ? _known[whole] = value : null;
     }
 }

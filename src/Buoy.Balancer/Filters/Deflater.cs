@@ -11,12 +11,12 @@ namespace Buoy.Balancer.Filters;
 internal sealed unsafe class Deflater
 {
     /// <summary>The window: no distance within a block is too far.</summary>
-    public const int LongestBlock = 32768;
+    public const int MaxBlock = 32768;
 
-    private const int LeastMatch = 4, LongestMatch = 256, HashBits = 13, StoredHeader = 5, EndOfBlockBits = 7;
+    private const int MinMatch = 4, MaxMatch = 256, HashBits = 13, StoredHeader = 5, EndOfBlockBits = 7;
 
     /// <summary>Where <see cref="Codes"/> has the lengths and the distance symbols, behind the literals.</summary>
-    private const int Lengths = 256, Distances = Lengths + LongestMatch + 1;
+    private const int Lengths = 256, Distances = Lengths + MaxMatch + 1;
 
     /// <summary>Each code's bits in the order of sending, above one byte with their number.</summary>
     private static readonly uint[] Codes = MakeCodes();
@@ -25,13 +25,13 @@ internal sealed unsafe class Deflater
     private readonly ushort[] _seen = new ushort[1 << HashBits];
 
     /// <summary>The room that a block needs: nine bits for a byte, its frame, and the slack of wide stores.</summary>
-    public static int Room(int length) => length + (length / 8) + 32;
+    public static int MaxOutput(int length) => length + (length / 8) + 32;
 
     /// <summary>Compresses one block; returns the bytes written.</summary>
     public int Write(ReadOnlySpan<byte> block, bool last, Span<byte> into)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(block.Length, LongestBlock);
-        ArgumentOutOfRangeException.ThrowIfLessThan(into.Length, Room(block.Length));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(block.Length, MaxBlock);
+        ArgumentOutOfRangeException.ThrowIfLessThan(into.Length, MaxOutput(block.Length));
 
         // A stale position could lie beyond this block, and would let one response shape another.
         Array.Clear(_seen);
@@ -88,7 +88,7 @@ internal sealed unsafe class Deflater
                 equal = BitOperations.TrailingZeroCount(~same.ExtractMostSignificantBits());
                 match += equal;
             }
-            while (equal == Vector128<byte>.Count && match < LongestMatch && at + match + equal <= length);
+            while (equal == Vector128<byte>.Count && match < MaxMatch && at + match + equal <= length);
 
             uint distance = (uint)(at - earlier - 1), code = codes[Lengths + match];
             int extra = BitOperations.Log2(distance | 2) - 1;
@@ -145,7 +145,7 @@ internal sealed unsafe class Deflater
             codes[b] = b < 144 ? Code(0x30 + b, 8) : Code(0x190 + b - 144, 9);
         }
 
-        for (int length = LeastMatch; length <= LongestMatch; length++)
+        for (int length = MinMatch; length <= MaxMatch; length++)
         {
             int rest = length - 3, extra = BitOperations.Log2((uint)rest | 4) - 2;
             int symbol = 257 + (4 * extra) + (rest >> extra);

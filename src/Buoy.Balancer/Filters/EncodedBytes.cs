@@ -8,7 +8,7 @@ internal sealed class EncodedBytes
     private readonly Deflater _deflater = new();
 
     /// <summary>Content is gathered, so that a server's small chunks share one block.</summary>
-    private readonly byte[] _block = new byte[Deflater.LongestBlock];
+    private readonly byte[] _block = new byte[Deflater.MaxBlock];
     private int _gathered;
     private byte[] _bytes = new byte[16384];
     private int _end = Front;
@@ -37,7 +37,7 @@ internal sealed class EncodedBytes
     {
         if (_gathered > 0 || last)
         {
-            _end += _deflater.Write(_block.AsSpan(0, _gathered), last, Room(Deflater.Room(_gathered)));
+            _end += _deflater.Write(_block.AsSpan(0, _gathered), last, Reserve(Deflater.MaxOutput(_gathered)));
             _gathered = 0;
         }
     }
@@ -68,11 +68,11 @@ internal sealed class EncodedBytes
 
     public void Write(ReadOnlySpan<byte> bytes)
     {
-        bytes.CopyTo(Room(bytes.Length));
+        bytes.CopyTo(Reserve(bytes.Length));
         _end += bytes.Length;
     }
 
-    private Span<byte> Room(int length)
+    private Span<byte> Reserve(int length)
     {
         if (_end + length > _bytes.Length)
         {

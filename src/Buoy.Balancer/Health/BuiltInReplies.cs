@@ -97,7 +97,7 @@ internal static class BuiltInReplies
     /// </summary>
     private static int WholeLength(ReadOnlySpan<byte> data)
     {
-        const int Longest = 3;
+        const int MaxLength = 3;
         int bytes = (data[1] & 0x80) != 0 ? data[1] & 0x7F : 0;
         long length = bytes == 0 ? data[1] : 0;
         foreach (byte b in data.Slice(2, Math.Min(bytes, 8)))
@@ -105,7 +105,7 @@ internal static class BuiltInReplies
             length = (length << 8) | b;
         }
 
-        return 2 + bytes + (length is > 0 and < 1L << (8 * Longest) ? (int)length : 0);
+        return 2 + bytes + (length is > 0 and < 1L << (8 * MaxLength) ? (int)length : 0);
     }
 
     /// <summary>A length of BER: one byte, or 0x80 + n and n bytes.</summary>

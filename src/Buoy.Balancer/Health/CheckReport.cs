@@ -10,7 +10,7 @@ public sealed record CheckReport(CheckStatus Status, int Code, string Info)
 }
 
 /// <summary>What the host is to do next.</summary>
-public enum CheckAct
+public enum CheckAction
 {
     /// <summary>Wait for bytes, and tell of them.</summary>
     Read,
@@ -30,4 +30,4 @@ public enum CheckAct
 /// <param name="Data">To send.</param>
 /// <param name="Report">When done.</param>
 public readonly record struct CheckEffect(
-    CheckAct Act, CheckConnect? Connect = null, byte[]? Data = null, CheckReport? Report = null);
+    CheckAction Act, CheckConnect? Connect = null, byte[]? Data = null, CheckReport? Report = null);

@@ -5,14 +5,14 @@ namespace Buoy.Balancer.Health;
 /// <content>Does a reply match what an expect rule wants?</content>
 public sealed partial class CheckRun
 {
-    private CheckEffect LookTcp(CheckExpect e, ReadOnlySpan<byte> bytes)
+    private CheckEffect MatchTcp(CheckExpect e, ReadOnlySpan<byte> bytes)
     {
         bool exact = e.Match is CheckMatch.String or CheckMatch.Binary && e.PatternText is null;
-        int least = exact ? Math.Max(e.Pattern.Length, e.MinRecv) : e.MinRecv;
+        int min = exact ? Math.Max(e.Pattern.Length, e.MinRecv) : e.MinRecv;
         bool more = !_closed && bytes.Length < script.BufferSize;
-        if (more && (bytes.Length < least || bytes.Length == 0))
+        if (more && (bytes.Length < min || bytes.Length == 0))
         {
-            return new(CheckAct.Read);
+            return new(CheckAction.Read);
         }
 
         if (Pattern(e, out var wrong) is not { } pattern)
@@ -28,7 +28,7 @@ public sealed partial class CheckRun
         };
         if (!match && more && e.MinRecv == -1)
         {
-            return new(CheckAct.Read);
+            return new(CheckAction.Read);
         }
 
         if (e.CodeInReply)
@@ -41,7 +41,7 @@ public sealed partial class CheckRun
             return Pass(e);
         }
 
-        string info = Said(e.OnError) ?? (e.ErrorTextAt is { } at ? FirstLine(at) : "");
+        string info = ExpectText(e.OnError) ?? (e.ErrorTextAt is { } at ? FirstLine(at) : "");
         if (info.Length == 0 && script.Flavor == CheckFlavor.TcpRules)
         {
             string what = e.Match switch
@@ -81,13 +81,13 @@ public sealed partial class CheckRun
         return null;
     }
 
-    private CheckEffect LookHttp(CheckExpect e)
+    private CheckEffect MatchHttp(CheckExpect e)
     {
         _http ??= new HttpCheckReply(script.MaxHeaders, script.IsRelaxed);
         var outcome = _http.Read(_data.Memory, _closed, _data.Count >= script.BufferSize);
         if (outcome == HttpReadOutcome.More)
         {
-            return new(CheckAct.Read);
+            return new(CheckAction.Read);
         }
 
         if (outcome == HttpReadOutcome.Bad)
@@ -103,7 +103,7 @@ public sealed partial class CheckRun
 
         if (e.Match is CheckMatch.String or CheckMatch.Regex)
         {
-            return LookBody(e, _http);
+            return MatchBody(e, _http);
         }
 
         bool match = e.Match switch
@@ -114,7 +114,8 @@ public sealed partial class CheckRun
             _ => HasHeader(_http, e),
         };
         return match != e.Inverse ? Pass(e)
-            : Fail(e.ErrorStatus ?? CheckStatus.L7Status, Code(e), WithComment(Said(e.OnError) ?? _http.Reason, e));
+            : Fail(e.ErrorStatus ?? CheckStatus.L7Status, Code(e),
+                WithComment(ExpectText(e.OnError) ?? _http.Reason, e));
     }
 
     private bool HasHeader(HttpCheckReply reply, CheckExpect e)
@@ -123,21 +124,21 @@ public sealed partial class CheckRun
         return reply.HasHeader(e.Name!, e.Value, full: e.Match == CheckMatch.FullHeader, Samples);
     }
 
-    private CheckEffect LookBody(CheckExpect e, HttpCheckReply reply)
+    private CheckEffect MatchBody(CheckExpect e, HttpCheckReply reply)
     {
         bool more = !reply.Complete;
         var body = reply.Body;
         if (body.Length == 0)
         {
-            return more ? new(CheckAct.Read) : Fail(e.ErrorStatus ?? CheckStatus.L7Response, Code(e),
-                WithComment(Said(e.OnError) ?? "HTTP content check could not find a response body", e));
+            return more ? new(CheckAction.Read) : Fail(e.ErrorStatus ?? CheckStatus.L7Response, Code(e),
+                WithComment(ExpectText(e.OnError) ?? "HTTP content check could not find a response body", e));
         }
 
-        int least = e.Match == CheckMatch.String && e.PatternText is null && e.MinRecv > e.Pattern.Length
+        int min = e.Match == CheckMatch.String && e.PatternText is null && e.MinRecv > e.Pattern.Length
             ? e.Pattern.Length : e.MinRecv;
-        if (more && body.Length < least)
+        if (more && body.Length < min)
         {
-            return new(CheckAct.Read);
+            return new(CheckAction.Read);
         }
 
         if (Pattern(e, out var wrong) is not { } pattern)
@@ -149,11 +150,11 @@ public sealed partial class CheckRun
             : e.Regex!(body);
         if (!match && more && e.MinRecv == -1)
         {
-            return new(CheckAct.Read);
+            return new(CheckAction.Read);
         }
 
         string how = e.Inverse ? "HTTP check matched unwanted content" : "HTTP content check did not match";
         return match != e.Inverse ? Pass(e)
-            : Fail(e.ErrorStatus ?? CheckStatus.L7Response, Code(e), WithComment(Said(e.OnError) ?? how, e));
+            : Fail(e.ErrorStatus ?? CheckStatus.L7Response, Code(e), WithComment(ExpectText(e.OnError) ?? how, e));
     }
 }

@@ -53,7 +53,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
         .All(static s => s is not (CheckSend or CheckHttpSend or CheckExpect));
 
     /// <summary>The first thing to do.</summary>
-    public CheckEffect Begin() => script.ImplicitConnect ? new(CheckAct.Connect) : Next();
+    public CheckEffect Begin() => script.ImplicitConnect ? new(CheckAction.Connect) : Next();
 
     /// <inheritdoc/>
     public void Dispose()
@@ -89,7 +89,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     /// <summary>A proxy on the way did not connect.</summary>
     public CheckEffect OnProxyFailed(string error) => Fail(CheckStatus.SocketError, 0, error);
 
-    /// <summary>All of the last <see cref="CheckAct.Send"/> is on its way.</summary>
+    /// <summary>All of the last <see cref="CheckAction.Send"/> is on its way.</summary>
     public CheckEffect OnSent()
     {
         _data.Clear();
@@ -101,7 +101,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     public CheckEffect OnData(ReadOnlySpan<byte> data)
     {
         _data.Add(data);
-        return Current is CheckExpect e ? Look(e) : script.PassesInSilence ? Passed() : new(CheckAct.Read);
+        return Current is CheckExpect e ? MatchExpect(e) : script.PassesInSilence ? Passed() : new(CheckAction.Read);
     }
 
     /// <summary>No more will come: an orderly end, or the system's words for an error.</summary>
@@ -113,7 +113,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             return Fail(CheckStatus.SocketError, 0, error + Place());
         }
 
-        return Current is CheckExpect e ? Look(e) : script.PassesInSilence ? Passed() : new(CheckAct.Read);
+        return Current is CheckExpect e ? MatchExpect(e) : script.PassesInSilence ? Passed() : new(CheckAction.Read);
     }
 
     /// <summary>Time is up.</summary>
@@ -130,7 +130,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             {
                 case CheckConnect c:
                     _connected = _shaking = _encrypted = false;
-                    return new(CheckAct.Connect, Fixed(c));
+                    return new(CheckAction.Connect, Fixed(c));
                 case CheckSetVariable set:
                     Know();
                     Samples?.Set(set);
@@ -148,21 +148,21 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
 
                     if (made.Length > 0)
                     {
-                        return new(CheckAct.Send, Data: made);
+                        return new(CheckAction.Send, Data: made);
                     }
 
                     break;
                 case CheckSend s when s.Data.Length > 0 || script.PassesInSilence:
-                    return new(CheckAct.Send, Data: s.Data);
+                    return new(CheckAction.Send, Data: s.Data);
                 case CheckHttpSend h:
-                    return new(CheckAct.Send, Data: HttpCheckRequest.Build(
+                    return new(CheckAction.Send, Data: HttpCheckRequest.Build(
                         h, script.SendState ? state() : null, Samples, script.HeaderCase));
                 case CheckExpect e:
-                    return Look(e);
+                    return MatchExpect(e);
             }
         }
 
-        return script.PassesInSilence ? new(CheckAct.Read) : Passed();
+        return script.PassesInSilence ? new(CheckAction.Read) : Passed();
     }
 
     /// <summary>
@@ -196,7 +196,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     }
 
     /// <summary>A text of an expect rule, null where it has none.</summary>
-    private string? Said(CheckText? text)
+    private string? ExpectText(CheckText? text)
     {
         if (text?.Format is not null)
         {
@@ -214,7 +214,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
         bool any = script.Flavor == CheckFlavor.TcpRules
             && script.Steps.Any(s => s is CheckConnect or CheckSend or CheckExpect);
         string info = last is { CodeInReply: true } ? FirstLine(last.ErrorTextAt ?? 0)
-            : Said(last?.OnSuccess) ?? (any ? "(tcp-check)" : _note);
+            : ExpectText(last?.OnSuccess) ?? (any ? "(tcp-check)" : _note);
         return Done(new CheckReport(status, last is null ? _code : Code(last), Cut(info)));
     }
 
@@ -224,10 +224,10 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     private CheckEffect Done(CheckReport report)
     {
         _at = script.Steps.Count;
-        return new(CheckAct.Done, Report: report);
+        return new(CheckAction.Done, Report: report);
     }
 
-    private CheckEffect Look(CheckExpect e)
+    private CheckEffect MatchExpect(CheckExpect e)
     {
         if (_closed && _data.Count == 0 && script.Flavor != CheckFlavor.Http)
         {
@@ -250,7 +250,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             case CheckMatch.Anything:
                 return Pass(e);
             default:
-                return script.Flavor == CheckFlavor.Http ? LookHttp(e) : LookTcp(e, bytes);
+                return script.Flavor == CheckFlavor.Http ? MatchHttp(e) : MatchTcp(e, bytes);
         }
     }
 
@@ -264,7 +264,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     {
         if (report is null)
         {
-            return new(CheckAct.Read);
+            return new(CheckAction.Read);
         }
 
         if (report.Status != CheckStatus.L7Ok)
@@ -281,7 +281,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
         int end = bytes.IndexOfAny((byte)'\n', (byte)'\r');
         if (end < 0 && !_closed && _data.Count < script.BufferSize)
         {
-            return new(CheckAct.Read);
+            return new(CheckAction.Read);
         }
 
         if (end < 0)

@@ -39,7 +39,7 @@ internal sealed unsafe class CheckSamples(SampleScope scope, int backend, int se
     public string Text(IFormatString format)
     {
         Fill();
-        return ByteText.Of(new(TextDraft.Of(scope, format, out int length), length));
+        return ByteText.Of(new(ScratchText.Of(scope, format, out int length), length));
     }
 
     /// <summary>The number an expression gives now; null where it gives none.</summary>

@@ -83,7 +83,7 @@ public sealed record CheckTls
     public IReadOnlyList<string> TrafficProtocols { get; init; } = [];
 
     /// <summary>What sessions are opened with; null = neither traffic nor checks use TLS.</summary>
-    public TlsExit? Exit { get; init; }
+    public BackendTlsContext? Exit { get; init; }
 
     /// <inheritdoc cref="Exit"/>
     public TlsClientContext? Context => Exit?.Context;

@@ -15,7 +15,7 @@ internal static class SpopStatus
 /// <summary>The protocol of one connection to an agent, without I/O. Each request is a stream of one frame.</summary>
 internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipelines)
 {
-    public const int SmallestFrame = 256;
+    public const int MinFrame = 256;
     private const byte Hello = 1, Disconnect = 2, Notify = 3, AgentHello = 101, AgentDisconnect = 102, Ack = 103;
     private readonly ByteQueue _header = new();
 
@@ -66,7 +66,7 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
             return false;
         }
 
-        BinaryPrimitives.WriteInt32BigEndian(output.Room(4), _header.Length + payload.Length);
+        BinaryPrimitives.WriteInt32BigEndian(output.Reserve(4), _header.Length + payload.Length);
         output.Add(4);
         output.Append(_header.Bytes);
         output.Append(payload);
@@ -120,7 +120,7 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
                     return SpopStatus.Invalid;
                 case "version" when !IsSupported(ByteText.Of(value.Bytes)):
                     return SpopStatus.BadVersion;
-                case "max-frame-size" when value.Number < SmallestFrame || value.Number > FrameSize:
+                case "max-frame-size" when value.Number < MinFrame || value.Number > FrameSize:
                     return SpopStatus.BadFrameSize;
             }
 

@@ -8,7 +8,7 @@ internal static class SpopWriter
 {
     public static void Number(ByteQueue into, ulong number)
     {
-        var room = into.Room(10);
+        var room = into.Reserve(10);
         int length = 0;
         if (number >= 240)
         {

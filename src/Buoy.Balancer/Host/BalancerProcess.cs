@@ -16,7 +16,7 @@ internal sealed class BalancerProcess : IDisposable
     private const int HeartbeatInterval = 300;
 
     /// <summary>A shard that sleeps does not hang, unless it cannot wake. One in so many beats tries that.</summary>
-    private const int BeatsPerWake = 16;
+    private const int HeartbeatsPerWake = 16;
     private const int DrainInterval = 50;
     private const int Warning = 4;
 
@@ -40,7 +40,7 @@ internal sealed class BalancerProcess : IDisposable
     private readonly SupervisorLink _supervisor;
 
     private volatile bool _pinging;
-    private uint _beats;
+    private uint _heartbeats;
     private bool _serves;
     private bool _stopAsked;
     private bool _stopping;
@@ -64,7 +64,7 @@ internal sealed class BalancerProcess : IDisposable
         state.StandsBy = Environment.GetEnvironmentVariable("BUOY_STANDBY") == "1";
 
         // Whoever reads the standard error slowly must hold up neither checks nor shards.
-        state.Console = (severity, text) => _loop.Post(() => _messages.Tell(severity, text));
+        state.Console = (severity, text) => _loop.Post(() => _messages.Log(severity, text));
     }
 
     /// <summary>
@@ -361,7 +361,7 @@ internal sealed class BalancerProcess : IDisposable
         if (_worker is not null)
         {
             _messages.Started();
-            _worker.SayReady(_state.Config, _nullDescriptor, _messages.Said);
+            _worker.ReportReady(_state.Config, _nullDescriptor, _messages.Written);
         }
         else if (_notify && SystemdNotifier.Send("READY=1\n") is { } problem)
         {
@@ -375,14 +375,14 @@ internal sealed class BalancerProcess : IDisposable
         {
             // The daemon's watch begins with the first byte, and must also see shards that never respond.
             _heartbeat = fd;
-            Answered();
+            OnAllResponded();
         }
 
-        Beat();
+        Heartbeat();
     }
 
     /// <summary>Asks all shards; while an answer is missing nothing new is asked, and no byte is written.</summary>
-    private void Beat()
+    private void Heartbeat()
     {
         if (_heartbeat < 0 && !_supervisor.IsListening)
         {
@@ -393,14 +393,14 @@ internal sealed class BalancerProcess : IDisposable
         if (!_pinging)
         {
             _pinging = true;
-            _plane.Pulse(Answered, wakes: _beats++ % BeatsPerWake == 0);
+            _plane.Pulse(OnAllResponded, wakes: _heartbeats++ % HeartbeatsPerWake == 0);
         }
 
-        _loop.Schedule(HeartbeatInterval, Beat);
+        _loop.Schedule(HeartbeatInterval, Heartbeat);
     }
 
     /// <summary>On the thread that answered last, which saves the main thread a wake-up.</summary>
-    private void Answered()
+    private void OnAllResponded()
     {
         const int Again = 11;
         _supervisor.SendHeartbeat(_state.InternalErrors.Count);

@@ -40,7 +40,7 @@ public static class BalancerProgram
     {
         if (prefix.Count > 0)
         {
-            OwnProgram.TakeName(prefix[0]);
+            CurrentProgram.TakeName(prefix[0]);
         }
 
         if (Master.ProgramStart.Execute(args, new Messages(error, quiet: false)) is { } failed)
@@ -105,7 +105,7 @@ public static class BalancerProgram
         }
         finally
         {
-            role?.SayFailed(messages.Said);
+            role?.ReportFailed(messages.Written);
         }
     }
 
@@ -136,12 +136,12 @@ public static class BalancerProgram
             return Daemon.Spawn(prefix, args, messages);
         }
 
-        var loaded = ListedLoad.Run(
+        var loaded = FileListingLoader.Run(
             line.Files,
             new LoadOptions
             {
                 LocalPeer = line.LocalPeer, Diagnosing = line.Diagnosing, GlobalLines = line.GlobalLines,
-                OnlyIpv4 = line.OnlyIpv4, RefusesDamagedPem = DamagePolicy.Refuses(line, role),
+                OnlyIpv4 = line.OnlyIpv4, RefusesDamagedPem = DamagedPemPolicy.Refuses(line, role),
                 MasterWorker = line.MasterWorker || role is not null,
 
                 // A master's variables would be its workers' for ever.
@@ -162,8 +162,8 @@ public static class BalancerProgram
         if (managed && role is null && !line.Check)
         {
             string? socket = line.MasterSocket?.Split(',')[0];
-            RuntimeFolders.MakeFor(
-                [line.PidFile ?? config.Global.PidFile, socket is null ? null : RuntimeFolders.PathOf(socket)],
+            RuntimeDirectories.MakeFor(
+                [line.PidFile ?? config.Global.PidFile, socket is null ? null : RuntimeDirectories.PathOf(socket)],
                 config.Global);
             return Manage(line, args, config.Global.PidFile, prefix, messages);
         }
@@ -240,7 +240,7 @@ public static class BalancerProgram
         BalancerConfig config, InitialAddresses addresses, CommandLine line, WorkerRole? role, IBalancerParts parts,
         Messages messages)
     {
-        var state = BalancerStates.Create(config, addresses) with { StartupLogs = () => messages.Said };
+        var state = BalancerStates.Create(config, addresses) with { StartupLogs = () => messages.Written };
         using var control = parts.CreateControl(state);
         using var plane = parts.CreateDataPlane(state, control.Logs, control.Local);
 
@@ -249,8 +249,8 @@ public static class BalancerProgram
         GC.Collect(0);
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         Adopt(plane, config, line, role, messages);
-        RuntimeFolders.MakeFor(RuntimeFolders.FilesOf(config), config.Global);
-        RuntimeFolders.MakeRoot(config.Global.Chroot);
+        RuntimeDirectories.MakeFor(RuntimeDirectories.FilesOf(config), config.Global);
+        RuntimeDirectories.MakeRoot(config.Global.Chroot);
         var failures = Bind(plane, line.OldPids);
         if (failures.Count > 0)
         {
@@ -285,7 +285,7 @@ public static class BalancerProgram
         {
             // In the foreground the original writes none, so its folder need not exist.
             string? pidFile = Daemon.IsChild ? line.PidFile ?? config.Global.PidFile : null;
-            RuntimeFolders.MakeFor([pidFile], config.Global);
+            RuntimeDirectories.MakeFor([pidFile], config.Global);
             if (!WritePid(pidFile, messages))
             {
                 return 1;

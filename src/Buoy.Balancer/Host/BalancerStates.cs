@@ -50,7 +50,7 @@ public static class Limits
     /// </summary>
     private const int PerShard = 4;
     private const int Spare = 32;
-    private const long MostFiles = 1 << 20;
+    private const long MaxFiles = 1 << 20;
 
     /// <summary>
     /// Fills in maxconn of the process (each connection needs two descriptors) and of proxies that have none, and
@@ -60,7 +60,7 @@ public static class Limits
     /// </summary>
     internal static BalancerConfig? Apply(BalancerConfig config, int? maxConn, int? proxyMaxConn, Messages messages)
     {
-        long most = config.Global.Tuning.Files is > 0 and var bound ? bound : MostFiles;
+        long most = config.Global.Tuning.Files is > 0 and var bound ? bound : MaxFiles;
         long hard = Math.Min(config.Global.UlimitN ?? ProcessControl.OpenFilesHardLimit(), most);
         int shards = config.Global.NbThread ?? Environment.ProcessorCount;
         int checks = config.Servers.Count(s => s.Check);
@@ -89,16 +89,16 @@ public static class Limits
         {
             long allowed = ProcessControl.OpenFilesHardLimit();
             long wanted = needed + copies + (config.Global.UlimitN is null ? services : 0);
-            long least = needed > allowed ? wanted : Math.Min(wanted, allowed);
+            long min = needed > allowed ? wanted : Math.Min(wanted, allowed);
             if (config.Global.UlimitN is null)
             {
                 // What maxconn leaves over serves pipes, idle connections and the streams of HTTP/2.
                 long inherited = config.Global.Tuning.Files > 0 ? 0 : ControlSocket.DescriptorLimit();
-                DescriptorBudget.RaiseTo(Math.Max(least, Math.Max(ceiling, inherited)), forChildren: least);
+                DescriptorBudget.RaiseTo(Math.Max(min, Math.Max(ceiling, inherited)), forChildren: min);
             }
             else
             {
-                ProcessControl.SetOpenFiles(least);
+                ProcessControl.SetOpenFiles(min);
             }
         }
         catch (LinuxException)

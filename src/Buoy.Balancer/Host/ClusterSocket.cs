@@ -41,8 +41,8 @@ internal static class ClusterSocket
     /// <summary>The cluster's state for the statistics page; null without a cluster, or where it is off.</summary>
     public static Stats.ClusterPanel? OpenPanel() =>
         Environment.GetEnvironmentVariable("BUOY_STATS_CLUSTER") != "off"
-        && Path.GetDirectoryName(Environment.GetEnvironmentVariable(Socket)) is { } folder
-            ? Stats.ClusterPanel.Open(folder) : null;
+        && Path.GetDirectoryName(Environment.GetEnvironmentVariable(Socket)) is { } directory
+            ? Stats.ClusterPanel.Open(directory) : null;
 
     /// <summary>The socket on which the daemon replicates the runtime state; null: there is none.</summary>
     public static int? OpenReplica() =>
@@ -55,7 +55,7 @@ internal static class ClusterSocket
         if (!int.TryParse(Environment.GetEnvironmentVariable(Reload), CultureInfo.InvariantCulture, out int fd)
             || ProcessControl.WriteByte(fd, (byte)'R') != 0)
         {
-            messages.Tell(
+            messages.Log(
                 Severity.Warning, "SIGUSR2 ignored: only a master (-W) or a cluster reloads the configuration.");
         }
     }

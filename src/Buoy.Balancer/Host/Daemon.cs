@@ -36,7 +36,7 @@ internal static class Daemon
         int pid;
         try
         {
-            pid = ProcessControl.Spawn(OwnProgram.Path, [.. prefix, .. args], environment, write);
+            pid = ProcessControl.Spawn(CurrentProgram.Path, [.. prefix, .. args], environment, write);
         }
         catch (LinuxException e)
         {
@@ -48,9 +48,9 @@ internal static class Daemon
             ProcessControl.Close(write);
         }
 
-        int answer = ProcessControl.ReadByte(read);
+        int reply = ProcessControl.ReadByte(read);
         ProcessControl.Close(read);
-        if (answer >= 0)
+        if (reply >= 0)
         {
             return 0;
         }

@@ -9,7 +9,7 @@ namespace Buoy.Balancer.Host;
 internal static class HeapTrimmer
 {
     private const int IntervalMs = 1000;
-    private const long LeastGarbage = 1 << 20;
+    private const long MinGarbage = 1 << 20;
 
     public static void Start(EventLoop loop)
     {
@@ -35,6 +35,6 @@ internal static class HeapTrimmer
     private static long NextDue()
     {
         long heap = GC.GetTotalMemory(forceFullCollection: false);
-        return heap + Math.Max(LeastGarbage, heap / 2);
+        return heap + Math.Max(MinGarbage, heap / 2);
     }
 }

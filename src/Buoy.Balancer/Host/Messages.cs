@@ -6,11 +6,11 @@ namespace Buoy.Balancer.Host;
 /// <summary>Writes start-up messages as HAProxy does: the first one is preceded by the version.</summary>
 internal sealed class Messages(TextWriter output, bool quiet)
 {
-    private readonly System.Text.StringBuilder _said = new();
+    private readonly System.Text.StringBuilder _written = new();
     private bool _headWritten;
 
     /// <summary>All that was written.</summary>
-    public string Said => _said.ToString();
+    public string Written => _written.ToString();
 
     /// <summary>The process that speaks: a worker speaks for its master until it runs.</summary>
     public int ProcessId { get; set; } = Environment.ProcessId;
@@ -60,7 +60,7 @@ internal sealed class Messages(TextWriter output, bool quiet)
     }
 
     /// <summary>A message of the running process, which is none of its start's.</summary>
-    public void Tell(Severity severity, string text)
+    public void Log(Severity severity, string text)
     {
         Warnings += severity == Severity.Warning ? 1 : 0;
         if (!quiet)
@@ -72,7 +72,7 @@ internal sealed class Messages(TextWriter output, bool quiet)
     private void Line(Severity severity, string text)
     {
         string line = new Diagnostic(severity, text).Format(ProcessId);
-        _said.Append(line).Append('\n');
+        _written.Append(line).Append('\n');
         output.WriteLine(line);
     }
 }

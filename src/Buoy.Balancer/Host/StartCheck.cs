@@ -22,7 +22,7 @@ internal static class StartCheck
     {
         foreach (var socket in config.Global.StatsSockets)
         {
-            if (socket.UnixPath is ['/', ..] path && Lacks(Path.GetDirectoryName(path)))
+            if (socket.UnixPath is ['/', ..] path && IsMissing(Path.GetDirectoryName(path)))
             {
                 yield return $"Binding [{socket.Place}] for frontend GLOBAL: cannot bind UNIX socket (No such file or "
                     + $"directory) [{path}]";
@@ -31,7 +31,8 @@ internal static class StartCheck
 
         foreach (var bind in config.Binds.Where(b => !config.Proxies[b.Proxy].Disabled))
         {
-            string? problem = bind.UnixPath is { } path && path.StartsWith('/') && Lacks(Path.GetDirectoryName(path))
+            string? problem =
+                bind.UnixPath is { } path && path.StartsWith('/') && IsMissing(Path.GetDirectoryName(path))
                 ? $"cannot bind UNIX socket (No such file or directory) [{path}]"
                 : bind.EndPoint is not null && BindError(bind) is { } error
                     ? $"cannot bind socket ({error}) for [{bind.EndPoint}]" : null;
@@ -41,14 +42,14 @@ internal static class StartCheck
             }
         }
 
-        if (config.Global.Chroot is { } root && Lacks(root))
+        if (config.Global.Chroot is { } root && IsMissing(root))
         {
             yield return $"[haproxy.main()] Cannot chroot({root}): No such file or directory";
         }
     }
 
-    private static bool Lacks(string? folder) =>
-        folder is not null && !Directory.Exists(folder) && !RuntimeFolders.Covers(folder + "/");
+    private static bool IsMissing(string? directory) =>
+        directory is not null && !Directory.Exists(directory) && !RuntimeDirectories.Covers(directory + "/");
 
     /// <summary>
     /// A balancer of the same user shares its ports, so the one that runs here is no obstacle. A missing address counts

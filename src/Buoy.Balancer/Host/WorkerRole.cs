@@ -18,7 +18,7 @@ namespace Buoy.Balancer.Host;
 /// <param name="Report">Where it writes one line when it accepts connections.</param>
 /// <param name="Former">
 /// The master's end of the former worker's pair, to fetch its listening sockets; or <see cref="NoFormer"/>, or
-/// <see cref="AsTold"/>.
+/// <see cref="FromCommandLine"/>.
 /// </param>
 /// <param name="Detach">Lets go of the standard streams once it runs (daemon).</param>
 /// <param name="MasterSocket">Inherited descriptor of the master CLI, not the worker's business; -1 = none.</param>
@@ -28,7 +28,7 @@ internal sealed record WorkerRole(int Master, int Channel, int Report, int Forme
     public const int NoFormer = -1;
 
     /// <summary>The first worker: it fetches sockets from where the command line says.</summary>
-    public const int AsTold = -2;
+    public const int FromCommandLine = -2;
 
     /// <summary>The environment variable: the fields above as numbers, separated by commas.</summary>
     public const string Variable = "BUOY_WORKER";
@@ -67,7 +67,7 @@ internal sealed record WorkerRole(int Master, int Channel, int Report, int Forme
     /// <summary>
     /// Tells the master that connections are accepted now, and what it must know of the configuration.
     /// </summary>
-    public void SayReady(BalancerConfig config, int nullDescriptor, string messages)
+    public void ReportReady(BalancerConfig config, int nullDescriptor, string messages)
     {
         if (Detach)
         {
@@ -81,7 +81,7 @@ internal sealed record WorkerRole(int Master, int Channel, int Report, int Forme
     }
 
     /// <summary>The process is about to exit. If it never got ready, the master learns why.</summary>
-    public void SayFailed(string messages) => Send(WorkerReport.Failure(messages));
+    public void ReportFailed(string messages) => Send(WorkerReport.Failure(messages));
 
     private void Send(byte[] report)
     {

@@ -5,7 +5,7 @@ namespace Buoy.Balancer.Language;
 /// <summary>Prints an address as <see cref="System.Net.IPAddress"/> does (RFC 5952), without allocating one.</summary>
 internal static class AddressText
 {
-    public const int Longest = 46;
+    public const int MaxLength = 46;
 
     /// <param name="address">4 or 16 bytes.</param>
     /// <returns>Bytes written.</returns>

@@ -216,7 +216,7 @@ internal sealed class ConditionEvaluator
     }
 
     /// <summary>The arguments in parentheses, with the quotes and escapes of keyword arguments (manual 2.2).</summary>
-    private List<string> Arguments(string name, int most)
+    private List<string> Arguments(string name, int max)
     {
         int start = _at;
         var found = new List<string>();
@@ -252,7 +252,7 @@ internal sealed class ConditionEvaluator
                     return found;
                 }
 
-                if (found.Count == most)
+                if (found.Count == max)
                 {
                     break;
                 }
@@ -263,12 +263,12 @@ internal sealed class ConditionEvaluator
             }
         }
 
-        if (found.Count < most)
+        if (found.Count < max)
         {
             found.Add(one.ToString());
         }
 
-        if (found.Count < most)
+        if (found.Count < max)
         {
             return [];
         }

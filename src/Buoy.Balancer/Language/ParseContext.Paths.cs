@@ -27,8 +27,8 @@ internal partial class ParseContext
     public string? KeyBase { get; set; }
 
     /// <summary>As above, where relative names begin at a folder of their own.</summary>
-    public string FilePath(string path, string? folder) =>
-        folder is null || path.StartsWith('/') ? FilePath(path) : $"{folder}/{path}";
+    public string FilePath(string path, string? directory) =>
+        directory is null || path.StartsWith('/') ? FilePath(path) : $"{directory}/{path}";
 
     /// <summary>Reads the line (configuration manual 3.1).</summary>
     public void DefaultPath()

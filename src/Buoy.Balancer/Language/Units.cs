@@ -56,11 +56,11 @@ internal static class Units
     /// <summary>Permission bits in octal digits; null where the text is not that.</summary>
     public static int? Octal(string text)
     {
-        const int Most = 0x10000;
+        const int MaxCount = 0x10000;
         int bits = 0;
         foreach (char c in text)
         {
-            if (c is < '0' or > '7' || bits >= Most)
+            if (c is < '0' or > '7' || bits >= MaxCount)
             {
                 return null;
             }

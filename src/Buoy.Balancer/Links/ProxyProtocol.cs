@@ -33,10 +33,10 @@ internal enum ProxyHeaderResult
 internal static unsafe class ProxyProtocol
 {
     /// <summary>Longest header that is read: addresses of version 2 with any values behind them.</summary>
-    public const int Longest = 16 + 65535;
+    public const int MaxLength = 16 + 65535;
 
     /// <summary>Longest line of version 1.</summary>
-    private const int LongestLine = 107;
+    private const int MaxLine = 107;
 
     private const int Fixed = 16;
     private const byte Crc = 3;
@@ -115,13 +115,13 @@ internal static unsafe class ProxyProtocol
         ReadOnlySpan<byte> data, out int length, ref SocketAddressBytes source, ref SocketAddressBytes destination)
     {
         length = 0;
-        int end = data[..Math.Min(data.Length, LongestLine)].IndexOf((byte)'\r');
-        var words = data[6..(end < 0 ? Math.Min(data.Length, LongestLine) : end)];
+        int end = data[..Math.Min(data.Length, MaxLine)].IndexOf((byte)'\r');
+        var words = data[6..(end < 0 ? Math.Min(data.Length, MaxLine) : end)];
         if (words.StartsWith("TCP4 "u8) || words.StartsWith("TCP6 "u8))
         {
             if (end < 0)
             {
-                return data.Length < LongestLine && !words.Contains((byte)'\n')
+                return data.Length < MaxLine && !words.Contains((byte)'\n')
                     ? ProxyHeaderResult.Truncated : ProxyHeaderResult.Invalid;
             }
 
@@ -133,7 +133,7 @@ internal static unsafe class ProxyProtocol
         }
         else if (!words.SequenceEqual("UNKNOWN"u8))
         {
-            bool begun = end < 0 && data.Length < LongestLine
+            bool begun = end < 0 && data.Length < MaxLine
                 && (Starts(words, "TCP4 "u8) || Starts(words, "TCP6 "u8) || Starts(words, "UNKNOWN"u8));
             return begun ? ProxyHeaderResult.Truncated : ProxyHeaderResult.UnhandledProtocol;
         }

@@ -10,7 +10,7 @@ public sealed record ServerLink(IPEndPoint? Address)
 {
     public string? UnixPath { get; init; }
     public NetworkNamespace? Namespace { get; init; }
-    public OwnAddress? Source { get; init; }
+    public SourceBinding? Source { get; init; }
     public int? TcpUserTimeout { get; init; }
     public LinkTls? Tls { get; init; }
 

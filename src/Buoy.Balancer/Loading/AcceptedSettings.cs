@@ -65,9 +65,9 @@ internal static class AcceptedSettings
         {
             wrong = TlsParsers.CertificateFiles.Apply(context);
         }
-        else if (TlsParsers.StatusUpdateParser.Knows(k))
+        else if (TlsParsers.OcspUpdateParser.Knows(k))
         {
-            wrong = TlsParsers.StatusUpdateParser.Check(context);
+            wrong = TlsParsers.OcspUpdateParser.Check(context);
         }
         else if (k == "acme.scheduler" && context.Words is not [_, "auto" or "off"])
         {
@@ -126,7 +126,7 @@ internal static class AcceptedSettings
 
     /// <summary>Is it read here, and its value taken from what is kept (<see cref="TuningConfig"/>)?</summary>
     public static bool Knows(string keyword) => In(Switches, keyword) || In(Integers, keyword) || In(OneWord, keyword)
-        || In(Others, keyword) || TlsParsers.StatusUpdateParser.Knows(keyword) || keyword == "acme.scheduler"
+        || In(Others, keyword) || TlsParsers.OcspUpdateParser.Knows(keyword) || keyword == "acme.scheduler"
         || TlsParsers.CertificateFiles.Knows(keyword) || keyword is "server-state-base" or "ssl-default-bind-options";
 
     private static bool In(string list, string word) => list.Contains($" {word} ", StringComparison.Ordinal);

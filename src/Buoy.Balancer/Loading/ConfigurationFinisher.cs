@@ -143,7 +143,7 @@ internal sealed class ConfigurationFinisher(
                     continue;
                 }
 
-                action.Patience = section.TimeoutRetry * Math.Max(1, section.ResolveRetries);
+                action.TimeoutMs = section.TimeoutRetry * Math.Max(1, section.ResolveRetries);
             }
         }
     }

@@ -45,7 +45,7 @@ public sealed class ConfigurationLoader
 
         // Earlier releases looked in the current directory, whatever default-path said.
         _context.Patterns.Locate = path => _context.FilePath(ByteText.FromSystem(path)) is var based
-            && (based == path || !File.Exists(path) || NamedFiles.Exists(based)) ? based : path;
+            && (based == path || !File.Exists(path) || ReferencedFiles.Exists(based)) ? based : path;
         InternalSamples.AddTo(_context);
     }
 
@@ -100,9 +100,9 @@ public sealed class ConfigurationLoader
         var undo = new Stack<(string Name, string? Value)>();
         var loader = new ConfigurationLoader(options with { Export = Export }, blocks);
         var context = loader._context;
-        ReleasedPatterns.Warn = text => context.Advise($"config : parsing [{context.Place}] : {text}");
+        LegacyPatterns.Warn = text => context.Advise($"config : parsing [{context.Place}] : {text}");
         var result = loader.LoadAll(paths, options);
-        ReleasedPatterns.Warn = null;
+        LegacyPatterns.Warn = null;
 
         // These would keep all of the parser alive.
         context.Patterns.Locate = static path => path;
@@ -126,13 +126,13 @@ public sealed class ConfigurationLoader
         var files = new List<string>();
         foreach (string path in paths)
         {
-            if (NamedFiles.IsDirectory(path))
+            if (ReferencedFiles.IsDirectory(path))
             {
-                files.AddRange(NamedFiles.GetFiles(path)
+                files.AddRange(ReferencedFiles.GetFiles(path)
                     .Where(f => f.EndsWith(".cfg", StringComparison.Ordinal) && Path.GetFileName(f)[0] != '.')
                     .Order(StringComparer.Ordinal));
             }
-            else if (NamedFiles.Exists(path) || path == "/dev/null")
+            else if (ReferencedFiles.Exists(path) || path == "/dev/null")
             {
                 files.Add(path);
             }
@@ -152,7 +152,7 @@ public sealed class ConfigurationLoader
             int before = _context.Alerts;
             try
             {
-                reader.Read(file, NamedFiles.ReadAllBytes(file));
+                reader.Read(file, ReferencedFiles.ReadAllBytes(file));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -232,7 +232,7 @@ public sealed class ConfigurationLoader
         {
             LogProfileParser.Finish(_context, config);
             LogBackendFinisher.Finish(_context, config);
-            TlsParsers.StatusUpdateParser.Finish(_context, new(config.Global.Kept));
+            TlsParsers.OcspUpdateParser.Finish(_context, new(config.Global.Kept));
         }
 
         foreach (string file in _context.Patterns.WithByteOrderMark)

@@ -388,7 +388,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
 
     private void BufferSize(string a)
     {
-        const int Least = 1024, Most = 256 << 20;
+        const int Least = 1024, MaxCount = 256 << 20;
         int size = context.Size(a);
         if (size <= 0)
         {
@@ -396,14 +396,14 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             return;
         }
 
-        _global = _global with { BufferSize = Math.Clamp(size, Least, Most) };
+        _global = _global with { BufferSize = Math.Clamp(size, Least, MaxCount) };
         if (size != _global.BufferSize)
         {
             context.Advise($"config : parsing [{context.Place}] : 'tune.bufsize' is set to {_global.BufferSize}; "
                 + "expected a size from 1k to 256m.");
         }
 
-        context.LongestPage = Math.Max(context.LongestPage, _global.BufferSize);
+        context.MaxPageSize = Math.Max(context.MaxPageSize, _global.BufferSize);
     }
 
     private void Base(string k, string a)

@@ -54,8 +54,8 @@ internal sealed class HeaderCaseParser(LoadingContext context)
         string[] lines;
         try
         {
-            lines = NamedFiles.ReadAllLines(
-                NamedFiles.Exists(_path!) ? _path! : context.FilePath(_file), System.Text.Encoding.Latin1);
+            lines = ReferencedFiles.ReadAllLines(
+                ReferencedFiles.Exists(_path!) ? _path! : context.FilePath(_file), System.Text.Encoding.Latin1);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

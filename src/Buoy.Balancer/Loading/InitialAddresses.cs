@@ -14,7 +14,7 @@ namespace Buoy.Balancer.Loading;
 public sealed record InitialAddresses(IReadOnlyList<IPAddress?> Addresses, IReadOnlyList<Diagnostic> Diagnostics)
 {
     /// <summary>More at once, with two queries each, would overflow a nameserver's socket.</summary>
-    private const int MostLookups = 100;
+    private const int MaxLookups = 100;
 
     /// <summary>Did a server that must have an address get none?</summary>
     public bool Failed => Diagnostics.Any(d => d.Severity == Severity.Alert);
@@ -27,20 +27,20 @@ public sealed record InitialAddresses(IReadOnlyList<IPAddress?> Addresses, IRead
             .Where(s => s.InitAddr[0] != "last" || Last(config, s) is null).Select(s => s.Host)
             .Distinct(StringComparer.Ordinal).ToArray();
         var found = new Dictionary<string, IReadOnlyList<IPAddress>>(StringComparer.Ordinal);
-        var answers = new IReadOnlyList<IPAddress>[names.Length];
+        var replies = new IReadOnlyList<IPAddress>[names.Length];
         int taken = -1;
-        var threads = names.Take(MostLookups).Select(_ => new Thread(() =>
+        var threads = names.Take(MaxLookups).Select(_ => new Thread(() =>
         {
             for (int i; (i = Interlocked.Increment(ref taken)) < names.Length;)
             {
-                answers[i] = lookup(names[i]);
+                replies[i] = lookup(names[i]);
             }
         })).ToArray();
         Array.ForEach(threads, t => t.Start());
         Array.ForEach(threads, t => t.Join());
         for (int i = 0; i < names.Length; i++)
         {
-            found[names[i]] = answers[i];
+            found[names[i]] = replies[i];
         }
 
         var addresses = new IPAddress?[config.Servers.Count];

@@ -58,9 +58,10 @@ internal static class LenientSettings
 
     private static GlobalConfig StickCounters(LoadingContext context, GlobalConfig global)
     {
-        if (!uint.TryParse(context[1], out uint count) || count > TrackedCounters.Most)
+        if (!uint.TryParse(context[1], out uint count) || count > TrackedCounters.MaxCounters)
         {
-            return Ignore(context, global, $"expected a number up to {TrackedCounters.Most}, but got '{context[1]}'");
+            return Ignore(
+                context, global, $"expected a number up to {TrackedCounters.MaxCounters}, but got '{context[1]}'");
         }
 
         context.StickCounters = Math.Max((int)count, TrackedCounters.Size);
@@ -89,7 +90,7 @@ internal static class LenientSettings
         try
         {
             string path = context.FilePath(context[1]);
-            byte[] pem = NamedFiles.ReadAllBytes(path);
+            byte[] pem = ReferencedFiles.ReadAllBytes(path);
             context.Certificates.Inspect(path, path, pem);
             return TlsLibrary.Problem is null && DhParameters.AreIn(pem)
                 ? global with { DhParameters = Encoding.Latin1.GetString(pem) }

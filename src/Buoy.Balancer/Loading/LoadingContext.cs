@@ -10,13 +10,14 @@ namespace Buoy.Balancer.Loading;
 
 /// <summary>The lines of a configuration, and what all its sections share while it is read.</summary>
 internal sealed class LoadingContext(Func<string, string?> environment, CertificateStore? certificates = null)
-    : ParseContext(name => Linux.NamedFiles.Variable(name, environment(name)) ?? Logging.SessionLine.Variable(name))
+    : ParseContext(
+        name => Linux.ReferencedFiles.Variable(name, environment(name)) ?? Logging.SessionLine.Variable(name))
 {
     /// <summary>tune.stick-counters, as far as the files are read.</summary>
     public int StickCounters { get; set; } = StickTables.TrackedCounters.Size;
 
     /// <summary>Bytes of a response's file at most: tune.bufsize, but never less than its default.</summary>
-    public int LongestPage { get; set; } = new Configuration.GlobalConfig().BufferSize;
+    public int MaxPageSize { get; set; } = new Configuration.GlobalConfig().BufferSize;
 
     /// <summary>Maps and lists of patterns.</summary>
     public PatternStore Patterns { get; } = new();

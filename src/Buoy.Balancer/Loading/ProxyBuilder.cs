@@ -88,7 +88,7 @@ internal sealed class ProxySettings : ICheckedSection
     public List<Loading.FilterLine> Filters { get; private set; } = [];
     public Loading.RuleParsers.RuleSettings Rules { get; private set; } = new();
 
-    public InitialRule[] InitialRules { get; set; } = [];
+    public QuicInitialRule[] InitialRules { get; set; } = [];
     public ServerConfig DefaultServer { get; set; } = new()
     {
         Index = -1, Proxy = -1, Id = 0, Name = "", Host = "", Port = 0, Place = default,

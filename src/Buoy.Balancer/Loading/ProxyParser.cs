@@ -621,7 +621,7 @@ internal sealed class ProxyParser(
         byte[] content;
         try
         {
-            content = NamedFiles.ReadAllBytes(context.FilePath(path));
+            content = ReferencedFiles.ReadAllBytes(context.FilePath(path));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
@@ -629,7 +629,7 @@ internal sealed class ProxyParser(
             return;
         }
 
-        if (Buoy.Http.ErrorFile.Problem(content, context.LongestPage) is { } problem)
+        if (Buoy.Http.ErrorFile.Problem(content, context.MaxPageSize) is { } problem)
         {
             context.Alert($"errorfile : '{path}': {problem}");
             return;

@@ -20,7 +20,7 @@ internal sealed class QuicBinds(LoadingContext context)
 
     public IReadOnlyList<string> Skipped => _skipped.ConvertAll(static s => $"bind {s.Bind.Text}: {s.Why}");
 
-    public Dictionary<SourcePlace, InitialRule> Rules { get; } = [];
+    public Dictionary<SourcePlace, QuicInitialRule> Rules { get; } = [];
 
     /// <summary>Works on the line at a place. If that is a <c>quic-initial</c> rule, an error only marks it.</summary>
     public void Resolve(SourcePlace place, Action work)

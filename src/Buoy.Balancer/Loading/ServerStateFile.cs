@@ -21,7 +21,7 @@ internal static class ServerStateFile
     private const int Columns = 25;
 
     /// <summary>Columns that the oldest files of version 1 have.</summary>
-    private const int Least = 19;
+    private const int MinColumns = 19;
 
     private const string Missing = "No such file or directory";
 
@@ -31,10 +31,10 @@ internal static class ServerStateFile
     {
         var saved = new Dictionary<(string, string), SavedServer>();
         Dictionary<(string, string), SavedServer>? common = null;
-        string folder = global.Kept.TryGetValue("server-state-base", out string? b) ? b : "";
+        string directory = global.Kept.TryGetValue("server-state-base", out string? b) ? b : "";
         if (global.ServerStateFile is { } file)
         {
-            string path = Path.Combine(folder, file);
+            string path = Path.Combine(directory, file);
             string? problem = Read(path, common = []);
             if (problem is not null)
             {
@@ -56,7 +56,7 @@ internal static class ServerStateFile
                     Take(common!, proxy.Name, saved);
                     break;
                 case StateSource.Local:
-                    string path = Path.Combine(folder, proxy.Settings.StateFileName ?? proxy.Name);
+                    string path = Path.Combine(directory, proxy.Settings.StateFileName ?? proxy.Name);
                     var own = new Dictionary<(string, string), SavedServer>();
                     if (Read(path, own) is { } problem && proxy.Servers.Count > 0)
                     {
@@ -76,7 +76,7 @@ internal static class ServerStateFile
     public static SavedServer? Parse(string line)
     {
         string[] c = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        if (c.Length is < Least or > Columns || c[0][0] == '#')
+        if (c.Length is < MinColumns or > Columns || c[0][0] == '#')
         {
             return null;
         }

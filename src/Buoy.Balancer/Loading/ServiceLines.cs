@@ -25,7 +25,7 @@ internal sealed class ServiceLines(LoadingContext context)
     public List<BindConfig> Bind(LineKind kind, string section, string text, IEnumerable<string> options, string head)
     {
         string[] words = ["bind", text, .. options];
-        var (isUdp, holder) = (kind == LineKind.Datagrams, Holder(section));
+        var (isUdp, holder) = (kind == LineKind.Datagrams, NewOwner(section));
         var binds = Named(() => text.Split(',', StringSplitOptions.RemoveEmptyEntries).DefaultIfEmpty("")
             .SelectMany(one => BindParser.Addresses(context, Blank, isUdp ? AsTcp(one) : one)
                 .Select(b => b.IsSocketPair || (isUdp && b.UnixPath is not null)
@@ -65,7 +65,7 @@ internal sealed class ServiceLines(LoadingContext context)
 
     public ServerConfig ServerOptions(LineKind kind, string section, string name, IEnumerable<string> options)
     {
-        var holder = Holder(section);
+        var holder = NewOwner(section);
         return Read(kind, Keywords.Server, options,
             holder.Settings.DefaultServer with { Name = name, Place = context.Place },
             (server, ref i) => ServerParser.Option(context, holder, server, isDefault: false, ref i));
@@ -77,7 +77,7 @@ internal sealed class ServiceLines(LoadingContext context)
         Check(server, server.Source);
         if (server.Tls.IsOn)
         {
-            _encrypted.Add((new LinkTls(), Holder(section)));
+            _encrypted.Add((new LinkTls(), NewOwner(section)));
             _encrypted[^1].Line.Servers.Add(server);
         }
 
@@ -180,5 +180,5 @@ internal sealed class ServiceLines(LoadingContext context)
         }
     }
 
-    private ProxyBuilder Holder(string section) => new(section, ProxyKind.Listen, context.Place, -1, new());
+    private ProxyBuilder NewOwner(string section) => new(section, ProxyKind.Listen, context.Place, -1, new());
 }

@@ -11,7 +11,7 @@ namespace Buoy.Balancer.Loading;
 /// </summary>
 internal static class SourceParser
 {
-    private const string Needs =
+    private const string Usage =
         "'source' expects <addr>[:<port>], and optionally 'usesrc' <addr>, and 'interface' <name>.";
 
     /// <summary>The option at <paramref name="i"/>, which is afterwards at its last word.</summary>
@@ -60,7 +60,7 @@ internal static class SourceParser
     {
         if (context[1].Length == 0)
         {
-            context.Alert(Needs);
+            context.Alert(Usage);
             return null;
         }
 

@@ -25,7 +25,7 @@ internal sealed class LineQueue
     {
         if (_first + Count + 1 == _bounds.Length || line.Length > _bytes.Length - _bounds[_first + Count])
         {
-            MakeRoom(line.Length);
+            Compact(line.Length);
         }
 
         int end = _bounds[_first + Count];
@@ -40,14 +40,14 @@ internal sealed class LineQueue
     }
 
     /// <summary>Moves the lines to the front. At least a third is free afterwards, so that this stays rare.</summary>
-    private void MakeRoom(int length)
+    private void Compact(int length)
     {
-        const int LeastBytes = 16384, LeastLines = 128;
+        const int MinBytes = 16384, MinLines = 128;
         int start = _bounds[_first];
         long needed = (long)Size + length;
         byte[] bytes = needed * 3 <= _bytes.Length * 2L ? _bytes
-            : new byte[Math.Clamp(needed * 2, LeastBytes, Array.MaxLength)];
-        int[] bounds = (Count + 2) * 3L <= _bounds.Length * 2L ? _bounds : new int[(Count * 2) + LeastLines];
+            : new byte[Math.Clamp(needed * 2, MinBytes, Array.MaxLength)];
+        int[] bounds = (Count + 2) * 3L <= _bounds.Length * 2L ? _bounds : new int[(Count * 2) + MinLines];
         _bytes.AsSpan(start, Size).CopyTo(bytes);
         for (int i = 0; i <= Count; i++)
         {

@@ -57,7 +57,7 @@ public readonly unsafe struct LogAddress
         var bytes = Sockets.Bytes(&raw);
         if ((flags & LogFlags.Hex) == 0)
         {
-            Span<byte> text = stackalloc byte[Language.AddressText.Longest];
+            Span<byte> text = stackalloc byte[Language.AddressText.MaxLength];
             into.Add(text[..Language.AddressText.Write(bytes, text)]);
             return;
         }

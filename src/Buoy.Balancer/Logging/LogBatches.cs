@@ -108,7 +108,7 @@ internal sealed class LogBatches(LogTarget[] targets)
         int before = batch.Lines.Count;
         batch.Target.Send(batch.Lines, now);
         batch.Since = batch.Lines.Count < before ? now : batch.Since;
-        if (now - batch.Since > LogTarget.PatienceMs)
+        if (now - batch.Since > LogTarget.DropAfterMs)
         {
             batch.Target.Drop(batch.Lines, batch.Lines.Count);
         }

@@ -55,14 +55,14 @@ internal sealed class LogDescriptor(int fd) : IDisposable
 
     private void Work()
     {
-        int most = Datagrams.KeepsBoundaries(fd) ? 0 : AtomicWrite;
+        int max = Datagrams.KeepsBoundaries(fd) ? 0 : AtomicWrite;
         for (var lines = new LineQueue(); Take(ref lines);)
         {
             while (lines.Count > 0)
             {
                 int count = 1;
                 var bounds = lines.Bounds;
-                while (count < lines.Count && bounds[count + 1] - bounds[0] <= most)
+                while (count < lines.Count && bounds[count + 1] - bounds[0] <= max)
                 {
                     count++;
                 }
@@ -101,7 +101,7 @@ internal sealed class LogDescriptor(int fd) : IDisposable
             {
                 bytes = bytes[written..];
             }
-            else if (written == -ControlSocket.EAgain && waited++ < LogTarget.PatienceMs)
+            else if (written == -ControlSocket.EAgain && waited++ < LogTarget.DropAfterMs)
             {
                 Thread.Sleep(1);
             }

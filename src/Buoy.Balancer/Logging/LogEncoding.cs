@@ -36,14 +36,14 @@ internal static class LogEncoding
     {
         if (text.IsEmpty && variable is >= LogVariable.RequestHeaders and <= LogVariable.ResponseHeadersClf)
         {
-            Word(ref into, flags, "null"u8, LogCbor.Null);
+            Literal(ref into, flags, "null"u8, LogCbor.Null);
         }
         else if ((flags & LogFlags.Cbor) != 0
             && variable is (>= LogVariable.Method and <= LogVariable.Version) or LogVariable.Request)
         {
             LogCbor.Chunked(ref into, flags, text, isText: true);
         }
-        else if ((type != SampleType.Str || (flags & LogFlags.Cbor) != 0) && !IsWords(variable)
+        else if ((type != SampleType.Str || (flags & LogFlags.Cbor) != 0) && !IsAlwaysText(variable)
             && long.TryParse(text, out long n))
         {
             Number(ref into, flags, n, type);
@@ -67,7 +67,7 @@ internal static class LogEncoding
     public static (string Open, string Close) Braces(LogFlags flags) => (flags & LogFlags.Cbor) == 0 ? ("{", "}")
         : (flags & LogFlags.Binary) != 0 ? ("\xBF", "\xFF") : ("BF", "FF");
 
-    private static void Word(ref LogText into, LogFlags flags, scoped ReadOnlySpan<byte> json, byte cbor)
+    private static void Literal(ref LogText into, LogFlags flags, scoped ReadOnlySpan<byte> json, byte cbor)
     {
         if ((flags & LogFlags.Cbor) != 0)
         {
@@ -112,7 +112,7 @@ internal static class LogEncoding
     {
         if (type == SampleType.Bool)
         {
-            Word(ref into, flags, n != 0 ? "true"u8 : "false"u8, n != 0 ? LogCbor.True : LogCbor.False);
+            Literal(ref into, flags, n != 0 ? "true"u8 : "false"u8, n != 0 ? LogCbor.True : LogCbor.False);
         }
         else if ((flags & LogFlags.Cbor) != 0)
         {
@@ -125,7 +125,7 @@ internal static class LogEncoding
     }
 
     /// <summary>It stays a text where it happens to be digits.</summary>
-    private static bool IsWords(LogVariable variable) =>
+    private static bool IsAlwaysText(LogVariable variable) =>
         variable is (>= LogVariable.RequestCookie and <= LogVariable.UniqueId) or LogVariable.Backend
             or LogVariable.Frontend or LogVariable.FrontendTransport or LogVariable.Server
             or LogVariable.RequestHeadersClf or LogVariable.ResponseHeadersClf;

@@ -154,7 +154,7 @@ internal sealed unsafe partial class LogFormat : IFormatString
         }
 
         var source = scope.Source;
-        var destination = (Needs & LogNeeds.LocalAddress) != 0 && scope.NeedDestination() ? scope.Destination : default;
+        var destination = (Needs & LogNeeds.LocalAddress) != 0 && scope.LoadDestination() ? scope.Destination : default;
         var line = scope.Http && scope.Request.MethodLength > 0
             ? scope.Request.WriteRequestLine(scope.ClientMajor, new()) : null;
         return new SessionLog

@@ -228,7 +228,7 @@ internal sealed unsafe partial class LogFormat
         };
     }
 
-    private static void Headers(ref LogText into, LogFlags flags, ArraySegment<KeptText>? slots)
+    private static void Headers(ref LogText into, LogFlags flags, ArraySegment<RetainedText>? slots)
     {
         if (slots is not { Count: > 0 } captures)
         {
@@ -246,7 +246,7 @@ internal sealed unsafe partial class LogFormat
         into.Add(quote ? "}\""u8 : "}"u8);
     }
 
-    private static void HeadersClf(ref LogText into, LogFlags flags, ArraySegment<KeptText>? slots)
+    private static void HeadersClf(ref LogText into, LogFlags flags, ArraySegment<RetainedText>? slots)
     {
         bool quote = (flags & LogFlags.Quote) != 0;
         for (int i = 0; slots is { } captures && i < captures.Count; i++)
@@ -341,7 +341,7 @@ internal sealed unsafe partial class LogFormat
 
     private static void Encode(ref LogText into, in Part p, in LogContext context, in SessionLog log, long logNumber)
     {
-        byte[] room = System.Buffers.ArrayPool<byte>.Shared.Rent(SessionLine.Longest);
+        byte[] room = System.Buffers.ArrayPool<byte>.Shared.Rent(SessionLine.MaxLength);
         var plain = new LogText(room);
         Variable(ref plain, p, LogFlags.Argument, context, log, logNumber);
         LogEncoding.Write(ref into, p.Flags, p.Variable, plain.Written, p.Label.Type);

@@ -66,7 +66,7 @@ internal sealed unsafe partial class LogFormat
     public LogNeeds Needs { get; }
 
     /// <summary>It has something that only the end of a session tells: times, sizes, counts, how it ended.</summary>
-    public bool TellsTheEnd => AsksProgress || _parts.Any(p => p.Variable is LogVariable.BytesRead
+    public bool NeedsSessionEnd => AsksProgress || _parts.Any(p => p.Variable is LogVariable.BytesRead
         or LogVariable.UniqueId
         or LogVariable.ActiveTime or LogVariable.ConnectTime or LogVariable.DataTime or LogVariable.HandshakeTime
         or LogVariable.IdleTime or LogVariable.QueryTime or LogVariable.ResponseTime or LogVariable.TotalTime

@@ -15,7 +15,7 @@ namespace Buoy.Balancer.Logging;
 internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Action<int, SyslogMessage> sink)
     : IDisposable
 {
-    private const int LongestMessage = 65536;
+    private const int MaxMessage = 65536;
     private const int Backlog = 4096;
     private readonly List<(Socket Socket, int Section, ListenerConfig Bind)> _listeners = [];
     private readonly HashSet<int> _connections = [];
@@ -103,7 +103,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
 
     private void Receive(Socket socket, int section)
     {
-        byte[] buffer = new byte[LongestMessage];
+        byte[] buffer = new byte[MaxMessage];
         while (true)
         {
             try
@@ -173,7 +173,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
     {
         List<byte> input = [];
         var sender = ControlSocket.RemoteEndPoint(stream.Fd);
-        while (input.Count < LongestMessage && !stream.HasEnded && (stream.Receive(input)
+        while (input.Count < MaxMessage && !stream.HasEnded && (stream.Receive(input)
             || ControlSocket.Wait(stream.Fd, PollEvents.Readable, sections[section].ClientTimeout)))
         {
             var rest = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(input);

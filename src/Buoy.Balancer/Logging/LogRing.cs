@@ -17,7 +17,7 @@ public sealed class LogRing(RingConfig config) : IDisposable
     private const int BatchSize = 16384;
 
     /// <summary>A larger <c>size</c> would not fit into one array.</summary>
-    private const int LargestSize = 1 << 30;
+    private const int MaxSize = 1 << 30;
     private readonly LineQueue _messages = new();
 
     /// <summary>Servers that are connected.</summary>
@@ -105,7 +105,7 @@ public sealed class LogRing(RingConfig config) : IDisposable
     {
         _messages.Add(message[..Math.Min(message.Length, config.MaxLength)]);
         _file?.Add(_messages[_messages.Count - 1]);
-        for (; _messages.Size > Math.Min(config.Size, LargestSize) && _messages.Count > 1; _first++)
+        for (; _messages.Size > Math.Min(config.Size, MaxSize) && _messages.Count > 1; _first++)
         {
             _messages.RemoveFirst(1);
         }
@@ -160,7 +160,7 @@ public sealed class LogRing(RingConfig config) : IDisposable
     /// Frames the messages from that number on, or from the oldest still kept; waits until there is one. Returns how
     /// many, 0 at the end.
     /// </summary>
-    private int Next(ref long number, RingServer server, KeptText batch)
+    private int Next(ref long number, RingServer server, RetainedText batch)
     {
         batch.Set([]);
         lock (_gate)
@@ -195,7 +195,7 @@ public sealed class LogRing(RingConfig config) : IDisposable
     {
         const int Again = 1000;
         long number = 0;
-        var batch = new KeptText();
+        var batch = new RetainedText();
         while (!_closing)
         {
             var address = server.Locate is null ? server.Link.Address : server.Locate();
@@ -249,7 +249,7 @@ public sealed class LogRing(RingConfig config) : IDisposable
     }
 
     /// <summary>RFC 6587: the length before it (3.4.1), or a newline behind it (3.4.2).</summary>
-    private static void Frame(RingServer server, ReadOnlySpan<byte> message, KeptText into)
+    private static void Frame(RingServer server, ReadOnlySpan<byte> message, RetainedText into)
     {
         Span<byte> digits = stackalloc byte[10];
         message.Length.TryFormat(digits, out int n);

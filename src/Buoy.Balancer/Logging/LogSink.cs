@@ -53,7 +53,7 @@ public sealed class LogSink : ILogSink, IDisposable
                 {
                     hidden = _hidden[address] = new LogRing(new RingConfig
                     {
-                        Name = address, Size = HiddenRing, MaxLength = SessionLine.Longest,
+                        Name = address, Size = HiddenRing, MaxLength = SessionLine.MaxLength,
                         Servers = [new RingServer(new(to), OctetCount: false)],
                     });
                 }

@@ -19,7 +19,7 @@ internal sealed class LogTarget(
     LogTargetConfig config, LogIdentity identity, LogRing? ring = null, LogDescriptor? descriptor = null) : IDisposable
 {
     /// <summary>Lines are dropped when their target has taken none for so long.</summary>
-    public const int PatienceMs = 100;
+    public const int DropAfterMs = 100;
 
     /// <summary>How long a stopping process waits for a slow target.</summary>
     public const int StopMs = 2000;

@@ -145,7 +145,7 @@ internal ref struct LogText(Span<byte> into)
         AddQuote(flags);
     }
 
-    public void AddValue(LogFlags flags, KeptText? text)
+    public void AddValue(LogFlags flags, RetainedText? text)
     {
         if (text?.IfSet is null)
         {

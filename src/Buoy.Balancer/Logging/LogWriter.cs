@@ -166,5 +166,5 @@ internal sealed class LogWriter(
         return null;
     }
 
-    private static byte[] NewBuffer() => GC.AllocateUninitializedArray<byte>(SessionLine.Longest + 1);
+    private static byte[] NewBuffer() => GC.AllocateUninitializedArray<byte>(SessionLine.MaxLength + 1);
 }

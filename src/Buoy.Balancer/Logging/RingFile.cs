@@ -11,7 +11,7 @@ internal sealed class RingFile : IDisposable
 {
     private readonly FileStream _file;
     private readonly SafeFileHandle _handle;
-    private readonly KeptText _lines = new KeptText().Set([]);
+    private readonly RetainedText _lines = new RetainedText().Set([]);
     private readonly int _size;
     private int _at;
 

@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Logging;
 public static class SessionLine
 {
     /// <summary>Bytes of a line before its target cuts it.</summary>
-    internal const int Longest = 65536;
+    internal const int MaxLength = 65536;
 
     private static readonly LogFormat ConnectTcp = LogFormat.BuiltIn("Connect from %ci:%cp to %fi:%fp (%f/TCP)");
     private static readonly LogFormat ConnectHttp = LogFormat.BuiltIn("Connect from %ci:%cp to %fi:%fp (%f/HTTP)");
@@ -33,7 +33,7 @@ public static class SessionLine
     /// <summary>The line of a session, without the header of its target; Latin-1.</summary>
     internal static string Format(ILoggingConfig config, in SessionLog log)
     {
-        byte[] buffer = new byte[Longest];
+        byte[] buffer = new byte[MaxLength];
         var text = new LogText(buffer);
         var fe = config.Sections[log.Frontend];
         Of(fe).Write(ref text, new LogContext(config, "", 0), log, 0);

@@ -78,9 +78,9 @@ public struct SessionLog
     internal CaptureStore? Captures { get; set; }
 
     /// <summary>capture cookie.</summary>
-    public KeptText? RequestCookie { get; set; }
-    public KeptText? ResponseCookie { get; set; }
-    public KeptText? UniqueId { get; set; }
+    public RetainedText? RequestCookie { get; set; }
+    public RetainedText? ResponseCookie { get; set; }
+    public RetainedText? UniqueId { get; set; }
 
     /// <summary>The client's TLS; null = its connection is a clear one.</summary>
     public TlsLog? Tls { get; set; }
@@ -113,5 +113,5 @@ public struct SessionLog
     public int BindId { get; set; }
 
     /// <summary>HTTP: the request line, null if none was read.</summary>
-    public KeptText? Request { get; set; }
+    public RetainedText? Request { get; set; }
 }

@@ -15,12 +15,12 @@ internal sealed class MailService(
     EventLoop loop, IReadOnlyList<MailersConfig> sections, Func<int, EmailAlertConfig?> alertOf) : IDisposable
 {
     /// <summary>Messages that wait for a mailer; what is more is lost.</summary>
-    private const int MostWaiting = 256;
+    private const int MaxWaiting = 256;
     private const int Info = 6;
     private readonly Dictionary<IPEndPoint, Mailer> _mailers = [];
 
     /// <summary>What was told of a proxy's server; mailed where the proxy asks for it.</summary>
-    public void Tell(int proxy, int level, string text)
+    public void Notify(int proxy, int level, string text)
     {
         if (proxy < 0 || alertOf(proxy) is not { } alert)
         {
@@ -46,7 +46,7 @@ internal sealed class MailService(
                 _mailers.Add(address, mailer = new Mailer(loop, address, section.Timeout));
             }
 
-            if (mailer.Waiting < MostWaiting)
+            if (mailer.Waiting < MaxWaiting)
             {
                 mailer.Send(Message(alert, text.TrimEnd('.')));
             }
@@ -86,7 +86,7 @@ internal sealed class MailService(
         private readonly Queue<(char Expected, string Line)[]> _waiting = new();
         private readonly List<byte> _in = [];
         private (char Expected, string Line)[] _message = [];
-        private EventLoop.LoopTimer? _patience;
+        private EventLoop.LoopTimer? _timeoutTimer;
         private int _step;
         private int _fd = -1;
 
@@ -116,7 +116,7 @@ internal sealed class MailService(
             }
 
             _in.Clear();
-            _patience = loop.Schedule(timeout, End);
+            _timeoutTimer = loop.Schedule(timeout, End);
             loop.Add(_fd, PollEvents.Readable, _ => OnReadable());
         }
 
@@ -144,12 +144,12 @@ internal sealed class MailService(
                 _in.RemoveRange(0, end + 1);
                 if (last)
                 {
-                    Answer((char)first);
+                    OnReply((char)first);
                 }
             }
         }
 
-        private void Answer(char first)
+        private void OnReply(char first)
         {
             var (expected, line) = _message[_step++];
             if (first != expected || line.Length == 0 || ControlSocket.Send(_fd, ByteText.Bytes(line)) < 0)
@@ -166,7 +166,7 @@ internal sealed class MailService(
 
         private void Close()
         {
-            _patience?.Cancel();
+            _timeoutTimer?.Cancel();
             if (_fd >= 0)
             {
                 loop.Remove(_fd);

@@ -13,7 +13,7 @@ namespace Buoy.Balancer.Metrics;
 /// <summary>
 /// The service <c>prometheus-exporter</c> (configuration manual 4.2, <c>http-request use-service</c>): the statistics
 /// in Prometheus' text format, with HAProxy's names and types. A <see cref="ScrapeQuery"/> selects among them.
-/// <c>scope=buoy</c> adds the metrics that HAProxy does not have (<see cref="OwnMetrics"/>). Control thread only.
+/// <c>scope=buoy</c> adds the metrics that HAProxy does not have (<see cref="BuoyMetrics"/>). Control thread only.
 /// </summary>
 internal sealed class PrometheusExporter(ControlPlane plane)
 {
@@ -83,7 +83,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
     private sealed class Section
     {
         private static readonly int AgentStatus = StatFields.Position["agent_status"];
-        private readonly List<(Exported Metric, int Field, string[] States, SampleTable.Column Column)> _columns = [];
+        private readonly List<(Exported Metric, int Field, string[] States, ScrapeTable.Column Column)> _columns = [];
 
         /// <param name="statuses">The states of its metric "status".</param>
         public Section(Exported[] metrics, string[] statuses, ScrapeQuery query)
@@ -111,7 +111,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
             }
         }
 
-        public SampleTable Table { get; } = new();
+        public ScrapeTable Table { get; } = new();
 
         /// <param name="servers">How many servers of the row's proxy have each state and each check status.</param>
         public void Add(StatRow r, Dictionary<string, int> servers)
@@ -204,7 +204,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
 
         if ((scopes & ScrapeScopes.Own) != 0)
         {
-            new OwnMetrics(plane).Write(after);
+            new BuoyMetrics(plane).Write(after);
         }
 
         byte[] first = ByteText.Bytes(before.ToString()), last = ByteText.Bytes(after.ToString());
@@ -213,7 +213,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
             first.Length + tables.Sum(static t => t.Length) + last.Length);
     }
 
-    private SampleTable[] ReadProxies(ScrapeQuery query, long now)
+    private ScrapeTable[] ReadProxies(ScrapeQuery query, long now)
     {
         Section frontends = new(Frontends, ProxyStates, query), listeners = new(Listeners, ListenerStates, query);
         Section backends = new(Backends, ProxyStates, query), servers = new(Servers, ServerStates, query);

@@ -16,7 +16,7 @@ namespace Buoy.Balancer.Outbound;
 /// </summary>
 internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDisposable
 {
-    private const int TimeoutSeconds = 30, LongestResponse = 1 << 20;
+    private const int TimeoutSeconds = 30, MaxResponse = 1 << 20;
 
     private readonly Dictionary<string, HttpClient> _byProxy = [];
     private readonly Lock _posting = new();
@@ -63,7 +63,7 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
             },
         })
         {
-            Timeout = TimeSpan.FromSeconds(TimeoutSeconds), MaxResponseContentBufferSize = LongestResponse,
+            Timeout = TimeSpan.FromSeconds(TimeoutSeconds), MaxResponseContentBufferSize = MaxResponse,
             DefaultRequestHeaders = { { "User-Agent", "buoy" } },
         };
     }

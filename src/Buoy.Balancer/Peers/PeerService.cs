@@ -32,7 +32,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     /// <summary>
     /// Bytes that may wait for a peer; beyond it the connection ends, and the next one sends what is missing.
     /// </summary>
-    private const int MostWaiting = 64 << 20;
+    private const int MaxWaiting = 64 << 20;
 
     private readonly List<Section> _sections = [];
     private readonly List<byte> _received = [];
@@ -222,11 +222,11 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         section.Changes.Enqueue((table, e));
         if (Interlocked.Exchange(ref section.Scheduled, 1) == 0)
         {
-            loop.Post(() => loop.Schedule(Collect, () => Tell(section)));
+            loop.Post(() => loop.Schedule(Collect, () => SendUpdates(section)));
         }
     }
 
-    private void Tell(Section section)
+    private void SendUpdates(Section section)
     {
         Volatile.Write(ref section.Scheduled, 0);
         var links = section.Peers.Select(p => p.Link).Where(l => l?.Session is not null).ToList();
@@ -280,7 +280,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
             }
             else if (link.Session is { } session && now - link.LastOut > HeartbeatAfter)
             {
-                session.Beat();
+                session.SendHeartbeat();
                 Flush(link);
             }
         }
@@ -356,7 +356,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     private bool Greet(Link link, ReadOnlySpan<byte> bytes)
     {
         const int Lines = 3;
-        const int Longest = 1024;
+        const int MaxLength = 1024;
         link.Head.AddRange(bytes);
         int wanted = link.Ours ? 1 : Lines;
         int end = -1;
@@ -365,7 +365,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
             end = link.Head.IndexOf((byte)'\n', end + 1);
             if (end < 0)
             {
-                return link.Head.Count < Longest;
+                return link.Head.Count < MaxLength;
             }
         }
 
@@ -465,7 +465,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         }
 
         int waiting = link.Out.Count;
-        if (!link.Stream.SendFrom(link.Out) || (link.Last && link.Out.Count == 0) || link.Out.Count > MostWaiting)
+        if (!link.Stream.SendFrom(link.Out) || (link.Last && link.Out.Count == 0) || link.Out.Count > MaxWaiting)
         {
             End(link);
             return;

@@ -19,13 +19,13 @@ internal sealed class PeerSession
     private const int WithLength = 128;
 
     /// <summary>No entry's update comes near it.</summary>
-    private const int LongestMessage = 65536;
+    private const int MaxMessage = 65536;
 
     /// <summary>Types of control messages.</summary>
-    private enum Word : byte { ResyncRequest, ResyncFinished, ResyncPartial, ResyncConfirm, Heartbeat }
+    private enum PeerControlType : byte { ResyncRequest, ResyncFinished, ResyncPartial, ResyncConfirm, Heartbeat }
 
     /// <summary>Types of messages about tables.</summary>
-    private enum About : byte
+    private enum TableMessageType : byte
     {
         Update = 0x80, Increment = 0x81, Definition = 0x82, Switch = 0x83, Acknowledge = 0x84, TimedUpdate = 0x85,
         TimedIncrement = 0x86,
@@ -36,7 +36,7 @@ internal sealed class PeerSession
     private readonly Dictionary<long, PeerTable?> _theirs = [];
     private readonly PeerDictionary _names = new();
     private readonly List<byte> _in = [], _content = [];
-    private (StickWalk Walk, bool OnlyOwn, Word? End)? _lesson;
+    private (StickWalk Walk, bool OnlyOwn, PeerControlType? End)? _lesson;
     private PeerTable? _current;
     private PeerTable? _announced;
 
@@ -78,12 +78,12 @@ internal sealed class PeerSession
     public void AskForAll()
     {
         Asked = true;
-        Say(Word.ResyncRequest);
+        SendControl(PeerControlType.ResyncRequest);
     }
 
-    public void Beat() => Say(Word.Heartbeat);
+    public void SendHeartbeat() => SendControl(PeerControlType.Heartbeat);
 
-    private void Say(Word word) => Out.AddRange([Control, (byte)word]);
+    private void SendControl(PeerControlType word) => Out.AddRange([Control, (byte)word]);
 
     /// <summary>
     /// Tells all entries; <paramref name="finish"/>: and that these were all. "Partial" warns that others may know
@@ -92,7 +92,7 @@ internal sealed class PeerSession
     public void TeachAll(long now, bool finish, bool own = false)
     {
         _lesson = (new StickWalk(_tables.Select(static t => t.Table)), own,
-            !finish ? null : _complete() ? Word.ResyncFinished : Word.ResyncPartial);
+            !finish ? null : _complete() ? PeerControlType.ResyncFinished : PeerControlType.ResyncPartial);
         TeachMore(now);
     }
 
@@ -117,7 +117,7 @@ internal sealed class PeerSession
         _lesson = walk.IsOver ? null : _lesson;
         if (walk.IsOver && end is { } word)
         {
-            Say(word);
+            SendControl(word);
         }
     }
 
@@ -171,7 +171,7 @@ internal sealed class PeerSession
         {
             _announced = t;
             t.WriteDefinition(content);
-            Message(About.Definition, content);
+            Message(TableMessageType.Definition, content);
             content.Clear();
         }
 
@@ -182,7 +182,7 @@ internal sealed class PeerSession
         }
 
         t.WriteEntry(content, e, _names, now);
-        Message(timed ? About.TimedUpdate : About.Update, content);
+        Message(timed ? TableMessageType.TimedUpdate : TableMessageType.Update, content);
     }
 
     private static void Number(List<byte> into, uint value)
@@ -192,7 +192,7 @@ internal sealed class PeerSession
         into.AddRange(bytes);
     }
 
-    private void Message(About about, List<byte> content)
+    private void Message(TableMessageType about, List<byte> content)
     {
         Out.Add(Updates);
         Out.Add((byte)about);
@@ -215,7 +215,7 @@ internal sealed class PeerSession
             {
                 if (!PeerNumbers.Read(ref content, out long length) || (ulong)length > (ulong)content.Length)
                 {
-                    good = (ulong)length <= LongestMessage;
+                    good = (ulong)length <= MaxMessage;
                     break;
                 }
 
@@ -225,8 +225,8 @@ internal sealed class PeerSession
 
             good = rest[0] switch
             {
-                Control => Heard((Word)rest[1], now),
-                Updates => Heard((About)rest[1], message, now),
+                Control => OnMessage((PeerControlType)rest[1], now),
+                Updates => OnMessage((TableMessageType)rest[1], message, now),
                 Error => false,
                 _ => Refuse(),
             };
@@ -243,39 +243,40 @@ internal sealed class PeerSession
         return false;
     }
 
-    private bool Heard(Word word, long now)
+    private bool OnMessage(PeerControlType word, long now)
     {
         switch (word)
         {
-            case Word.ResyncRequest:
+            case PeerControlType.ResyncRequest:
                 TeachAll(now, finish: true);
                 return true;
-            case Word.ResyncFinished or Word.ResyncPartial:
-                Taught |= word == Word.ResyncFinished;
+            case PeerControlType.ResyncFinished or PeerControlType.ResyncPartial:
+                Taught |= word == PeerControlType.ResyncFinished;
                 Asked = false;
-                Say(Word.ResyncConfirm);
+                SendControl(PeerControlType.ResyncConfirm);
                 return true;
-            case Word.ResyncConfirm or Word.Heartbeat:
-                Confirmed |= word == Word.ResyncConfirm;
+            case PeerControlType.ResyncConfirm or PeerControlType.Heartbeat:
+                Confirmed |= word == PeerControlType.ResyncConfirm;
                 return true;
             default:
                 return Refuse();
         }
     }
 
-    private bool Heard(About about, ReadOnlySpan<byte> message, long now)
+    private bool OnMessage(TableMessageType about, ReadOnlySpan<byte> message, long now)
     {
         switch (about)
         {
-            case About.Definition:
+            case TableMessageType.Definition:
                 return Define(message) || Refuse();
-            case About.Switch:
+            case TableMessageType.Switch:
                 return (PeerNumbers.Read(ref message, out long id) && _theirs.TryGetValue(id, out _current))
                     || Refuse();
-            case About.Acknowledge:
+            case TableMessageType.Acknowledge:
                 TakeAcknowledgement(message);
                 return true;
-            case About.Update or About.TimedUpdate or About.Increment or About.TimedIncrement:
+            case TableMessageType.Update or TableMessageType.TimedUpdate or TableMessageType.Increment
+                or TableMessageType.TimedIncrement:
                 return Learn(about, message, now) || Refuse();
             default:
                 return Refuse();
@@ -302,7 +303,7 @@ internal sealed class PeerSession
 
     private long _currentId;
 
-    private bool Learn(About about, ReadOnlySpan<byte> message, long now)
+    private bool Learn(TableMessageType about, ReadOnlySpan<byte> message, long now)
     {
         if (_current is not { } table)
         {
@@ -310,7 +311,7 @@ internal sealed class PeerSession
         }
 
         const int NumberSize = 4;
-        if (about is About.Update or About.TimedUpdate)
+        if (about is TableMessageType.Update or TableMessageType.TimedUpdate)
         {
             if (message.Length < NumberSize)
             {
@@ -326,7 +327,7 @@ internal sealed class PeerSession
         }
 
         long left = 0;
-        if (about is About.TimedUpdate or About.TimedIncrement)
+        if (about is TableMessageType.TimedUpdate or TableMessageType.TimedIncrement)
         {
             if (message.Length < NumberSize)
             {
@@ -346,7 +347,7 @@ internal sealed class PeerSession
         content.Clear();
         PeerNumbers.Write(content, _currentId);
         Number(content, table.Received);
-        Message(About.Acknowledge, content);
+        Message(TableMessageType.Acknowledge, content);
         return true;
     }
 }

@@ -225,7 +225,7 @@ internal sealed class PeerTable(StickTable table, string name, int id)
         }
 
         var life = new StickOperation(StickQuery.Expire, default, default, 0, table.Config.Expire > 0);
-        var merged = new Merged(update, merge, table.Look(key, now, ref life) ? now + life.Value : 0);
+        var merged = new Merged(update, merge, table.Peek(key, now, ref life) ? now + life.Value : 0);
         _ = table.Learn(key, now, ref merged);
         return true;
     }

@@ -18,7 +18,7 @@ internal sealed class DnsConnection(
     private const long IdleLimit = 5000;
 
     /// <summary>Bytes that may wait for a nameserver that does not take them: hundreds of queries.</summary>
-    private const int MostWaiting = 65536;
+    private const int MaxWaiting = 65536;
 
     private readonly DnsFrames _frames = new();
     private readonly List<byte> _out = [];
@@ -29,7 +29,7 @@ internal sealed class DnsConnection(
     /// <summary>Sends a query, over a new connection where there is none; false where that failed at once.</summary>
     public bool Send(ReadOnlySpan<byte> query)
     {
-        if (_out.Count + query.Length > MostWaiting)
+        if (_out.Count + query.Length > MaxWaiting)
         {
             return false;
         }

@@ -55,7 +55,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
     private const int BurstMs = 20;
 
     /// <summary>Half of the ids stay free for names that rules ask for.</summary>
-    private const int MostQueries = 32768;
+    private const int MaxQueries = 32768;
     private readonly List<Section> _sections = [];
     private readonly Dictionary<Resolution, Entry> _entries = [];
 
@@ -252,7 +252,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
 
     private void BeginRounds(Section s)
     {
-        while (s.Begun.Count < Burst && s.Queries.Count < MostQueries && s.Due.First?.Value is { } e)
+        while (s.Begun.Count < Burst && s.Queries.Count < MaxQueries && s.Due.First?.Value is { } e)
         {
             s.Begun.Add(e);
             Act(s, e, e.Resolution.OnDeadline(EventLoop.Now));
@@ -349,12 +349,12 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
                 continue;
             }
 
-            Answer(n, buffer.AsSpan(0, got), datagram: true);
+            OnMessage(n, buffer.AsSpan(0, got), datagram: true);
         }
     }
 
     private DnsConnection Connection(NameServer n) => n.Connection ??= new DnsConnection(
-        loop, n.Link, m => Answer(n, m, datagram: false), failed => OnClosed(n, failed));
+        loop, n.Link, m => OnMessage(n, m, datagram: false), failed => OnClosed(n, failed));
 
     /// <summary>
     /// The connection ended: what was to come over it does not come. A nameserver that has no TCP gave, after all, the
@@ -389,7 +389,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         return true;
     }
 
-    private void Answer(NameServer n, ReadOnlySpan<byte> message, bool datagram)
+    private void OnMessage(NameServer n, ReadOnlySpan<byte> message, bool datagram)
     {
         if (message.Length > n.Section.Config.AcceptedPayloadSize && (datagram || n.Stream))
         {

@@ -135,24 +135,24 @@ internal sealed unsafe class RuleRun : IDisposable
     {
         // Strict at the beginning of each list (manual 4.2, "http-request strict-mode").
         Stream.Strict |= index == 0;
-        var walk = new ConditionIndex.Walk(rules.Index, stackalloc ulong[rules.Index?.Room ?? 0]);
+        var walk = new ConditionIndex.Walk(rules.Index, stackalloc ulong[rules.Index?.ScratchWords ?? 0]);
         for (; index < rules.Length && (index = walk.Next(Scope, index)) < rules.Length; index++)
         {
             var rule = rules[index];
-            var verdict = rule.Condition?.Evaluate(Scope) ?? Verdict.True;
+            var verdict = rule.Condition?.Evaluate(Scope) ?? AclResult.True;
             if (Scope.Failure is not null)
             {
                 return RuleResult.Error;
             }
 
-            if (verdict == Verdict.Maybe)
+            if (verdict == AclResult.Maybe)
             {
                 // Earlier rules see the new bytes too, as in HAProxy.
                 index = restart;
                 return RuleResult.Wait;
             }
 
-            if (verdict == Verdict.False)
+            if (verdict == AclResult.False)
             {
                 continue;
             }
@@ -207,7 +207,7 @@ internal sealed unsafe class RuleRun : IDisposable
     }
 
     /// <summary>A format's text in the scope's memory; null if the scope has failed.</summary>
-    public byte* Format(IFormatString format, out int length) => TextDraft.Of(Scope, format, out length);
+    public byte* Format(IFormatString format, out int length) => ScratchText.Of(Scope, format, out length);
 
     /// <summary>The same as a span, which is empty after a failure.</summary>
     public ReadOnlySpan<byte> FormatOnce(IFormatString format) => new(Format(format, out int length), length);

@@ -254,10 +254,10 @@ internal sealed class StreamRules : IDisposable
     public SourcePlace? LastRule { get; set; }
 
     /// <summary>The request line as it came.</summary>
-    public KeptRequest Line { get; } = new();
+    public CapturedRequest Line { get; } = new();
 
     /// <summary>HTTP/1.x of the server's answer; -1 = there is none yet.</summary>
-    public int AnswerMinor { get; set; } = -1;
+    public int ResponseMinor { get; set; } = -1;
 
     /// <summary>What the client's PROXY header said beside addresses.</summary>
     public bool ReceivedProxy { get; set; }
@@ -291,9 +291,9 @@ internal sealed class StreamRules : IDisposable
     public int PriorityOffset { get; set; }
 
     /// <summary>What <c>capture cookie</c> found, for the log; null until it first looks.</summary>
-    public KeptText? RequestCookie { get; set; }
+    public RetainedText? RequestCookie { get; set; }
 
-    public KeptText? ResponseCookie { get; set; }
+    public RetainedText? ResponseCookie { get; set; }
 
     /// <summary>A rule of the connection asks for a PROXY header (expect-proxy).</summary>
     public bool ExpectsProxy { get; set; }
@@ -322,7 +322,7 @@ internal sealed class StreamRules : IDisposable
         Request.Clear();
         Response.Clear();
         EndRules();
-        LogLevel = AnswerMinor = -1;
+        LogLevel = ResponseMinor = -1;
         ServerTimeout = TunnelTimeout = ClientTimeout = null;
         (Retries, CachedHeaders, ServerStatus) = (null, null, 0);
         Server = Page = -1;

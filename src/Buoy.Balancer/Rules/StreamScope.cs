@@ -43,14 +43,14 @@ internal sealed class StreamScope : SampleScope, ILoggedScope
 /// <summary>
 /// A stream's number; how many its connection has, and may have; the peer's protocol errors in HTTP/2.
 /// </summary>
-internal readonly record struct StreamPosition(int Id, int Open, int Most, int? Glitches)
+internal readonly record struct StreamPosition(int Id, int Open, int Max, int? Glitches)
 {
     /// <summary>Why the peer has reset it.</summary>
     public uint? ResetCode { get; init; }
 }
 
 /// <summary>The stream of a scope, for fetches: they are given any scope, and most have one.</summary>
-internal static class ScopeOfStream
+internal static class StreamScopeExtensions
 {
     extension(SampleScope scope)
     {

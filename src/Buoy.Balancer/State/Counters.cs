@@ -180,7 +180,7 @@ public sealed unsafe class Counters : IDisposable
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public long Sum(int entity, Counter counter)
     {
-        SharedMemory.Count(SharedAccess.ThreadRead, Shards - 1);
+        SharedAccessCounter.Count(SharedAccess.ThreadRead, Shards - 1);
         long sum = 0;
         for (int s = 0; s < Shards; s++)
         {

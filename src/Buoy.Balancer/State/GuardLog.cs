@@ -8,14 +8,14 @@ internal sealed class GuardLog
 {
     /// <summary>For each guard: a flood must not fill the log.</summary>
     private const int ReportEveryMs = 1000;
-    private readonly long[] _silentUntil = new long[Enum.GetValues<Guard>().Length];
+    private readonly long[] _mutedUntil = new long[Enum.GetValues<Guard>().Length];
 
     public Action<string>? Write { get; set; }
 
     /// <summary>Any thread may call it.</summary>
     public void Report(Guard guard, string proxy, System.Net.IPEndPoint? peer = null)
     {
-        ref long silentUntil = ref _silentUntil[(int)guard];
+        ref long silentUntil = ref _mutedUntil[(int)guard];
         long now = Environment.TickCount64, until = Volatile.Read(ref silentUntil);
         if (now >= until && Interlocked.CompareExchange(ref silentUntil, now + ReportEveryMs, until) == until)
         {

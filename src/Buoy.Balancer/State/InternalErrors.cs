@@ -5,7 +5,7 @@ internal sealed class InternalErrors
 {
     /// <summary>A client that can repeat one must not fill the log.</summary>
     private const int ReportEveryMs = 1000;
-    private long _count, _silentUntil;
+    private long _count, _mutedUntil;
 
     public long Count => Volatile.Read(ref _count);
 
@@ -13,7 +13,7 @@ internal sealed class InternalErrors
     public bool Add()
     {
         Interlocked.Increment(ref _count);
-        long now = Environment.TickCount64, until = Volatile.Read(ref _silentUntil);
-        return now >= until && Interlocked.CompareExchange(ref _silentUntil, now + ReportEveryMs, until) == until;
+        long now = Environment.TickCount64, until = Volatile.Read(ref _mutedUntil);
+        return now >= until && Interlocked.CompareExchange(ref _mutedUntil, now + ReportEveryMs, until) == until;
     }
 }

@@ -15,7 +15,7 @@ internal sealed class PortShortage(int proxies)
     private const int LastsMs = 10_000;
 
     private readonly long[] _lastsUntil = new long[proxies];
-    private readonly long[] _silentUntil = new long[proxies];
+    private readonly long[] _mutedUntil = new long[proxies];
 
     /// <summary>Logs the shortage of a backend, which it gets by index.</summary>
     public Action<int>? Log { get; set; }
@@ -32,7 +32,7 @@ internal sealed class PortShortage(int proxies)
 
         long now = EventLoop.Now;
         Volatile.Write(ref _lastsUntil[server.Proxy], now + LastsMs);
-        ref long silentUntil = ref _silentUntil[server.Proxy];
+        ref long silentUntil = ref _mutedUntil[server.Proxy];
         long until = Volatile.Read(ref silentUntil);
         if (now >= until && Interlocked.CompareExchange(ref silentUntil, now + LastsMs, until) == until)
         {

@@ -91,13 +91,13 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
         [.. Config.Proxies.Select(p => p.Cookie is null ? null : new DynamicCookies(p))];
 
     /// <summary>Sessions and requests per second.</summary>
-    internal RateBoard Rates { get; } = new(Counters);
+    internal EventRates Rates { get; } = new(Counters);
 
     /// <summary>Counts the errors of the traffic; null where no server observes.</summary>
     public TrafficObserver? Observer { get; internal set; } = TrafficObserver.For(Config, Servers.Count);
 
     /// <summary>How far servers are, and which are silent; null: nobody asks another one meanwhile.</summary>
-    public ServerReach? Reach { get; } = ServerReach.Open(Servers.Count);
+    public ServerLatency? Reach { get; } = ServerLatency.Open(Servers.Count);
 }
 
 /// <summary>A listening socket on its way between processes.</summary>
@@ -159,7 +159,7 @@ public interface IDataPlane : IDisposable
     }
 
     /// <summary>After a soft stop: whether a kept HTTP client could still send a request. Any thread answers.</summary>
-    void FindKeptClients(Action<bool> answer) => answer(false);
+    void FindKeptClients(Action<bool> reply) => reply(false);
 
     /// <summary>Names the limit on connections that keeps a bind from accepting; null if none does.</summary>
     string? ReachedLimit(BindConfig bind) => null;
@@ -183,10 +183,10 @@ public interface IDataPlane : IDisposable
     }
 
     /// <summary>Asks all shards for their streams; the answer comes on any thread.</summary>
-    void Sessions(Action<IReadOnlyList<SessionInfo>> answer) => answer([]);
+    void Sessions(Action<IReadOnlyList<SessionInfo>> reply) => reply([]);
 
     /// <summary>Ends one stream; the answer, on any thread, is whether it was still there.</summary>
-    void ShutdownSession(long id, Action<bool> answer) => answer(false);
+    void ShutdownSession(long id, Action<bool> reply) => reply(false);
 
     /// <summary>Connections open now, clients' side.</summary>
     int ActiveConnections { get; }
@@ -229,7 +229,7 @@ public interface ILocalService
     /// Answers from any thread through <paramref name="reply"/>: a complete HTTP/1.1 response with Content-Length, and
     /// whether the connection is to be closed after it.
     /// </summary>
-    void Answer(LocalRequest request, Action<byte[], bool> reply);
+    void Respond(LocalRequest request, Action<byte[], bool> reply);
 
     /// <summary>Likewise for the Prometheus exporter. A part of its response is valid until the next is read.</summary>
     void Scrape(LocalRequest request, Action<IEnumerable<ReadOnlyMemory<byte>>> reply) =>

@@ -71,7 +71,7 @@ public sealed class TrafficObserver
     }
 
     /// <summary>A response came: 5xx but 501 and 505 are errors.</summary>
-    public void Answered(int server, int status)
+    public void OnResponse(int server, int status)
     {
         if (Mode(server) != ObserveMode.Layer7)
         {
@@ -89,7 +89,7 @@ public sealed class TrafficObserver
     }
 
     /// <summary>No response came: why.</summary>
-    public void NoAnswer(int server, string why)
+    public void OnNoResponse(int server, string why)
     {
         if (Mode(server) == ObserveMode.Layer7)
         {

@@ -19,30 +19,30 @@ public sealed class ClusterPanel : IDisposable
     public const int FreshMs = 1000;
 
     private const string PanelFile = "overview.panel";
-    private const int LookMs = 25, PatienceMs = 5000;
+    private const int PollMs = 25, TimeoutMs = 5000;
     private const FileShare Shared = FileShare.ReadWrite | FileShare.Delete;
 
     private readonly SafeFileHandle _panel, _request;
     private readonly List<Action<string?>> _waiting = [];
 
-    private ClusterPanel(string folder)
+    private ClusterPanel(string directory)
     {
-        _panel = File.OpenHandle(Path.Combine(folder, PanelFile), FileMode.Open, FileAccess.Read, Shared);
-        _request = File.OpenHandle(Path.Combine(folder, RequestFile), FileMode.Open, FileAccess.Write, Shared);
+        _panel = File.OpenHandle(Path.Combine(directory, PanelFile), FileMode.Open, FileAccess.Read, Shared);
+        _request = File.OpenHandle(Path.Combine(directory, RequestFile), FileMode.Open, FileAccess.Write, Shared);
     }
 
     /// <summary>For the daemon. Files that exist stay, since balancers hold them open.</summary>
-    public static void MakeFiles(string folder)
+    public static void MakeFiles(string directory)
     {
-        Directory.CreateDirectory(folder);
-        OpenToWrite(folder, PanelFile).Dispose();
-        OpenToWrite(folder, RequestFile).Dispose();
+        Directory.CreateDirectory(directory);
+        OpenToWrite(directory, PanelFile).Dispose();
+        OpenToWrite(directory, RequestFile).Dispose();
     }
 
     /// <summary>For the daemon. The time stands first and last, so a reader knows a half-written file.</summary>
-    public static void Publish(string folder, string html)
+    public static void Publish(string directory, string html)
     {
-        using var file = OpenToWrite(folder, PanelFile);
+        using var file = OpenToWrite(directory, PanelFile);
         long now = EventLoop.Now;
         file.Write(Encoding.UTF8.GetBytes(FormattableString.Invariant($"{now}\0{html}\0{now}")));
         file.SetLength(file.Position);
@@ -56,11 +56,11 @@ public sealed class ClusterPanel : IDisposable
     }
 
     /// <summary>Null: the daemon of that run folder is older and offers none.</summary>
-    internal static ClusterPanel? Open(string folder)
+    internal static ClusterPanel? Open(string directory)
     {
         try
         {
-            return new ClusterPanel(folder);
+            return new ClusterPanel(directory);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -74,23 +74,23 @@ public sealed class ClusterPanel : IDisposable
         _waiting.Add(done);
         if (_waiting.Count == 1)
         {
-            Look(loop, EventLoop.Now);
+            Poll(loop, EventLoop.Now);
         }
     }
 
-    private static FileStream OpenToWrite(string folder, string name) => new(Path.Combine(folder, name),
+    private static FileStream OpenToWrite(string directory, string name) => new(Path.Combine(directory, name),
         new FileStreamOptions
         {
             Mode = FileMode.OpenOrCreate, Access = FileAccess.Write, Share = Shared,
             UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
         });
 
-    private void Look(EventLoop loop, long asked)
+    private void Poll(EventLoop loop, long asked)
     {
         string? html = ReadOrRequest(asked - FreshMs);
-        if (html is null && EventLoop.Now < asked + PatienceMs)
+        if (html is null && EventLoop.Now < asked + TimeoutMs)
         {
-            loop.Schedule(LookMs, () => Look(loop, asked));
+            loop.Schedule(PollMs, () => Poll(loop, asked));
             return;
         }
 

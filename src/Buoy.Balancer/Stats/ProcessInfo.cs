@@ -19,7 +19,7 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
     private readonly long _startTime = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
 
     /// <summary>What lies outside: asked on every print.</summary>
-    public sealed record Situation(
+    public sealed record ExternalState(
         int CurrentConnections, int Listeners, bool Stopping, long DroppedLogs, long FailedResolutions, int MaxConn)
     {
         /// <summary>Connections per second that are taken, 0 = any number.</summary>
@@ -82,7 +82,7 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
     }
 
     /// <summary>All figures in HAProxy's order and with its positions.</summary>
-    public IReadOnlyList<Item> Items(Situation at, long now)
+    public IReadOnlyList<Item> Items(ExternalState at, long now)
     {
         var list = new List<Item>(72);
         long up = (now - _begun) / 1000, limit = ControlSocket.DescriptorLimit();
@@ -218,7 +218,7 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
             s.Append(
                 typed ? FormattableString.Invariant($"{i.Position}.{i.Name}.1:{i.Tags}:{i.Type}:{i.Value}")
                     : $"{i.Name}: {i.Value}");
-            s.Append(description ? $":\"{Descriptions.Info(i.Name) ?? i.Description}\"\n" : "\n");
+            s.Append(description ? $":\"{StatDescriptions.Info(i.Name) ?? i.Description}\"\n" : "\n");
         }
 
         return s.ToString();

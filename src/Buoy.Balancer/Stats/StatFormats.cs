@@ -55,7 +55,7 @@ public static class StatFormats
                 s.Append(
                     FormattableString.Invariant(
                         $"{type}.{r.Proxy.Id}.{r.Id}.{i}.{f.Name}.1:{TagsOf(f, r)}:{f.Type}:{v}"));
-                s.Append(description ? $":\"{Descriptions.Stat(f.Name)}\"\n" : "\n");
+                s.Append(description ? $":\"{StatDescriptions.Stat(f.Name)}\"\n" : "\n");
             }
         }
     }

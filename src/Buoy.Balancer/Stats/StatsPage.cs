@@ -193,7 +193,8 @@ internal static class StatsPage
                 s.Append(field == "status" ? "<td class=\"s\"" : "<td");
                 if (Value(r, field) is { Length: > 0 } value)
                 {
-                    s.Append(StatTips.Of(r, field) is { Length: > 0 } tip ? $" title=\"{Text(tip)}\">" : ">").Append(
+                    s.Append(StatTooltips.Of(r, field) is { Length: > 0 } tip ? $" title=\"{Text(tip)}\">" : ">")
+                        .Append(
                         Text(value));
                 }
                 else

@@ -43,9 +43,9 @@ public sealed class StatsService : ILocalService
         _uris[proxy] is { } uri && Path(target).StartsWith(uri);
 
     /// <inheritdoc/>
-    public void Answer(LocalRequest request, Action<byte[], bool> reply) => _plane.Post(() => _plane.AfterTurn(() =>
+    public void Respond(LocalRequest request, Action<byte[], bool> reply) => _plane.Post(() => _plane.AfterTurn(() =>
     {
-        if (AnswerWithPanel(request, reply))
+        if (RespondWithPanel(request, reply))
         {
             return;
         }
@@ -66,7 +66,7 @@ public sealed class StatsService : ILocalService
         stats.Scopes.Count == 0 ? plane.Options.Cluster : null;
 
     /// <summary><c>;cluster</c>, which the page fetches itself: its tables never wait for the cluster daemon.</summary>
-    private bool AnswerWithPanel(LocalRequest request, Action<byte[], bool> reply)
+    private bool RespondWithPanel(LocalRequest request, Action<byte[], bool> reply)
     {
         var proxy = _plane.State.Config.Proxies[request.Proxy];
         var stats = proxy.Stats!;

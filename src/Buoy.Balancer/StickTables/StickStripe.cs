@@ -11,7 +11,7 @@ namespace Buoy.Balancer.StickTables;
 /// <param name="numbers">How many each entry has.</param>
 internal sealed unsafe class StickStripe(int numbers, StickNames names)
 {
-    private const int ShortestKey = 8;
+    private const int MinKey = 8;
 
     /// <summary>For keys of up to 8, 16, 32 … bytes.</summary>
     private readonly List<SlotPool> _pools = [];
@@ -33,7 +33,7 @@ internal sealed unsafe class StickStripe(int numbers, StickNames names)
     {
         get
         {
-            SharedMemory.Count(SharedAccess.TableLock);
+            SharedAccessCounter.Count(SharedAccess.TableLock);
             return field;
         }
     } = new();
@@ -203,10 +203,10 @@ internal sealed unsafe class StickStripe(int numbers, StickNames names)
 
     private SlotPool PoolOf(int keyLength)
     {
-        int index = keyLength <= ShortestKey ? 0 : BitOperations.Log2((uint)(keyLength - 1) / ShortestKey) + 1;
+        int index = keyLength <= MinKey ? 0 : BitOperations.Log2((uint)(keyLength - 1) / MinKey) + 1;
         while (_pools.Count <= index)
         {
-            _pools.Add(new SlotPool(sizeof(StickSlot) + (numbers * sizeof(long)) + (ShortestKey << _pools.Count)));
+            _pools.Add(new SlotPool(sizeof(StickSlot) + (numbers * sizeof(long)) + (MinKey << _pools.Count)));
         }
 
         return _pools[index];

@@ -13,7 +13,7 @@ internal sealed class StickTable
     private const int StripeCount = 64;
 
     /// <summary>Expired entries that one look-up removes at most. <see cref="Sweep"/> gets the rest.</summary>
-    private const int MostExpired = 32;
+    private const int MaxExpired = 32;
     private readonly StickStripe[] _stripes;
     private int _used;
 
@@ -88,7 +88,7 @@ internal sealed class StickTable
     }
 
     /// <summary>Visits the entry of a key without using it; false = there is none.</summary>
-    public bool Look<T>(ReadOnlySpan<byte> key, long now, ref T visitor)
+    public bool Peek<T>(ReadOnlySpan<byte> key, long now, ref T visitor)
         where T : struct, IStickVisitor
     {
         var stripe = StripeOf(key);
@@ -161,7 +161,7 @@ internal sealed class StickTable
             }
 
             // Room is made before the stripe is locked again: never two stripes at once.
-            if (Interlocked.Increment(ref _used) > Config.Size && !MakeRoom(now))
+            if (Interlocked.Increment(ref _used) > Config.Size && !Evict(now))
             {
                 Interlocked.Decrement(ref _used);
                 return false;
@@ -356,7 +356,7 @@ internal sealed class StickTable
 
     private void Expire(StickStripe stripe, long now)
     {
-        for (int i = 0; i < MostExpired && stripe.Oldest is { } e && e.Expires <= now; i++)
+        for (int i = 0; i < MaxExpired && stripe.Oldest is { } e && e.Expires <= now; i++)
         {
             Drop(stripe, e);
         }
@@ -369,7 +369,7 @@ internal sealed class StickTable
     }
 
     /// <summary>What has expired goes first, then the entry that was used longest ago. Locks one stripe.</summary>
-    private bool MakeRoom(long now)
+    private bool Evict(long now)
     {
         // Another thread may take the entry that was chosen: then it is looked for again.
         for (int attempt = 0; attempt < StripeCount; attempt++)

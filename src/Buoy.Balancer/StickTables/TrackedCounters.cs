@@ -19,7 +19,7 @@ internal sealed class TrackedCounters
     public const int Size = 3;
 
     /// <summary>The largest value of tune.stick-counters.</summary>
-    public const int Most = 100;
+    public const int MaxCounters = 100;
     private Slots _usual;
 
     /// <summary>All of them, once one beyond the usual ones was tracked.</summary>

@@ -14,7 +14,7 @@ public sealed class CibAccess
 
     private CibAccess(List<XElement> permissions) => _permissions = permissions;
 
-    private enum Right
+    private enum AclPermission
     {
         Deny,
         Read,
@@ -51,12 +51,12 @@ public sealed class CibAccess
     public XElement? Readable(XElement cib)
     {
         var copy = new XElement(cib);
-        Dictionary<XElement, Right> marks = Marks(copy);
-        return Keep(copy, Right.Deny) ? copy : null;
+        Dictionary<XElement, AclPermission> marks = Marks(copy);
+        return Keep(copy, AclPermission.Deny) ? copy : null;
 
-        bool Keep(XElement e, Right inherited)
+        bool Keep(XElement e, AclPermission inherited)
         {
-            Right right = marks.GetValueOrDefault(e, inherited);
+            AclPermission right = marks.GetValueOrDefault(e, inherited);
             bool below = false;
             foreach (XElement child in e.Elements().ToList())
             {
@@ -70,27 +70,27 @@ public sealed class CibAccess
                 }
             }
 
-            if (right == Right.Deny)
+            if (right == AclPermission.Deny)
             {
                 e.Attributes().Where(a => a.Name != "id").Remove();
             }
 
-            return right != Right.Deny || below;
+            return right != AclPermission.Deny || below;
         }
     }
 
     /// <summary>What a change does that the user may not do, in one sentence; null where he may do all of it.</summary>
     public string? Refusal(XElement before, XElement after)
     {
-        Dictionary<XElement, Right> old = Marks(before), now = Marks(after);
-        return Compare(before, after, Right.Deny, Right.Deny);
+        Dictionary<XElement, AclPermission> old = Marks(before), now = Marks(after);
+        return Compare(before, after, AclPermission.Deny, AclPermission.Deny);
 
-        string? Compare(XElement was, XElement gets, Right above, Right aboveNow)
+        string? Compare(XElement was, XElement gets, AclPermission above, AclPermission aboveNow)
         {
-            Right right = old.GetValueOrDefault(was, above), rightNow = now.GetValueOrDefault(gets, aboveNow);
+            AclPermission right = old.GetValueOrDefault(was, above), rightNow = now.GetValueOrDefault(gets, aboveNow);
             bool same = was.Attributes().Select(a => (a.Name, a.Value)).ToHashSet()
                 .SetEquals(gets.Attributes().Select(a => (a.Name, a.Value)));
-            if (!same && gets.Name != "cib" && (right != Right.Write || rightNow != Right.Write))
+            if (!same && gets.Name != "cib" && (right != AclPermission.Write || rightNow != AclPermission.Write))
             {
                 return $"permission to change {Describe(was)} denied";
             }
@@ -100,7 +100,7 @@ public sealed class CibAccess
             {
                 string? refusal = children.Remove(Key(child), out XElement? there)
                     ? Compare(there, child, right, rightNow)
-                    : now.GetValueOrDefault(child, rightNow) == Right.Write ? null
+                    : now.GetValueOrDefault(child, rightNow) == AclPermission.Write ? null
                         : $"permission to create {Describe(child)} denied";
                 if (refusal is not null)
                 {
@@ -109,22 +109,22 @@ public sealed class CibAccess
             }
 
             XElement? gone = children.Values.FirstOrDefault(c => c.DescendantsAndSelf()
-                .Any(d => Effective(d, old) != Right.Write));
+                .Any(d => Effective(d, old) != AclPermission.Write));
             return gone is null ? null : $"permission to delete {Describe(gone)} denied";
         }
     }
 
-    private static Right Effective(XElement e, Dictionary<XElement, Right> marks)
+    private static AclPermission Effective(XElement e, Dictionary<XElement, AclPermission> marks)
     {
         for (XElement? x = e; x is not null; x = x.Parent)
         {
-            if (marks.TryGetValue(x, out Right right))
+            if (marks.TryGetValue(x, out AclPermission right))
             {
                 return right;
             }
         }
 
-        return Right.Deny;
+        return AclPermission.Deny;
     }
 
     private static string Key(XElement e) => $"{e.Name} {(string?)e.Attribute("id")}";
@@ -133,20 +133,20 @@ public sealed class CibAccess
         e.Attribute("id") is { } id ? $"{e.Name} {id.Value}" : e.Name.LocalName;
 
     /// <summary>The elements that permissions name, each with the one that counts.</summary>
-    private Dictionary<XElement, Right> Marks(XElement cib)
+    private Dictionary<XElement, AclPermission> Marks(XElement cib)
     {
-        var marks = new Dictionary<XElement, Right>();
+        var marks = new Dictionary<XElement, AclPermission>();
         CibDocument document = CibDocument.Over(cib);
         foreach (XElement p in _permissions)
         {
-            Right right = (string?)p.Attribute("kind") switch
+            AclPermission right = (string?)p.Attribute("kind") switch
             {
-                "write" => Right.Write, "read" => Right.Read, _ => Right.Deny,
+                "write" => AclPermission.Write, "read" => AclPermission.Read, _ => AclPermission.Deny,
             };
             foreach (XElement e in Matches(document, p))
             {
-                bool wins = !marks.TryGetValue(e, out Right there) || right == Right.Deny
-                    || (there != Right.Deny && right > there);
+                bool wins = !marks.TryGetValue(e, out AclPermission there) || right == AclPermission.Deny
+                    || (there != AclPermission.Deny && right > there);
                 if (wins)
                 {
                     marks[e] = right;

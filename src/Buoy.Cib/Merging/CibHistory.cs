@@ -10,7 +10,7 @@ namespace Buoy.Cib.Merging;
 public sealed class CibHistory
 {
     public const string ElementName = "change_history";
-    private const int Format = 1, MostSuperseded = 4096, MostDeleted = 20_000;
+    private const int Format = 1, MaxSuperseded = 4096, MaxDeleted = 20_000;
     private readonly HashSet<ulong> _seen;
 
     /// <param name="superseded">Oldest first. It may name changes that are still in force.</param>
@@ -18,14 +18,14 @@ public sealed class CibHistory
         IEnumerable<ulong> superseded, IReadOnlyList<LostChange> conflicts)
     {
         foreach (var (key, _) in writers.Where(w => (parts[w.Key] ?? parts[CibParts.OrderKey(w.Key)]) is null)
-            .OrderByDescending(static w => (w.Value.At, w.Key)).Skip(MostDeleted).ToList())
+            .OrderByDescending(static w => (w.Value.At, w.Key)).Skip(MaxDeleted).ToList())
         {
             writers.Remove(key);
         }
 
         (Origin, Parts, Writers, Conflicts) = (origin, parts, writers, conflicts);
         _seen = [.. Current];
-        Superseded = [.. superseded.Except(_seen).TakeLast(MostSuperseded)];
+        Superseded = [.. superseded.Except(_seen).TakeLast(MaxSuperseded)];
         _seen.UnionWith(Superseded);
     }
 

@@ -10,7 +10,7 @@ namespace Buoy.Cib.Merging;
 public sealed class CibMerge
 {
     /// <summary>Each attempt validates the whole configuration, on the daemon's only thread.</summary>
-    private const int MostAttempts = 32;
+    private const int MaxAttempts = 32;
 
     private readonly CibHistory _first, _second;
 
@@ -34,7 +34,8 @@ public sealed class CibMerge
         new(winner.Writers), winner.Superseded, new CibMerge(winner, loser).Conflicts(winner.Parts));
 
     /// <summary>An element that only holds options. It stays while either side has one in it.</summary>
-    private static bool IsSet(CibPart part) => CibJoin.IsContainer(part.Element) && part.Element.Name != "node";
+    private static bool IsSet(CibPart part) =>
+        CibThreeWayMerge.IsContainer(part.Element) && part.Element.Name != "node";
 
     /// <summary>The changes of one side that are not in the result, by object.</summary>
     private static IEnumerable<LostChange> Lost(CibParts side, Dictionary<ulong, CibChange> changes, CibParts result) =>
@@ -55,7 +56,7 @@ public sealed class CibMerge
     private CibHistory Merge(Func<XElement, long> countProblems)
     {
         var result = _newInSecond.Count == 0 ? _first.Parts
-            : _newInFirst.Count == 0 ? _second.Parts : new CibParts(MostThatIsValid(countProblems));
+            : _newInFirst.Count == 0 ? _second.Parts : new CibParts(LargestValidMerge(countProblems));
         var taken = Winners(_newInSecond);
         var writers = new Dictionary<ulong, CibChange>(_first.Writers);
         foreach (ulong key in taken)
@@ -86,13 +87,13 @@ public sealed class CibMerge
             .ExceptBy(_first.Superseded.Concat(_second.Superseded), static c => c.Key)];
 
     /// <summary>One side may have deleted what the other now refers to. Bisection finds the changes that fit.</summary>
-    private XElement MostThatIsValid(Func<XElement, long> countProblems)
+    private XElement LargestValidMerge(Func<XElement, long> countProblems)
     {
         var best = _first.Parts.Cib;
         long allowed = Math.Max(countProblems(best), countProblems(_second.Parts.Cib));
         HashSet<CibChange> accepted = [];
         Stack<CibChange[]> open = new([[.. _newInSecond.Values.Distinct().OrderBy(static c => (c.At, c.Id))]]);
-        for (int attempt = 0; attempt < MostAttempts && open.TryPop(out var more); attempt++)
+        for (int attempt = 0; attempt < MaxAttempts && open.TryPop(out var more); attempt++)
         {
             HashSet<CibChange> tried = [.. accepted, .. more];
             var cib = Build(Choose(_newInSecond.Where(w => tried.Contains(w.Value)).ToDictionary()));
@@ -124,7 +125,7 @@ public sealed class CibMerge
             var owner = (first[keys.Key] ?? second[keys.Key])!;
             bool isWhole = first[keys.Key] is null || second[keys.Key] is null ? !IsSet(owner)
                 : _newInFirst.ContainsKey(keys.Key) && offered.ContainsKey(keys.Key)
-                    && !CibJoin.IsContainer(owner.Element);
+                    && !CibThreeWayMerge.IsContainer(owner.Element);
             if (isWhole && Best(offered) is { } offer && Best(_newInFirst) is { } rival)
             {
                 taken.ExceptWith(keys);
@@ -158,7 +159,8 @@ public sealed class CibMerge
         {
             var source = chosen[key]!.Element;
             List<ulong> a = first[key]?.Children ?? [], b = second[key]?.Children ?? [];
-            var order = taken.Contains(CibParts.OrderKey(key)) ? CibJoin.Order(b, a) : CibJoin.Order(a, b);
+            var order = taken.Contains(CibParts.OrderKey(key))
+                ? CibThreeWayMerge.Order(b, a) : CibThreeWayMerge.Order(a, b);
             return new XElement(source.Name, source.Attributes(), source.Nodes().Where(static n => n is not XElement),
                 order.Where(child => chosen[child]?.Parent == key).Select(Element));
         }

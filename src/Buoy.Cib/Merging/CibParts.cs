@@ -64,7 +64,7 @@ internal sealed class CibParts
     private void Add(XElement e, ulong key, ulong parent, ulong owner, int depth)
     {
         // cib, configuration, a section, an object.
-        owner = depth <= 3 || CibJoin.IsResource(e) ? key : owner;
+        owner = depth <= 3 || CibThreeWayMerge.IsResource(e) ? key : owner;
 
         // A sum, because tools write attributes in different orders.
         ulong content = e.Attributes().Aggregate(Hash(parent, e.Name.LocalName),
@@ -77,7 +77,8 @@ internal sealed class CibParts
             // Tools choose different ids for one option.
             string id = (string?)(child.Name == "nvpair" ? child.Attribute("name") : child.Attribute("id"))
                 ?? (string?)child.Attribute("id-ref") ?? "";
-            ulong childKey = CibJoin.IsResource(child) ? Hash(RootKey, id) : Hash(Hash(key, child.Name.LocalName), id);
+            ulong childKey = CibThreeWayMerge.IsResource(child)
+                ? Hash(RootKey, id) : Hash(Hash(key, child.Name.LocalName), id);
             while (_parts.ContainsKey(childKey))
             {
                 childKey = Hash(childKey, "");

@@ -26,22 +26,22 @@ public sealed class CibStore
     private const string Signature = ".sig";
     private const string Temporary = ".tmp";
     private const string BackupPattern = "cib-*.raw";
-    private readonly string _folder;
-    private readonly Action<string> _syncFolder;
+    private readonly string _directory;
+    private readonly Action<string> _syncDirectory;
     private readonly int _keep;
 
-    /// <param name="folder">Is made where it does not exist, for its owner only.</param>
-    /// <param name="syncFolder">fsync of a folder.</param>
+    /// <param name="directory">Is made where it does not exist, for its owner only.</param>
+    /// <param name="syncDirectory">fsync of a folder.</param>
     /// <param name="keep">How many older versions stay.</param>
-    public CibStore(string folder, Action<string> syncFolder, int keep = 10)
+    public CibStore(string directory, Action<string> syncDirectory, int keep = 10)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(keep, 1);
-        _folder = folder;
-        _syncFolder = syncFolder;
+        _directory = directory;
+        _syncDirectory = syncDirectory;
         _keep = keep;
-        if (!Directory.Exists(folder) && !OperatingSystem.IsWindows())
+        if (!Directory.Exists(directory) && !OperatingSystem.IsWindows())
         {
-            Directory.CreateDirectory(folder,
+            Directory.CreateDirectory(directory,
                 UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         }
     }
@@ -52,16 +52,16 @@ public sealed class CibStore
     public CibLoad Load()
     {
         var messages = new List<string>();
-        var digests = Directory.GetFiles(_folder, "*" + Signature)
-            .Concat(Directory.GetFiles(_folder, "*" + Signature + Temporary))
+        var digests = Directory.GetFiles(_directory, "*" + Signature)
+            .Concat(Directory.GetFiles(_directory, "*" + Signature + Temporary))
             .Select(ReadDigest).Where(d => d is not null).ToHashSet();
-        string current = Path.Combine(_folder, FileName);
+        string current = Path.Combine(_directory, FileName);
         if (File.Exists(current) && Read(current, digests!, messages) is { } good)
         {
             return new CibLoad(good, messages);
         }
 
-        var backups = Directory.GetFiles(_folder, BackupPattern);
+        var backups = Directory.GetFiles(_directory, BackupPattern);
         if (!File.Exists(current) && (backups.Length > 0 || digests.Count > 0))
         {
             messages.Add($"{current} is missing");
@@ -88,13 +88,13 @@ public sealed class CibStore
     public void Write(string xml)
     {
         byte[] content = Encoding.UTF8.GetBytes(xml);
-        string current = Path.Combine(_folder, FileName);
+        string current = Path.Combine(_directory, FileName);
         string signature = current + Signature;
         WriteSynced(current + Temporary, content);
         WriteSynced(signature + Temporary, Encoding.ASCII.GetBytes(Digest(content) + "\n"));
         if (File.Exists(current))
         {
-            string backup = Path.Combine(_folder, string.Create(CultureInfo.InvariantCulture,
+            string backup = Path.Combine(_directory, string.Create(CultureInfo.InvariantCulture,
                 $"cib-{NextNumber()}.raw"));
             File.Move(current, backup, overwrite: true);
             if (File.Exists(signature))
@@ -105,7 +105,7 @@ public sealed class CibStore
 
         File.Move(current + Temporary, current, overwrite: true);
         File.Move(signature + Temporary, signature, overwrite: true);
-        _syncFolder(_folder);
+        _syncDirectory(_directory);
         Prune();
     }
 
@@ -114,10 +114,10 @@ public sealed class CibStore
 
     private static string? ReadDigest(string file)
     {
-        const int Longest = 256;
+        const int MaxLength = 256;
         try
         {
-            return new FileInfo(file).Length > Longest ? null : File.ReadAllText(file).Trim();
+            return new FileInfo(file).Length > MaxLength ? null : File.ReadAllText(file).Trim();
         }
         catch (IOException)
         {
@@ -162,11 +162,12 @@ public sealed class CibStore
     private static long Number(string backup) =>
         long.TryParse(Path.GetFileName(backup)["cib-".Length..^".raw".Length], out long n) ? n : -1;
 
-    private long NextNumber() => Directory.GetFiles(_folder, BackupPattern).Select(Number).DefaultIfEmpty(-1).Max() + 1;
+    private long NextNumber() =>
+        Directory.GetFiles(_directory, BackupPattern).Select(Number).DefaultIfEmpty(-1).Max() + 1;
 
     private void Prune()
     {
-        foreach (string old in Directory.GetFiles(_folder, BackupPattern).OrderByDescending(Number).Skip(_keep))
+        foreach (string old in Directory.GetFiles(_directory, BackupPattern).OrderByDescending(Number).Skip(_keep))
         {
             File.Delete(old);
             File.Delete(old + Signature);

@@ -64,7 +64,7 @@ public static class CibSchema
             }
 
             if (!older && e.Name == "nvpair" && e.Parent?.Name == "cluster_property_set"
-                && OlderForms.Fault((string?)e.Attribute("name") ?? "") is { } fault)
+                && SchemaUpgrade.Fault((string?)e.Attribute("name") ?? "") is { } fault)
             {
                 Problems.Add(Problem(e, fault));
             }
@@ -181,7 +181,7 @@ public static class CibSchema
                 {
                     faults.Add($"element {name} is missing inside");
                 }
-                else if (counts[i] > rules[i].Most)
+                else if (counts[i] > rules[i].MaxCount)
                 {
                     faults.Add($"{counts[i]} elements {name} inside, expected one");
                 }

@@ -38,7 +38,7 @@ internal enum ValueKind
 internal sealed record AttributeRule(string Name, bool Required, ValueKind Kind, string[] Words);
 
 /// <summary>Children that are counted together.</summary>
-internal sealed record ChildRule(string[] Names, int Least, int Most);
+internal sealed record ChildRule(string[] Names, int Least, int MaxCount);
 
 /// <summary>One form that an element may take: a line of <see cref="CibGrammar"/>.</summary>
 internal sealed class SchemaForm
@@ -94,10 +94,10 @@ internal sealed class SchemaForm
 
     private static ChildRule Child(string text)
     {
-        (int least, int most) = text[^1] switch
+        (int min, int max) = text[^1] switch
         {
             '?' => (0, 1), '*' => (0, int.MaxValue), '+' => (1, int.MaxValue), _ => (1, 1),
         };
-        return new ChildRule(text.TrimEnd('?', '*', '+').Trim('(', ')').Split('|'), least, most);
+        return new ChildRule(text.TrimEnd('?', '*', '+').Trim('(', ')').Split('|'), min, max);
     }
 }

@@ -9,19 +9,20 @@ namespace Buoy.Cluster.Controller;
 
 /// <summary>Applies a change of the CIB. Every member applies the same changes in the same order.</summary>
 internal sealed class ChangeApplier(
-    ControllerDesk desk, ViewState state, CibPersistence persistence, TransitionPlanner planner, FencingManager fencing,
-    OwnConfiguration own, HeldChanges heldChanges, FailoverHistory failovers)
+    ControllerContext context, ViewState state, CibPersistence persistence, TransitionPlanner planner,
+    FencingManager fencing,
+    OwnConfiguration own, DeferredChanges heldChanges, FailoverHistory failovers)
 {
     public static bool IsWhole(ApplyMessage a) => a.Operations.Any(static o =>
         o is { Section: null, XPath: null, Kind: CibOperationKind.Replace or CibOperationKind.Erase });
 
     public void OnApply(ApplyMessage a)
     {
-        bool mine = a.Origin == desk.NodeId;
-        if (a.Expect is not null && a.Expect != $"{desk.Cib.Version.AdminEpoch}.{desk.Cib.Version.Epoch}")
+        bool mine = a.Origin == context.NodeId;
+        if (a.Expect is not null && a.Expect != $"{context.Cib.Version.AdminEpoch}.{context.Cib.Version.Epoch}")
         {
             Refuse(ControlStatus.OldData,
-                $"the CIB is at {desk.Cib.Version.AdminEpoch}.{desk.Cib.Version.Epoch}, not at {a.Expect}: "
+                $"the CIB is at {context.Cib.Version.AdminEpoch}.{context.Cib.Version.Epoch}, not at {a.Expect}: "
                 + "someone else changed it meanwhile");
             return;
         }
@@ -30,12 +31,12 @@ internal sealed class ChangeApplier(
         HashSet<string> repeated;
         try
         {
-            next = desk.Options.Editor(new XElement(desk.Cib.Root), a.Operations);
-            var problems = desk.Options.Scheduler.UnsupportedFeatures(next);
+            next = context.Options.Editor(new XElement(context.Cib.Root), a.Operations);
+            var problems = context.Options.Scheduler.UnsupportedFeatures(next);
             if (state.Protocols.Values.All(static p => p > ClusterProtocol.Third))
             {
                 // A device that an earlier release has stored must not block other changes.
-                problems = [.. problems, .. SbdDisks.Problems(next).Except(SbdDisks.Problems(desk.Cib.Root))];
+                problems = [.. problems, .. SbdDisks.Problems(next).Except(SbdDisks.Problems(context.Cib.Root))];
             }
 
             if (problems.Count > 0)
@@ -44,8 +45,8 @@ internal sealed class ChangeApplier(
                 return;
             }
 
-            if ((state.AllKnow ? fencing.Watchdogs.Shortens(next, desk.Names.Values)
-                : ClusterProtocol.FirstRefuses(desk.Cib.Root, next)) is { } why)
+            if ((state.AllKnow ? fencing.Watchdogs.Shortens(next, context.Names.Values)
+                : ClusterProtocol.FirstRefuses(context.Cib.Root, next)) is { } why)
             {
                 Refuse(ControlStatus.Invalid, why);
                 return;
@@ -61,7 +62,7 @@ internal sealed class ChangeApplier(
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // Every member applies this message: a fault that one edit trips would end the whole cluster at once.
-            desk.Fault("change", e, $"internal error while applying the change by {a.User} ({a.Client})");
+            context.Fault("change", e, $"internal error while applying the change by {a.User} ({a.Client})");
             Refuse(ControlStatus.Error, $"not applied because of an internal error: {e.Message}");
             return;
         }
@@ -69,18 +70,18 @@ internal sealed class ChangeApplier(
         next = Settle(next, IsWhole(a));
         if (a.Dismisses is { } conflicts)
         {
-            desk.Cib.History = desk.Cib.History.Dismiss(conflicts);
+            context.Cib.History = context.Cib.History.Dismiss(conflicts);
         }
 
-        bool configuration = repeated.Count > 0 || (a.Dismisses is not null && desk.Cib.KeepsHistory)
-            || !XNode.DeepEquals(desk.Cib.Configuration, next.Element("configuration"))
-            || (string?)next.Attribute("validate-with") != (string?)desk.Cib.Root.Attribute("validate-with");
+        bool configuration = repeated.Count > 0 || (a.Dismisses is not null && context.Cib.KeepsHistory)
+            || !XNode.DeepEquals(context.Cib.Configuration, next.Element("configuration"))
+            || (string?)next.Attribute("validate-with") != (string?)context.Cib.Root.Attribute("validate-with");
         string standby = string.Concat(
-            InStandby(next).Except(InStandby(desk.Cib.Root)).Select(static node => $": standby of {node}"));
-        bool any = configuration || !XNode.DeepEquals(desk.Cib.Root, next);
+            InStandby(next).Except(InStandby(context.Cib.Root)).Select(static node => $": standby of {node}"));
+        bool any = configuration || !XNode.DeepEquals(context.Cib.Root, next);
         if (any)
         {
-            desk.Cib.Replace(next);
+            context.Cib.Replace(next);
         }
 
         if (!configuration)
@@ -88,14 +89,14 @@ internal sealed class ChangeApplier(
             if (any)
             {
                 // An agent may have withdrawn a promotion score that the running transition relies on.
-                desk.Cib.BumpUpdates();
+                context.Cib.BumpUpdates();
                 planner.Abort("the status changed", external: false);
                 planner.Changed();
             }
 
             // A new admin_epoch, or a change that is repeated because its write failed.
             if (a.Dismisses is not null
-                || (desk.Cib.KeepsHistory && persistence.IsBehind && CibDocument.TouchesConfiguration(a.Operations)))
+                || (context.Cib.KeepsHistory && persistence.IsBehind && CibDocument.TouchesConfiguration(a.Operations)))
             {
                 persistence.Persist(mine ? a.RequestId : null);
                 return;
@@ -113,12 +114,12 @@ internal sealed class ChangeApplier(
 
         if (state.Protocols.Values.All(static p => p > ClusterProtocol.Third))
         {
-            EndedMonitors.Forget(desk.Cib.Status);
+            EndedMonitors.Forget(context.Cib.Status);
         }
 
-        desk.Cib.BumpEpoch(a.At, desk.NameOf(a.Origin), a.Client, a.User, repeated: repeated);
-        desk.Log(LogTopic.Configuration,
-            $"CIB {desk.Cib.Version}: changed by {a.User} with {a.Client} on {desk.NameOf(a.Origin)}");
+        context.Cib.BumpEpoch(a.At, context.NameOf(a.Origin), a.Client, a.User, repeated: repeated);
+        context.Log(LogTopic.Configuration,
+            $"CIB {context.Cib.Version}: changed by {a.User} with {a.Client} on {context.NameOf(a.Origin)}");
         persistence.Persist(mine ? a.RequestId : null);
         if (mine && !state.Quorate)
         {
@@ -131,7 +132,7 @@ internal sealed class ChangeApplier(
             ControlClient.Drill => "planned move by buoy drill",
             _ => $"configuration changed by {a.Client}",
         };
-        failovers.OpenTentative($"{change} on {desk.NameOf(a.Origin)}{standby}");
+        failovers.OpenTentative($"{change} on {context.NameOf(a.Origin)}{standby}");
         planner.Abort("the configuration changed");
         planner.Changed();
 
@@ -147,7 +148,7 @@ internal sealed class ChangeApplier(
         {
             if (mine)
             {
-                desk.Effects.Add(new AnswerControl(a.RequestId, r));
+                context.Effects.Add(new RespondToControl(a.RequestId, r));
             }
         }
     }
@@ -157,7 +158,7 @@ internal sealed class ChangeApplier(
     /// It counts once in a view, because agents repeat their attributes in every monitor.
     /// </summary>
     private HashSet<string> Repeated(List<CibOperation> operations) =>
-        !desk.Cib.KeepsHistory || state.KnownNodeIds().All(desk.Names.ContainsKey) ? [] : [.. operations
+        !context.Cib.KeepsHistory || state.KnownNodeIds().All(context.Names.ContainsKey) ? [] : [.. operations
             .Where(static o => o is { Kind: CibOperationKind.Modify or CibOperationKind.Create, Xml: not null }
                 && CibDocument.TouchesConfiguration([o]))
             .SelectMany(static o => XElement.Parse(o.Xml!).DescendantsAndSelf())
@@ -173,19 +174,20 @@ internal sealed class ChangeApplier(
         foreach (string name in (string[])["epoch", "num_updates", "cib-last-written", "update-origin", "update-client",
             "update-user", "have-quorum", "dc-uuid"])
         {
-            next.SetAttributeValue(name, (string?)desk.Cib.Root.Attribute(name));
+            next.SetAttributeValue(name, (string?)context.Cib.Root.Attribute(name));
         }
 
         if (!long.TryParse((string?)next.Attribute("admin_epoch"), out long admin)
-            || admin < desk.Cib.Version.AdminEpoch)
+            || admin < context.Cib.Version.AdminEpoch)
         {
-            next.SetAttributeValue("admin_epoch", desk.Cib.Version.AdminEpoch.ToString(CultureInfo.InvariantCulture));
+            next.SetAttributeValue(
+                "admin_epoch", context.Cib.Version.AdminEpoch.ToString(CultureInfo.InvariantCulture));
         }
 
         if (whole || next.Element("status") is null)
         {
             next.Element("status")?.Remove();
-            next.Add(new XElement(desk.Cib.Status));
+            next.Add(new XElement(context.Cib.Status));
         }
 
         return next;

@@ -1,7 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cib.Merging;
-using Buoy.Cluster.Controller.Fitness;
+using Buoy.Cluster.Controller.NodeHealth;
 using Buoy.Membership;
 
 namespace Buoy.Cluster.Controller;
@@ -10,7 +10,7 @@ namespace Buoy.Cluster.Controller;
 /// Gives the members of one view the same CIB. One member sends each configuration that differs, and all compute the
 /// same merge. Beside an earlier release, all take the newest CIB as it is.
 /// </summary>
-internal sealed class CibExchange(ControllerDesk desk, ClusterView view)
+internal sealed class CibExchange(ControllerContext context, ClusterView view)
 {
     private readonly Dictionary<uint, CibTransfer> _transfers = [];
     private bool _hasSent;
@@ -28,7 +28,7 @@ internal sealed class CibExchange(ControllerDesk desk, ClusterView view)
     /// <summary>True: this was a CIB's last part.</summary>
     public bool Add(uint sender, CibMessage part)
     {
-        _transfers.TryAdd(sender, new CibTransfer(desk));
+        _transfers.TryAdd(sender, new CibTransfer(context));
         return _transfers[sender].Add(part);
     }
 
@@ -45,13 +45,13 @@ internal sealed class CibExchange(ControllerDesk desk, ClusterView view)
         List<uint> senders = [bestId, .. States.Where(s => Merges && s.Value.History != best.History)
             .DistinctBy(static s => s.Value.History).Select(static s => s.Key)];
         bool Needs(StateMessage member) => senders.Count > 1 || member.Digest != best.Digest;
-        if (!_hasSent && senders.Contains(desk.NodeId) && States.Values.Any(Needs))
+        if (!_hasSent && senders.Contains(context.NodeId) && States.Values.Any(Needs))
         {
             _hasSent = true;
-            CibTransfer.Send(desk, view, null, withHistory: Merges);
+            CibTransfer.Send(context, view, null, withHistory: Merges);
         }
 
-        if (Needs(States[desk.NodeId]))
+        if (Needs(States[context.NodeId]))
         {
             if (senders.Any(id => _transfers.GetValueOrDefault(id)?.Received is null))
             {
@@ -62,20 +62,20 @@ internal sealed class CibExchange(ControllerDesk desk, ClusterView view)
         }
 
         // The default belongs to the CIB that was chosen. An earlier release may hold that CIB without knowing it.
-        var holders = States.Values.Where(s => s.Digest == best.Digest).ToList();
-        var protection = holders.Exists(static s => s.ProtectsByDefault) ? ProtectionMode.Auto
-            : holders.Exists(static s => s.ProtectsKubernetes) ? ProtectionMode.Kubernetes : ProtectionMode.Off;
-        ulong origin = desk.Cib.History.Origin;
-        desk.Cib.KeepHistory(Merges);
-        HasChanged |= protection != desk.Cib.DefaultProtection || origin != desk.Cib.History.Origin;
-        desk.Cib.DefaultProtection = protection;
+        var owners = States.Values.Where(s => s.Digest == best.Digest).ToList();
+        var protection = owners.Exists(static s => s.ProtectsByDefault) ? ProtectionMode.Auto
+            : owners.Exists(static s => s.ProtectsKubernetes) ? ProtectionMode.Kubernetes : ProtectionMode.Off;
+        ulong origin = context.Cib.History.Origin;
+        context.Cib.KeepHistory(Merges);
+        HasChanged |= protection != context.Cib.DefaultProtection || origin != context.Cib.History.Origin;
+        context.Cib.DefaultProtection = protection;
         return true;
     }
 
     /// <summary>No member's epoch goes back, or stays with another content. True: it was raised.</summary>
     public bool RaiseEpoch(long at, string dc)
     {
-        var (version, history) = (desk.Cib.Version, desk.Cib.HistoryMark);
+        var (version, history) = (context.Cib.Version, context.Cib.HistoryMark);
         var newest = States.Values.Where(s => s.Version.AdminEpoch == version.AdminEpoch
                 && (s.Version.Epoch > version.Epoch
                     || (Merges && s.Version.Epoch == version.Epoch && s.History != history)))
@@ -87,49 +87,49 @@ internal sealed class CibExchange(ControllerDesk desk, ClusterView view)
 
         if (!Merges)
         {
-            desk.Log(LogTopic.Problem, $"what was changed on {newest.Name} without quorum "
+            context.Log(LogTopic.Problem, $"what was changed on {newest.Name} without quorum "
                 + $"(CIB {newest.Version}) is dropped: the nodes with quorum changed the configuration too");
         }
 
-        desk.Cib.BumpEpoch(at, dc, CibReplica.OwnClient, "root", newest.Version.Epoch);
+        context.Cib.BumpEpoch(at, dc, CibReplica.OwnClient, "root", newest.Version.Epoch);
         return true;
     }
 
     private void Adopt(List<uint> senders)
     {
-        var (best, cib, own) = (States[senders[0]], _transfers[senders[0]].Received!, desk.Cib.History);
+        var (best, cib, own) = (States[senders[0]], _transfers[senders[0]].Received!, context.Cib.History);
         var history = CibHistory.TakeFrom(cib);
         foreach (uint id in senders.Skip(1))
         {
             var (before, other) = (history.Digest, CibHistory.TakeFrom(_transfers[id].Received!));
             bool isRelated = NewestCib.AreRelated(best, States[id]);
             var common = States.Values.All(static s => s.Protocol > ClusterProtocol.Fourth)
-                ? new CommonResources(cib, _transfers[id].Received!, [.. States.Values.Select(static s => s.Name)],
+                ? new MergeSafetyCheck(cib, _transfers[id].Received!, [.. States.Values.Select(static s => s.Name)],
                     Math.Max(history.LastChangeAt, other.LastChangeAt))
                 : null;
             history = isRelated ? CibMerge.Of(history, other, c => CountProblems(c) + ((common?.Stopped(c) ?? 0) << 16))
                 : CibMerge.Overrule(history, other);
             if (isRelated && history.Digest != before)
             {
-                desk.Log(LogTopic.Configuration, $"merged CIB {States[id].Version} from {States[id].Name}");
+                context.Log(LogTopic.Configuration, $"merged CIB {States[id].Version} from {States[id].Name}");
                 history.CopyTo(cib);
             }
         }
 
         history = Merges ? history : CibMerge.Overrule(history, own);
-        bool differs = !XNode.DeepEquals(desk.Cib.Configuration, cib.Element("configuration"));
+        bool differs = !XNode.DeepEquals(context.Cib.Configuration, cib.Element("configuration"));
         ReplacedBy = differs && !Merges ? best.Name : null;
         HasChanged = differs || (Merges && history.Digest != own.Digest);
-        desk.Cib.Replace(cib, !best.ChangedAlone, (best.QuorateEpoch ?? best.Version.Epoch - 1, best.QuorateRing));
-        desk.Cib.History = history;
-        if (States[desk.NodeId].Digest != best.Digest)
+        context.Cib.Replace(cib, !best.ChangedAlone, (best.QuorateEpoch ?? best.Version.Epoch - 1, best.QuorateRing));
+        context.Cib.History = history;
+        if (States[context.NodeId].Digest != best.Digest)
         {
-            desk.Log(LogTopic.Configuration, $"adopted CIB {desk.Cib.Version} from {best.Name}");
+            context.Log(LogTopic.Configuration, $"adopted CIB {context.Cib.Version} from {best.Name}");
         }
 
         foreach (var lost in history.Conflicts.Except(own.Conflicts))
         {
-            desk.Log(LogTopic.Problem, $"conflict {lost.Id}: the change of {lost.Subject} on {lost.Change.Node} is "
+            context.Log(LogTopic.Problem, $"conflict {lost.Id}: the change of {lost.Subject} on {lost.Change.Node} is "
                 + "not in effect; see crm cluster conflicts");
         }
     }

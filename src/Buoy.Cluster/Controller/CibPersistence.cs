@@ -7,7 +7,7 @@ namespace Buoy.Cluster.Controller;
 /// Has the CIB written to disk. A change is acknowledged without a warning once this node and most nodes of the
 /// cluster have written it: then each later majority has it. See cib.md, "Acknowledging".
 /// </summary>
-internal sealed class CibPersistence(ControllerDesk desk, ViewState state)
+internal sealed class CibPersistence(ControllerContext context, ViewState state)
 {
     public const string Deadline = "unwritten";
 
@@ -21,26 +21,26 @@ internal sealed class CibPersistence(ControllerDesk desk, ViewState state)
     private readonly Dictionary<uint, CibVersion> _writtenBy = [];
 
     /// <summary>Nodes of corosync.conf that the CIB has not named yet, as on a node with a new disk.</summary>
-    private readonly HashSet<uint> _expected = [.. desk.Options.ConfiguredNodes];
+    private readonly HashSet<uint> _expected = [.. context.Options.ConfiguredNodes];
     private long _sequence;
 
     /// <summary>What is on this node's disk.</summary>
-    public CibVersion Written { get; private set; } = desk.Cib.Version with { NumUpdates = 0 };
+    public CibVersion Written { get; private set; } = context.Cib.Version with { NumUpdates = 0 };
 
     public bool IsBehind => Written != Current;
 
     /// <summary>The configuration's version: status changes are not written.</summary>
-    private CibVersion Current => desk.Cib.Version with { NumUpdates = 0 };
+    private CibVersion Current => context.Cib.Version with { NumUpdates = 0 };
 
     /// <param name="request">The local request that waits for the write, if any.</param>
     public void Persist(long? request = null)
     {
-        desk.Effects.Add(new PersistCib(++_sequence, desk.Cib.Persistent()));
+        context.Effects.Add(new PersistCib(++_sequence, context.Cib.Persistent()));
         _persisting.Enqueue((_sequence, Current));
         if (request is { } id)
         {
-            _unwritten.Add(new Request(id, _sequence, desk.Now.Ms) { Version = Current });
-            AnswerWritten();
+            _unwritten.Add(new Request(id, _sequence, context.Now.Ms) { Version = Current });
+            RespondWritten();
         }
     }
 
@@ -63,12 +63,12 @@ internal sealed class CibPersistence(ControllerDesk desk, ViewState state)
             request.Version = Current;
             if (replacedBy is not null)
             {
-                Answer(request, ControlStatus.Ok, $"the configuration of {replacedBy} has just replaced this node's. "
+                Respond(request, ControlStatus.Ok, $"the configuration of {replacedBy} has just replaced this node's. "
                     + "Look for the change in crm configure show");
             }
         }
 
-        AnswerWritten();
+        RespondWritten();
     }
 
     public void OnPersisted(CibPersisted p)
@@ -81,13 +81,13 @@ internal sealed class CibPersistence(ControllerDesk desk, ViewState state)
 
         if (p.Error is not null)
         {
-            desk.Log(LogTopic.Problem, $"the CIB could not be written: {p.Error}");
+            context.Log(LogTopic.Problem, $"the CIB could not be written: {p.Error}");
             _unwritten.FindAll(r => r.Sequence <= p.Sequence)
-                .ForEach(r => Answer(r, ControlStatus.Error, $"applied, but not written to disk: {p.Error}"));
+                .ForEach(r => Respond(r, ControlStatus.Error, $"applied, but not written to disk: {p.Error}"));
         }
 
         // An earlier release waits for a member's disk without a time limit, so it is told of a failed write too.
-        if (version == Written || (p.Error is not null && desk.Cib.KeepsHistory))
+        if (version == Written || (p.Error is not null && context.Cib.KeepsHistory))
         {
             return;
         }
@@ -95,46 +95,46 @@ internal sealed class CibPersistence(ControllerDesk desk, ViewState state)
         Written = p.Error is null ? version : Written;
         if (state.View?.Members.Count > 1)
         {
-            desk.Send(new WrittenMessage(version));
+            context.Send(new WrittenMessage(version));
         }
         else
         {
-            OnWritten(desk.NodeId, Written);
+            OnWritten(context.NodeId, Written);
         }
     }
 
     public void OnWritten(uint sender, CibVersion version)
     {
         _writtenBy[sender] = version;
-        AnswerWritten();
+        RespondWritten();
     }
 
-    public void AnswerWritten()
+    public void RespondWritten()
     {
-        desk.Deadlines.Remove(Deadline);
+        context.Deadlines.Remove(Deadline);
         _expected.ExceptWith(state.KnownNodeIds());
         foreach (var request in _unwritten.ToList())
         {
-            var nodes = state.KnownNodeIds().Union(desk.Names.Keys).Union([desk.NodeId, .. _expected]).ToList();
+            var nodes = state.KnownNodeIds().Union(context.Names.Keys).Union([context.NodeId, .. _expected]).ToList();
 
             // Until the members have agreed, one version can stand for different contents.
-            var stored = nodes.FindAll(id => (id == desk.NodeId ? Written
-                : !state.Syncing && desk.Names.ContainsKey(id) ? _writtenBy.GetValueOrDefault(id) : default)
+            var stored = nodes.FindAll(id => (id == context.NodeId ? Written
+                : !state.Syncing && context.Names.ContainsKey(id) ? _writtenBy.GetValueOrDefault(id) : default)
                 .CompareTo(request.Version) >= 0);
-            bool isSafe = stored.Contains(desk.NodeId) && 2 * stored.Count > nodes.Count;
-            long waited = desk.Now.Ms - request.Since;
-            if (isSafe || (stored.Count > 0 && (waited >= WarnMs || desk.Names.Keys.All(stored.Contains))))
+            bool isSafe = stored.Contains(context.NodeId) && 2 * stored.Count > nodes.Count;
+            long waited = context.Now.Ms - request.Since;
+            if (isSafe || (stored.Count > 0 && (waited >= WarnMs || context.Names.Keys.All(stored.Contains))))
             {
-                Answer(request, ControlStatus.Ok, isSafe && state.Quorate ? null : Warning([.. nodes.Except(stored)]));
+                Respond(request, ControlStatus.Ok, isSafe && state.Quorate ? null : Warning([.. nodes.Except(stored)]));
             }
             else if (waited >= FailMs)
             {
-                Answer(request, ControlStatus.Error, $"applied, but not written to disk within {FailMs / 1000} s");
+                Respond(request, ControlStatus.Error, $"applied, but not written to disk within {FailMs / 1000} s");
             }
             else
             {
-                desk.SetDeadline(Deadline, Math.Min(request.Since + (waited < WarnMs ? WarnMs : FailMs),
-                    desk.Deadlines.GetValueOrDefault(Deadline, long.MaxValue)));
+                context.SetDeadline(Deadline, Math.Min(request.Since + (waited < WarnMs ? WarnMs : FailMs),
+                    context.Deadlines.GetValueOrDefault(Deadline, long.MaxValue)));
             }
         }
     }
@@ -142,14 +142,14 @@ internal sealed class CibPersistence(ControllerDesk desk, ViewState state)
     private string Warning(List<uint> missing) => "the change is applied" + (state.Quorate ? "" : " without quorum")
         + (missing.Count == 0 ? "" : $", but not yet stored on {string.Join(", ", missing.Select(NameOf))}");
 
-    private string NameOf(uint id) => (string?)desk.Cib.Configuration.Element("nodes")!.Elements("node")
-        .FirstOrDefault(n => (string?)n.Attribute("id") == ControllerDesk.NodeKey(id))?.Attribute("uname")
-        ?? desk.Names.GetValueOrDefault(id, $"node {id}");
+    private string NameOf(uint id) => (string?)context.Cib.Configuration.Element("nodes")!.Elements("node")
+        .FirstOrDefault(n => (string?)n.Attribute("id") == ControllerContext.NodeKey(id))?.Attribute("uname")
+        ?? context.Names.GetValueOrDefault(id, $"node {id}");
 
-    private void Answer(Request request, int status, string? text)
+    private void Respond(Request request, int status, string? text)
     {
         _unwritten.Remove(request);
-        desk.Effects.Add(new AnswerControl(request.Id, new ControlResponse(status, "", text)));
+        context.Effects.Add(new RespondToControl(request.Id, new ControlResponse(status, "", text)));
     }
 
     private sealed record Request(long Id, long Sequence, long Since)

@@ -12,13 +12,13 @@ internal sealed class CibReplica(XElement root)
     /// <summary>The client's name in changes that the cluster makes by itself.</summary>
     public const string OwnClient = "crmd";
 
-    private const string QuorateMark = "last_quorate";
+    private const string QuorateAttribute = "last_quorate";
 
     /// <summary>Releases up to 0.4.0 know only the first, so for them a newer cluster protects nothing.</summary>
-    private const string AutoMark = "protects_by_default", KubernetesMark = "protects_kubernetes";
+    private const string AutoAttribute = "protects_by_default", KubernetesAttribute = "protects_kubernetes";
     private static readonly string[] Sections = ["crm_config", "nodes", "resources", "constraints"];
 
-    private (long Epoch, ulong Ring) _quorate = TakeQuorateMark(root);
+    private (long Epoch, ulong Ring) _quorate = TakeLastQuorate(root);
 
     public XElement Root { get; private set; } = Complete(root);
 
@@ -48,8 +48,8 @@ internal sealed class CibReplica(XElement root)
     /// The default of the release that created the cluster: its servers are set up for that source address. No edit of
     /// the configuration changes this.
     /// </summary>
-    public ProtectionMode DefaultProtection { get; set; } = TakeMark(root, AutoMark) ? ProtectionMode.Auto
-        : TakeMark(root, KubernetesMark) ? ProtectionMode.Kubernetes : ProtectionMode.Off;
+    public ProtectionMode DefaultProtection { get; set; } = TakeFlag(root, AutoAttribute) ? ProtectionMode.Auto
+        : TakeFlag(root, KubernetesAttribute) ? ProtectionMode.Kubernetes : ProtectionMode.Off;
 
     /// <summary>The ring in which changes are made now.</summary>
     public ulong Ring { get; set; }
@@ -64,7 +64,7 @@ internal sealed class CibReplica(XElement root)
     public static XElement OfNewCluster()
     {
         var root = CibDocument.Empty().Root;
-        root.Element("status")!.Add(new XElement(KubernetesMark));
+        root.Element("status")!.Add(new XElement(KubernetesAttribute));
         return root;
     }
 
@@ -81,13 +81,13 @@ internal sealed class CibReplica(XElement root)
         {
             // The schema has no place for it elsewhere.
             copy.Element("status")!.Add(new XElement(
-                QuorateMark, new XAttribute("epoch", QuorateEpoch), new XAttribute("ring", QuorateRing)));
+                QuorateAttribute, new XAttribute("epoch", QuorateEpoch), new XAttribute("ring", QuorateRing)));
         }
 
         if (DefaultProtection != ProtectionMode.Off)
         {
             copy.Element("status")!.Add(
-                new XElement(DefaultProtection == ProtectionMode.Auto ? AutoMark : KubernetesMark));
+                new XElement(DefaultProtection == ProtectionMode.Auto ? AutoAttribute : KubernetesAttribute));
         }
 
         copy.Element("status")!.Add(History.ToXml());
@@ -143,16 +143,16 @@ internal sealed class CibReplica(XElement root)
     public string? Option(string name) => Cib.ClusterProperties.Value(Root, name);
 
     /// <summary>Where the file does not say, only its last change counts as made without quorum.</summary>
-    private static (long Epoch, ulong Ring) TakeQuorateMark(XElement root)
+    private static (long Epoch, ulong Ring) TakeLastQuorate(XElement root)
     {
-        var mark = root.Element("status")?.Element(QuorateMark);
+        var mark = root.Element("status")?.Element(QuorateAttribute);
         mark?.Remove();
         return (long.TryParse((string?)mark?.Attribute("epoch"), out long epoch) ? epoch
             : long.TryParse((string?)root.Attribute("epoch"), out epoch) ? epoch - 1 : 0,
             ulong.TryParse((string?)mark?.Attribute("ring"), out ulong ring) ? ring : 0);
     }
 
-    private static bool TakeMark(XElement root, string name)
+    private static bool TakeFlag(XElement root, string name)
     {
         var mark = root.Element("status")?.Element(name);
         mark?.Remove();
@@ -181,7 +181,7 @@ internal sealed class CibReplica(XElement root)
     }
 
     /// <summary>Either node of such a pair is the whole cluster while it is alone.</summary>
-    private bool ServesAlone() => Option("no-quorum-policy") == "ignore" && WitnessStanding.HostOf(Root) is null
+    private bool ServesAlone() => Option("no-quorum-policy") == "ignore" && WitnessCoordinator.HostOf(Root) is null
         && Configuration.Element("nodes")!.Elements().Count() <= 2;
 
     private long Number(string name) => long.TryParse((string?)Root.Attribute(name), out long n) ? n : 0;

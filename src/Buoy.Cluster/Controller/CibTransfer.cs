@@ -6,9 +6,9 @@ using Buoy.Membership;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>A whole CIB on its way through the ring, in parts.</summary>
-internal sealed class CibTransfer(ControllerDesk desk)
+internal sealed class CibTransfer(ControllerContext context)
 {
-    private const int PartChars = 200_000, MostParts = 1000;
+    private const int PartChars = 200_000, MaxParts = 1000;
     private readonly StringBuilder _text = new();
     private int _next;
 
@@ -17,16 +17,16 @@ internal sealed class CibTransfer(ControllerDesk desk)
 
     /// <summary>Sends this node's CIB.</summary>
     /// <param name="to">The member that has asked for it; null: all that need it.</param>
-    public static void Send(ControllerDesk desk, ClusterView view, uint? to, bool withHistory)
+    public static void Send(ControllerContext context, ClusterView view, uint? to, bool withHistory)
     {
-        var cib = new XElement(desk.Cib.Root);
-        cib.Element("status")!.Add(withHistory ? desk.Cib.History.ToXml() : null);
+        var cib = new XElement(context.Cib.Root);
+        cib.Element("status")!.Add(withHistory ? context.Cib.History.ToXml() : null);
         string text = cib.ToString(SaveOptions.DisableFormatting);
         int parts = Math.Max(1, (text.Length + PartChars - 1) / PartChars);
         for (int i = 0; i < parts; i++)
         {
             int from = i * PartChars;
-            desk.Send(new CibMessage(view.RingId.Seq, view.RingId.Rep, to, i, parts,
+            context.Send(new CibMessage(view.RingId.Seq, view.RingId.Rep, to, i, parts,
                 text.Substring(from, Math.Min(PartChars, text.Length - from))));
         }
     }
@@ -34,7 +34,7 @@ internal sealed class CibTransfer(ControllerDesk desk)
     /// <summary>True: this was the last part.</summary>
     public bool Add(CibMessage part)
     {
-        if (part.Part != _next || part.Parts > MostParts)
+        if (part.Part != _next || part.Parts > MaxParts)
         {
             return false;
         }
@@ -52,7 +52,7 @@ internal sealed class CibTransfer(ControllerDesk desk)
         }
         catch (XmlException e)
         {
-            desk.Drop($"the whole CIB of another node cannot be read: {e.Message}");
+            context.Drop($"the whole CIB of another node cannot be read: {e.Message}");
         }
 
         return true;

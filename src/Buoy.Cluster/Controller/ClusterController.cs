@@ -30,7 +30,7 @@ public sealed class ClusterController
     public const long Nobody = -1;
 
     private const int MaxQueued = 100_000;
-    private readonly ControllerDesk _desk;
+    private readonly ControllerContext _context;
     private readonly ViewState _state;
     private readonly ControllerParts _parts;
     private readonly ViewAgreement _agreement;
@@ -42,17 +42,17 @@ public sealed class ClusterController
     /// <summary>Makes a controller that knows nothing but its CIB.</summary>
     public ClusterController(ControllerOptions options)
     {
-        _desk = new ControllerDesk(options);
-        _state = new ViewState(_desk);
-        _parts = new ControllerParts(_desk, _state);
-        _agreement = new ViewAgreement(_desk, _state, _parts, DrainQueue);
+        _context = new ControllerContext(options);
+        _state = new ViewState(_context);
+        _parts = new ControllerParts(_context, _state);
+        _agreement = new ViewAgreement(_context, _state, _parts, DrainQueue);
         // The status of a previous run is out of date.
-        _desk.Cib.Status.RemoveNodes();
-        if (_desk.Cib.Option("dc-version") is null)
+        _context.Cib.Status.RemoveNodes();
+        if (_context.Cib.Option("dc-version") is null)
         {
             // Tools are answered before the cluster is established: an operator's first change must not meet these.
             _parts.Own.SetOptions(options.WatchdogMs > 0, options.DcVersion, options.ClusterName);
-            _desk.Cib.History = _desk.Cib.History.With(_desk.Cib.Root);
+            _context.Cib.History = _context.Cib.History.With(_context.Cib.Root);
         }
     }
 
@@ -75,18 +75,18 @@ public sealed class ClusterController
     /// <summary>This node is the DC, and cannot decide anything.</summary>
     public bool SchedulerFails => _state.IsDc && _parts.Planner.Failure is not null;
 
-    public uint NodeId => _desk.NodeId;
+    public uint NodeId => _context.NodeId;
 
-    public string NodeName => _desk.NodeName;
+    public string NodeName => _context.NodeName;
 
     /// <summary>Version of this node's replica.</summary>
-    public CibVersion Version => _desk.Cib.Version;
+    public CibVersion Version => _context.Cib.Version;
 
     /// <summary>The replica; readers may look.</summary>
-    public XElement Cib => _desk.Cib.Root;
+    public XElement Cib => _context.Cib.Root;
 
     /// <summary>Changes that lost in a merge, until they are dismissed.</summary>
-    public IReadOnlyList<LostChange> Conflicts => _desk.Cib.History.Conflicts;
+    public IReadOnlyList<LostChange> Conflicts => _context.Cib.History.Conflicts;
 
     /// <summary>Times a replica was found to differ.</summary>
     public long Divergences => _parts.Replica.Divergences;
@@ -104,22 +104,22 @@ public sealed class ClusterController
     public bool AllExchangeStatuses => _state.Protocols.Values.All(static p => p >= ClusterProtocol.Third);
 
     /// <summary>The time of the last event.</summary>
-    public DateTimeOffset Wall => _desk.Now.Wall;
+    public DateTimeOffset Wall => _context.Now.Wall;
 
     /// <summary>Whether a floating IP without the parameter has <c>protection=auto</c>; false: it has none.</summary>
-    public ProtectionMode DefaultProtection => _desk.Cib.DefaultProtection;
+    public ProtectionMode DefaultProtection => _context.Cib.DefaultProtection;
 
     /// <summary>All fencings that are known, the newest first.</summary>
     public IReadOnlyList<FencingReport> FencingHistory => _parts.Fencing.History;
 
     /// <inheritdoc cref="MembershipReport.Fencing"/>
-    public IReadOnlyList<FencingOutlook>? FencingOutlooks() => _parts.Fencing.Outlooks.Current();
+    public IReadOnlyList<FencingPreview>? FencingOutlooks() => _parts.Fencing.Outlooks.Current();
 
     /// <summary>Stalls of this daemon before this time are settled with the other members.</summary>
     public long SleepsCountFrom => _parts.Stalls.SleepsCountFrom;
 
     /// <summary>Until then a node that has left the view may still own its floating IPs.</summary>
-    public long RightsEndAt => _agreement.RightsEndAt;
+    public long LeasesEndAt => _agreement.LeasesEndAt;
 
     public WatchdogDuty WatchdogDuty => _parts.Fencing.Watchdogs.Duty;
 
@@ -132,10 +132,10 @@ public sealed class ClusterController
     /// </summary>
     public bool MayDisarm => !_parts.Runner.MayRunResources || !_parts.Fencing.Watchdogs.EndsWithoutQuorum
         || (_state.Quorate
-            ? (string?)StatusWriter.FindNodeByName(_desk.Cib.Status, NodeName)?.Attribute("expected") == "down"
+            ? (string?)StatusWriter.FindNodeByName(_context.Cib.Status, NodeName)?.Attribute("expected") == "down"
                 || !_state.Established
             : WatchdogDuty != WatchdogDuty.Starve
-                || CibBoolean.IsTrue(_desk.Cib.Option("maintenance-mode")));
+                || CibBoolean.IsTrue(_context.Cib.Option("maintenance-mode")));
 
     public bool MayRunResources => _parts.Runner.MayRunResources;
 
@@ -160,14 +160,14 @@ public sealed class ClusterController
     public IEnumerable<uint> KnownNodeIds() => _state.KnownNodeIds();
 
     /// <summary>MD5 of the replica: equal on all members after the same messages.</summary>
-    public string Digest() => _desk.Cib.Digest();
+    public string Digest() => _context.Cib.Digest();
 
     /// <summary>Handles one event. The effects are to be carried out in order.</summary>
     public IReadOnlyList<ControllerEffect> Handle(ControllerEvent e, ControllerTime now)
     {
-        _desk.Now = now;
+        _context.Now = now;
         _state.StartedAt ??= now.Ms;
-        _desk.Effects.Clear();
+        _context.Effects.Clear();
         switch (e)
         {
             case ViewInstalled v:
@@ -186,21 +186,21 @@ public sealed class ClusterController
                 }
 
                 break;
-            case ControlAsked c:
+            case ControlRequested c:
                 _parts.Requests.Ask(c.RequestId, c.Request);
                 break;
-            case ControlGone g:
+            case ControlClientGone g:
                 _parts.Waiters.Forget(g.RequestId);
                 _parts.HeldChanges.Forget(g.RequestId);
                 break;
-            case ShutdownAsked:
+            case ShutdownRequested:
                 _parts.Shutdown.Begin(null);
                 break;
             case TimerFired:
                 OnTimer();
                 break;
             case TurnEnded:
-                _desk.IsTurnRequested = false;
+                _context.IsTurnRequested = false;
                 _parts.Planner.OnTurnEnded();
                 break;
             case CibPersisted p:
@@ -210,11 +210,11 @@ public sealed class ClusterController
                 _parts.Cleanup.ReportFailureOver(f);
                 break;
             case StepSeen s when IsRecording(now.Ms):
-                _desk.Send(new StepMessage(s.What));
+                _context.Send(new StepMessage(s.What));
                 break;
             case StepSeen:
                 break;
-            case AddressGivenBack back:
+            case AddressRelinquished back:
                 _parts.Failovers.OnGivenBack(back.Resource);
                 break;
             case OutageSeen o:
@@ -231,7 +231,7 @@ public sealed class ClusterController
 
         _parts.Fencing.Watchdogs.NoteQuorum();
         UpdateWake();
-        return _desk.Effects.ToArray();
+        return _context.Effects.ToArray();
     }
 
     private void OnMessage(uint sender, ReadOnlySpan<byte> payload)
@@ -239,7 +239,7 @@ public sealed class ClusterController
         var m = ClusterJson.Decode(payload, out string? reason);
         if (m is null)
         {
-            _desk.Drop($"message of node {sender}, {payload.Length} bytes, dropped: {reason}");
+            _context.Drop($"message of node {sender}, {payload.Length} bytes, dropped: {reason}");
             return;
         }
 
@@ -270,7 +270,7 @@ public sealed class ClusterController
                 else
                 {
                     // Beyond the bound the replica is no longer the others': the next view's exchange brings it back.
-                    _desk.Drop($"message of node {sender} dropped: {MaxQueued} wait already");
+                    _context.Drop($"message of node {sender} dropped: {MaxQueued} wait already");
                 }
 
                 break;
@@ -332,7 +332,7 @@ public sealed class ClusterController
                 _parts.Persistence.OnWritten(sender, w.Version);
                 break;
             case StepMessage s:
-                _parts.Failovers.NoteStep(s with { What = $"{s.What} on {_desk.NameOf(sender)}" });
+                _parts.Failovers.NoteStep(s with { What = $"{s.What} on {_context.NameOf(sender)}" });
                 break;
             case AttributeMessage a:
                 _parts.Attributes.OnChange(a);
@@ -341,7 +341,7 @@ public sealed class ClusterController
                 _parts.Attributes.OnWrite(a);
                 break;
             case FenceMessage f:
-                _parts.Fencing.OnWish(f);
+                _parts.Fencing.OnFenceRequest(f);
                 break;
             case FenceOrderMessage f:
                 _parts.Fencing.OnOrder(f);
@@ -366,20 +366,20 @@ public sealed class ClusterController
 
     private void UpdateWake()
     {
-        long? due = _desk.Deadlines.Count == 0 ? null : _desk.Deadlines.Values.Min();
+        long? due = _context.Deadlines.Count == 0 ? null : _context.Deadlines.Values.Min();
         if (due != _wakeAt)
         {
             _wakeAt = due;
-            _desk.Effects.Add(new WakeAt(due));
+            _context.Effects.Add(new WakeAt(due));
         }
     }
 
     private void OnTimer()
     {
         _wakeAt = null;
-        foreach (string name in _desk.Deadlines.Where(d => d.Value <= _desk.Now.Ms).Select(d => d.Key).ToList())
+        foreach (string name in _context.Deadlines.Where(d => d.Value <= _context.Now.Ms).Select(d => d.Key).ToList())
         {
-            _desk.Deadlines.Remove(name);
+            _context.Deadlines.Remove(name);
             switch (name)
             {
                 case StartupWindow.Deadline:
@@ -391,11 +391,11 @@ public sealed class ClusterController
                 case NodeShutdown.Deadline:
                     _parts.Shutdown.OnDeadline();
                     break;
-                case HeldChanges.Deadline:
+                case DeferredChanges.Deadline:
                     _parts.HeldChanges.WaitUntil(_state.RejoinsUntil);
                     break;
                 case CibPersistence.Deadline:
-                    _parts.Persistence.AnswerWritten();
+                    _parts.Persistence.RespondWritten();
                     break;
                 case IdleWaiters.Deadline:
                     _parts.Waiters.OnDeadline();

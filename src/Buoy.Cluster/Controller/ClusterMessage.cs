@@ -172,7 +172,7 @@ public sealed record CleanupMessage(uint Origin, long RequestId, string? Resourc
 
 /// <summary>
 /// Why a resource failed on a node is over: its failures there are forgotten. Where that is a guess, the DC says so
-/// once a try costs nothing (<see cref="Transitions.Retries"/>).
+/// once a try costs nothing (<see cref="Transitions.StartRetries"/>).
 /// </summary>
 public sealed record FailureOverMessage(string Node, string Resource, bool IsGuess = false) : ClusterMessage;
 

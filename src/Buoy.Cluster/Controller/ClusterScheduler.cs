@@ -6,7 +6,7 @@ using Buoy.Service.Placing;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>The scheduler of real clusters.</summary>
-public sealed class ClusterScheduler : ISchedulerSeam
+public sealed class ClusterScheduler : IClusterScheduler
 {
     /// <inheritdoc/>
     public Transition Compute(XElement cib, DateTimeOffset now) =>

@@ -3,18 +3,19 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cib.Access;
 using Buoy.Cluster.Controller.Attributes;
-using Buoy.Cluster.Controller.Containment;
 using Buoy.Cluster.Controller.Fencing;
 using Buoy.Cluster.Controller.Transitions;
+using Buoy.Cluster.Controller.Validation;
 using Buoy.Control;
 
 namespace Buoy.Cluster.Controller;
 
 /// <summary>Checks what local tools ask, and responds or hands the request to the part that does.</summary>
 internal sealed class ControlRequests(
-    ControllerDesk desk, ViewState state, HeldChanges heldChanges, FailureCleanup cleanup, IdleWaiters waiters,
+    ControllerContext context, ViewState state, DeferredChanges heldChanges, FailureCleanup cleanup,
+    IdleWaiters waiters,
     FailoverHistory failovers, NodeShutdown shutdown, AttributeManager attributes, FencingManager fencing,
-    ChangeTrial trial)
+    ChangeDryRun trial)
 {
     public void Ask(long id, ControlRequest r)
     {
@@ -25,8 +26,8 @@ internal sealed class ControlRequests(
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // A request changes the replica only by the messages that it sends.
-            desk.Fault("request", e);
-            desk.Refuse(id, ControlStatus.Error, $"a fault of this program: {e.Message}");
+            context.Fault("request", e);
+            context.Refuse(id, ControlStatus.Error, $"a fault of this program: {e.Message}");
         }
     }
 
@@ -35,22 +36,22 @@ internal sealed class ControlRequests(
         switch (r.Command)
         {
             case ControlCommand.CibQuery when Access(r) is { } access:
-                if (access.Readable(desk.Cib.Root) is { } seen)
+                if (access.Readable(context.Cib.Root) is { } seen)
                 {
-                    desk.Respond(id, seen.ToString());
+                    context.Respond(id, seen.ToString());
                 }
                 else
                 {
-                    desk.Refuse(id, ControlStatus.NoPermission, "permission to read the CIB denied");
+                    context.Refuse(id, ControlStatus.NoPermission, "permission to read the CIB denied");
                 }
 
                 break;
             case ControlCommand.Cleanup or AttributeCommand.Update when Access(r) is { } access
                 && !MayChangeStatus(access):
-                desk.Refuse(id, ControlStatus.NoPermission, "permission to change the status denied");
+                context.Refuse(id, ControlStatus.NoPermission, "permission to change the status denied");
                 break;
             case ControlCommand.CibQuery:
-                desk.Respond(id, desk.Cib.Root.ToString());
+                context.Respond(id, context.Cib.Root.ToString());
                 break;
             case ControlCommand.CibApply:
                 AskApply(id, r);
@@ -65,7 +66,7 @@ internal sealed class ControlRequests(
                 waiters.Ask(id, r);
                 break;
             case ControlCommand.History:
-                desk.Respond(id, failovers.ToJson());
+                context.Respond(id, failovers.ToJson());
                 break;
             case ControlCommand.Explain:
                 AskExplain(id, r);
@@ -81,7 +82,7 @@ internal sealed class ControlRequests(
                 fencing.Ask(id, r);
                 break;
             default:
-                desk.Refuse(id, ControlStatus.Usage, $"unknown command '{r.Command}'");
+                context.Refuse(id, ControlStatus.Usage, $"unknown command '{r.Command}'");
                 break;
         }
     }
@@ -101,22 +102,22 @@ internal sealed class ControlRequests(
 
         if (operations is null || operations.Contains(null!))
         {
-            desk.Refuse(id, ControlStatus.Usage, $"cib-apply expects a list of CIB operations as JSON: {reason}");
+            context.Refuse(id, ControlStatus.Usage, $"cib-apply expects a list of CIB operations as JSON: {reason}");
             return;
         }
 
-        var change = new ApplyMessage(desk.NodeId, id, operations, r.Arguments.GetValueOrDefault("expect"),
+        var change = new ApplyMessage(context.NodeId, id, operations, r.Arguments.GetValueOrDefault("expect"),
             StatusWriter.XmlText(r.Arguments.GetValueOrDefault("client", "buoy")),
-            StatusWriter.XmlText(r.Arguments.GetValueOrDefault("user", "root")), desk.WallSeconds);
-        if (ChangeTrial.Excess(change) is { } excess)
+            StatusWriter.XmlText(r.Arguments.GetValueOrDefault("user", "root")), context.WallSeconds);
+        if (ChangeDryRun.Excess(change) is { } excess)
         {
-            desk.Refuse(id, ControlStatus.Invalid, excess);
+            context.Refuse(id, ControlStatus.Invalid, excess);
             return;
         }
 
         if (Access(r) is { } access && Denied(access, operations) is { } why)
         {
-            desk.Refuse(id, ControlStatus.NoPermission, why);
+            context.Refuse(id, ControlStatus.NoPermission, why);
             return;
         }
 
@@ -134,20 +135,20 @@ internal sealed class ControlRequests(
     private void AskConflict(long id, ControlRequest r)
     {
         string name = r.Arguments.GetValueOrDefault("id", "");
-        var found = desk.Cib.History.Conflicts.Where(c => name == "all" || c.Id == name).ToList();
+        var found = context.Cib.History.Conflicts.Where(c => name == "all" || c.Id == name).ToList();
         if (found.Count == 0 && name != "all")
         {
-            desk.Refuse(id, ControlStatus.NoSuchObject, $"there is no conflict '{name}': crm status lists the ids");
+            context.Refuse(id, ControlStatus.NoSuchObject, $"there is no conflict '{name}': crm status lists the ids");
         }
         else if (r.Command == ControlCommand.ShowConflict || found.Count == 0)
         {
-            desk.Respond(id, string.Concat(
+            context.Respond(id, string.Concat(
                 found.Where(static c => c.Xml != "").Select(static c => $"{XElement.Parse(c.Xml)}\n")));
         }
         else
         {
             string user = StatusWriter.XmlText(r.Arguments.GetValueOrDefault("user", "root"));
-            desk.Send(new ApplyMessage(desk.NodeId, id, [], null, "crm", user, desk.WallSeconds)
+            context.Send(new ApplyMessage(context.NodeId, id, [], null, "crm", user, context.WallSeconds)
             {
                 Dismisses = [.. found.Select(static c => c.Id)],
             });
@@ -157,7 +158,7 @@ internal sealed class ControlRequests(
     /// <summary>The access rules that hold for the one who asks; null where he may do everything.</summary>
     private CibAccess? Access(ControlRequest r)
     {
-        var access = CibAccess.Of(desk.Cib.Root, r.Arguments.GetValueOrDefault("user", "root"),
+        var access = CibAccess.Of(context.Cib.Root, r.Arguments.GetValueOrDefault("user", "root"),
             r.Arguments.GetValueOrDefault("groups", "").Split(','));
 
         // The readers' group may read the CIB, unless a role says what this user may see.
@@ -169,9 +170,9 @@ internal sealed class ControlRequests(
     /// <summary>Histories and transient attributes are the status section's.</summary>
     private bool MayChangeStatus(CibAccess access)
     {
-        var after = new XElement(desk.Cib.Root);
+        var after = new XElement(context.Cib.Root);
         after.Element("status")?.SetAttributeValue("changed", "");
-        return access.Refusal(desk.Cib.Root, after) is null;
+        return access.Refusal(context.Cib.Root, after) is null;
     }
 
     /// <summary>What he may not do of a change; a change that fails anyway says so itself.</summary>
@@ -179,7 +180,7 @@ internal sealed class ControlRequests(
     {
         try
         {
-            return access.Refusal(desk.Cib.Root, CibEditing.Apply(desk.Cib.Root, operations));
+            return access.Refusal(context.Cib.Root, CibEditing.Apply(context.Cib.Root, operations));
         }
         catch (CibException)
         {
@@ -191,7 +192,7 @@ internal sealed class ControlRequests(
     {
         if (r.Arguments.GetValueOrDefault("resource") is not { Length: > 0 } resource)
         {
-            desk.Refuse(id, ControlStatus.Usage, "explain expects the argument resource");
+            context.Refuse(id, ControlStatus.Usage, "explain expects the argument resource");
         }
         else
         {
@@ -201,13 +202,13 @@ internal sealed class ControlRequests(
 
     private void Explain(long id, string resource)
     {
-        if (desk.Options.Scheduler.Explain(desk.Cib.Root, desk.Now.Wall, resource) is not { } text)
+        if (context.Options.Scheduler.Explain(context.Cib.Root, context.Now.Wall, resource) is not { } text)
         {
-            desk.Refuse(id, ControlStatus.NoSuchObject, $"there is no resource '{resource}'");
+            context.Refuse(id, ControlStatus.NoSuchObject, $"there is no resource '{resource}'");
         }
         else
         {
-            desk.Respond(id, text);
+            context.Respond(id, text);
         }
     }
 }

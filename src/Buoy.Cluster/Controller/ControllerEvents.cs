@@ -39,14 +39,14 @@ public sealed record MessageDelivered(uint Sender, ReadOnlyMemory<byte> Payload)
 /// many).</summary>
 public sealed record OperationEnded(long CallId, AgentResult Result) : ControllerEvent;
 
-/// <summary>A local tool asks; <see cref="AnswerControl"/> with the same id follows.</summary>
-public sealed record ControlAsked(long RequestId, ControlRequest Request) : ControllerEvent;
+/// <summary>A local tool asks; <see cref="RespondToControl"/> with the same id follows.</summary>
+public sealed record ControlRequested(long RequestId, ControlRequest Request) : ControllerEvent;
 
 /// <summary>A local tool went away before its answer.</summary>
-public sealed record ControlGone(long RequestId) : ControllerEvent;
+public sealed record ControlClientGone(long RequestId) : ControllerEvent;
 
 /// <summary>The node is asked to stop in order (SIGTERM).</summary>
-public sealed record ShutdownAsked : ControllerEvent;
+public sealed record ShutdownRequested : ControllerEvent;
 
 /// <summary>The deadline that <see cref="WakeAt"/> named has come.</summary>
 public sealed record TimerFired : ControllerEvent;
@@ -61,7 +61,7 @@ public sealed record StepSeen(string What) : ControllerEvent;
 public sealed record OutageSeen(string Resource, long BeganMs, long EndedMs) : ControllerEvent;
 
 /// <summary>This node has given a floating IP back without the cluster's order.</summary>
-public sealed record AddressGivenBack(string Resource) : ControllerEvent;
+public sealed record AddressRelinquished(string Resource) : ControllerEvent;
 
 /// <summary>Why a resource failed on this node is over, as is known or guessed: it may be tried here again.</summary>
 public sealed record FailureOver(string ResourceId, bool IsKnown = true) : ControllerEvent;
@@ -85,7 +85,7 @@ public sealed record CancelOperation(string ResourceId, string Task, long Interv
 public sealed record CancelAllOperations(string ResourceId) : ControllerEffect;
 
 /// <summary>Answer a local tool.</summary>
-public sealed record AnswerControl(long RequestId, ControlResponse Response) : ControllerEffect;
+public sealed record RespondToControl(long RequestId, ControlResponse Response) : ControllerEffect;
 
 /// <summary>Wake the controller at this time of the monotonic clock, in place of any wake-up before; null =
 /// never.</summary>
@@ -109,7 +109,7 @@ public sealed record LeaveAndExit(int Status) : ControllerEffect;
 /// of an address.
 /// </summary>
 /// <param name="Panic">The whole machine shall go down (fence-reaction=panic).</param>
-public sealed record EndFenced(int Status, bool Panic) : ControllerEffect;
+public sealed record ExitFenced(int Status, bool Panic) : ControllerEffect;
 
 /// <summary>Call an alert agent; its result matters to nobody. <paramref name="At"/>: when the event was.</summary>
 public sealed record RunAlert(AlertCall Call, DateTimeOffset At) : ControllerEffect;

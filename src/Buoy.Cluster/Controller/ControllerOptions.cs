@@ -17,7 +17,7 @@ public sealed record ControllerOptions
     public required string ClusterName { get; init; }
 
     /// <summary>
-    /// Other names that a stored CIB may have for this node (see <see cref="Controller.FormerNames"/>).
+    /// Other names that a stored CIB may have for this node (see <see cref="Controller.PreviousNodeNames"/>).
     /// </summary>
     public IReadOnlyList<string> FormerNames { get; init; } = [];
 
@@ -26,7 +26,7 @@ public sealed record ControllerOptions
 
     /// <summary>Names this run of this daemon in transition keys.</summary>
     public required string TransitionUuid { get; init; }
-    public required ISchedulerSeam Scheduler { get; init; }
+    public required IClusterScheduler Scheduler { get; init; }
     public required CibEditor Editor { get; init; }
 
     /// <summary>The CIB as it was found on disk.</summary>

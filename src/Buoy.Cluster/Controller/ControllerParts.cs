@@ -1,8 +1,8 @@
 using Buoy.Cluster.Controller.Alerts;
 using Buoy.Cluster.Controller.Attributes;
-using Buoy.Cluster.Controller.Containment;
 using Buoy.Cluster.Controller.Fencing;
 using Buoy.Cluster.Controller.Transitions;
+using Buoy.Cluster.Controller.Validation;
 
 namespace Buoy.Cluster.Controller;
 
@@ -14,42 +14,42 @@ internal sealed class ControllerParts : IFencingCluster, IAttributeCluster
 {
     private readonly ViewState _state;
 
-    public ControllerParts(ControllerDesk desk, ViewState state)
+    public ControllerParts(ControllerContext context, ViewState state)
     {
         _state = state;
-        var locks = new ShutdownLocks(desk.Cib);
-        var trial = new ChangeTrial(desk, state);
-        Alerts = new AlertSender(desk);
-        Fencing = new FencingManager(desk, state, Alerts, this);
-        Attributes = new AttributeManager(desk, Alerts, this);
-        HeldChanges = new HeldChanges(desk, trial);
-        Own = new OwnConfiguration(desk);
-        NodeStates = new NodeStates(desk, locks);
-        Failovers = new FailoverHistory(desk);
-        Waiters = new IdleWaiters(desk, state);
-        Persistence = new CibPersistence(desk, state);
-        InFlight = new InFlightOperations(desk, state);
-        Runner = new OperationRunner(desk, InFlight, Alerts);
-        Dispatcher = new TransitionDispatcher(desk, state, InFlight, Fencing);
-        Planner = new TransitionPlanner(desk, state, Dispatcher, InFlight, Fencing);
-        Shutdown = new NodeShutdown(desk, state, Planner, Failovers);
-        Actions = new ActionReceiver(desk, state, InFlight, Runner, Dispatcher, Fencing, Shutdown, Failovers);
-        Results = new ResultRecorder(desk, state, InFlight, Dispatcher, Planner, locks, Failovers);
-        Cleanup = new FailureCleanup(desk, state, Actions, Planner);
-        Addresses = new AddressChanges(desk);
-        Changes = new ChangeApplier(desk, state, Persistence, Planner, Fencing, Own, HeldChanges, Failovers);
-        Startup = new StartupWindow(desk, state, Own, Persistence, Planner);
-        Stalls = new StallRecovery(desk, state, InFlight, Runner, Dispatcher, Actions);
-        Quorum = new QuorumReport(desk, state, NodeStates, Planner);
-        Replica = new ReplicaCheck(desk, state, Planner, Persistence);
+        var locks = new ShutdownLocks(context.Cib);
+        var trial = new ChangeDryRun(context, state);
+        Alerts = new AlertSender(context);
+        Fencing = new FencingManager(context, state, Alerts, this);
+        Attributes = new AttributeManager(context, Alerts, this);
+        HeldChanges = new DeferredChanges(context, trial);
+        Own = new OwnConfiguration(context);
+        NodeStates = new NodeStates(context, locks);
+        Failovers = new FailoverHistory(context);
+        Waiters = new IdleWaiters(context, state);
+        Persistence = new CibPersistence(context, state);
+        InFlight = new InFlightOperations(context, state);
+        Runner = new OperationRunner(context, InFlight, Alerts);
+        Dispatcher = new TransitionDispatcher(context, state, InFlight, Fencing);
+        Planner = new TransitionPlanner(context, state, Dispatcher, InFlight, Fencing);
+        Shutdown = new NodeShutdown(context, state, Planner, Failovers);
+        Actions = new ActionReceiver(context, state, InFlight, Runner, Dispatcher, Fencing, Shutdown, Failovers);
+        Results = new ResultRecorder(context, state, InFlight, Dispatcher, Planner, locks, Failovers);
+        Cleanup = new FailureCleanup(context, state, Actions, Planner);
+        Addresses = new AddressChanges(context);
+        Changes = new ChangeApplier(context, state, Persistence, Planner, Fencing, Own, HeldChanges, Failovers);
+        Startup = new StartupWindow(context, state, Own, Persistence, Planner);
+        Stalls = new StallRecovery(context, state, InFlight, Runner, Dispatcher, Actions);
+        Quorum = new QuorumReport(context, state, NodeStates, Planner);
+        Replica = new ReplicaCheck(context, state, Planner, Persistence);
         Requests = new ControlRequests(
-            desk, state, HeldChanges, Cleanup, Waiters, Failovers, Shutdown, Attributes, Fencing, trial);
+            context, state, HeldChanges, Cleanup, Waiters, Failovers, Shutdown, Attributes, Fencing, trial);
     }
 
     public AlertSender Alerts { get; }
     public FencingManager Fencing { get; }
     public AttributeManager Attributes { get; }
-    public HeldChanges HeldChanges { get; }
+    public DeferredChanges HeldChanges { get; }
     public OwnConfiguration Own { get; }
     public NodeStates NodeStates { get; }
     public FailoverHistory Failovers { get; }

@@ -6,7 +6,7 @@ using Buoy.Network.Floating;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>One record per failover: opened by its first sign, closed when the cluster is idle again.</summary>
-internal sealed class FailoverHistory(ControllerDesk desk)
+internal sealed class FailoverHistory(ControllerContext context)
 {
     private const int MaxRecords = 64;
     private const int MaxSteps = 64;
@@ -46,11 +46,11 @@ internal sealed class FailoverHistory(ControllerDesk desk)
     public void OnGivenBack(string resource)
     {
         if (_open is not { Tentative: false } && _outages.Remove(resource, out var outage)
-            && desk.Now.Ms - outage.EndedMs < AddressTimes.DecideMs)
+            && context.Now.Ms - outage.EndedMs < AddressTimes.DecideMs)
         {
-            desk.Send(StepOf(outage) with
+            context.Send(StepOf(outage) with
             {
-                Cause = $"the active node was out of contact: {desk.NodeName} took over until it returned",
+                Cause = $"the active node was out of contact: {context.NodeName} took over until it returned",
             });
         }
     }
@@ -66,19 +66,19 @@ internal sealed class FailoverHistory(ControllerDesk desk)
 
         var causes = view.Left.Select(id =>
         {
-            var node = StatusWriter.FindNode(desk.Cib.Status, ControllerDesk.NodeKey(id));
+            var node = StatusWriter.FindNode(context.Cib.Status, ControllerContext.NodeKey(id));
             bool told = (string?)node?.Attribute("expected") == "down";
-            return $"{(string?)node?.Attribute("uname") ?? ControllerDesk.NodeKey(id)} {(told ? "left" : "was lost")}";
+            return $"{(string?)node?.Attribute("uname") ?? ControllerContext.NodeKey(id)} {(told ? "left" : "was lost")}";
         });
         Open(string.Join(", ", causes), view.FirstSign, tentative: false);
         Step("view installed");
     }
 
     /// <summary>A failover may begin now. The record is dropped if nothing has to be done.</summary>
-    public void OpenTentative(string cause) => Open(cause, desk.Now.ExactMs, tentative: true);
+    public void OpenTentative(string cause) => Open(cause, context.Now.ExactMs, tentative: true);
 
     /// <summary>Attributes change often, so one is the cause of a failover only if a resource is stopped.</summary>
-    public void OnAttributeChanged(string cause) => _change ??= (cause, desk.Now.ExactMs);
+    public void OnAttributeChanged(string cause) => _change ??= (cause, context.Now.ExactMs);
 
     public void OnScheduled(bool isStop)
     {
@@ -105,8 +105,8 @@ internal sealed class FailoverHistory(ControllerDesk desk)
     public void NoteStep(StepMessage step)
     {
         var record = step.Cause is { } cause
-            ? Undone(cause, desk.Now.ExactMs - (step.AgoMs ?? 0) - (step.OutageMs ?? 0))
-            : _open ?? (desk.Now.Ms < _closed?.Until ? _closed.Value.Record : null);
+            ? Undone(cause, context.Now.ExactMs - (step.AgoMs ?? 0) - (step.OutageMs ?? 0))
+            : _open ?? (context.Now.Ms < _closed?.Until ? _closed.Value.Record : null);
         if (record?.Steps.Exists(s => s.What == step.What) == false)
         {
             Add(record, step.What, step.AgoMs ?? 0, step.OutageMs);
@@ -121,7 +121,7 @@ internal sealed class FailoverHistory(ControllerDesk desk)
             Keep(o, LateStepMs);
             foreach (var outage in _outages.Values.Where(each => each.EndedMs > o.FirstSignMs - LateStepMs))
             {
-                desk.Send(StepOf(outage));
+                context.Send(StepOf(outage));
             }
 
             _outages.Clear();
@@ -145,11 +145,12 @@ internal sealed class FailoverHistory(ControllerDesk desk)
     }
 
     private OpenedRecord Begin(string cause, double firstSignMs, bool tentative) => new(
-        desk.Now.Wall - TimeSpan.FromMilliseconds(Math.Max(0, desk.Now.ExactMs - firstSignMs)), cause, firstSignMs,
+        context.Now.Wall - TimeSpan.FromMilliseconds(Math.Max(0, context.Now.ExactMs - firstSignMs)), cause,
+        firstSignMs,
         tentative);
 
     private StepMessage StepOf(OutageSeen outage) =>
-        new($"{outage.Resource} answered", desk.Now.Ms - outage.EndedMs, outage.EndedMs - outage.BeganMs);
+        new($"{outage.Resource} answered", context.Now.Ms - outage.EndedMs, outage.EndedMs - outage.BeganMs);
 
     /// <summary>The floating IPs of one pause share a record.</summary>
     private OpenedRecord Undone(string cause, double firstSignMs)
@@ -169,8 +170,8 @@ internal sealed class FailoverHistory(ControllerDesk desk)
     private void Keep(OpenedRecord o, int lateMs)
     {
         _failovers++;
-        _failoverMs += desk.Now.ExactMs - o.FirstSignMs;
-        _closed = (o, desk.Now.Ms + lateMs);
+        _failoverMs += context.Now.ExactMs - o.FirstSignMs;
+        _closed = (o, context.Now.Ms + lateMs);
         _records.Add(new FailoverRecord { At = o.At, Cause = o.Cause, Steps = o.Steps });
         if (_records.Count > MaxRecords)
         {
@@ -182,7 +183,7 @@ internal sealed class FailoverHistory(ControllerDesk desk)
     {
         if (record.Steps.Count < MaxSteps)
         {
-            double at = Math.Round(Math.Max(0, desk.Now.ExactMs - agoMs - record.FirstSignMs), 1);
+            double at = Math.Round(Math.Max(0, context.Now.ExactMs - agoMs - record.FirstSignMs), 1);
             record.Steps.Insert(
                 record.Steps.FindLastIndex(s => s.Milliseconds <= at) + 1, new FailoverStep(what, at, outageMs));
         }

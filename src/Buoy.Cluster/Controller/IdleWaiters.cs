@@ -4,7 +4,7 @@ using Buoy.Control;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>Tools that wait until the cluster is idle, as <c>crm --wait</c> does.</summary>
-internal sealed class IdleWaiters(ControllerDesk desk, ViewState state)
+internal sealed class IdleWaiters(ControllerContext context, ViewState state)
 {
     public const string Deadline = "waiters";
 
@@ -18,18 +18,18 @@ internal sealed class IdleWaiters(ControllerDesk desk, ViewState state)
         if (text is not null && (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out seconds)
             || seconds is < 0 or > 1_000_000 || double.IsNaN(seconds)))
         {
-            desk.Refuse(id, ControlStatus.Usage, $"timeout is '{text}', expected seconds");
+            context.Refuse(id, ControlStatus.Usage, $"timeout is '{text}', expected seconds");
             return;
         }
 
         if (state.Idle)
         {
-            desk.Respond(id);
+            context.Respond(id);
             return;
         }
 
-        _waiters.Add((id, desk.Now.Ms + (long)(seconds * 1000)));
-        desk.SetDeadline(Deadline, _waiters.Min(w => w.DueMs));
+        _waiters.Add((id, context.Now.Ms + (long)(seconds * 1000)));
+        context.SetDeadline(Deadline, _waiters.Min(w => w.DueMs));
     }
 
     /// <summary>The tool has closed its connection.</summary>
@@ -39,24 +39,24 @@ internal sealed class IdleWaiters(ControllerDesk desk, ViewState state)
     {
         foreach (var (request, _) in _waiters)
         {
-            desk.Respond(request);
+            context.Respond(request);
         }
 
         _waiters.Clear();
-        desk.Deadlines.Remove(Deadline);
+        context.Deadlines.Remove(Deadline);
     }
 
     public void OnDeadline()
     {
-        foreach (var (request, _) in _waiters.Where(w => w.DueMs <= desk.Now.Ms))
+        foreach (var (request, _) in _waiters.Where(w => w.DueMs <= context.Now.Ms))
         {
-            desk.Refuse(request, ControlStatus.Timeout, "the cluster was not idle in time");
+            context.Refuse(request, ControlStatus.Timeout, "the cluster was not idle in time");
         }
 
-        _waiters.RemoveAll(w => w.DueMs <= desk.Now.Ms);
+        _waiters.RemoveAll(w => w.DueMs <= context.Now.Ms);
         if (_waiters.Count > 0)
         {
-            desk.SetDeadline(Deadline, _waiters.Min(w => w.DueMs));
+            context.SetDeadline(Deadline, _waiters.Min(w => w.DueMs));
         }
     }
 }

@@ -6,7 +6,7 @@ namespace Buoy.Cluster.Controller;
 
 /// <summary>The orderly stop of a node: it asks the DC to move its resources, and exits when the DC says so.</summary>
 internal sealed class NodeShutdown(
-    ControllerDesk desk, ViewState state, TransitionPlanner planner, FailoverHistory failovers)
+    ControllerContext context, ViewState state, TransitionPlanner planner, FailoverHistory failovers)
 {
     public const string Deadline = "shutdown-escalation";
 
@@ -26,7 +26,7 @@ internal sealed class NodeShutdown(
         }
 
         _shuttingDown = true;
-        desk.Log(LogTopic.Shutdown, "stopping: resources are stopped or moved first");
+        context.Log(LogTopic.Shutdown, "stopping: resources are stopped or moved first");
         if (!state.Established)
         {
             // Nothing was ever started here.
@@ -34,9 +34,9 @@ internal sealed class NodeShutdown(
             return;
         }
 
-        desk.SetDeadline(
-            Deadline, desk.Now.Ms + desk.Duration("shutdown-escalation", desk.Options.ShutdownEscalationMs));
-        desk.Send(new ShutdownMessage(desk.NodeId, desk.WallSeconds));
+        context.SetDeadline(
+            Deadline, context.Now.Ms + context.Duration("shutdown-escalation", context.Options.ShutdownEscalationMs));
+        context.Send(new ShutdownMessage(context.NodeId, context.WallSeconds));
     }
 
     /// <summary>A new view may have lost the wish: say it again.</summary>
@@ -44,40 +44,40 @@ internal sealed class NodeShutdown(
     {
         if (_shuttingDown)
         {
-            desk.Send(new ShutdownMessage(desk.NodeId, desk.WallSeconds));
+            context.Send(new ShutdownMessage(context.NodeId, context.WallSeconds));
         }
     }
 
     public void OnMessage(ShutdownMessage s)
     {
-        var node = StatusWriter.FindNode(desk.Cib.Status, ControllerDesk.NodeKey(s.NodeId));
+        var node = StatusWriter.FindNode(context.Cib.Status, ControllerContext.NodeKey(s.NodeId));
         if (node is null || StatusWriter.Attribute(node, "shutdown") is not null)
         {
             return;
         }
 
         NodeState.Set(node, "shutdown", s.At.ToString(CultureInfo.InvariantCulture));
-        desk.Cib.BumpUpdates();
-        failovers.OpenTentative($"{desk.NameOf(s.NodeId)} asked to stop");
-        planner.Abort($"{desk.NameOf(s.NodeId)} wants to stop");
+        context.Cib.BumpUpdates();
+        failovers.OpenTentative($"{context.NameOf(s.NodeId)} asked to stop");
+        planner.Abort($"{context.NameOf(s.NodeId)} wants to stop");
         planner.Changed();
     }
 
     public void OnDeadline()
     {
-        desk.Log(LogTopic.Problem, "graceful shutdown timed out; exiting with resources still active");
+        context.Log(LogTopic.Problem, "graceful shutdown timed out; exiting with resources still active");
         Leave("shutdown escalation");
     }
 
     public void Leave(string why)
     {
-        desk.Log(LogTopic.Shutdown, $"leaving the cluster: {why}");
+        context.Log(LogTopic.Shutdown, $"leaving the cluster: {why}");
         if (_shutdownRequest is { } request)
         {
-            desk.Respond(request);
+            context.Respond(request);
             _shutdownRequest = null;
         }
 
-        desk.Effects.Add(new LeaveAndExit(0));
+        context.Effects.Add(new LeaveAndExit(0));
     }
 }

@@ -5,25 +5,25 @@ using Buoy.Cib;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>Writes what the members of a view have reported into the status. The same on every member.</summary>
-internal sealed class NodeStates(ControllerDesk desk, ShutdownLocks locks)
+internal sealed class NodeStates(ControllerContext context, ShutdownLocks locks)
 {
     /// <summary>Node states, each node's own history, the DC and its quorum.</summary>
     public void Integrate(SortedDictionary<uint, StateMessage> states, uint dc)
     {
         bool changed = false;
-        var status = desk.Cib.Status;
+        var status = context.Cib.Status;
         foreach (var (id, s) in states)
         {
-            string key = ControllerDesk.NodeKey(id);
+            string key = ControllerContext.NodeKey(id);
             changed |= StatusWriter.Member(status, key, s.Name);
             var node = StatusWriter.FindNode(status, key)!;
             changed |= StatusWriter.Adopt(node, s.NodeState is null ? null : Read(s.NodeState));
             changed |= NodeState.Set(node, StatusWriter.FeatureSetAttribute, s.FeatureSet);
         }
 
-        if (SameNames.AreHandledBy(states.Values))
+        if (DuplicateNodeNames.AreHandledBy(states.Values))
         {
-            changed |= SameNames.RemoveAbsent(status, desk.Names, inherits: false);
+            changed |= DuplicateNodeNames.RemoveAbsent(status, context.Names, inherits: false);
         }
 
         foreach (var node in status.Elements("node_state").ToList())
@@ -34,9 +34,9 @@ internal sealed class NodeStates(ControllerDesk desk, ShutdownLocks locks)
             }
         }
 
-        if (changed | SetQuorum(states[dc].Quorate) | SetRoot("dc-uuid", ControllerDesk.NodeKey(dc)))
+        if (changed | SetQuorum(states[dc].Quorate) | SetRoot("dc-uuid", ControllerContext.NodeKey(dc)))
         {
-            desk.Cib.BumpUpdates();
+            context.Cib.BumpUpdates();
         }
     }
 
@@ -51,19 +51,19 @@ internal sealed class NodeStates(ControllerDesk desk, ShutdownLocks locks)
         }
         catch (XmlException e)
         {
-            desk.Drop($"the history of another node cannot be read: {e.Message}");
+            context.Drop($"the history of another node cannot be read: {e.Message}");
             return null;
         }
     }
 
     private bool SetRoot(string name, string value)
     {
-        if ((string?)desk.Cib.Root.Attribute(name) == value)
+        if ((string?)context.Cib.Root.Attribute(name) == value)
         {
             return false;
         }
 
-        desk.Cib.Root.SetAttributeValue(name, value);
+        context.Cib.Root.SetAttributeValue(name, value);
         return true;
     }
 }

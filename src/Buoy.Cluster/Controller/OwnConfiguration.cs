@@ -8,7 +8,7 @@ namespace Buoy.Cluster.Controller;
 /// What the controller writes into the configuration by itself, as Pacemaker's does: the nodes and
 /// cib-bootstrap-options.
 /// </summary>
-internal sealed class OwnConfiguration(ControllerDesk desk)
+internal sealed class OwnConfiguration(ControllerContext context)
 {
     private const string Bootstrap = "cib-bootstrap-options";
     private readonly SortedDictionary<uint, IReadOnlyList<string>> _formerNames = [];
@@ -19,7 +19,7 @@ internal sealed class OwnConfiguration(ControllerDesk desk)
     public void OnView(IReadOnlyDictionary<uint, StateMessage> states, uint dc)
     {
         _dc = states[dc];
-        _keepsOneOfAName = SameNames.AreHandledBy(states.Values);
+        _keepsOneOfAName = DuplicateNodeNames.AreHandledBy(states.Values);
         foreach (var (id, state) in states)
         {
             _formerNames[id] = state.FormerNames ?? [];
@@ -31,10 +31,10 @@ internal sealed class OwnConfiguration(ControllerDesk desk)
     public bool Ensure(bool renames)
     {
         bool changed = false;
-        var nodes = desk.Cib.Configuration.Element("nodes")!;
-        foreach (var (id, name) in desk.Names)
+        var nodes = context.Cib.Configuration.Element("nodes")!;
+        foreach (var (id, name) in context.Names)
         {
-            string key = ControllerDesk.NodeKey(id);
+            string key = ControllerContext.NodeKey(id);
             var node = nodes.Elements("node").FirstOrDefault(n => (string?)n.Attribute("id") == key);
             if (node is null)
             {
@@ -48,15 +48,15 @@ internal sealed class OwnConfiguration(ControllerDesk desk)
             }
         }
 
-        if (_keepsOneOfAName && SameNames.RemoveAbsent(nodes, desk.Names, inherits: true))
+        if (_keepsOneOfAName && DuplicateNodeNames.RemoveAbsent(nodes, context.Names, inherits: true))
         {
-            desk.Log(LogTopic.Membership, "a member with a new id has replaced the absent node of its name");
+            context.Log(LogTopic.Membership, "a member with a new id has replaced the absent node of its name");
             changed = true;
         }
 
-        foreach (var (id, name) in renames ? desk.Names : [])
+        foreach (var (id, name) in renames ? context.Names : [])
         {
-            changed |= Rename(desk.Cib.Configuration, _formerNames[id], name);
+            changed |= Rename(context.Cib.Configuration, _formerNames[id], name);
         }
 
         return SetOptions(_dc!.Fencing.Watchdog, _dc.DcVersion, _dc.ClusterName) | changed;
@@ -70,28 +70,28 @@ internal sealed class OwnConfiguration(ControllerDesk desk)
     /// <summary>For members that do not follow former names: this node renames itself as a tool would.</summary>
     public void SendRenaming()
     {
-        var options = desk.Options;
+        var options = context.Options;
         if (options.FormerNames.Count == 0)
         {
             return;
         }
 
-        CibDocument before = CibDocument.Over(desk.Cib.Root), after = before.Clone();
+        CibDocument before = CibDocument.Over(context.Cib.Root), after = before.Clone();
         after.Edit(root => Rename(root.Element("configuration")!, options.FormerNames, options.NodeName));
         if (CibChanges.Between(before, after).Operations is { Count: > 0 } operations)
         {
-            desk.Send(new ApplyMessage(options.NodeId, ClusterController.Nobody, [.. operations], null,
-                CibReplica.OwnClient, "root", desk.WallSeconds));
+            context.Send(new ApplyMessage(options.NodeId, ClusterController.Nobody, [.. operations], null,
+                CibReplica.OwnClient, "root", context.WallSeconds));
         }
     }
 
     /// <summary>The standby with which this node has joined becomes the permanent attribute that tools end.</summary>
     public void SendStandby()
     {
-        string key = ControllerDesk.NodeKey(desk.NodeId);
-        var node = desk.Cib.Configuration.Elements("nodes").Elements().FirstOrDefault(n => Id(n) == key);
-        if (!desk.Options.StartsInStandby || _hasSentStandby || node is null
-            || Standby(StatusWriter.FindNode(desk.Cib.Status, key)) is not { } transient)
+        string key = ControllerContext.NodeKey(context.NodeId);
+        var node = context.Cib.Configuration.Elements("nodes").Elements().FirstOrDefault(n => Id(n) == key);
+        if (!context.Options.StartsInStandby || _hasSentStandby || node is null
+            || Standby(StatusWriter.FindNode(context.Cib.Status, key)) is not { } transient)
         {
             return;
         }
@@ -102,11 +102,11 @@ internal sealed class OwnConfiguration(ControllerDesk desk)
               <nvpair id="{Id(Standby(node)) ?? $"nodes-{key}-standby"}" name="standby" value="on"/>
             </instance_attributes></node>
             """;
-        desk.Send(new ApplyMessage(desk.NodeId, ClusterController.Nobody,
+        context.Send(new ApplyMessage(context.NodeId, ClusterController.Nobody,
             [
                 new(CibOperationKind.Modify, "nodes", Xml: change),
                 new(CibOperationKind.Delete, "status", Xml: $"{transient}"),
-            ], null, CibReplica.OwnClient, "root", desk.WallSeconds));
+            ], null, CibReplica.OwnClient, "root", context.WallSeconds));
 
         static string? Id(XElement? e) => (string?)e?.Attribute("id");
         static XElement? Standby(XElement? e) =>
@@ -119,15 +119,15 @@ internal sealed class OwnConfiguration(ControllerDesk desk)
         foreach (string former in formerNames.Where(f => f != name))
         {
             var inDoubt = new List<string>();
-            if (FormerNames.Replace(configuration, former, name, inDoubt))
+            if (PreviousNodeNames.Replace(configuration, former, name, inDoubt))
             {
-                desk.Log(LogTopic.Membership, $"node {former} is called {name}: the configuration follows");
+                context.Log(LogTopic.Membership, $"node {former} is called {name}: the configuration follows");
                 changed = true;
             }
 
             if (inDoubt.Count > 0)
             {
-                desk.Log(LogTopic.Membership,
+                context.Log(LogTopic.Membership,
                     $"{string.Join(", ", inDoubt)}: names node {former}, which is called {name}; expected "
                     + $"{name}, or pcmk_host_map={name}:{former} where the device knows the node as {former}");
             }
@@ -138,7 +138,7 @@ internal sealed class OwnConfiguration(ControllerDesk desk)
 
     private bool SetOption(string name, string value)
     {
-        var config = desk.Cib.Configuration.Element("crm_config")!;
+        var config = context.Cib.Configuration.Element("crm_config")!;
         var set = config.Elements("cluster_property_set").FirstOrDefault(s => (string?)s.Attribute("id") == Bootstrap);
         if (set is null)
         {

@@ -6,7 +6,8 @@ namespace Buoy.Cluster.Controller;
 
 /// <summary>Gives the controller a <see cref="Placement"/> in place of the scheduler's own plan.</summary>
 public sealed class PlacingScheduler(
-    ISchedulerSeam scheduler, Func<string, uint?> serverOf, Func<string, string?>? balancerOf = null) : ISchedulerSeam
+    IClusterScheduler scheduler, Func<string, uint?> serverOf, Func<string, string?>? balancerOf = null)
+        : IClusterScheduler
 {
     public Transition Compute(XElement cib, DateTimeOffset now) => Placement.Of(new(cib, now, scheduler.Compute)
     {

@@ -4,7 +4,7 @@ namespace Buoy.Cluster.Controller;
 
 /// <summary>The DC reports its quorum, and every member writes it into the CIB at the same place.</summary>
 internal sealed class QuorumReport(
-    ControllerDesk desk, ViewState state, NodeStates nodeStates, TransitionPlanner planner)
+    ControllerContext context, ViewState state, NodeStates nodeStates, TransitionPlanner planner)
 {
     public void OnQuorum(bool quorate)
     {
@@ -15,7 +15,7 @@ internal sealed class QuorumReport(
         }
     }
 
-    public void Send() => desk.Send(new QuorumMessage(state.Quorate, state.View!.RingId.Seq, state.View.RingId.Rep));
+    public void Send() => context.Send(new QuorumMessage(state.Quorate, state.View!.RingId.Seq, state.View.RingId.Rep));
 
     /// <summary>
     /// What was sent as two rings merged arrives on the new one, and says nothing of it. Members of the first release
@@ -24,15 +24,15 @@ internal sealed class QuorumReport(
     public void OnMessage(QuorumMessage q)
     {
         if (state.AllKnow && (q.RingSeq, q.RingRep) != (state.View!.RingId.Seq, state.View.RingId.Rep)
-            && !desk.Options.Broken.HasFlag(BrokenRules.BelievesOldQuorum))
+            && !context.Options.Broken.HasFlag(BrokenRules.BelievesOldQuorum))
         {
             return;
         }
 
         if (nodeStates.SetQuorum(q.Quorate))
         {
-            desk.Cib.BumpUpdates();
-            desk.Log(LogTopic.Membership, q.Quorate ? "quorum acquired" : "quorum lost");
+            context.Cib.BumpUpdates();
+            context.Log(LogTopic.Membership, q.Quorate ? "quorum acquired" : "quorum lost");
             planner.Changed();
         }
     }

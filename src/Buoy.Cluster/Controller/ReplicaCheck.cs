@@ -6,7 +6,7 @@ namespace Buoy.Cluster.Controller;
 /// <summary>Compares this node's CIB with the DC's whenever the cluster is idle, and fetches the DC's if they differ.
 /// </summary>
 internal sealed class ReplicaCheck(
-    ControllerDesk desk, ViewState state, TransitionPlanner planner, CibPersistence persistence)
+    ControllerContext context, ViewState state, TransitionPlanner planner, CibPersistence persistence)
 {
     private CibTransfer? _resync;
 
@@ -34,15 +34,16 @@ internal sealed class ReplicaCheck(
             return false;
         }
 
-        if (i.Version != desk.Cib.Version || i.Digest != desk.Cib.Digest())
+        if (i.Version != context.Cib.Version || i.Digest != context.Cib.Digest())
         {
             Divergences++;
-            desk.Log(LogTopic.Divergence, $"CIB {desk.Cib.Version} is not the DC's {i.Version}: asking for the DC's");
-            desk.Send(new ResyncMessage());
+            context.Log(
+                LogTopic.Divergence, $"CIB {context.Cib.Version} is not the DC's {i.Version}: asking for the DC's");
+            context.Send(new ResyncMessage());
             return false;
         }
 
-        state.SaidIdle = true;
+        state.ReportedIdle = true;
         return true;
     }
 
@@ -50,26 +51,27 @@ internal sealed class ReplicaCheck(
     /// here.</summary>
     public void OnResync(uint sender)
     {
-        if (sender == desk.NodeId)
+        if (sender == context.NodeId)
         {
-            _resync = state.IsDc ? null : new CibTransfer(desk);
+            _resync = state.IsDc ? null : new CibTransfer(context);
         }
         else if (state.IsDc)
         {
-            CibTransfer.Send(desk, state.View!, sender, desk.Cib.KeepsHistory);
+            CibTransfer.Send(context, state.View!, sender, context.Cib.KeepsHistory);
         }
     }
 
     /// <summary>A part of the DC's CIB. True: it was the last, and the CIB is replaced.</summary>
     public bool OnCib(uint sender, CibMessage c)
     {
-        if (c.For != desk.NodeId || sender != state.Dc || _resync?.Add(c) != true || _resync.Received is not { } whole)
+        if (c.For != context.NodeId || sender != state.Dc || _resync?.Add(c) != true
+            || _resync.Received is not { } whole)
         {
             return false;
         }
 
-        desk.Cib.History = CibHistory.TakeFrom(whole);
-        desk.Cib.Replace(whole);
+        context.Cib.History = CibHistory.TakeFrom(whole);
+        context.Cib.Replace(whole);
         _resync = null;
         persistence.Persist();
         return true;

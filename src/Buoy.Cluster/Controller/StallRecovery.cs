@@ -6,11 +6,11 @@ namespace Buoy.Cluster.Controller;
 
 /// <summary>What a daemon does after it was stalled, when the others may have taken its resources over.</summary>
 internal sealed class StallRecovery(
-    ControllerDesk desk, ViewState state, InFlightOperations inFlight, OperationRunner runner,
+    ControllerContext context, ViewState state, InFlightOperations inFlight, OperationRunner runner,
     TransitionDispatcher dispatcher, ActionReceiver actions)
 {
     /// <summary>How long this daemon was stalled since it last met the others, ms.</summary>
-    public long SleptMs { get; private set; }
+    public long StalledMs { get; private set; }
 
     /// <summary>
     /// What others took over in stalls of this daemon before then is settled. Reported again, such a stall would have
@@ -18,12 +18,12 @@ internal sealed class StallRecovery(
     /// </summary>
     public long SleepsCountFrom { get; private set; } = long.MinValue;
 
-    public void Note(long sleptMs) => SleptMs = Math.Max(SleptMs, sleptMs);
+    public void Note(long sleptMs) => StalledMs = Math.Max(StalledMs, sleptMs);
 
     /// <summary>The stops that this node offers in its state message.</summary>
     /// <param name="own">This node's element of the status.</param>
-    public List<InFlight> Offer(XElement? own) => SleptMs > 0 && own is not null
-        ? Yield.Stops(own, runner.LastOrders, desk.Options, dispatcher.NextNumber()) : [];
+    public List<InFlight> Offer(XElement? own) => StalledMs > 0 && own is not null
+        ? StallResolution.Stops(own, runner.LastOrders, context.Options, dispatcher.NextNumber()) : [];
 
     /// <summary>
     /// A node that slept finds what it ran running elsewhere: it stops its own, and the others' goes on. The DC waits
@@ -31,16 +31,16 @@ internal sealed class StallRecovery(
     /// </summary>
     public void CarryOutYields(SortedDictionary<uint, StateMessage> states)
     {
-        foreach (var (id, yields) in Yield.Due(states, desk.Cib, inFlight.All))
+        foreach (var (id, yields) in StallResolution.Due(states, context.Cib, inFlight.All))
         {
             foreach (var stop in yields)
             {
                 // The stop cancels a monitor, so its first result would be awaited in vain.
                 actions.VoidRecurring(stop.Node, stop.Action.Resource!.Id, null);
                 inFlight.Add(stop);
-                desk.Log(LogTopic.Membership, $"{stop.Node} was stalled and {stop.Action.Resource!.Id} failed over: "
+                context.Log(LogTopic.Membership, $"{stop.Node} was stalled and {stop.Action.Resource!.Id} failed over: "
                     + $"stopping it on {stop.Node}");
-                if (id == desk.NodeId)
+                if (id == context.NodeId)
                 {
                     string[] key = stop.TransitionKey.Split(':', 4);
                     runner.Execute(new ActionMessage(state.View!.RingId.Seq, state.View.RingId.Rep, key[3],
@@ -50,10 +50,10 @@ internal sealed class StallRecovery(
             }
         }
 
-        SleptMs = states.Count == 1 ? SleptMs : 0;
+        StalledMs = states.Count == 1 ? StalledMs : 0;
         if (states.Count > 1 && state.KnownNodeIds().All(states.ContainsKey))
         {
-            SleepsCountFrom = desk.Now.Ms;
+            SleepsCountFrom = context.Now.Ms;
         }
     }
 }

@@ -6,7 +6,8 @@ namespace Buoy.Cluster.Controller;
 /// A node that has just started waits for the other known nodes before anything is scheduled, up to dc-deadtime.
 /// </summary>
 internal sealed class StartupWindow(
-    ControllerDesk desk, ViewState state, OwnConfiguration own, CibPersistence persistence, TransitionPlanner planner)
+    ControllerContext context, ViewState state, OwnConfiguration own, CibPersistence persistence,
+    TransitionPlanner planner)
 {
     public const string Deadline = "startup";
 
@@ -16,12 +17,12 @@ internal sealed class StartupWindow(
         state.Established = state.Established || AllKnownHere(dcState);
         if (state.Established)
         {
-            desk.Deadlines.Remove(Deadline);
+            context.Deadlines.Remove(Deadline);
             return WriteBootstrapOptions(dcState.At);
         }
 
-        long window = desk.Duration("dc-deadtime", desk.Options.StartupWindowMs);
-        desk.SetDeadline(Deadline, Math.Max(desk.Now.Ms, state.StartedAt!.Value + window));
+        long window = context.Duration("dc-deadtime", context.Options.StartupWindowMs);
+        context.SetDeadline(Deadline, Math.Max(context.Now.Ms, state.StartedAt!.Value + window));
         return false;
     }
 
@@ -34,11 +35,11 @@ internal sealed class StartupWindow(
 
         if (state.IsDc)
         {
-            desk.Send(new EstablishMessage(desk.WallSeconds));
+            context.Send(new EstablishMessage(context.WallSeconds));
         }
 
         // Until the message is back (or this node becomes DC) look again.
-        desk.SetDeadline(Deadline, desk.Now.Ms + 1000);
+        context.SetDeadline(Deadline, context.Now.Ms + 1000);
     }
 
     public void OnEstablish(long at)
@@ -49,8 +50,9 @@ internal sealed class StartupWindow(
         }
 
         state.Established = true;
-        desk.Deadlines.Remove(Deadline);
-        desk.Log(LogTopic.Membership, $"start-up window over: going on with {string.Join(' ', desk.Names.Values)}");
+        context.Deadlines.Remove(Deadline);
+        context.Log(
+            LogTopic.Membership, $"start-up window over: going on with {string.Join(' ', context.Names.Values)}");
         if (WriteBootstrapOptions(at))
         {
             persistence.Persist();
@@ -77,8 +79,8 @@ internal sealed class StartupWindow(
     /// expected.</summary>
     private bool AllKnownHere(StateMessage dcState)
     {
-        return state.KnownNodeIds().Concat(dcState.Configured).All(desk.Names.ContainsKey)
-            && desk.Names.Count >= dcState.ExpectedVotes;
+        return state.KnownNodeIds().Concat(dcState.Configured).All(context.Names.ContainsKey)
+            && context.Names.Count >= dcState.ExpectedVotes;
     }
 
     private bool WriteBootstrapOptions(long at)
@@ -86,7 +88,7 @@ internal sealed class StartupWindow(
         bool changed = own.Ensure(renames: state.AllKnow);
         if (changed)
         {
-            desk.Cib.BumpEpoch(at, desk.NameOf(state.Dc), CibReplica.OwnClient, "root");
+            context.Cib.BumpEpoch(at, context.NameOf(state.Dc), CibReplica.OwnClient, "root");
         }
 
         return changed;

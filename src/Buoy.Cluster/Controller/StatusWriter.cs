@@ -260,11 +260,11 @@ internal static class StatusWriter
     /// like.</summary>
     public static string XmlText(string text)
     {
-        const int Longest = 1024;
-        var b = new StringBuilder(Math.Min(text.Length, Longest));
+        const int MaxLength = 1024;
+        var b = new StringBuilder(Math.Min(text.Length, MaxLength));
         foreach (char c in text)
         {
-            if (b.Length == Longest)
+            if (b.Length == MaxLength)
             {
                 break;
             }

@@ -10,12 +10,13 @@ namespace Buoy.Cluster.Controller;
 /// node states. Then the other parts resume.
 /// </summary>
 /// <param name="drainQueue">Processes the messages that waited for the agreement.</param>
-internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, ControllerParts parts, Action drainQueue)
+internal sealed class ViewAgreement(
+    ControllerContext context, ViewState state, ControllerParts parts, Action drainQueue)
 {
     private CibExchange? _sync;
 
     /// <summary>Until then a node that a member has left may speak for its addresses.</summary>
-    public long RightsEndAt { get; private set; } = long.MinValue;
+    public long LeasesEndAt { get; private set; } = long.MinValue;
 
     public void OnView(ViewInstalled e)
     {
@@ -24,7 +25,7 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
         drainQueue();
         parts.Replica.Cancel();
         var view = e.View;
-        foreach (uint gone in desk.Names.Keys.Where(id => view.Members.All(m => m.NodeId != id)).ToList())
+        foreach (uint gone in context.Names.Keys.Where(id => view.Members.All(m => m.NodeId != id)).ToList())
         {
             parts.InFlight.OnNodeLost(gone);
         }
@@ -33,14 +34,14 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
         parts.Planner.Abort("a new view");
         parts.Dispatcher.OnView();
         state.View = view;
-        desk.Cib.Ring = view.RingId.Seq;
+        context.Cib.Ring = view.RingId.Seq;
         state.SetQuorate(view.Quorate);
         parts.Fencing.Watchdogs.ExpectedVotes = e.ExpectedVotes;
         state.Applied = 0;
-        state.SaidIdle = false;
+        state.ReportedIdle = false;
         state.Syncing = true;
         state.SetInView.Clear();
-        _sync = new CibExchange(desk, view);
+        _sync = new CibExchange(context, view);
         parts.Stalls.Note(e.SleptMs);
         SendState(e);
     }
@@ -73,44 +74,44 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
     private void SendState(ViewInstalled e)
     {
         var view = e.View;
-        var own = StatusWriter.FindNode(desk.Cib.Status, ControllerDesk.NodeKey(desk.NodeId));
-        desk.Send(new StateMessage
+        var own = StatusWriter.FindNode(context.Cib.Status, ControllerContext.NodeKey(context.NodeId));
+        context.Send(new StateMessage
         {
             RingSeq = view.RingId.Seq,
             RingRep = view.RingId.Rep,
-            Name = desk.NodeName,
+            Name = context.NodeName,
             Protocol = ClusterProtocol.Current,
-            FormerNames = [.. desk.Options.FormerNames],
+            FormerNames = [.. context.Options.FormerNames],
             FeatureSet = CibDocument.FeatureSet,
-            Version = desk.Cib.Version,
-            ChangedAlone = !desk.Cib.HadQuorum,
+            Version = context.Cib.Version,
+            ChangedAlone = !context.Cib.HadQuorum,
             QuorateEpoch = state.KeepsWithoutQuorum && state.IgnoresQuorum || state.KnownNodeIds().Count() < 2 ? null
-                : desk.Cib.QuorateEpoch,
-            QuorateRing = desk.Cib.QuorateRing,
-            History = desk.Cib.HistoryMark,
-            KnownNodes = [.. desk.Cib.Configuration.Elements("nodes").Elements().Attributes("uname")
+                : context.Cib.QuorateEpoch,
+            QuorateRing = context.Cib.QuorateRing,
+            History = context.Cib.HistoryMark,
+            KnownNodes = [.. context.Cib.Configuration.Elements("nodes").Elements().Attributes("uname")
                 .Select(static name => name.Value)],
-            ProtectsByDefault = desk.Cib.DefaultProtection == ProtectionMode.Auto,
-            ProtectsKubernetes = desk.Cib.DefaultProtection == ProtectionMode.Kubernetes,
+            ProtectsByDefault = context.Cib.DefaultProtection == ProtectionMode.Auto,
+            ProtectsKubernetes = context.Cib.DefaultProtection == ProtectionMode.Kubernetes,
             FailedStarts = [.. parts.Runner.FailedStarts],
-            Digest = desk.Cib.Digest(),
+            Digest = context.Cib.Digest(),
             Quorate = view.Quorate,
             ExpectedVotes = e.ExpectedVotes,
-            Configured = [.. desk.Options.ConfiguredNodes],
+            Configured = [.. context.Options.ConfiguredNodes],
             Established = state.Established,
             NodeState = WithVotes(own, e).ToString(SaveOptions.DisableFormatting),
             InFlight = [.. parts.InFlight.Own],
-            SleptMs = parts.Stalls.SleptMs,
+            SleptMs = parts.Stalls.StalledMs,
             RightLeftMs = e.RightLeftMs,
             Speaks = e.Speaks,
             Yields = parts.Stalls.Offer(own),
-            At = desk.WallSeconds,
+            At = context.WallSeconds,
             Written = parts.Persistence.Written,
-            ActionLimit = desk.Options.ActionLimit,
+            ActionLimit = context.Options.ActionLimit,
             Fencing = parts.Fencing.OwnState(),
             Attributes = parts.Attributes.Own,
-            DcVersion = desk.Options.DcVersion,
-            ClusterName = desk.Options.ClusterName,
+            DcVersion = context.Options.DcVersion,
+            ClusterName = context.Options.ClusterName,
         });
     }
 
@@ -120,9 +121,9 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
     /// </summary>
     private XElement WithVotes(XElement? own, ViewInstalled e)
     {
-        XElement copy = own is null ? new("node_state", new XAttribute("id", desk.NodeId)) : new(own);
+        XElement copy = own is null ? new("node_state", new XAttribute("id", context.NodeId)) : new(own);
         NodeState.SetVotes(copy, e.OwnVotes, e.ExpectedVotes);
-        if (desk.Options.StartsInStandby && !state.Established)
+        if (context.Options.StartsInStandby && !state.Established)
         {
             NodeState.Set(copy, "standby", "on");
         }
@@ -142,24 +143,25 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
     private void CompleteSync(CibExchange x)
     {
         var fenced = parts.Fencing.FencedAmong(x.States);
-        if (fenced.Contains(desk.NodeId))
+        if (fenced.Contains(context.NodeId))
         {
             EndExchange();
             parts.Fencing.EndAsFenced("the others");
             return;
         }
 
-        var clones = SameNames.Clones(state.View!, x.States);
+        var clones = DuplicateNodeNames.Clones(state.View!, x.States);
         foreach (uint id in clones)
         {
-            desk.Log(LogTopic.Problem, $"node {id} is called {x.States[id].Name}, like a member that was here first, "
+            context.Log(
+                LogTopic.Problem, $"node {id} is called {x.States[id].Name}, like a member that was here first, "
                 + "so its daemon exits. Give that machine another host name, and start the daemon again");
         }
 
-        if (clones.Contains(desk.NodeId))
+        if (clones.Contains(context.NodeId))
         {
             EndExchange();
-            desk.Effects.Add(new LeaveAndExit(WatchdogRules.FencedStatus));
+            context.Effects.Add(new LeaveAndExit(WatchdogRules.FencedStatus));
             return;
         }
 
@@ -175,7 +177,7 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
         var dcState = x.States[state.Dc];
         parts.Own.OnView(x.States, state.Dc);
         parts.NodeStates.Integrate(x.States, state.Dc);
-        bool configurationChanged = x.HasChanged | x.RaiseEpoch(dcState.At, desk.NameOf(state.Dc));
+        bool configurationChanged = x.HasChanged | x.RaiseEpoch(dcState.At, context.NameOf(state.Dc));
         if (state.Knows(state.Dc))
         {
             parts.Stalls.CarryOutYields(x.States);
@@ -184,9 +186,9 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
         configurationChanged |= parts.Startup.OnAgreed(dcState);
         string waiting = !state.Established ? ", waiting for others"
             : wasEstablished ? "" : ", all known nodes are here";
-        desk.Log(LogTopic.Membership, $"view {state.View!.RingId}: {string.Join(' ', desk.Names.Values)}, "
-            + $"DC {desk.NameOf(state.Dc)}, {(dcState.Quorate ? "quorum" : "no quorum")}, "
-            + $"CIB {desk.Cib.Version}{waiting}");
+        context.Log(LogTopic.Membership, $"view {state.View!.RingId}: {string.Join(' ', context.Names.Values)}, "
+            + $"DC {context.NameOf(state.Dc)}, {(dcState.Quorate ? "quorum" : "no quorum")}, "
+            + $"CIB {context.Cib.Version}{waiting}");
         EndExchange();
         parts.Persistence.OnAgreed(configurationChanged, x.ReplacedBy);
         parts.Dispatcher.Resume();
@@ -205,28 +207,28 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
     /// </summary>
     private void TakeMembers(SortedDictionary<uint, StateMessage> states, IReadOnlyCollection<uint> fenced)
     {
-        var before = desk.Names.ToList();
-        desk.Names.Clear();
+        var before = context.Names.ToList();
+        context.Names.Clear();
         state.Protocols.Clear();
         foreach (var (id, s) in states.Where(s => !fenced.Contains(s.Key)))
         {
-            desk.Names[id] = s.Name;
+            context.Names[id] = s.Name;
             state.Protocols[id] = s.Protocol;
             state.ActionLimits[s.Name] = s.ActionLimit;
             parts.Persistence.NoteWritten(id, s.Written);
         }
 
-        foreach (var (id, name) in before.Where(n => !desk.Names.ContainsKey(n.Key)))
+        foreach (var (id, name) in before.Where(n => !context.Names.ContainsKey(n.Key)))
         {
             parts.Alerts.Node(id, name, here: false);
         }
 
-        foreach (var (id, name) in desk.Names.Except(before).ToList())
+        foreach (var (id, name) in context.Names.Except(before).ToList())
         {
             parts.Alerts.Node(id, name, here: true);
         }
 
-        RightsEndAt = desk.Now.Ms + states.Values.Max(static s => s.RightLeftMs);
+        LeasesEndAt = context.Now.Ms + states.Values.Max(static s => s.RightLeftMs);
         parts.Fencing.Merge(states);
         parts.Attributes.Merge(states.Values.Select(s => s.Attributes));
         foreach (uint id in fenced)
@@ -252,14 +254,14 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
             return false;
         }
 
-        desk.Log(LogTopic.Problem, $"this node cannot take part: {why}");
+        context.Log(LogTopic.Problem, $"this node cannot take part: {why}");
         if (wasEstablished)
         {
             parts.Shutdown.Begin(null);
             return false;
         }
 
-        desk.Effects.Add(new LeaveAndExit(WatchdogRules.FencedStatus));
+        context.Effects.Add(new LeaveAndExit(WatchdogRules.FencedStatus));
         return true;
     }
 }

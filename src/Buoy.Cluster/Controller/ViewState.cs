@@ -4,7 +4,7 @@ using Buoy.Service.Placing;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>The view, and what its members have agreed on. <see cref="ViewAgreement"/> writes most of it.</summary>
-internal sealed class ViewState(ControllerDesk desk)
+internal sealed class ViewState(ControllerContext context)
 {
     private (Cib.CibVersion? Of, bool Is) _unmanaged;
 
@@ -17,7 +17,7 @@ internal sealed class ViewState(ControllerDesk desk)
     public uint Dc { get; set; }
 
     /// <summary>The last agreement chose this node. A newer view may be about to choose another.</summary>
-    public bool WasChosenDc => Dc == desk.NodeId;
+    public bool WasChosenDc => Dc == context.NodeId;
 
     public bool IsDc => WasChosenDc && !Syncing;
 
@@ -30,9 +30,9 @@ internal sealed class ViewState(ControllerDesk desk)
     public bool HadQuorum { get; private set; }
 
     /// <summary>The DC has reported that nothing is left to do, and nothing has happened since.</summary>
-    public bool SaidIdle { get; set; }
+    public bool ReportedIdle { get; set; }
 
-    public bool Idle => SaidIdle && !Syncing;
+    public bool Idle => ReportedIdle && !Syncing;
 
     /// <summary>Messages applied in this view. Equal on all members at the same place in the total order.</summary>
     public long Applied { get; set; }
@@ -51,20 +51,20 @@ internal sealed class ViewState(ControllerDesk desk)
 
     public bool AllKnow => Protocols.Count > 0 && Protocols.Values.All(static p => p >= ClusterProtocol.Second);
 
-    public bool IgnoresQuorum => desk.Cib.Option("no-quorum-policy") == "ignore";
+    public bool IgnoresQuorum => context.Cib.Option("no-quorum-policy") == "ignore";
 
-    public bool KeepsWithoutQuorum => (desk.Cib.Option("no-quorum-policy") is "ignore" or "freeze" || IsUnmanaged)
-        && desk.Cib.Option(WitnessStanding.Host) is null or "";
+    public bool KeepsWithoutQuorum => (context.Cib.Option("no-quorum-policy") is "ignore" or "freeze" || IsUnmanaged)
+        && context.Cib.Option(WitnessCoordinator.Host) is null or "";
 
     /// <summary>No majority would start a floating IP elsewhere. This is asked several times a second.</summary>
     private bool IsUnmanaged
     {
         get
         {
-            var version = desk.Cib.Version with { NumUpdates = 0 };
+            var version = context.Cib.Version with { NumUpdates = 0 };
             if (_unmanaged.Of != version)
             {
-                _unmanaged = (version, BarredNodes.IsAllUnmanaged(desk.Cib.Root));
+                _unmanaged = (version, BannedNodes.IsAllUnmanaged(context.Cib.Root));
             }
 
             return _unmanaged.Is;
@@ -72,12 +72,13 @@ internal sealed class ViewState(ControllerDesk desk)
     }
 
     /// <summary>Until when a daemon that has just started expects its cluster's other nodes; null: no more.</summary>
-    public long? RejoinsUntil => !Quorate && !HadQuorum && StartedAt + RejoinMs is { } until && desk.Now.Ms < until
+    public long? RejoinsUntil => !Quorate && !HadQuorum && StartedAt + RejoinMs is { } until && context.Now.Ms < until
         ? until : null;
 
     /// <summary>A node that ignores the quorum is the cluster once its start-up window is over.</summary>
-    private int RejoinMs => !IgnoresQuorum && KnownNodeIds().Any(id => id != desk.NodeId && !desk.Names.ContainsKey(id))
-        ? HeldChanges.MostForKnownMs : Established ? 0 : HeldChanges.MostMs;
+    private int RejoinMs =>
+        !IgnoresQuorum && KnownNodeIds().Any(id => id != context.NodeId && !context.Names.ContainsKey(id))
+        ? DeferredChanges.MaxForKnownMs : Established ? 0 : DeferredChanges.MaxMs;
 
     public void SetQuorate(bool quorate)
     {
@@ -90,7 +91,7 @@ internal sealed class ViewState(ControllerDesk desk)
     public bool ForThisView(ulong seq, uint rep) => View is { } v && v.RingId.Seq == seq && v.RingId.Rep == rep;
 
     /// <summary>The members that the configuration names, here or not.</summary>
-    public IEnumerable<uint> KnownNodeIds() => desk.Cib.Configuration.Element("nodes")!.Elements("node")
+    public IEnumerable<uint> KnownNodeIds() => context.Cib.Configuration.Element("nodes")!.Elements("node")
         .Where(n => (string?)n.Attribute("type") is null or "member")
         .Select(n => uint.TryParse((string?)n.Attribute("id"), out uint id) ? id : 0)
         .Where(id => id != 0);

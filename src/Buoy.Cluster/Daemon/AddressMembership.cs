@@ -13,46 +13,46 @@ namespace Buoy.Cluster.Daemon;
 /// </summary>
 internal sealed class AddressMembership : IDisposable, IAddressCluster
 {
-    private const byte Mark = (byte)RingMessageKind.MacAddresses;
-    private const int LookMs = 250;
+    private const byte KindByte = (byte)RingMessageKind.MacAddresses;
+    private const int PollMs = 250;
     private readonly ILoopClock _loop;
     private readonly DaemonCore _core;
     private readonly IDaemonHost _host;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
-    private readonly GuardStanding _standing;
+    private readonly AddressClusterView _clusterView;
     private readonly AddressNode _context;
-    private readonly StationTable _table;
+    private readonly NodeMacTable _table;
     private readonly Action<string> _problem;
-    private CibVersion? _told;
+    private CibVersion? _reportedVersion;
     private bool _disposed;
 
     public AddressMembership(DaemonParts parts, AddressNode context, DaemonCore core)
     {
         (_loop, _host, _engine) = (parts.Loop, parts.Host, parts.Engine);
-        (_context, _core, _controller, _table) = (context, core, core.Controller, core.Stations);
+        (_context, _core, _controller, _table) = (context, core, core.Controller, core.Macs);
         _problem = text => Log.Guard(parts.Logger, text);
-        _standing = new GuardStanding(_controller, context, _table, parts.Scheduler, Votes);
+        _clusterView = new AddressClusterView(_controller, context, _table, parts.Scheduler, Votes);
         context.Node = _engine.LocalNodeId;
         context.Cluster = this;
-        Look();
+        Poll();
     }
 
     /// <summary>This node answers for an address now.</summary>
-    public bool Speaks => _context.Hosts.Any(static h => h.Answers && h.Machine!.IsStarted);
+    public bool OwnsAddress => _context.Hosts.Any(static h => h.AnswersArp && h.Machine!.IsStarted);
 
     /// <summary>Whether a message of the total order is the guard's.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..] || AddressNode.Owns(message);
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..] || AddressNode.Owns(message);
 
     public void OnView(ClusterView view)
     {
-        _standing.OnView(view);
-        SendStations();
+        _clusterView.OnView(view);
+        SendMacs();
     }
 
-    public void OnTurn() => _standing.OnTurn();
+    public void OnTurn() => _clusterView.OnTurn();
 
-    public void OnQuorum(bool quorate) => _standing.OnQuorum(quorate);
+    public void OnQuorum(bool quorate) => _clusterView.OnQuorum(quorate);
 
     /// <summary>A member's MAC addresses, or its message about a floating IP.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
@@ -62,9 +62,9 @@ internal sealed class AddressMembership : IDisposable, IAddressCluster
             return;
         }
 
-        if (message[0] != Mark)
+        if (message[0] != KindByte)
         {
-            if (!_context.Hear(sender, message))
+            if (!_context.Receive(sender, message))
             {
                 _problem($"cannot decode the handover message from node {sender}");
             }
@@ -72,14 +72,14 @@ internal sealed class AddressMembership : IDisposable, IAddressCluster
             return;
         }
 
-        if (_table.Hear(sender, Encoding.UTF8.GetString(message[1..])) is { } news)
+        if (_table.Receive(sender, Encoding.UTF8.GetString(message[1..])) is { } news)
         {
             if (news)
             {
                 _host.StoreStations(_table.Save());
             }
 
-            _standing.OnStations();
+            _clusterView.OnMacsChanged();
         }
         else
         {
@@ -95,7 +95,7 @@ internal sealed class AddressMembership : IDisposable, IAddressCluster
 
     public void SendOrdered(byte[] message) => _core.Send(message);
 
-    public bool WasReleased(string resource) => _standing.WasReleased(resource, _loop.Now);
+    public bool WasReleased(string resource) => _clusterView.WasReleased(resource, _loop.Now);
 
     public bool NoteStep(string what)
     {
@@ -106,14 +106,14 @@ internal sealed class AddressMembership : IDisposable, IAddressCluster
     public void NoteOutage(string resource, long began, long ended) =>
         _core.Feed(new OutageSeen(resource, began, ended));
 
-    public void OnGivenBack(string resource) => _core.Feed(new AddressGivenBack(resource));
+    public void OnGivenBack(string resource) => _core.Feed(new AddressRelinquished(resource));
 
-    public void SendStations()
+    public void SendMacs()
     {
         try
         {
             SendOrdered(
-                [Mark, .. Encoding.UTF8.GetBytes(StationTable.Write(_engine.LocalNodeName, _host.Interfaces()))]);
+                [KindByte, .. Encoding.UTF8.GetBytes(NodeMacTable.Write(_engine.LocalNodeName, _host.Interfaces()))]);
         }
         catch (LinuxException e)
         {
@@ -122,14 +122,14 @@ internal sealed class AddressMembership : IDisposable, IAddressCluster
     }
 
     /// <summary>no-quorum-policy and the balancer's health may change at any time.</summary>
-    private void Look()
+    private void Poll()
     {
         if (!_disposed)
         {
-            TellRing();
+            NotifyRing();
             _context.TokenMs = _engine.TokenMs;
-            _standing.Look();
-            _ = _loop.ScheduleAligned(LookMs, Look);
+            _clusterView.Poll();
+            _ = _loop.ScheduleAligned(PollMs, Poll);
         }
     }
 
@@ -141,12 +141,12 @@ internal sealed class AddressMembership : IDisposable, IAddressCluster
     }
 
     /// <summary>The ring must not stand on an address that moves, and may run over its segment.</summary>
-    private void TellRing()
+    private void NotifyRing()
     {
         var version = _controller.Version with { NumUpdates = 0 };
-        if (version != _told)
+        if (version != _reportedVersion)
         {
-            _told = version;
+            _reportedVersion = version;
             _engine.UseFloating(FloatingAddresses.Of(_controller.Cib));
         }
     }

@@ -1,15 +1,15 @@
 using Buoy.Agents;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
-using Buoy.Cluster.Controller.Containment;
-using Buoy.Cluster.Controller.Fitness;
+using Buoy.Cluster.Controller.NodeHealth;
+using Buoy.Cluster.Controller.Validation;
 using Buoy.Cluster.Host;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
-using Buoy.Network.Fitness;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
+using Buoy.Network.NodeHealth;
 using Buoy.Service;
 
 namespace Buoy.Cluster.Daemon;
@@ -29,8 +29,8 @@ internal sealed class DaemonCore : IDisposable
     private readonly IAgentExecutor _executor;
     private readonly AddressNode? _addresses;
     private readonly AddressMembership? _guard;
-    private readonly LackPublisher? _lacks;
-    private readonly SleepGauge _sleep;
+    private readonly ImpairmentPublisher? _impairments;
+    private readonly StallGauge _sleep;
     private readonly EventQueue<ControllerEvent> _events;
     private readonly Queue<byte[]> _outbox = new();
     private readonly RestartCount _restarts = new();
@@ -45,7 +45,7 @@ internal sealed class DaemonCore : IDisposable
         (_host, _loop, var log, _engine, _executor, _, _addresses) = parts;
         _renewsWithoutQuorum = options.Broken.HasFlag(BrokenRules.RenewsWithoutQuorum);
         _startedAt = _loop.Now;
-        _sleep = new SleepGauge(_loop.Now);
+        _sleep = new StallGauge(_loop.Now);
         _events = new EventQueue<ControllerEvent>(Handle);
         Controller = new ClusterController(options);
         _guard = _addresses is null ? null : new AddressMembership(parts, _addresses, this);
@@ -55,23 +55,23 @@ internal sealed class DaemonCore : IDisposable
 
         // An attribute of the node: all see it before a failover, in crm status and by alerts.
         _executor.ReadinessChanged += (resource, problem) =>
-            Feed(LackPublisher.Update(NodeLack.NameOf(resource, NodeLack.Start), problem));
-        LookAtClock();
+            Feed(ImpairmentPublisher.Update(NodeImpairment.NameOf(resource, NodeImpairment.Start), problem));
+        CheckClock();
         if (_addresses is { } node)
         {
-            _lacks = new LackPublisher(Controller, node, Feed, text => Log.Guard(log, text), () =>
+            _impairments = new ImpairmentPublisher(Controller, node, Feed, text => Log.Guard(log, text), () =>
             {
                 _restarts.Report(Controller.Cib, node);
-                node.Fitness.Note(new("", NodeLack.Disk), _host.DiskProblem);
-                node.Fitness.Note(new("", Need.Descriptors),
+                node.Health.Note(new("", NodeImpairment.Disk), _host.DiskProblem);
+                node.Health.Note(new("", HealthRequirement.Descriptors),
                     _host.IsOutOfDescriptors ? "the cluster daemon is out of descriptors" : null);
             })
             {
                 ForeignListeners = () => _executor.ForeignListeners,
-                Returns = new ReturnWatch(Controller, node, _executor, _host.IsApplyPending),
+                Returns = new FailbackReadiness(Controller, node, _executor, _host.IsApplyPending),
                 Inform = text => Log.Decision(log, text),
             };
-            _executor.ReadinessChanged += _lacks.OnReadiness;
+            _executor.ReadinessChanged += _impairments.OnReadiness;
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed class DaemonCore : IDisposable
     public WitnessHost Witness { get; }
 
     /// <summary>The other nodes' MAC addresses. The host loads the stored ones before the first view.</summary>
-    public StationTable Stations { get; } = new();
+    public NodeMacTable Macs { get; } = new();
 
     /// <summary>Hands an event to the controller, after those that it handles now.</summary>
     public void Feed(ControllerEvent e)
@@ -120,8 +120,8 @@ internal sealed class DaemonCore : IDisposable
         // The daemon before this one may have backed an absent node to its last moment (rule M4 of ring.md).
         _hasMetAll |= ring.TotalVotes >= ring.ExpectedVotes;
         long partedAt = _hasMetAll || ring.Quorum <= 1 ? _engine.PartedAt : Math.Max(_engine.PartedAt, _startedAt);
-        Feed(new ViewInstalled(view, ring.ExpectedVotes, _sleep.SleptMs(now, Controller.SleepsCountFrom),
-            MajorityRight.LeftMs(partedAt, _engine.TokenMs, now), _guard?.Speaks == true)
+        Feed(new ViewInstalled(view, ring.ExpectedVotes, _sleep.StalledMs(now, Controller.SleepsCountFrom),
+            MajorityLease.LeftMs(partedAt, _engine.TokenMs, now), _guard?.OwnsAddress == true)
         {
             OwnVotes = ring.Nodes.Where(n => n.NodeId == _engine.LocalNodeId).Select(static n => n.Votes)
                 .FirstOrDefault(1),
@@ -181,10 +181,10 @@ internal sealed class DaemonCore : IDisposable
         _guard?.OnQuorum(quorate || _renewsWithoutQuorum);
     }
 
-    private void LookAtClock()
+    private void CheckClock()
     {
-        _sleep.Look(_loop.Now);
-        _ = _loop.ScheduleAligned(SleepGauge.BeatMs, LookAtClock);
+        _sleep.Tick(_loop.Now);
+        _ = _loop.ScheduleAligned(StallGauge.TickMs, CheckClock);
     }
 
     private void Handle(ControllerEvent e)
@@ -197,7 +197,7 @@ internal sealed class DaemonCore : IDisposable
         }
 
         _guard?.OnTurn();
-        _lacks?.OnTurn();
+        _impairments?.OnTurn();
         _host.AfterEffects();
         if (Controller.RestingRing is { } ring)
         {
@@ -239,7 +239,7 @@ internal sealed class DaemonCore : IDisposable
                 _guard?.OnTurn();
                 _host.Carry(effect);
                 break;
-            case EndFenced end:
+            case ExitFenced end:
                 _events.End();
                 _addresses?.SetDenied("this node was fenced");
                 if (end.Panic)

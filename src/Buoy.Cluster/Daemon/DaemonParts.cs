@@ -12,7 +12,7 @@ namespace Buoy.Cluster.Daemon;
 /// <param name="Addresses">Null: no address is guarded.</param>
 internal sealed record DaemonParts(
     IDaemonHost Host, ILoopClock Loop, ILogger Logger, IClusterEngine Engine, IAgentExecutor Executor,
-    ISchedulerSeam Scheduler, AddressNode? Addresses)
+    IClusterScheduler Scheduler, AddressNode? Addresses)
 {
     /// <summary>The controller's options, as far as they follow from the parts.</summary>
     public ControllerOptions OptionsFor(XElement cib, string transitionUuid) => new()

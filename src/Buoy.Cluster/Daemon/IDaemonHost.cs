@@ -23,14 +23,14 @@ internal interface IDaemonHost
     ulong NewNonce();
 
     /// <summary>This node's MAC addresses with their IP addresses. Throws <see cref="Linux.LinuxException"/>.</summary>
-    IReadOnlyDictionary<LinkAddress, IPAddress[]> Interfaces();
+    IReadOnlyDictionary<MacAddress, IPAddress[]> Interfaces();
 
-    /// <summary>Keeps the text of the <see cref="StationTable"/> for the next daemon.</summary>
+    /// <summary>Keeps the text of the <see cref="NodeMacTable"/> for the next daemon.</summary>
     void StoreStations(string text);
 
     /// <summary>Throws <see cref="FormatException"/> for a wrong name.</summary>
     IWitnessLink LinkToWitness(
-        string name, string key, string? authority, Action<WitnessAnswer> answered, Action<string> problem);
+        string name, string key, string? authority, Action<WitnessResponse> answered, Action<string> problem);
 
     /// <summary>A new view with the witness's verdict, before the controller gets it.</summary>
     void OnView(ClusterView view);

@@ -14,12 +14,12 @@ namespace Buoy.Cluster.Daemon;
 /// </summary>
 internal sealed class WitnessHost : IDisposable
 {
-    private const int LookMs = 250;
+    private const int PollMs = 250;
     private readonly ILoopClock _loop;
     private readonly IDaemonHost _host;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
-    private readonly WitnessStanding _standing;
+    private readonly WitnessCoordinator _coordinator;
     private readonly Action<byte[]> _send;
     private readonly Action<bool> _judged;
     private readonly Action<string> _log;
@@ -27,7 +27,7 @@ internal sealed class WitnessHost : IDisposable
     private IWitnessLink? _link;
     private string? _name, _key, _authority;
     private string _state = "";
-    private TellReach? _untold;
+    private ReportReach? _untold;
     private bool _disposed;
 
     /// <param name="send">Into the total order.</param>
@@ -40,7 +40,7 @@ internal sealed class WitnessHost : IDisposable
         _host = host;
         ulong first = host.NewNonce() >> 1;
         var client = new WitnessClient(engine.LocalNodeId, first, _loop.Now) { TokenMs = engine.TokenMs };
-        _standing = new WitnessStanding(
+        _coordinator = new WitnessCoordinator(
             controller, guard, client, [.. engine.ConfiguredNodes.Select(static n => n.NodeId)], engine.SignsOf,
             () => engine.BackedAt)
         {
@@ -48,24 +48,25 @@ internal sealed class WitnessHost : IDisposable
         };
         guard?.WitnessWanted += () =>
         {
-            _standing.Feed(new WitnessTick(), _loop.Now);
+            _coordinator.Feed(new WitnessTick(), _loop.Now);
             Rearm();
         };
-        Look();
+        Poll();
     }
 
     /// <summary>Whether a message of the total order is one of these.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == ReachWord.Mark;
+    public static bool Owns(ReadOnlySpan<byte> message) =>
+        message.Length > 0 && message[0] == WitnessReachMessage.KindByte;
 
     /// <summary>The verdict that holds; null: the ring's own does.</summary>
-    public bool? IsQuorate => _name is null ? null : _standing.Client.IsQuorate;
+    public bool? IsQuorate => _name is null ? null : _coordinator.Client.IsQuorate;
 
-    public WitnessClient Client => _standing.Client;
+    public WitnessClient Client => _coordinator.Client;
 
     /// <summary>A new view: the same with the verdict that holds.</summary>
     public ClusterView OnView(ClusterView view)
     {
-        view = _standing.OnView(view, _loop.Now);
+        view = _coordinator.OnView(view, _loop.Now);
         Rearm();
         return view;
     }
@@ -73,23 +74,23 @@ internal sealed class WitnessHost : IDisposable
     /// <summary>The ring's own verdict changed.</summary>
     public void OnQuorum(bool quorate)
     {
-        _standing.OnQuorum(quorate, _loop.Now);
+        _coordinator.OnQuorum(quorate, _loop.Now);
         Rearm();
     }
 
     /// <summary>The ring became silent, or is heard again.</summary>
     public void OnSilence(bool silent)
     {
-        _standing.Feed(new RingSilence(silent), _loop.Now);
+        _coordinator.Feed(new RingSilence(silent), _loop.Now);
         Rearm();
     }
 
     /// <summary>A member's word.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
-        if (ReachWord.Read(sender, message) is { } word)
+        if (WitnessReachMessage.Read(sender, message) is { } word)
         {
-            _standing.Feed(word, _loop.Now);
+            _coordinator.Feed(word, _loop.Now);
         }
     }
 
@@ -101,7 +102,7 @@ internal sealed class WitnessHost : IDisposable
             return null;
         }
 
-        var client = _standing.Client;
+        var client = _coordinator.Client;
         string state = !client.Applies ? "unused" : client.IsAbsent ? "absent" : _engine.Status.Nodes.Count(
             static n => n.Present) > 1 ? "together" : client.IsLong ? "long" : client.IsQuorate ? "granted"
                 : client.Reaches(_loop.Now) ? "refused" : "unreached";
@@ -122,7 +123,7 @@ internal sealed class WitnessHost : IDisposable
         _link = null;
     }
 
-    private void Look()
+    private void Poll()
     {
         if (_disposed)
         {
@@ -130,20 +131,20 @@ internal sealed class WitnessHost : IDisposable
         }
 
         Configure();
-        _standing.Client.TokenMs = _engine.TokenMs;
-        _standing.Look(_loop.Now);
-        TellMembers();
+        _coordinator.Client.TokenMs = _engine.TokenMs;
+        _coordinator.Poll(_loop.Now);
+        NotifyMembers();
         Rearm();
-        _ = _loop.ScheduleAligned(LookMs, Look);
+        _ = _loop.ScheduleAligned(PollMs, Poll);
     }
 
     /// <summary>After a view it takes a moment until all members are known.</summary>
-    private void TellMembers()
+    private void NotifyMembers()
     {
         if (_untold is { } word && _controller.AllKnow)
         {
             _untold = null;
-            _send(ReachWord.Write(word));
+            _send(WitnessReachMessage.Write(word));
         }
     }
 
@@ -151,10 +152,10 @@ internal sealed class WitnessHost : IDisposable
     private void Rearm()
     {
         _timer?.Cancel();
-        long wait = _standing.Client.NextAt - _loop.Now;
-        _timer = _disposed || wait > LookMs ? null : _loop.Schedule(Math.Max(0, wait), () =>
+        long wait = _coordinator.Client.NextAt - _loop.Now;
+        _timer = _disposed || wait > PollMs ? null : _loop.Schedule(Math.Max(0, wait), () =>
         {
-            _standing.Look(_loop.Now);
+            _coordinator.Poll(_loop.Now);
             Rearm();
         });
     }
@@ -162,8 +163,8 @@ internal sealed class WitnessHost : IDisposable
     private void Configure()
     {
         var cib = _controller.Cib;
-        var wanted = WitnessStanding.HostOf(cib) is not { } host ? default
-            : (host, WitnessStanding.KeyOf(cib), WitnessStanding.AuthorityOf(cib));
+        var wanted = WitnessCoordinator.HostOf(cib) is not { } host ? default
+            : (host, WitnessCoordinator.KeyOf(cib), WitnessCoordinator.AuthorityOf(cib));
         if (wanted == (_name, _key, _authority))
         {
             return;
@@ -174,19 +175,20 @@ internal sealed class WitnessHost : IDisposable
         _link = null;
         try
         {
-            _link = _name is null ? null : _host.LinkToWitness(_name, _key ?? "", _authority, OnAnswer, TellProblem);
+            _link = _name is null
+                ? null : _host.LinkToWitness(_name, _key ?? "", _authority, OnResponse, ReportProblem);
         }
         catch (FormatException e)
         {
-            TellProblem(e.Message);
+            ReportProblem(e.Message);
         }
     }
 
-    private void TellProblem(string problem) => Tell($"witness {_name}: {problem}");
+    private void ReportProblem(string problem) => ReportState($"witness {_name}: {problem}");
 
-    private void OnAnswer(WitnessAnswer answer)
+    private void OnResponse(WitnessResponse reply)
     {
-        _standing.Feed(new WitnessAnswered(answer), _loop.Now);
+        _coordinator.Feed(new WitnessResponded(reply), _loop.Now);
         Rearm();
     }
 
@@ -194,13 +196,13 @@ internal sealed class WitnessHost : IDisposable
     {
         switch (effect)
         {
-            case AskWitness a:
-                _link?.Ask(a.Question);
+            case QueryWitness a:
+                _link?.Ask(a.Request);
                 break;
-            case TellReach t:
+            case ReportReach t:
                 _untold = t;
-                TellMembers();
-                Tell(t.Reaches ? $"witness {_name}: reached" : $"witness {_name}: not reached for a while");
+                NotifyMembers();
+                ReportState(t.Reaches ? $"witness {_name}: reached" : $"witness {_name}: not reached for a while");
                 break;
             case QuorumJudged q:
                 _judged(q.Quorate);
@@ -211,7 +213,7 @@ internal sealed class WitnessHost : IDisposable
     }
 
     /// <summary>The same is not said twice.</summary>
-    private void Tell(string state)
+    private void ReportState(string state)
     {
         if (state != _state)
         {

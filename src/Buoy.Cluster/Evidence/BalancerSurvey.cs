@@ -9,32 +9,32 @@ namespace Buoy.Cluster.Evidence;
 internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
 {
     /// <summary>Of all balancers' certificates together. The ring takes a message of 1 MiB.</summary>
-    private const int MostBytes = 500_000, BytesPerEntry = 100, LongestError = 200;
-    private const int MostAddresses = 1000, AgainSeconds = 5;
+    private const int MaxBytes = 500_000, BytesPerEntry = 100, MaxError = 200;
+    private const int MaxAddresses = 1000, AgainSeconds = 5;
 
     /// <summary>The files that clients have got, also from the processes before a reload.</summary>
     private readonly HashSet<string> _used = [];
     private Inventory? _inventory;
-    private long _lookedAt;
-    private IReadOnlyList<BindEvidence> _binds = [];
-    private IReadOnlyList<CertificateEvidence> _certificates = [];
+    private long _checkedAt;
+    private IReadOnlyList<BindDiagnostics> _binds = [];
+    private IReadOnlyList<CertificateDiagnostics> _certificates = [];
     private IReadOnlyList<string> _paused = [], _damage = [];
 
     /// <param name="now">Seconds since 1970.</param>
     /// <param name="balancers">So many share one message.</param>
-    public BalancerEvidence Complete(BalancerEvidence state, Inventory? inventory, long now, int balancers)
+    public BalancerDiagnostics Complete(BalancerDiagnostics state, Inventory? inventory, long now, int balancers)
     {
         if (inventory is null || !state.Listens)
         {
             return state;
         }
 
-        if (!ReferenceEquals(inventory, _inventory) || Math.Abs(now - _lookedAt) >= AgainSeconds)
+        if (!ReferenceEquals(inventory, _inventory) || Math.Abs(now - _checkedAt) >= AgainSeconds)
         {
-            (_inventory, _lookedAt) = (inventory, now);
-            Update(ref _binds, [.. inventory.Addresses.Take(MostAddresses).Select(b =>
-                new BindEvidence($"{b.Address}", b.Place, b.MustBeLocal && isMissing(b.Address)))]);
-            Update(ref _certificates, Certificates(inventory, now, MostBytes / balancers));
+            (_inventory, _checkedAt) = (inventory, now);
+            Update(ref _binds, [.. inventory.Addresses.Take(MaxAddresses).Select(b =>
+                new BindDiagnostics($"{b.Address}", b.Place, b.MustBeLocal && isMissing(b.Address)))]);
+            Update(ref _certificates, Certificates(inventory, now, MaxBytes / balancers));
             Update(ref _paused, inventory.Paused);
             Update(ref _damage, inventory.Damage);
         }
@@ -52,21 +52,21 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
 
     private static string? NameOf(ExpiringPart part) => part switch
     {
-        ExpiringPart.Intermediate => CertificateEvidence.Intermediate,
-        ExpiringPart.ClientAuthority => CertificateEvidence.ClientAuthority,
-        ExpiringPart.RevocationList => CertificateEvidence.RevocationList,
+        ExpiringPart.Intermediate => CertificateDiagnostics.Intermediate,
+        ExpiringPart.ClientAuthority => CertificateDiagnostics.ClientAuthority,
+        ExpiringPart.RevocationList => CertificateDiagnostics.RevocationList,
         _ => null,
     };
 
-    private List<CertificateEvidence> Certificates(Inventory inventory, long now, int room)
+    private List<CertificateDiagnostics> Certificates(Inventory inventory, long now, int room)
     {
         _used.IntersectWith(inventory.Certificates.Select(static c => c.File));
         _used.UnionWith(inventory.Certificates.Where(static c => c.IsUsed).Select(static c => c.File));
 
         // Otherwise the first client of each healthy certificate would cost a message with all of them.
         var all = from c in inventory.Certificates
-                  let error = c.RenewalError == "" ? null : string.Concat(c.RenewalError.Take(LongestError))
-                  let found = new CertificateEvidence(c.File, c.NotBefore, c.NotAfter, false, error)
+                  let error = c.RenewalError == "" ? null : string.Concat(c.RenewalError.Take(MaxError))
+                  let found = new CertificateDiagnostics(c.File, c.NotBefore, c.NotAfter, false, error)
                   let isUsed = _used.Contains(c.File) && found.NeedsAttention(now)
                   select found with { IsUsed = isUsed, Part = NameOf(c.Part) };
         return [.. all.OrderByDescending(static c => c.IsUsed || c.RenewalError is not null)

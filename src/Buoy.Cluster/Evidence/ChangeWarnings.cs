@@ -7,7 +7,7 @@ using Buoy.Service.Placing;
 namespace Buoy.Cluster.Evidence;
 
 /// <summary>Warns whichever tool has made a valid change of the CIB that makes clients fail. Pure.</summary>
-internal sealed class ChangeWarnings(Func<XElement> cib, Func<IEnumerable<NodeEvidence>> evidence)
+internal sealed class ChangeWarnings(Func<XElement> cib, Func<IEnumerable<NodeDiagnostics>> evidence)
 {
     private readonly Dictionary<long, (HashSet<IPAddress> Addresses, bool HasNode)> _before = [];
 
@@ -36,7 +36,7 @@ internal sealed class ChangeWarnings(Func<XElement> cib, Func<IEnumerable<NodeEv
 
     private bool HasNode() => cib().Elements("status").Elements("node_state")
         .Where(static n => (string?)n.Attribute("crmd") == "online").Attributes("uname").Select(static a => a.Value)
-        .Except(new BarredNodes(cib()).With("standby")).Any();
+        .Except(new BannedNodes(cib()).With("standby")).Any();
 
     private IEnumerable<string> OfBinds(HashSet<IPAddress> before, HashSet<IPAddress> after)
     {

@@ -10,13 +10,13 @@ using Buoy.Service;
 namespace Buoy.Cluster.Evidence;
 
 /// <summary>
-/// Collects this node's <see cref="NodeEvidence"/>, sends it when it changes, and keeps that of every member. So each
-/// node's status can name what is wrong on another.
+/// Collects this node's <see cref="NodeDiagnostics"/>, sends it when it changes, and keeps that of every member. So
+/// each node's status can name what is wrong on another.
 /// </summary>
 internal sealed class EvidenceHost : IDisposable
 {
-    private const byte Mark = (byte)RingMessageKind.Evidence;
-    private const int LookMs = 1000;
+    private const byte KindByte = (byte)RingMessageKind.Evidence;
+    private const int PollMs = 1000;
     private const string Part = "evidence";
 
     private static readonly string? Release = typeof(EvidenceHost).Assembly.GetName().Version?.ToString(3);
@@ -29,12 +29,12 @@ internal sealed class EvidenceHost : IDisposable
     private readonly FileWorker _worker;
     private readonly CheckSurvey _checks;
     private readonly RoleChecks _roles = new();
-    private readonly SortedDictionary<uint, NodeEvidence> _others = [];
+    private readonly SortedDictionary<uint, NodeDiagnostics> _others = [];
 
     /// <summary>Only the worker uses it.</summary>
     private readonly Dictionary<string, BalancerSurvey> _surveys = [];
     private EventLoop.LoopTimer _timer;
-    private NodeEvidence? _own;
+    private NodeDiagnostics? _own;
     private bool _isSent, _isBusy;
 
     public EvidenceHost(EventLoop loop, IClusterEngine engine, ClusterController controller,
@@ -43,16 +43,16 @@ internal sealed class EvidenceHost : IDisposable
         (_loop, _engine, _controller, _options, _send) = (loop, engine, controller, options, send);
         _worker = new FileWorker(loop);
         _checks = new CheckSurvey(options.ReadScript);
-        _timer = loop.ScheduleAligned(LookMs, Tick);
+        _timer = loop.ScheduleAligned(PollMs, Tick);
     }
 
     /// <summary>This node's own does not come through the ring, because it may say why there is no ring.</summary>
-    public IEnumerable<NodeEvidence> Reports =>
-        _others.Values.Append(_own).OfType<NodeEvidence>().OrderBy(static e => e.Node, StringComparer.Ordinal);
+    public IEnumerable<NodeDiagnostics> Reports =>
+        _others.Values.Append(_own).OfType<NodeDiagnostics>().OrderBy(static e => e.Node, StringComparer.Ordinal);
 
     public ChangeWarnings Changes => field ??= new(() => _controller.Cib, () => Reports);
 
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
 
     /// <param name="left">Also a node that is back already, with another daemon.</param>
     public void OnView(IEnumerable<uint> left)
@@ -64,7 +64,7 @@ internal sealed class EvidenceHost : IDisposable
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
         if (sender != _engine.LocalNodeId
-            && JsonSerializer.Deserialize(message[1..], ControlJson.Default.NodeEvidence) is { } evidence)
+            && JsonSerializer.Deserialize(message[1..], ControlJson.Default.NodeDiagnostics) is { } evidence)
         {
             _others[sender] = evidence;
         }
@@ -74,7 +74,7 @@ internal sealed class EvidenceHost : IDisposable
     {
         if (!_isBusy)
         {
-            _loop.Contain(Part, Look);
+            _loop.Contain(Part, Poll);
         }
     }
 
@@ -86,18 +86,18 @@ internal sealed class EvidenceHost : IDisposable
 
     private void Tick()
     {
-        _timer = _loop.ScheduleAligned(LookMs, Tick);
+        _timer = _loop.ScheduleAligned(PollMs, Tick);
         Refresh();
     }
 
-    private void Look()
+    private void Poll()
     {
         var (shared, node) = (_options.Balancers, _engine.LocalNodeName);
         var balancers = (
             from setup in shared?.Setups ?? []
             group shared!.StateOf(setup.Resource) by setup.Name into instances
             let state = instances.MaxBy(static s => s.Listens)
-            select (State: new BalancerEvidence(instances.Key, state.Listens, state.StandbyError),
+            select (State: new BalancerDiagnostics(instances.Key, state.Listens, state.StandbyError),
                 shared!.Processes.GetValueOrDefault(instances.Key)?.Inventory)).ToList();
         var guess = _checks.Prepare(_controller.Cib, EventLoop.Now);
         var sharedRoles = _roles.Shared(_controller.Cib, EventLoop.Now);
@@ -108,7 +108,7 @@ internal sealed class EvidenceHost : IDisposable
             _loop.Faults?.Note(Part, why);
         });
 
-        NodeEvidence Collect() => new(node, balancers.ConvertAll(b => SurveyOf(b.State.Resource)
+        NodeDiagnostics Collect() => new(node, balancers.ConvertAll(b => SurveyOf(b.State.Resource)
             .Complete(b.State, b.Inventory, DateTimeOffset.UtcNow.ToUnixTimeSeconds(), balancers.Count)),
             _options.InspectMachine()) { Guesses = guess(), SharedRoles = sharedRoles, Version = Release };
     }
@@ -117,7 +117,7 @@ internal sealed class EvidenceHost : IDisposable
         _surveys.GetValueOrDefault(resource) ?? (_surveys[resource] = new(LocalAddress.IsMissing));
 
     /// <summary>The surveys keep a list's object while its content stays, so records can be compared.</summary>
-    private void Publish(NodeEvidence evidence)
+    private void Publish(NodeDiagnostics evidence)
     {
         _isSent &= _own is not null && _own.Node == evidence.Node && _own.Machine == evidence.Machine
             && _own.Balancers.SequenceEqual(evidence.Balancers);
@@ -125,7 +125,7 @@ internal sealed class EvidenceHost : IDisposable
         if (!_isSent && _controller.AllKnow)
         {
             _isSent = true;
-            _send([Mark, .. JsonSerializer.SerializeToUtf8Bytes(evidence, ControlJson.Default.NodeEvidence)]);
+            _send([KindByte, .. JsonSerializer.SerializeToUtf8Bytes(evidence, ControlJson.Default.NodeDiagnostics)]);
         }
     }
 }

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Xml.Linq;
 using Buoy.Cluster.Controller;
-using Buoy.Cluster.Controller.Containment;
+using Buoy.Cluster.Controller.Validation;
 using Buoy.Scheduler;
 using Microsoft.Win32.SafeHandles;
 
@@ -12,20 +12,20 @@ namespace Buoy.Cluster.Faults;
 /// says beforehand when the scheduler runs. After three deaths there, that configuration is no longer scheduled, and
 /// the daemon stays up to take the repair. The file is one line: <c>1 PHASE EXITS DEATHS VERSION</c>.
 /// </summary>
-internal sealed class ExitRecord : ISchedulerSeam, IDisposable
+internal sealed class ExitRecord : IClusterScheduler, IDisposable
 {
-    private const int MostDeaths = 3, LineBytes = 100;
+    private const int MaxDeaths = 3, LineBytes = 100;
     private const string Running = "running", Scheduling = "scheduling", Stopped = "stopped";
 
     private readonly string _path;
-    private readonly ISchedulerSeam _scheduler;
+    private readonly IClusterScheduler _scheduler;
     private SafeFileHandle? _file;
     private string _version = "-";
     private int _deaths;
 
-    public ExitRecord(string runFolder, ISchedulerSeam scheduler)
+    public ExitRecord(string runDirectory, IClusterScheduler scheduler)
     {
-        (_path, _scheduler) = (Path.Combine(runFolder, "exits"), scheduler);
+        (_path, _scheduler) = (Path.Combine(runDirectory, "exits"), scheduler);
         string line = "";
         Try(() => line = File.Exists(_path) ? File.ReadAllText(_path) : "");
         if (line.TrimEnd().Split(' ') is ["1", (Running or Scheduling) and var phase, var a, var b, var version]
@@ -62,13 +62,13 @@ internal sealed class ExitRecord : ISchedulerSeam, IDisposable
     {
         string version = $"{(string?)cib.Attribute("admin_epoch")}.{(string?)cib.Attribute("epoch")}";
         (_deaths, _version) = (version == _version ? _deaths : 0, version);
-        if (_deaths >= MostDeaths)
+        if (_deaths >= MaxDeaths)
         {
             throw new InvalidOperationException($"the daemon died {_deaths} times while it scheduled CIB {version}");
         }
 
         // A change that kills the daemon in its trial says nothing against the stored configuration.
-        Write(cib.Attribute(ChangeTrial.Mark) is null ? Scheduling : Running);
+        Write(cib.Attribute(ChangeDryRun.DryRunAttribute) is null ? Scheduling : Running);
         try
         {
             return work();

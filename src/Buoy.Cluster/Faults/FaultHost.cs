@@ -12,10 +12,10 @@ namespace Buoy.Cluster.Faults;
 /// <summary>Counts this node's faults, and exchanges the counts so that each node's status shows them all.</summary>
 internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger log) : IFaultSink
 {
-    private const byte Mark = (byte)RingMessageKind.Faults;
+    private const byte KindByte = (byte)RingMessageKind.Faults;
 
     /// <summary>A fault that repeats must not fill the ring.</summary>
-    private const int GatherMs = 200, LongestText = 300;
+    private const int GatherMs = 200, MaxText = 300;
 
     private readonly SortedDictionary<string, FaultReport> _own = new(StringComparer.Ordinal);
     private readonly SortedDictionary<uint, List<FaultReport>> _others = [];
@@ -28,7 +28,7 @@ internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger l
 
     public IEnumerable<FaultReport> Reports => _own.Values.Concat(_others.Values.SelectMany(static r => r));
 
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
 
     public bool IsOff(string part) => _own.GetValueOrDefault(part)?.IsOff == true;
 
@@ -52,7 +52,7 @@ internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger l
         // The text may quote a damaged file, and is shown on terminals.
         _own[part] = new(engine.LocalNodeName, part, count + (_own.GetValueOrDefault(part)?.Count ?? 0),
             DateTimeOffset.UtcNow.ToUnixTimeSeconds(),
-            string.Concat(text.EnumerateRunes().Where(static r => !Rune.IsControl(r)).Take(LongestText)))
+            string.Concat(text.EnumerateRunes().Where(static r => !Rune.IsControl(r)).Take(MaxText)))
         {
             IsOff = IsOff(part),
         };
@@ -86,7 +86,7 @@ internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger l
     {
         if (_own.Count > 0 && _timer is not { Pending: true })
         {
-            _timer = loop.Schedule(GatherMs, () => Core?.Send(OptionalMessage.Wrap([Mark,
+            _timer = loop.Schedule(GatherMs, () => Core?.Send(OptionalMessage.Wrap([KindByte,
                 .. JsonSerializer.SerializeToUtf8Bytes([.. _own.Values], ControlJson.Default.ListFaultReport)])));
         }
     }

@@ -13,7 +13,7 @@ namespace Buoy.Cluster.Host;
 /// </summary>
 internal sealed class AcmeHost : IDisposable
 {
-    private const byte Mark = (byte)RingMessageKind.Acme;
+    private const byte KindByte = (byte)RingMessageKind.Acme;
 
     private const int AgainMs = 5000;
     private readonly SharedSecrets _secrets = new();
@@ -33,7 +33,7 @@ internal sealed class AcmeHost : IDisposable
     public AcmeHost(EventLoop loop, IClusterEngine engine, ClusterDaemonOptions options, Action<byte[]> send)
     {
         (_loop, _engine, _options, _send) = (loop, engine, options, send);
-        _file = Path.GetFullPath(Path.Combine(options.StateFolder, "..", SharedSecrets.FileName));
+        _file = Path.GetFullPath(Path.Combine(options.StateDirectory, "..", SharedSecrets.FileName));
         _balancers = new SecretLinks(loop, secret => loop.Contain(FaultReport.Acme, () =>
         {
             if (Take(secret))
@@ -51,7 +51,7 @@ internal sealed class AcmeHost : IDisposable
     }
 
     /// <summary>Whether a message of the total order is one of these.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
 
     /// <summary>Finds the balancers; again when the run folder was made anew.</summary>
     public void Listen()
@@ -59,15 +59,15 @@ internal sealed class AcmeHost : IDisposable
         try
         {
             // A balancer reads it at its start, so that its first client gets the current certificate.
-            string link = Path.Combine(_options.RunFolder, SharedSecrets.FileName);
+            string link = Path.Combine(_options.RunDirectory, SharedSecrets.FileName);
             if (link != _file)
             {
                 File.Delete(link);
                 File.CreateSymbolicLink(link, _file);
             }
 
-            (_watch ??= new FileChanges(_loop, Connect)).Add(_options.RunFolder);
-            Array.ForEach(Directory.GetFiles(_options.RunFolder), Connect);
+            (_watch ??= new FileChanges(_loop, Connect)).Add(_options.RunDirectory);
+            Array.ForEach(Directory.GetFiles(_options.RunDirectory), Connect);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
         {
@@ -117,7 +117,7 @@ internal sealed class AcmeHost : IDisposable
     {
         if (_engine.IsEncrypted)
         {
-            _send([Mark, .. Encoding.ASCII.GetBytes(secret.Line)]);
+            _send([KindByte, .. Encoding.ASCII.GetBytes(secret.Line)]);
             return;
         }
 
@@ -142,7 +142,7 @@ internal sealed class AcmeHost : IDisposable
             return false;
         }
 
-        _balancers.Tell(secret);
+        _balancers.Broadcast(secret);
 
         // The ring does not wait for a disk.
         if (Interlocked.Exchange(ref _unwritten, [.. _secrets.All]) is null)
@@ -159,7 +159,7 @@ internal sealed class AcmeHost : IDisposable
         {
             var all = Interlocked.Exchange(ref _unwritten, null)!;
             PrivateFile.Write(_file, string.Concat(all.Select(static s => s.Line)));
-            FolderSync.Sync(Path.GetDirectoryName(_file)!);
+            DirectorySync.Sync(Path.GetDirectoryName(_file)!);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
         {

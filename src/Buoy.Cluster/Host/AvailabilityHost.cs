@@ -108,7 +108,7 @@ internal sealed class AvailabilityHost : IAvailabilitySink, IDisposable
         }
     }
 
-    void IAvailabilitySink.MayRun(string name) => Tell(name, ServiceProtocol.MayRun, default);
+    void IAvailabilitySink.MayRun(string name) => Notify(name, ServiceProtocol.MayRun, default);
 
     void IAvailabilitySink.Start(string name, IReadOnlyList<string> command, int instance)
     {
@@ -176,9 +176,9 @@ internal sealed class AvailabilityHost : IAvailabilitySink, IDisposable
         }
 
         _names[client] = words[0];
-        byte[] answer = new byte[4];
-        BinaryPrimitives.WriteInt32LittleEndian(answer, instance);
-        Tell(words[0], ServiceProtocol.Registered, answer);
+        byte[] reply = new byte[4];
+        BinaryPrimitives.WriteInt32LittleEndian(reply, instance);
+        Notify(words[0], ServiceProtocol.Registered, reply);
         return null;
     }
 
@@ -196,7 +196,7 @@ internal sealed class AvailabilityHost : IAvailabilitySink, IDisposable
         });
     }
 
-    private void Tell(string name, byte kind, ReadOnlySpan<byte> body)
+    private void Notify(string name, byte kind, ReadOnlySpan<byte> body)
     {
         foreach (var (client, whose) in _names)
         {

@@ -15,7 +15,7 @@ public sealed partial class ClusterDaemon
     {
         if (!_loop.Contain("request", () => Route(id, r)))
         {
-            _control.Answer(id, new(ControlStatus.Error, "", "a fault of this program: see the daemon's log"));
+            _control.Respond(id, new(ControlStatus.Error, "", "a fault of this program: see the daemon's log"));
         }
     }
 
@@ -24,26 +24,26 @@ public sealed partial class ClusterDaemon
         switch (r.Command)
         {
             case ControlCommand.Membership:
-                _control.Answer(id, new ControlResponse(ControlStatus.Ok,
+                _control.Respond(id, new ControlResponse(ControlStatus.Ok,
                     JsonSerializer.Serialize(Membership(), ControlJson.Default.MembershipReport)));
                 break;
-            case var _ when _services.Handle(r) is { } answer:
-                _control.Answer(id, answer);
+            case var _ when _services.Handle(r) is { } reply:
+                _control.Respond(id, reply);
                 break;
-            case var _ when _sharing?.Handle(r, response => _control.Answer(id, response)) == true:
+            case var _ when _sharing?.Handle(r, response => _control.Respond(id, response)) == true:
                 break;
             case ControlCommand.History when Try(FaultReport.History, () => _sharing?.History.Json) is { } history:
-                _control.Answer(id, new ControlResponse(ControlStatus.Ok, history));
+                _control.Respond(id, new ControlResponse(ControlStatus.Ok, history));
                 break;
             case ControlCommand.HoldServers when _sharing is not null && r.Body is [_, ..] servers
                 && r.Arguments.GetValueOrDefault("state") is ("ready" or "drain" or "maint") and var state:
                 _sharing.HoldServers(servers.Split('\n'), state, () => Answer(null));
                 break;
             case ControlCommand.Drain:
-                _control.Answer(id, Drain(r));
+                _control.Respond(id, Drain(r));
                 break;
             case ControlCommand.Disconnect when _splice is not null:
-                _splice.Disconnect(r, node => NameOf(node, null), response => _control.Answer(id, response));
+                _splice.Disconnect(r, node => NameOf(node, null), response => _control.Respond(id, response));
                 break;
             case ControlCommand.ReloadResource:
                 _reload.Ask(id, r);
@@ -67,11 +67,11 @@ public sealed partial class ClusterDaemon
                 _evidence.Changes.OnRequest(id);
                 goto default;
             default:
-                Feed(new ControlAsked(id, r));
+                Feed(new ControlRequested(id, r));
                 break;
         }
 
-        void Answer(string? error) => _control.Answer(id,
+        void Answer(string? error) => _control.Respond(id,
             error is null ? new ControlResponse(ControlStatus.Ok) : new ControlResponse(ControlStatus.Error, "",
                 error));
     }
@@ -94,14 +94,15 @@ public sealed partial class ClusterDaemon
                 return new ControlResponse(ControlStatus.Usage, "", $"limit is '{text}', expected milliseconds");
             }
 
-            if (_options.Addresses?.TellLeaving(resource, new LimitChanged(ms)) != true)
+            if (_options.Addresses?.NotifyDraining(resource, new LimitChanged(ms)) != true)
             {
                 return Nothing(resource);
             }
         }
 
         if (r.Arguments.ContainsKey("idle")
-            && _options.Addresses?.TellLeaving(r.Arguments.GetValueOrDefault("resource"), new IdleUnwanted()) != true)
+            && _options.Addresses?.NotifyDraining(
+                r.Arguments.GetValueOrDefault("resource"), new CloseIdleRequested()) != true)
         {
             return Nothing(r.Arguments.GetValueOrDefault("resource"));
         }
@@ -122,7 +123,7 @@ public sealed partial class ClusterDaemon
         var report = ring with
         {
             Counters = ring.Counters.Concat(_controller.Counters).Concat(_options.Addresses?.Counters ?? [])
-                .Concat(_splice?.Counters ?? []).Append(new("loop.longest-turn-ms", _loop.LongestTurnMs))
+                .Concat(_splice?.Counters ?? []).Append(new("loop.longest-turn-ms", _loop.MaxTurnMs))
                 .ToDictionary(static c => c.Key, static c => c.Value),
             Protection = _splice?.Protection(id => NameOf(id, null)),
             ProtectionDetails = _splice?.Details(id => NameOf(id, null)),
@@ -136,7 +137,7 @@ public sealed partial class ClusterDaemon
         };
 
         // The outlooks use the scheduler's reading of the CIB. If that fails, the status says so by itself.
-        IReadOnlyList<FencingOutlook>? fencing = null;
+        IReadOnlyList<FencingPreview>? fencing = null;
         _ = FaultFindings.SchedulerFailure(report, () => fencing = _controller.FencingOutlooks());
         return report with { Fencing = fencing };
     }

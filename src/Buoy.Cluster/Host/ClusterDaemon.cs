@@ -49,7 +49,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     private readonly GuardHost? _guard;
     private readonly SpliceHost? _splice;
     private readonly DaemonCore _core;
-    private readonly RunFolderKeeper _folder;
+    private readonly RunDirectoryKeeper _directory;
     private readonly ReloadHost _reload;
     private readonly FaultHost _faults;
     private readonly ExitRecord _exits;
@@ -73,7 +73,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     /// <summary>Makes the daemon; nothing moves before <see cref="Run()"/>.</summary>
     public ClusterDaemon(
         ClusterDaemonOptions options, EventLoop loop, IClusterEngine engine, IAgentExecutor executor,
-            ISchedulerSeam scheduler)
+            IClusterScheduler scheduler)
     {
         _options = options;
         _log = options.Logger;
@@ -81,16 +81,16 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _engine = engine;
         _executor = executor;
         options.Addresses?.Clock = new Network.GuardHost.LoopClock(loop);
-        Directory.CreateDirectory(options.RunFolder);
-        _pidFile = Path.Combine(options.RunFolder, "cluster.pid");
+        Directory.CreateDirectory(options.RunDirectory);
+        _pidFile = Path.Combine(options.RunDirectory, "cluster.pid");
         loop.Faults = _faults = new FaultHost(loop, engine, _log);
-        _exits = new ExitRecord(options.RunFolder, scheduler);
+        _exits = new ExitRecord(options.RunDirectory, scheduler);
         if (_exits.UncleanExits > 0)
         {
             _faults.Note(FaultReport.DaemonExit, "the previous daemon crashed or was killed", _exits.UncleanExits);
         }
 
-        var store = new CibStore(options.StateFolder, FolderSync.Sync);
+        var store = new CibStore(options.StateDirectory, DirectorySync.Sync);
         var load = store.Load();
         foreach (string m in load.Messages)
         {
@@ -98,13 +98,13 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             _faults.Count(FaultReport.StoredFile, m);
         }
 
-        _parameters = new ParameterFiles(options.RunFolder, text =>
+        _parameters = new ParameterFiles(options.RunDirectory, text =>
         {
             Log.Controller(_log, LogTopic.Problem, text);
             _faults.Count(FaultReport.StoredFile, text);
         });
         _watchdog = options.Watchdog is null ? null
-            : new WatchdogKeeper(loop, options.Watchdog, options.RunFolder, text => Log.Fatal(_log, text));
+            : new WatchdogKeeper(loop, options.Watchdog, options.RunDirectory, text => Log.Fatal(_log, text));
         var parts = new DaemonParts(this, loop, _log, engine, executor, _exits, options.Addresses);
         var cib = load.Document?.Root ?? CibReplica.OfNewCluster();
         _core = new DaemonCore(parts, parts.OptionsFor(cib, Guid.NewGuid().ToString()) with
@@ -122,23 +122,23 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _controller = _core.Controller;
         _writer = new CibWriter(store, loop, (sequence, error) => Feed(new CibPersisted(sequence, error)),
             () => Log.Controller(_log, LogTopic.Configuration, "the disk has room again: the CIB is written"));
-        _control = new ControlServer(loop, Path.Combine(options.RunFolder, Path.GetFileName(ControlPaths.Socket)),
+        _control = new ControlServer(loop, Path.Combine(options.RunDirectory, Path.GetFileName(ControlPaths.Socket)),
             OnRequest,
-            id => Feed(new ControlGone(id)), text => Log.Control(_log, text));
+            id => Feed(new ControlClientGone(id)), text => Log.Control(_log, text));
         _services = new DaemonServices(
-            loop, engine, options.RunFolder, options.ConfigurationKeys, EndAtOnce, text => Log.Control(_log, text));
+            loop, engine, options.RunDirectory, options.ConfigurationKeys, EndAtOnce, text => Log.Control(_log, text));
         _guard = options.Addresses is null ? null : new GuardHost(
-            loop, engine, options.Addresses, _controller, _core.Stations,
-            Path.Combine(options.StateFolder, "..", "stations"), OnGuardProblem);
+            loop, engine, options.Addresses, _controller, _core.Macs,
+            Path.Combine(options.StateDirectory, "..", "stations"), OnGuardProblem);
         _splice = options.Splice is null ? null : new SpliceHost(
             loop, engine, options.Splice, _controller, () => _guard?.NodeAddresses ?? [], _core.Send,
-            text => Log.Guard(_log, text), options.RunFolder);
+            text => Log.Guard(_log, text), options.RunDirectory);
         _reload = new ReloadHost(loop, engine, executor, _controller.Knows, _core.Send,
-            (id, response) => _control.Answer(id, response));
+            (id, response) => _control.Respond(id, response));
         _acme = Try(FaultReport.Acme, () => new AcmeHost(loop, engine, options, _core.Send));
         _quic = options is not { Addresses: { } addresses, Balancers: not null } ? null
             : Try(FaultReport.Quic,
-                () => new QuicHost(loop, addresses, options.RunFolder, _core.Send, text => Log.Guard(_log, text)));
+                () => new QuicHost(loop, addresses, options.RunDirectory, _core.Send, text => Log.Guard(_log, text)));
         options.Balancers?.Quic = _quic?.Links;
         _replica = options.Balancers is null ? null : new ReplicaHost(loop, engine, options.Balancers.Hub, _core.Send);
         _sharing = options.Balancers is null ? null
@@ -158,8 +158,9 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _evidence = new EvidenceHost(loop, engine, _controller, options, SendOptional);
         _splice?.Disconnects.Requested += clients => _traffic?.OnDisconnected(clients);
         _relay = new ProbeRelay(loop, engine.LocalNodeId, ServeRelayed, SendOptional,
-            (id, response) => _control.Answer(id, response));
-        _folder = new RunFolderKeeper(loop, options.RunFolder, () => _control.IsReachable && _services.IsReachable,
+            (id, response) => _control.Respond(id, response));
+        _directory =
+            new RunDirectoryKeeper(loop, options.RunDirectory, () => _control.IsReachable && _services.IsReachable,
             () =>
         {
             File.WriteAllText(_pidFile, $"{Environment.ProcessId}\n");
@@ -168,13 +169,13 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             loop.Contain(FaultReport.Acme, () => _acme?.Listen());
             loop.Contain(FaultReport.Quic, () => _quic?.Listen());
             _exits.Begin();
-            _watchdog?.WriteMark();
-            options.RunFolderMade?.Invoke();
+            _watchdog?.WriteMarker();
+            options.RunDirectoryMade?.Invoke();
         }, text => Log.Control(_log, text));
     }
 
     string? IDaemonHost.DiskProblem =>
-        Disks.IsReadOnly(_options.StateFolder) ? $"{_options.StateFolder} is read-only" : _writer.Problem;
+        Disks.IsReadOnly(_options.StateDirectory) ? $"{_options.StateDirectory} is read-only" : _writer.Problem;
 
     bool IDaemonHost.IsApplyPending(string balancer) => _sharing?.IsApplyPending(balancer) == true;
 
@@ -187,10 +188,10 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     /// </summary>
     public static int Run(
         ClusterDaemonOptions options, Func<EventLoop, IClusterEngine> engine, Func<EventLoop, IAgentExecutor> executor,
-        ISchedulerSeam scheduler)
+        IClusterScheduler scheduler)
     {
         // Before anything of the other daemon's is touched: its sockets, its ring, what it runs.
-        using var only = new NodeLock(options.RunFolder, options.StateFolder);
+        using var only = new NodeLock(options.RunDirectory, options.StateDirectory);
         using var loop = new EventLoop();
         using var e = engine(loop);
         using var x = executor(loop);
@@ -225,7 +226,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
                 }
             }
 
-            _ = new HeapKeeper(_loop);
+            _ = new DaemonHeapTrimmer(_loop);
             _loop.Schedule(StartIsOver, ProcessMemory.ReleaseProgramPages);
             _exits.Begin();
             _engine.Start(this);
@@ -265,7 +266,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     }
 
     /// <summary>Orderly stop, as SIGTERM. To be called on the loop.</summary>
-    public void Stop() => Feed(new ShutdownAsked());
+    public void Stop() => Feed(new ShutdownRequested());
 
     /// <inheritdoc/>
     public void OnView(ClusterView view) => _services.OnView(_core.OnView(view));
@@ -374,7 +375,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             s.Dispose();
         }
 
-        _folder.Dispose();
+        _directory.Dispose();
         _control.Dispose();
         _exits.Dispose();
         _acme?.Dispose();
@@ -406,7 +407,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     private void OnGuardProblem(string text)
     {
         Log.Guard(_log, text);
-        if (text.Contains(Path.GetFullPath(Path.Combine(_options.StateFolder, "../")), StringComparison.Ordinal))
+        if (text.Contains(Path.GetFullPath(Path.Combine(_options.StateDirectory, "../")), StringComparison.Ordinal))
         {
             _faults.Count(FaultReport.StoredFile, text);
         }
@@ -416,12 +417,12 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
 
     ulong IDaemonHost.NewNonce() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
-    IReadOnlyDictionary<LinkAddress, IPAddress[]> IDaemonHost.Interfaces() => GuardLink.Interfaces();
+    IReadOnlyDictionary<MacAddress, IPAddress[]> IDaemonHost.Interfaces() => GuardLink.Interfaces();
 
-    void IDaemonHost.StoreStations(string text) => _guard?.StoreStations(text);
+    void IDaemonHost.StoreStations(string text) => _guard?.StoreMacs(text);
 
     IWitnessLink IDaemonHost.LinkToWitness(
-        string name, string key, string? authority, Action<WitnessAnswer> answered, Action<string> problem) =>
+        string name, string key, string? authority, Action<WitnessResponse> answered, Action<string> problem) =>
         name.StartsWith(LeaseAddress.Scheme, StringComparison.Ordinal)
             ? new LeaseLink(_loop, new LeaseApi(LeaseAddress.Parse(name), key, authority ?? ""), answered, problem)
             : new DatagramLink(_loop, name, key, answered, problem);
@@ -469,8 +470,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     {
         switch (effect)
         {
-            case AnswerControl a:
-                _control.Answer(a.RequestId,
+            case RespondToControl a:
+                _control.Respond(a.RequestId,
                     Try("request", () => _evidence.Changes.Complete(a.RequestId, a.Response)) ?? a.Response);
                 break;
             case PersistCib p:
@@ -491,7 +492,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             case RunAlert a:
                 _loop.Contain("alert", () => Alert(a));
                 break;
-            case EndFenced { Panic: true }:
+            case ExitFenced { Panic: true }:
                 _options.Panic();
                 break;
             default:

@@ -13,10 +13,10 @@ namespace Buoy.Cluster.Host;
 public sealed record ClusterDaemonOptions
 {
     /// <summary>Folder of the CIB.</summary>
-    public string StateFolder { get; init; } = "/var/lib/buoy/cib";
+    public string StateDirectory { get; init; } = "/var/lib/buoy/cib";
 
     /// <summary>Folder of the control socket and the pid file.</summary>
-    public string RunFolder { get; init; } = ControlPaths.RunFolder;
+    public string RunDirectory { get; init; } = ControlPaths.RunDirectory;
 
     /// <summary>Where log lines go (see <see cref="LineLogger"/>).</summary>
     public ILogger Logger { get; init; } = NullLogger.Instance;
@@ -28,7 +28,7 @@ public sealed record ClusterDaemonOptions
     public Func<string, string> Probe { get; init; } = static _ => "this daemon sends no probes";
 
     /// <summary>Finds what the next boot would meet. It is called on a thread that may wait for the disk.</summary>
-    public Func<MachineEvidence?> InspectMachine { get; init; } = static () => null;
+    public Func<MachineDiagnostics?> InspectMachine { get; init; } = static () => null;
 
     public Service.ScriptReader ReadScript { get; init; } = static _ => null;
 
@@ -50,7 +50,7 @@ public sealed record ClusterDaemonOptions
 
     /// <summary>Called on the loop when the run folder was removed and made anew: what others keep there is gone
     /// too.</summary>
-    public Action? RunFolderMade { get; init; }
+    public Action? RunDirectoryMade { get; init; }
 
     /// <summary>The floating IPs, which the executor's agents operate; null: no address is guarded.</summary>
     public AddressNode? Addresses { get; init; }

@@ -34,7 +34,7 @@ public sealed class ControlServer : IDisposable
     private readonly HashSet<Client> _clients = [];
     private readonly byte[] _scratch = new byte[ReadSize];
     private long _lastRequest;
-    private long _heard;
+    private long _activity;
     private long? _turnBegan;
 
     private sealed class Client(Socket socket)
@@ -51,7 +51,7 @@ public sealed class ControlServer : IDisposable
         public Caller Peer { get; } = Caller.Of(ControlSocket.PeerUser((int)socket.Handle));
 
         /// <summary>Rises with each client that is heard of.</summary>
-        public long Heard { get; set; }
+        public long LastActivity { get; set; }
         public bool Ended { get; set; }
 
         public bool OnlyReads { get; init; }
@@ -59,7 +59,7 @@ public sealed class ControlServer : IDisposable
 
     /// <summary>Listens at <paramref name="path"/> (mode 0660); a socket left there by a dead daemon is
     /// replaced.</summary>
-    /// <param name="onRequest">A request and its id, to be answered with <see cref="Answer"/>.</param>
+    /// <param name="onRequest">A request and its id, to be answered with <see cref="Respond"/>.</param>
     /// <param name="onGone">The asker of a request went away before its answer.</param>
     /// <param name="onProblem">What was wrong with a client, for the log.</param>
     public ControlServer(
@@ -112,7 +112,7 @@ public sealed class ControlServer : IDisposable
     }
 
     /// <summary>Answers a request; of one whose asker is gone nothing happens.</summary>
-    public void Answer(long request, ControlResponse response)
+    public void Respond(long request, ControlResponse response)
     {
         if (!_byRequest.Remove(request, out var c))
         {
@@ -171,7 +171,7 @@ public sealed class ControlServer : IDisposable
 
             // Who hangs without asking anything must not shut out those who ask: the one silent for longest goes.
             bool isFull = _clients.Count >= MaxClients || (_clients.Count > 0 && DescriptorBudget.IsEssential(fd));
-            if (isFull && _clients.Where(c => c.Request is null).MinBy(c => c.Heard) is { } silent)
+            if (isFull && _clients.Where(c => c.Request is null).MinBy(c => c.LastActivity) is { } silent)
             {
                 Close(silent, $"idle for longest while {_clients.Count} are connected");
             }
@@ -183,7 +183,7 @@ public sealed class ControlServer : IDisposable
             }
 
             var s = new Socket(new SafeSocketHandle(fd, ownsHandle: true)) { Blocking = false };
-            var c = new Client(s) { Heard = ++_heard, OnlyReads = onlyReads };
+            var c = new Client(s) { LastActivity = ++_activity, OnlyReads = onlyReads };
             _clients.Add(c);
             _loop.Add(c.Fd, PollEvents.Readable, e => OnReady(c, e));
         }
@@ -237,7 +237,7 @@ public sealed class ControlServer : IDisposable
             c.In = larger;
         }
 
-        c.Heard = ++_heard;
+        c.LastActivity = ++_activity;
         _scratch.AsSpan(0, n).CopyTo(c.In.AsSpan(c.Have));
         c.Have += n;
         if (c.Request is null && c.Sent == c.Out.Length)
@@ -293,7 +293,7 @@ public sealed class ControlServer : IDisposable
         {
             string why = c.OnlyReads ? $"'{request.Command}' is not allowed on the read-only socket"
                 : $"only root and hacluster may ask for '{request.Command}'";
-            Answer(_lastRequest, new ControlResponse(ControlStatus.NoPermission, "", why));
+            Respond(_lastRequest, new ControlResponse(ControlStatus.NoPermission, "", why));
             return;
         }
 

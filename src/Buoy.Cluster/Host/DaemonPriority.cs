@@ -23,11 +23,11 @@ public static class DaemonPriority
                 : $"priority: a nice value of {settings.Nice} was not granted; {moved}".TrimEnd(' ', ';');
         }
 
-        int errno = RealTime.TakeTurns();
+        int errno = RealTime.UseRoundRobin();
         if (errno != 0 && settings.RootGroup == RootGroupUse.Auto)
         {
             moved = MoveToRootGroup();
-            errno = RealTime.TakeTurns();
+            errno = RealTime.UseRoundRobin();
         }
 
         if (errno == 0)
@@ -36,9 +36,9 @@ public static class DaemonPriority
         }
 
         // As Corosync: the highest ordinary priority in its place.
-        _ = Be(SystemSettings.LeastNice);
+        _ = Be(SystemSettings.MinNice);
         return $"sched_rr: {new LinuxException("sched_setscheduler", errno).Message}; a nice value of "
-            + $"{SystemSettings.LeastNice} takes its place; {moved}".TrimEnd(' ', ';');
+            + $"{SystemSettings.MinNice} takes its place; {moved}".TrimEnd(' ', ';');
     }
 
     private static bool Be(int nice) => ProcessControl.GoFirst(nice);

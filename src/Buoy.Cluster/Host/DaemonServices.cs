@@ -15,7 +15,7 @@ namespace Buoy.Cluster.Host;
 /// </summary>
 internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDisposable
 {
-    private const byte Mark = (byte)RingMessageKind.Services;
+    private const byte KindByte = (byte)RingMessageKind.Services;
 
     /// <summary>Second byte: a node is to end (corosync-cfgtool -k).</summary>
     private const byte Kill = 16;
@@ -49,7 +49,7 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
     private IReadOnlyDictionary<string, long> _cleared = new Dictionary<string, long>();
 
     public DaemonServices(
-        EventLoop loop, IClusterEngine engine, string runFolder,
+        EventLoop loop, IClusterEngine engine, string runDirectory,
         Func<IEnumerable<KeyValuePair<string, MapValue>>> fileKeys,
         Action<string> kill, Action<string> onProblem)
     {
@@ -58,14 +58,14 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
         _fileKeys = fileKeys;
         _kill = kill;
         _groups = new ProcessGroups(engine.LocalNodeId, this);
-        _quorum = new QuorumNotices(TellQuorum);
-        _server = new ServiceServer(loop, Path.Combine(runFolder, ServiceProtocol.SocketName), this, onProblem);
+        _quorum = new QuorumNotices(NotifyQuorum);
+        _server = new ServiceServer(loop, Path.Combine(runDirectory, ServiceProtocol.SocketName), this, onProblem);
         _availability = new AvailabilityHost(loop, _server, onProblem);
         loop.Schedule(TrackMs, Track);
     }
 
     /// <summary>Whether a message of the total order is for the services.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 1 && message[0] == Mark;
+    public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 1 && message[0] == KindByte;
 
     /// <summary>The service socket's file is where clients look for it.</summary>
     public bool IsReachable => _server.IsReachable;
@@ -155,10 +155,10 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
                     return Answer(Clear(Argument("key")));
                 }
 
-                var answer = Answer(map.Set(Argument("key"), new MapValue(Argument("type"), Argument("value"))));
-                return answer.Status == ControlStatus.Ok && Argument("key") == "quorum.cancel_wait_for_all"
+                var reply = Answer(map.Set(Argument("key"), new MapValue(Argument("type"), Argument("value"))));
+                return reply.Status == ControlStatus.Ok && Argument("key") == "quorum.cancel_wait_for_all"
                     && Argument("value") == "1" && _engine.CancelWaitForAll() is { } refused
-                    ? new ControlResponse(ControlStatus.Error, "", refused) : answer;
+                    ? new ControlResponse(ControlStatus.Error, "", refused) : reply;
             case ControlCommand.MapDelete:
                 RefreshMap();
                 return Answer(map == _statistics ? MapStatus.Access : map.Delete(Argument("key")));
@@ -174,7 +174,7 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
                     return new ControlResponse(ControlStatus.NoSuchObject, "", "CS_ERR_NOT_EXIST");
                 }
 
-                byte[] kill = [Mark, Kill, 0, 0, 0, 0];
+                byte[] kill = [KindByte, Kill, 0, 0, 0, 0];
                 BinaryPrimitives.WriteUInt32LittleEndian(kill.AsSpan(2), node);
                 Multicast(kill);
                 return new ControlResponse(ControlStatus.Ok);
@@ -328,7 +328,7 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
         _server.Send(client, ServiceProtocol.Changed, _changed.AsSpan(0, size), default);
     }
 
-    private void TellQuorum(long client, QuorumNotice notice)
+    private void NotifyQuorum(long client, QuorumNotice notice)
     {
         byte[] body = new byte[13 + (4 * notice.Members.Count)];
         body[0] = (byte)(notice.Quorate ? 1 : 0);

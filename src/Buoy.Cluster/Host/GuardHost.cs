@@ -15,29 +15,29 @@ namespace Buoy.Cluster.Host;
 /// </summary>
 internal sealed class GuardHost : IDisposable, IHeartbeatLink
 {
-    private const int PathsMs = 1000, CalmPathsMs = 10_000, MostPathsOfNode = 8;
+    private const int PathsMs = 1000, CalmPathsMs = 10_000, MaxPathsOfNode = 8;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
     private readonly AddressNode _context;
     private readonly GuardLink _link;
     private readonly ClientFiles _clients;
-    private readonly StationTable _table;
+    private readonly NodeMacTable _table;
     private UdpAddress[][] _paths = [];
     private (CibVersion? Version, HashSet<IPAddress> Addresses) _floating = (null, []);
-    private long _pathsAt = long.MinValue, _beats;
+    private long _pathsAt = long.MinValue, _heartbeatCount;
 
     public GuardHost(
         EventLoop loop, IClusterEngine engine, AddressNode context, ClusterController controller,
-        StationTable table, string stations, Action<string> problem)
+        NodeMacTable table, string macs, Action<string> problem)
     {
         _engine = engine;
         _controller = controller;
         _context = context;
         _table = table;
-        _link = new GuardLink(loop, engine, context, table, Path.GetFullPath(stations), problem);
+        _link = new GuardLink(loop, engine, context, table, Path.GetFullPath(macs), problem);
         context.Link = this;
         context.Clients = _clients = new ClientFiles(
-            Path.GetFullPath(Path.Combine(stations, "..", "clients")), text => loop.Post(() => problem(text)));
+            Path.GetFullPath(Path.Combine(macs, "..", "clients")), text => loop.Post(() => problem(text)));
     }
 
     /// <summary>The addresses that the other nodes reported last, also those of absent nodes.</summary>
@@ -59,7 +59,7 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
 
     public void OnView() => (_pathsAt, _floating.Version) = (long.MinValue, null);
 
-    public void StoreStations(string text) => _link.Save(text);
+    public void StoreMacs(string text) => _link.Save(text);
 
     public void Dispose()
     {
@@ -78,7 +78,7 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
 
     public void Listen(bool isAwaited) => _link.Await(isAwaited);
 
-    public void Ask(LinkAddress mac, IPAddress address, Action<bool> answered) => _link.Ask(mac, address, answered);
+    public void Ask(MacAddress mac, IPAddress address, Action<bool> answered) => _link.Ask(mac, address, answered);
 
     public void Send(ReadOnlySpan<byte> datagram)
     {
@@ -86,10 +86,10 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
 
         // The paths take turns while all is well. Each stays in use, and a broken one costs single heartbeats.
         bool takesOne = _context.IsCalm && Heartbeats.Is(datagram);
-        _beats += takesOne ? 1 : 0;
+        _heartbeatCount += takesOne ? 1 : 0;
         foreach (var paths in _paths)
         {
-            foreach (var path in takesOne ? paths.AsSpan((int)(_beats % paths.Length), 1) : paths)
+            foreach (var path in takesOne ? paths.AsSpan((int)(_heartbeatCount % paths.Length), 1) : paths)
             {
                 _link.Send(datagram, path);
             }
@@ -97,7 +97,7 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
     }
 
     /// <summary>The interface's own addresses come first: the ring may have a thin link of its own.</summary>
-    public IReadOnlyList<IPAddress> PathsTo(LinkAddress mac)
+    public IReadOnlyList<IPAddress> PathsTo(MacAddress mac)
     {
         if (_table.Find(mac) is not var (node, own, others))
         {
@@ -129,7 +129,7 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
         {
             _paths = [.. routed.Union(_link.Addresses(Floating))
                 .GroupBy(static p => p.Node, static p => UdpAddress.Of(p.Address))
-                .Select(static paths => paths.Take(MostPathsOfNode).ToArray())];
+                .Select(static paths => paths.Take(MaxPathsOfNode).ToArray())];
         }
         catch (LinuxException)
         {

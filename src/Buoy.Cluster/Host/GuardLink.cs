@@ -29,11 +29,11 @@ internal sealed class GuardLink : IDisposable
     private readonly IClusterEngine _engine;
     private readonly Action<string> _problem;
     private readonly string _file;
-    private readonly StationTable _table;
+    private readonly NodeMacTable _table;
     private readonly Dictionary<ulong, Action<bool>> _open = [];
     private readonly List<UdpSocket> _sockets = [];
     private readonly List<NewClientsInbox> _inboxes = [];
-    private readonly byte[] _buffer = new byte[Heartbeats.MostBytes];
+    private readonly byte[] _buffer = new byte[Heartbeats.MaxBytes];
     private readonly DiskQueue _disk = new("stations");
     private bool _isAwaited = true;
     private ulong _nonce = (ulong)EventLoop.NowMicros << 16;
@@ -41,7 +41,7 @@ internal sealed class GuardLink : IDisposable
     /// <summary>Reads the last known stations from <paramref name="file"/> and opens the port.</summary>
     /// <param name="table">The stations that are known.</param>
     public GuardLink(
-        EventLoop loop, IClusterEngine engine, AddressNode context, StationTable table, string file,
+        EventLoop loop, IClusterEngine engine, AddressNode context, NodeMacTable table, string file,
         Action<string> problem)
     {
         _table = table;
@@ -97,7 +97,7 @@ internal sealed class GuardLink : IDisposable
     }
 
     /// <inheritdoc cref="Daemon.IDaemonHost.Interfaces"/>
-    public static Dictionary<LinkAddress, IPAddress[]> Interfaces()
+    public static Dictionary<MacAddress, IPAddress[]> Interfaces()
     {
         using var stack = new NetworkStack();
 
@@ -106,8 +106,8 @@ internal sealed class GuardLink : IDisposable
             .ToLookup(static e => e.Link.Index, static e => e.Address.Address);
         return stack.View.Links().Where(static l => Announcer.Applies(l) && l.IsUp)
             .OrderBy(l => addresses[l.Index].All(static a => a.IsIPv6LinkLocal))
-            .DistinctBy(static l => LinkAddress.From(l.Mac)).Take(StationTable.MaxStations)
-            .ToDictionary(static l => LinkAddress.From(l.Mac), l => addresses[l.Index].ToArray());
+            .DistinctBy(static l => MacAddress.From(l.Mac)).Take(NodeMacTable.MaxMacs)
+            .ToDictionary(static l => MacAddress.From(l.Mac), l => addresses[l.Index].ToArray());
     }
 
     public void Read() => _sockets.ForEach(OnReadable);
@@ -172,7 +172,7 @@ internal sealed class GuardLink : IDisposable
         }
     }
 
-    public void Ask(LinkAddress mac, IPAddress address, Action<bool> answered)
+    public void Ask(MacAddress mac, IPAddress address, Action<bool> answered)
     {
         if (_table.AddressOf(mac, address) is not { } to)
         {
@@ -186,8 +186,8 @@ internal sealed class GuardLink : IDisposable
 
         ulong nonce = ++_nonce;
         _open[nonce] = answered;
-        byte[] question = [.. "BUOYQ"u8, .. BitConverter.GetBytes(nonce), .. address.GetAddressBytes()];
-        Send(question, UdpAddress.Of(to));
+        byte[] query = [.. "BUOYQ"u8, .. BitConverter.GetBytes(nonce), .. address.GetAddressBytes()];
+        Send(query, UdpAddress.Of(to));
     }
 
     private void OnReadable(UdpSocket socket)
@@ -198,7 +198,7 @@ internal sealed class GuardLink : IDisposable
             var message = _buffer.AsSpan(0, n);
             if (Heartbeats.Is(message) || NewClients.Is(message))
             {
-                _context.HearHeartbeat(message);
+                _context.ReceiveHeartbeat(message);
                 continue;
             }
 
@@ -210,9 +210,9 @@ internal sealed class GuardLink : IDisposable
             if (message.StartsWith("BUOYQ"u8) && n is 5 + NonceBytes + 4 or 5 + NonceBytes + 16)
             {
                 bool holds = _context.Holds(new IPAddress(message[(5 + NonceBytes)..]));
-                byte[] answer =
+                byte[] reply =
                     [.. "BUOYA"u8, .. message.Slice(5, NonceBytes), holds ? (byte)1 : (byte)0];
-                _ = socket.Send(answer, from);
+                _ = socket.Send(reply, from);
             }
             else if (message.StartsWith("BUOYA"u8) && n == 5 + NonceBytes + 1
                 && _open.Remove(BitConverter.ToUInt64(message[5..]), out var answered))

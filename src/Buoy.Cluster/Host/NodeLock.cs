@@ -14,7 +14,7 @@ internal sealed class NodeLock : IDisposable
     /// </summary>
     private const int LastBreathMs = 2000;
 
-    private const int LookMs = 10;
+    private const int PollMs = 10;
 
     /// <summary>errno(3) of a file that another process has locked.</summary>
     private const int WouldBlock = 11;
@@ -22,14 +22,15 @@ internal sealed class NodeLock : IDisposable
     private readonly List<FileStream> _files = [];
 
     /// <summary>Throws <see cref="IOException"/> that says who holds it, or which folder cannot be used.</summary>
-    public NodeLock(string runFolder, string? stateFolder = null)
+    public NodeLock(string runDirectory, string? stateDirectory = null)
     {
         try
         {
-            foreach (string folder in stateFolder is null ? (string[])[runFolder] : [runFolder, stateFolder])
+            foreach (string directory in stateDirectory is null
+                ? (string[])[runDirectory] : [runDirectory, stateDirectory])
             {
-                Make(folder, onlyOwner: folder == stateFolder);
-                _files.Add(Lock(Path.Combine(folder, "cluster.lock"), runFolder));
+                Make(directory, onlyOwner: directory == stateDirectory);
+                _files.Add(Lock(Path.Combine(directory, "cluster.lock"), runDirectory));
             }
         }
         catch
@@ -42,7 +43,7 @@ internal sealed class NodeLock : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _files.ForEach(static f => f.Dispose());
 
-    private static FileStream Lock(string path, string runFolder)
+    private static FileStream Lock(string path, string runDirectory)
     {
         long until = Environment.TickCount64 + LastBreathMs;
         while (true)
@@ -55,16 +56,16 @@ internal sealed class NodeLock : IDisposable
             }
             catch (IOException e) when (e.HResult == WouldBlock)
             {
-                int? holder = Holder(runFolder);
-                if (holder == Environment.ProcessId || Environment.TickCount64 >= until)
+                int? owner = OwnerPid(runDirectory);
+                if (owner == Environment.ProcessId || Environment.TickCount64 >= until)
                 {
                     throw new IOException(
-                        $"a cluster daemon{(holder is null ? "" : $" (process {holder})")} runs on this "
+                        $"a cluster daemon{(owner is null ? "" : $" (process {owner})")} runs on this "
                         + $"node already: {path} is locked", e);
                 }
 
                 // No event tells the release: a daemon that ends removes its pid file before it.
-                Thread.Sleep(LookMs);
+                Thread.Sleep(PollMs);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -73,34 +74,34 @@ internal sealed class NodeLock : IDisposable
         }
     }
 
-    private static void Make(string folder, bool onlyOwner)
+    private static void Make(string directory, bool onlyOwner)
     {
         try
         {
-            if (onlyOwner && !Directory.Exists(folder) && !OperatingSystem.IsWindows())
+            if (onlyOwner && !Directory.Exists(directory) && !OperatingSystem.IsWindows())
             {
-                Directory.CreateDirectory(folder, UnixFileMode.UserRead | UnixFileMode.UserWrite
+                Directory.CreateDirectory(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite
                     | UnixFileMode.UserExecute);
             }
             else
             {
-                Directory.CreateDirectory(folder);
+                Directory.CreateDirectory(directory);
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw Unusable(folder, e);
+            throw Unusable(directory, e);
         }
     }
 
-    private static IOException Unusable(string folder, Exception e) =>
-        new($"cannot write to the directory {folder}, which the daemon needs: {e.Message}", e);
+    private static IOException Unusable(string directory, Exception e) =>
+        new($"cannot write to the directory {directory}, which the daemon needs: {e.Message}", e);
 
-    private static int? Holder(string runFolder)
+    private static int? OwnerPid(string runDirectory)
     {
         try
         {
-            string text = File.ReadAllText(Path.Combine(runFolder, "cluster.pid"));
+            string text = File.ReadAllText(Path.Combine(runDirectory, "cluster.pid"));
             return int.TryParse(text, out int pid) && pid > 0 ? pid : null;
         }
         catch (IOException)

@@ -9,20 +9,20 @@ namespace Buoy.Cluster.Host;
 /// Keeps <see cref="RunningParameters"/> for the next daemon, in one file per resource. Like the resources, the run
 /// directory outlives a daemon but no reboot. For root only: parameters hold passwords.
 /// </summary>
-internal sealed partial class ParameterFiles(string runFolder, Action<string> warn)
+internal sealed partial class ParameterFiles(string runDirectory, Action<string> warn)
 {
     private const int Format = 1;
-    private readonly string _folder = Path.Combine(runFolder, "parameters");
+    private readonly string _directory = Path.Combine(runDirectory, "parameters");
 
     public List<ParameterSet> Load() =>
-        Directory.Exists(_folder) ? [.. Directory.GetFiles(_folder, "*.json").SelectMany(Read)] : [];
+        Directory.Exists(_directory) ? [.. Directory.GetFiles(_directory, "*.json").SelectMany(Read)] : [];
 
     public void Store(string resource, IReadOnlyList<ParameterSet> sets)
     {
-        string path = Path.Combine(_folder, Uri.EscapeDataString(resource) + ".json");
+        string path = Path.Combine(_directory, Uri.EscapeDataString(resource) + ".json");
         try
         {
-            Directory.CreateDirectory(_folder, AtomicFile.OwnerOnly | UnixFileMode.UserExecute);
+            Directory.CreateDirectory(_directory, AtomicFile.OwnerOnly | UnixFileMode.UserExecute);
             if (sets.Count == 0)
             {
                 File.Delete(path);

@@ -18,7 +18,7 @@ internal sealed class ProtectedConnections(
     EventLoop loop, SpliceContext context, IReadOnlySet<IPAddress> held, Func<IPAddress, bool> isOff,
     Action counted) : IDisposable
 {
-    private const int LookMs = 1000, AddressBytes = 16, EntryBytes = AddressBytes + 9;
+    private const int PollMs = 1000, AddressBytes = 16, EntryBytes = AddressBytes + 9;
     private EventLoop.LoopTimer? _timer;
     private bool _disposed;
 
@@ -26,16 +26,16 @@ internal sealed class ProtectedConnections(
     /// <param name="Holds">The address is there.</param>
     /// <param name="Spliced">Connections that the kernel passes on, or would.</param>
     /// <param name="WithSockets">Others of the same address that are open there.</param>
-    internal readonly record struct Figure(IPAddress Address, bool Holds, int Spliced, int WithSockets);
+    internal readonly record struct AddressCounts(IPAddress Address, bool Holds, int Spliced, int WithSockets);
 
     /// <summary>This node's last count.</summary>
-    public Figure[] Figures { get; private set; } = [];
+    public AddressCounts[] Figures { get; private set; } = [];
 
     /// <summary>The reasons of that count.</summary>
-    public IReadOnlyList<ProtectionNote.Count> Reasons { get; private set; } = [];
+    public IReadOnlyList<ProtectionStatusMessage.Count> Reasons { get; private set; } = [];
 
     /// <summary>Begins with the first count, and goes on for the daemon's life.</summary>
-    public void Begin(SpliceService service) => _timer = loop.ScheduleAligned(LookMs, () =>
+    public void Begin(SpliceService service) => _timer = loop.ScheduleAligned(PollMs, () =>
         service.CountByAddress(counts => loop.Post(() => Count(service, counts)),
             hasSockets: Figures.Any(static f => f.WithSockets > 0)));
 
@@ -48,7 +48,7 @@ internal sealed class ProtectedConnections(
 
     /// <summary>The smallest number that another member keeps; none, where nobody does.</summary>
     internal static IReadOnlyList<ProtectionReport> Report(
-        IReadOnlyDictionary<uint, Figure[]> told, IReadOnlySet<uint> members, Func<uint, string> name)
+        IReadOnlyDictionary<uint, AddressCounts[]> told, IReadOnlySet<uint> members, Func<uint, string> name)
     {
         var reports = new List<ProtectionReport>();
         foreach (var (node, figures) in told)
@@ -65,7 +65,7 @@ internal sealed class ProtectedConnections(
         return [.. reports.OrderBy(static r => r.Address, StringComparer.Ordinal)];
     }
 
-    internal static byte[] Write(IReadOnlyCollection<Figure> figures)
+    internal static byte[] Write(IReadOnlyCollection<AddressCounts> figures)
     {
         byte[] message = new byte[figures.Count * EntryBytes];
         var rest = message.AsSpan();
@@ -81,14 +81,15 @@ internal sealed class ProtectedConnections(
         return message;
     }
 
-    internal static Figure[] Read(ReadOnlySpan<byte> message)
+    internal static AddressCounts[] Read(ReadOnlySpan<byte> message)
     {
-        var figures = new Figure[message.Length / EntryBytes];
+        var figures = new AddressCounts[message.Length / EntryBytes];
         for (int i = 0; i < figures.Length; i++)
         {
             var f = message[(i * EntryBytes)..];
             var address = new IPAddress(f[..AddressBytes]);
-            figures[i] = new Figure(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address, f[AddressBytes] != 0,
+            figures[i] =
+                new AddressCounts(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address, f[AddressBytes] != 0,
                 BinaryPrimitives.ReadInt32BigEndian(f[(AddressBytes + 1)..]),
                 BinaryPrimitives.ReadInt32BigEndian(f[(AddressBytes + 5)..]));
         }
@@ -105,12 +106,12 @@ internal sealed class ProtectedConnections(
 
         // Connections stay protected after the setting is turned off, and are reported until the last one ends.
         IPAddress[] here = [.. held.Where(a => !isOff(a) || counts.GetValueOrDefault(a).Ours > 0)];
-        Figures = [.. here.Select(a => new Figure(a, true, counts.GetValueOrDefault(a).Ours, WithSockets(a)))
+        Figures = [.. here.Select(a => new AddressCounts(a, true, counts.GetValueOrDefault(a).Ours, WithSockets(a)))
             .Concat(counts.Where(static c => c.Value.Kept > 0)
-                .Select(static c => new Figure(c.Key, false, c.Value.Kept, 0)))];
+                .Select(static c => new AddressCounts(c.Key, false, c.Value.Kept, 0)))];
         Reasons = [.. here.SelectMany(a => (counts.GetValueOrDefault(a).Reasons?.AsEnumerable() ?? [])
-            .Where(static r => r is { Key: not Unprotected.None, Value: > 0 }).OrderBy(static r => r.Key)
-            .Select(r => new ProtectionNote.Count(a, r.Key, r.Value)))];
+            .Where(static r => r is { Key: not UnprotectedReason.None, Value: > 0 }).OrderBy(static r => r.Key)
+            .Select(r => new ProtectionStatusMessage.Count(a, r.Key, r.Value)))];
         Begin(service);
         counted();
     }

@@ -2,7 +2,7 @@ using System.Net;
 using Buoy.Control;
 using Buoy.Membership;
 using Buoy.Splice;
-using Figure = Buoy.Cluster.Host.ProtectedConnections.Figure;
+using AddressCounts = Buoy.Cluster.Host.ProtectedConnections.AddressCounts;
 using Reason = Buoy.Cluster.Host.UnprotectedReasons.Reason;
 
 namespace Buoy.Cluster.Host;
@@ -14,11 +14,11 @@ internal sealed class ProtectionLedger
         + "or one that cannot load BPF programs";
 
     /// <summary>A node that joins loads its BPF programs first. Release 0.1.0 waits a second more.</summary>
-    private const int PatienceMs = 5000;
+    private const int GraceMs = 5000;
 
     private readonly Dictionary<uint, long> _since = [];
-    private readonly Dictionary<uint, Figure[]> _figures = [];
-    private readonly Dictionary<uint, ProtectionNote> _notes = [];
+    private readonly Dictionary<uint, AddressCounts[]> _figures = [];
+    private readonly Dictionary<uint, ProtectionStatusMessage> _notes = [];
     private readonly Dictionary<uint, IReadOnlyList<BackendFinding>?> _findings = [];
     private Dictionary<uint, ulong> _joined = [];
 
@@ -35,7 +35,7 @@ internal sealed class ProtectionLedger
         Members.All(m => _notes.TryGetValue(m, out var note) ? note.RoutesLocally : !_figures.ContainsKey(m));
 
     /// <summary>Every member has a lack, as in containers.</summary>
-    public bool AllLack => Members.All(m => _notes.GetValueOrDefault(m)?.Lack is not null);
+    public bool AllImpaired => Members.All(m => _notes.GetValueOrDefault(m)?.Impairment is not null);
 
     /// <summary>
     /// Some member protects connections. Defaults differ between nodes where only some have BUOY_SPLICE=on, and the
@@ -62,7 +62,7 @@ internal sealed class ProtectionLedger
         }
     }
 
-    public void Set(uint node, Figure[] figures)
+    public void Set(uint node, AddressCounts[] figures)
     {
         if (_joined.ContainsKey(node))
         {
@@ -70,7 +70,7 @@ internal sealed class ProtectionLedger
         }
     }
 
-    public void Set(uint node, ProtectionNote note)
+    public void Set(uint node, ProtectionStatusMessage note)
     {
         if (_joined.ContainsKey(node))
         {
@@ -96,7 +96,7 @@ internal sealed class ProtectionLedger
         [
             .. from member in _findings.OrderBy(static m => m.Key)
                from f in member.Value ?? []
-               let reason = f.Reason == Unprotected.None ? new(BackendReport.Keywords, "")
+               let reason = f.Reason == UnprotectedReason.None ? new(BackendReport.Keywords, "")
                    : UnprotectedReasons.Of(f.Reason)
                select new BackendReport(f.Section, name(member.Key), f.Front, reason.Label, reason.Text, f.Subject),
         ];
@@ -112,13 +112,13 @@ internal sealed class ProtectionLedger
         .Sum(static kept => kept.Spliced);
 
     /// <summary>The members that are not able, but for those that are about to be.</summary>
-    public IReadOnlyList<ProtectionLackReport> Lacks(Func<uint, string> name, long now) =>
+    public IReadOnlyList<ProtectionGapReport> Impairments(Func<uint, string> name, long now) =>
     [
         .. from member in Members.Order()
-           let lack = _notes.TryGetValue(member, out var note) ? note.Lack
-               : IsAble(member) || now - _since[member] < PatienceMs ? null : NoReport
-           where lack is not null
-           select new ProtectionLackReport(name(member), lack),
+           let impairment = _notes.TryGetValue(member, out var note) ? note.Impairment
+               : IsAble(member) || now - _since[member] < GraceMs ? null : NoReport
+           where impairment is not null
+           select new ProtectionGapReport(name(member), impairment),
     ];
 
     /// <summary>One entry for each floating IP with open connections.</summary>
@@ -146,16 +146,17 @@ internal sealed class ProtectionLedger
         ];
     }
 
-    private bool IsAble(uint node) => _figures.ContainsKey(node) && _notes.GetValueOrDefault(node)?.Lack is null;
+    private bool IsAble(uint node) => _figures.ContainsKey(node) && _notes.GetValueOrDefault(node)?.Impairment is null;
 
     /// <summary>A member that is not able would continue nothing, whatever records it has.</summary>
-    private Dictionary<uint, Figure[]> Kept() => Members.ToDictionary(static m => m,
+    private Dictionary<uint, AddressCounts[]> Kept() => Members.ToDictionary(static m => m,
         m => IsAble(m) ? _figures[m] : [.. _figures.GetValueOrDefault(m, []).Where(static f => f.Holds)]);
 
-    private IEnumerable<(Reason Reason, int Connections)> Explain(uint node, Figure figure, int confirmed, bool isOff)
+    private IEnumerable<(Reason Reason, int Connections)> Explain(
+        uint node, AddressCounts figure, int confirmed, bool isOff)
     {
         yield return (Members.Count == 1 ? UnprotectedReasons.Alone
-            : Members.Any(m => m != node && !IsAble(m)) ? UnprotectedReasons.Of(Unprotected.Successor)
+            : Members.Any(m => m != node && !IsAble(m)) ? UnprotectedReasons.Of(UnprotectedReason.Successor)
             : UnprotectedReasons.Unconfirmed, figure.Spliced - confirmed);
 
         // Sockets and reasons are counted at different moments. The parts must still add up.
@@ -169,6 +170,6 @@ internal sealed class ProtectionLedger
         }
 
         yield return (note is null ? UnprotectedReasons.Unreported
-            : isOff ? UnprotectedReasons.Off : UnprotectedReasons.Of(Unprotected.Terminated), left);
+            : isOff ? UnprotectedReasons.Off : UnprotectedReasons.Of(UnprotectedReason.Terminated), left);
     }
 }

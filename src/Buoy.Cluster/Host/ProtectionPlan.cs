@@ -21,7 +21,7 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
 
     /// <summary>Nobody asked for protection, and no node can give it: that is no fault to report.</summary>
     public bool IsQuiet(ProtectionLedger ledger) =>
-        ledger.AllLack && !Settings.Any(static s => s.IsGiven && s.Mode != ProtectionMode.Off);
+        ledger.AllImpaired && !Settings.Any(static s => s.IsGiven && s.Mode != ProtectionMode.Off);
 
     /// <summary>Whether the configuration gives a floating IP no protection.</summary>
     public bool IsOff(IPAddress address) =>
@@ -31,11 +31,11 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
     /// <param name="held">The floating IPs that are here.</param>
     /// <param name="nodes">The addresses of all nodes' interfaces.</param>
     /// <param name="subnets">Of this node's addresses.</param>
-    public SpliceFronts Fronts(
+    public ProtectionScope Fronts(
         ProtectionLedger ledger, IReadOnlySet<IPAddress> held, IEnumerable<IPAddress> nodes,
         (int First, int Last) ports, IReadOnlyList<IPNetwork>? subnets = null)
     {
-        List<ProtectionSetting> wanted = Variable == false || ledger.AllLack ? []
+        List<ProtectionSetting> wanted = Variable == false || ledger.AllImpaired ? []
             : [.. Settings.Where(static s => s.Mode != ProtectionMode.Off)];
         var here = wanted.FindAll(s => held.Contains(s.Address));
         var all = nodes.Where(static a => !a.IsIPv6LinkLocal).Except(Settings.Select(static s => s.Address))
@@ -45,7 +45,7 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
         var colocated = all.FindAll(node => subnets?.Any(subnet => subnet.Contains(node) && Settings.All(s =>
             s.Mode == ProtectionMode.Off || s.Address.AddressFamily != node.AddressFamily
             || (subnet.Contains(s.Address) && !s.IsUnguarded))) == true);
-        return new SpliceFronts([.. here.Select(static s => s.Address).Distinct()], ports.First, ports.Last)
+        return new ProtectionScope([.. here.Select(static s => s.Address).Distinct()], ports.First, ports.Last)
         {
             Auto = With(ProtectionMode.Auto),
             Kubernetes = With(ProtectionMode.Kubernetes),
@@ -71,7 +71,7 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
         !decides || (moves && ledger.AllAble) || ledger.IsContinued(address, own);
 
     /// <summary>A record compares its lists by reference.</summary>
-    public static bool Same(SpliceFronts a, SpliceFronts b) =>
+    public static bool Same(ProtectionScope a, ProtectionScope b) =>
         a.Addresses.SequenceEqual(b.Addresses) && a.Auto.SequenceEqual(b.Auto) && a.Nodes.SequenceEqual(b.Nodes)
         && a.Shared.SequenceEqual(b.Shared) && a.Elsewhere.SequenceEqual(b.Elsewhere)
         && a.Colocated.SequenceEqual(b.Colocated) && a.Mapped.SequenceEqual(b.Mapped)

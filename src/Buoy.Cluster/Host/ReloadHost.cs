@@ -12,10 +12,10 @@ namespace Buoy.Cluster.Host;
 /// <param name="Id">Its request.</param>
 /// <param name="Resource">What is to be reloaded; null: all that can be.</param>
 /// <param name="Node">Who answers.</param>
-internal sealed record ReloadWord(uint Origin, long Id, string? Resource, string? Node, List<ReloadResult>? Results);
+internal sealed record ReloadMessage(uint Origin, long Id, string? Resource, string? Node, List<ReloadResult>? Results);
 
 /// <summary>JSON of a reload's messages.</summary>
-[JsonSerializable(typeof(ReloadWord))]
+[JsonSerializable(typeof(ReloadMessage))]
 internal sealed partial class ReloadJson : JsonSerializerContext;
 
 /// <summary>
@@ -26,24 +26,24 @@ internal sealed partial class ReloadJson : JsonSerializerContext;
 /// <param name="knows">Whether a node's release can reload.</param>
 internal sealed class ReloadHost(
     EventLoop loop, IClusterEngine engine, IAgentExecutor executor, Func<uint, bool> knows, Action<byte[]> send,
-    Action<long, ControlResponse> answer)
+    Action<long, ControlResponse> reply)
 {
-    private const byte Mark = (byte)RingMessageKind.Reload;
+    private const byte KindByte = (byte)RingMessageKind.Reload;
 
     /// <summary>Longer than a node takes: a check and a start.</summary>
-    private const int PatienceMs = 40_000;
+    private const int TimeoutMs = 40_000;
 
-    private readonly Dictionary<long, Asked> _open = [];
+    private readonly Dictionary<long, PendingReload> _open = [];
     private IReadOnlyList<ViewMember> _members = [];
 
     /// <param name="Old">Members that cannot be asked.</param>
-    private sealed record Asked(HashSet<uint> Missing, uint[] Old, string? Resource)
+    private sealed record PendingReload(HashSet<uint> Missing, uint[] Old, string? Resource)
     {
-        public SortedDictionary<string, List<ReloadResult>> Answers { get; } = new(StringComparer.Ordinal);
+        public SortedDictionary<string, List<ReloadResult>> Responses { get; } = new(StringComparer.Ordinal);
     }
 
     /// <summary>Whether a message of the total order is one of these.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == Mark;
+    public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == KindByte;
 
     /// <summary>A tool asks.</summary>
     public void Ask(long id, ControlRequest r)
@@ -51,20 +51,21 @@ internal sealed class ReloadHost(
         string? resource = r.Arguments.GetValueOrDefault("resource");
         bool local = r.Arguments.ContainsKey("local");
         uint[] old = local ? [] : [.. _members.Select(static m => m.NodeId).Where(id => !knows(id))];
-        var asked = new Asked(local ? [] : [.. _members.Select(static m => m.NodeId).Except(old)], old, resource);
+        var asked =
+            new PendingReload(local ? [] : [.. _members.Select(static m => m.NodeId).Except(old)], old, resource);
         if (local)
         {
             executor.Reload(resource, refusesDamagedPem: true, results =>
             {
-                asked.Answers[engine.LocalNodeName] = [.. results];
-                answer(id, Sum(asked));
+                asked.Responses[engine.LocalNodeName] = [.. results];
+                reply(id, Sum(asked));
             });
             return;
         }
 
         _open[id] = asked;
-        Send(new ReloadWord(engine.LocalNodeId, id, resource, null, null));
-        _ = loop.Schedule(PatienceMs, () => End(id));
+        Send(new ReloadMessage(engine.LocalNodeId, id, resource, null, null));
+        _ = loop.Schedule(TimeoutMs, () => End(id));
     }
 
     /// <summary>Who is not here any more does not answer.</summary>
@@ -81,7 +82,7 @@ internal sealed class ReloadHost(
     /// <summary>A question or an answer.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
-        if (JsonSerializer.Deserialize(message[1..], ReloadJson.Default.ReloadWord) is not { } word)
+        if (JsonSerializer.Deserialize(message[1..], ReloadJson.Default.ReloadMessage) is not { } word)
         {
             return;
         }
@@ -93,16 +94,16 @@ internal sealed class ReloadHost(
         }
         else if (word.Origin == engine.LocalNodeId && _open.TryGetValue(word.Id, out var asked))
         {
-            asked.Answers[word.Node ?? ""] = word.Results;
+            asked.Responses[word.Node ?? ""] = word.Results;
             asked.Missing.Remove(sender);
             EndWhenAll(word.Id, asked);
         }
     }
 
-    private void Send(ReloadWord word) =>
-        send([Mark, .. JsonSerializer.SerializeToUtf8Bytes(word, ReloadJson.Default.ReloadWord)]);
+    private void Send(ReloadMessage word) =>
+        send([KindByte, .. JsonSerializer.SerializeToUtf8Bytes(word, ReloadJson.Default.ReloadMessage)]);
 
-    private void EndWhenAll(long id, Asked asked)
+    private void EndWhenAll(long id, PendingReload asked)
     {
         if (asked.Missing.Count == 0)
         {
@@ -114,18 +115,18 @@ internal sealed class ReloadHost(
     {
         if (_open.Remove(id, out var asked))
         {
-            answer(id, Sum(asked));
+            reply(id, Sum(asked));
         }
     }
 
     /// <summary>A line for each node; an error where one could not do it, or none knows the resource.</summary>
-    private static ControlResponse Sum(Asked asked)
+    private static ControlResponse Sum(PendingReload asked)
     {
         const int Ok = 0, NotRunning = 7;
         var good = new List<string>();
         var bad = new List<string>();
         var warnings = new List<string>();
-        foreach (var (node, results) in asked.Answers)
+        foreach (var (node, results) in asked.Responses)
         {
             foreach (var r in results)
             {

@@ -9,7 +9,7 @@ namespace Buoy.Cluster.Host;
 public sealed class RepeatLimiter(ILogger next) : ILogger, IDisposable
 {
     public const int PeriodMs = 5000;
-    private const int MostEqual = 10, MostKinds = 1000;
+    private const int MaxEqual = 10, MaxKinds = 1000;
     private readonly Dictionary<(LogLevel Level, int Id, string Text), long> _counts = [];
     private readonly Lock _gate = new();
 
@@ -28,12 +28,12 @@ public sealed class RepeatLimiter(ILogger next) : ILogger, IDisposable
         var line = (logLevel, eventId.Id, Text: formatter(state, exception));
         lock (_gate)
         {
-            if (_counts.Count == MostKinds)
+            if (_counts.Count == MaxKinds)
             {
                 EndPeriod();
             }
 
-            if (logLevel <= LogLevel.Debug || (_counts[line] = _counts.GetValueOrDefault(line) + 1) <= MostEqual)
+            if (logLevel <= LogLevel.Debug || (_counts[line] = _counts.GetValueOrDefault(line) + 1) <= MaxEqual)
             {
                 Write(logLevel, eventId, line.Text);
             }
@@ -45,9 +45,9 @@ public sealed class RepeatLimiter(ILogger next) : ILogger, IDisposable
     {
         lock (_gate)
         {
-            foreach (var (line, count) in _counts.Where(static c => c.Value > MostEqual))
+            foreach (var (line, count) in _counts.Where(static c => c.Value > MaxEqual))
             {
-                Write(line.Level, line.Id, $"message repeated {count - MostEqual} times: {line.Text}");
+                Write(line.Level, line.Id, $"message repeated {count - MaxEqual} times: {line.Text}");
             }
 
             _counts.Clear();

@@ -7,7 +7,7 @@ namespace Buoy.Cluster.Host;
 /// <summary>Carries the chunks of a <see cref="ReplicaHub"/> through the ring, one at a time.</summary>
 internal sealed class ReplicaHost
 {
-    private const byte Mark = (byte)RingMessageKind.Replica;
+    private const byte KindByte = (byte)RingMessageKind.Replica;
 
     /// <summary>After a full chunk. It bounds the share of the daemon's time that replication takes.</summary>
     private const int PauseMs = 2;
@@ -24,13 +24,13 @@ internal sealed class ReplicaHost
     public ReplicaHost(EventLoop loop, IClusterEngine engine, ReplicaHub hub, Action<byte[]> send)
     {
         (_loop, _engine, _hub, _send) = (loop, engine, hub, send);
-        _chunk[0] = Mark;
+        _chunk[0] = KindByte;
         hub.Self = engine.LocalNodeId;
         hub.HasOutput = () => Plan(0);
     }
 
     /// <summary>Whether a message of the total order is one of these.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
 
     public void OnView(ClusterView view)
     {

@@ -5,7 +5,7 @@ using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Splice;
-using Figure = Buoy.Cluster.Host.ProtectedConnections.Figure;
+using AddressCounts = Buoy.Cluster.Host.ProtectedConnections.AddressCounts;
 
 namespace Buoy.Cluster.Host;
 
@@ -15,18 +15,18 @@ namespace Buoy.Cluster.Host;
 /// </summary>
 internal sealed class SpliceHost : IDisposable
 {
-    internal const byte Mark = (byte)RingMessageKind.Protection;
+    internal const byte KindByte = (byte)RingMessageKind.Protection;
 
     /// <summary>Second byte; <see cref="RecordKind"/> has 1, 2 and 5, and <see cref="Disconnects"/> 6.</summary>
     private const byte Figures = 3, Note = 4, Findings = 7;
 
-    private const int LookMs = 1000, SettledMs = 10_000, FewAddresses = 16, GatherMs = 10;
+    private const int PollMs = 1000, SettledMs = 10_000, FewAddresses = 16, GatherMs = 10;
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
     private readonly SpliceReplication _replication;
     private readonly SpliceContext _context;
-    private readonly string _folder;
+    private readonly string _directory;
     private readonly NodeAddresses _nodes;
     private readonly Action<byte[]> _send;
     private readonly Action<string> _log;
@@ -36,7 +36,7 @@ internal sealed class SpliceHost : IDisposable
     private readonly SplicedDrain _drain;
     private ProtectionPlan _plan;
     private IReadOnlyCollection<IPAddress> _floating = [];
-    private SpliceFronts _fronts = SpliceFronts.None;
+    private ProtectionScope _fronts = ProtectionScope.None;
     private SpliceService? _service;
     private EventLoop.LoopTimer? _timer, _gathering;
     private byte[]? _sentNote, _sentFigures, _sentFindings;
@@ -49,20 +49,20 @@ internal sealed class SpliceHost : IDisposable
     /// <param name="nodes">The addresses that the other nodes reported.</param>
     /// <param name="send">Into the total order.</param>
     /// <param name="log">Gets what an operator should know, once.</param>
-    /// <param name="folder">The run folder, where the balancers' sockets are.</param>
+    /// <param name="directory">The run folder, where the balancers' sockets are.</param>
     public SpliceHost(
         EventLoop loop, IClusterEngine engine, SpliceContext context, ClusterController controller,
-        Func<IEnumerable<IPAddress>> nodes, Action<byte[]> send, Action<string> log, string folder)
+        Func<IEnumerable<IPAddress>> nodes, Action<byte[]> send, Action<string> log, string directory)
     {
-        (_loop, _engine, _controller, _send, _log, _folder) = (loop, engine, controller, send, log, folder);
+        (_loop, _engine, _controller, _send, _log, _directory) = (loop, engine, controller, send, log, directory);
         (_context, _plan) = (context, new ProtectionPlan([], context.Variable));
         _nodes = new NodeAddresses(engine, nodes);
         _isLeft = SpliceNetwork.IsLeft();
         _replication = new SpliceReplication(loop, () => _service, () => controller.AllKnow, send);
         _protected = new ProtectedConnections(loop, context, _held, address => _plan.IsOff(address), OnCounted);
-        Disconnects = new Disconnects(loop, engine.LocalNodeId, () => _service, () => _floating, send, log);
+        Disconnects = new ClientDisconnector(loop, engine.LocalNodeId, () => _service, () => _floating, send, log);
         context.Drain = _drain = new SplicedDrain(() => _service);
-        context.Connect = () => SpliceNetwork.SocketForBalancer(_service, folder);
+        context.Connect = () => SpliceNetwork.SocketForBalancer(_service, directory);
         context.Taken = address => Hold(address, true, Take);
         context.Given = address => Hold(address, false, _ledger.AllAble ? static (s, a) => s.Give(a)
             : (_, a) => _drain.Begin(a));
@@ -86,7 +86,7 @@ internal sealed class SpliceHost : IDisposable
     private ProtectionMode Default => ProtectionSetting.Default(_plan.Variable, _controller.DefaultProtection);
 
     /// <summary>Whether a message of the total order is one of these.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == Mark;
+    public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == KindByte;
 
     /// <summary>Which share of the open connections would outlive their node; null: none is meant to.</summary>
     public IReadOnlyList<ProtectionReport>? Protection(Func<uint, string> name) =>
@@ -95,7 +95,7 @@ internal sealed class SpliceHost : IDisposable
 
     /// <summary>Why the others would not.</summary>
     public ProtectionDetails Details(Func<uint, string> name) => new(
-        Default.ToString().ToLowerInvariant(), _ledger.AnyWants ? _ledger.Lacks(name, EventLoop.Now) : [],
+        Default.ToString().ToLowerInvariant(), _ledger.AnyWants ? _ledger.Impairments(name, EventLoop.Now) : [],
         _plan.IsQuiet(_ledger) ? [] : _ledger.Reasons(name, _plan.IsOff), _plan.IsQuiet(_ledger))
     {
         Backends = _ledger.Findings(name),
@@ -140,16 +140,16 @@ internal sealed class SpliceHost : IDisposable
         Update();
     }
 
-    public Disconnects Disconnects { get; }
+    public ClientDisconnector Disconnects { get; }
 
-    /// <inheritdoc cref="Disconnects.Ask"/>
+    /// <inheritdoc cref="ClientDisconnector.Ask"/>
     public void Disconnect(ControlRequest request, Func<uint, string> name, Action<ControlResponse> respond) =>
         Disconnects.Ask(request, _ledger.Members, name, respond);
 
     /// <summary>A member's report or records.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
-        if (message is [_, Disconnects.Kind, ..])
+        if (message is [_, ClientDisconnector.Kind, ..])
         {
             Disconnects.OnMessage(sender, message);
             return;
@@ -173,7 +173,7 @@ internal sealed class SpliceHost : IDisposable
                 Update();
                 break;
             case Note:
-                _ledger.Set(sender, ProtectionNote.Read(rest) ?? new(false, "its report cannot be read", []));
+                _ledger.Set(sender, ProtectionStatusMessage.Read(rest) ?? new(false, "its report cannot be read", []));
                 Update();
                 break;
             case Findings:
@@ -207,14 +207,14 @@ internal sealed class SpliceHost : IDisposable
     /// </summary>
     private void OnCounted()
     {
-        const int leastCounts = 3, recordsPerCount = 200;
+        const int minCounts = 3, recordsPerCount = 200;
         Update();
         int kept = _ledger.KeptWithSurplus(_engine.LocalNodeId);
         _surplusCounts = kept > 0 ? _surplusCounts + 1 : 0;
-        if (_surplusCounts >= leastCounts + (kept / recordsPerCount))
+        if (_surplusCounts >= minCounts + (kept / recordsPerCount))
         {
             _surplusCounts = 0;
-            _replication.TellAll();
+            _replication.SendAll();
         }
     }
 
@@ -255,10 +255,10 @@ internal sealed class SpliceHost : IDisposable
         }
     }
 
-    private Figure[]? OwnFigures() => _service is null ? null : _protected.Figures;
+    private AddressCounts[]? OwnFigures() => _service is null ? null : _protected.Figures;
 
-    private ProtectionNote OwnNote() => new(_plan.Wants,
-        _plan.Variable == false ? "it has BUOY_SPLICE=off" : _refusal ?? _service?.Lack, _protected.Reasons)
+    private ProtectionStatusMessage OwnNote() => new(_plan.Wants,
+        _plan.Variable == false ? "it has BUOY_SPLICE=off" : _refusal ?? _service?.Impairment, _protected.Reasons)
     {
         RoutesLocally = _plan.Settings.All(s => s.Mode == ProtectionMode.Off || _context.CanRouteLocally(s.Address)),
     };
@@ -268,7 +268,7 @@ internal sealed class SpliceHost : IDisposable
         if (sent is null || !sent.AsSpan().SequenceEqual(body))
         {
             sent = body;
-            _send([Mark, kind, .. body]);
+            _send([KindByte, kind, .. body]);
         }
     }
 
@@ -280,7 +280,7 @@ internal sealed class SpliceHost : IDisposable
         }
 
         _gathering?.Cancel();
-        var ports = PortShare.Of(_engine.ConfiguredNodes.Select(static n => n.NodeId).Concat(_ledger.Members)
+        var ports = PortPartition.Of(_engine.ConfiguredNodes.Select(static n => n.NodeId).Concat(_ledger.Members)
             .Concat(_controller.KnownNodeIds()), _engine.LocalNodeId);
         _context.Ports = ports;
         var fronts = _plan.Fronts(_ledger, _held, _nodes.All().Except(_floating), ports, _nodes.Subnets);
@@ -301,7 +301,7 @@ internal sealed class SpliceHost : IDisposable
 
         try
         {
-            _service = SpliceNetwork.Open(_replication, _folder, _log);
+            _service = SpliceNetwork.Open(_replication, _directory, _log);
         }
         catch (LinuxException e)
         {
@@ -319,15 +319,15 @@ internal sealed class SpliceHost : IDisposable
         }
 
         _protected.Begin(_service);
-        Look();
+        Poll();
         return _service;
     }
 
     /// <summary>The service's lack and the nodes' addresses change without an event.</summary>
-    private void Look() => _timer = _loop.ScheduleAligned(LookMs, () =>
+    private void Poll() => _timer = _loop.ScheduleAligned(PollMs, () =>
     {
         Update();
-        Look();
+        Poll();
     });
 
     /// <summary>All nodes have the address, and its own protected connections pass at another one.</summary>
@@ -374,13 +374,13 @@ internal sealed class SpliceHost : IDisposable
         }
     }
 
-    private void Hold(IPAddress address, bool here, Action<SpliceService, IPAddress> tell)
+    private void Hold(IPAddress address, bool here, Action<SpliceService, IPAddress> report)
     {
         _ = here ? _held.Add(address) : _held.Remove(address);
         _drain.Cancel(address);
         if (_service is { } service)
         {
-            tell(service, address);
+            report(service, address);
 
             // After each move a balancer tests again whether servers respond to the floating IP. At first their
             // responses may still go to the previous owner. Many addresses that arrive share one message.

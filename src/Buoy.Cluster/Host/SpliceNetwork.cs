@@ -9,7 +9,7 @@ namespace Buoy.Cluster.Host;
 internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
 {
     /// <summary>How long an answer of the kernel is used, and how many are kept.</summary>
-    private const int HoldMs = 1000, Most = 4096;
+    private const int HoldMs = 1000, MaxCount = 4096;
     private const int Ethernet = 1;
     private readonly Dictionary<(IPAddress Peer, IPAddress Source, uint Mark), RouteInfo?> _known = [];
     private HashSet<int> _ethernet = [];
@@ -18,8 +18,8 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
     private long _since;
 
     /// <summary>Loads the BPF programs. Throws <see cref="LinuxException"/> where this node cannot splice.</summary>
-    public static SpliceService Open(ISpliceJournal journal, string folder, Action<string> log) =>
-        new(SpliceKernel.Open(AllLinks()), new SpliceNetwork(new NetworkStack()), journal, folder, log);
+    public static SpliceService Open(ISpliceJournal journal, string directory, Action<string> log) =>
+        new(SpliceKernel.Open(AllLinks()), new SpliceNetwork(new NetworkStack()), journal, directory, log);
 
     /// <summary>A former daemon left its programs attached. Their connections need a service, even when off.</summary>
     public static bool IsLeft()
@@ -38,15 +38,15 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
     /// <summary>
     /// The socket for a balancer that is about to start. A service that is opened later finds it in the folder.
     /// </summary>
-    public static int? SocketForBalancer(SpliceService? service, string folder)
+    public static int? SocketForBalancer(SpliceService? service, string directory)
     {
         if (service is null)
         {
             // Only to remove the sockets of balancers that have ended.
-            BalancerSockets.Connect(folder, static _ => false).ForEach(static b => ControlSocket.Close(b.Fd));
+            BalancerSockets.Connect(directory, static _ => false).ForEach(static b => ControlSocket.Close(b.Fd));
         }
 
-        int? listener = BalancerSockets.Listen(folder);
+        int? listener = BalancerSockets.Listen(directory);
         service?.FindBalancers();
         return listener;
     }
@@ -68,7 +68,7 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
     /// </summary>
     private RouteInfo? RouteTo(IPAddress peer, IPAddress source, uint mark = 0)
     {
-        if (EventLoop.Now - _since > HoldMs || _known.Count > Most)
+        if (EventLoop.Now - _since > HoldMs || _known.Count > MaxCount)
         {
             _known.Clear();
             _since = EventLoop.Now;

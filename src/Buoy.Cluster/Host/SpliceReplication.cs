@@ -10,7 +10,7 @@ internal sealed class SpliceReplication(
     private const int RecordsAtOnce = 128, LaterMs = 250;
 
     /// <summary>Messages in the ring's queue at most: what the cluster has to say waits behind them.</summary>
-    private const int MostUnderWay = 4;
+    private const int MaxUnderWay = 4;
 
     /// <summary>Between two slices of a resync. The receiver's splicer must keep up.</summary>
     private const int PaceMs = 2;
@@ -20,7 +20,7 @@ internal sealed class SpliceReplication(
     private bool _hasMore;
 
     // These two belong to the splicer's thread.
-    private readonly RecordNews _news = new();
+    private readonly RecordBatcher _batcher = new();
     private IEnumerator<(RecordKind, SpliceRecord)[]>? _resync;
 
     /// <summary>A member's records.</summary>
@@ -46,7 +46,7 @@ internal sealed class SpliceReplication(
     {
         (_members, _underWay) = (members, 0);
         loop.Post(Send);
-        TellAll();
+        SendAll();
     }
 
     /// <inheritdoc/>
@@ -70,12 +70,12 @@ internal sealed class SpliceReplication(
     /// <inheritdoc/>
     public long Flush(long now, bool all)
     {
-        if (now >= _news.Due || (all && _news.Count > 0))
+        if (now >= _batcher.Due || (all && _batcher.Count > 0))
         {
-            Post(_news.Take(now), hasMore: false);
+            Post(_batcher.Take(now), hasMore: false);
         }
 
-        return _news.Due;
+        return _batcher.Due;
     }
 
     /// <summary>One of this node's messages has left the ring's queue.</summary>
@@ -89,7 +89,7 @@ internal sealed class SpliceReplication(
     }
 
     /// <summary>The active node responds with the end of each kept record that it does not have.</summary>
-    public void TellAll() => service()?.Tell((here, kept) =>
+    public void SendAll() => service()?.ReportRecords((here, kept) =>
     {
         _resync = here.Select(static r => (RecordKind.Begin, r)).Concat(kept.Select(static r => (RecordKind.Kept, r)))
             .Chunk(RecordsAtOnce).GetEnumerator();
@@ -97,24 +97,24 @@ internal sealed class SpliceReplication(
     });
 
     /// <summary>What could not be told is made up for when every member understands it.</summary>
-    private void TellAllLater() => _later ??= loop.Schedule(LaterMs, () =>
+    private void SendAllLater() => _later ??= loop.Schedule(LaterMs, () =>
     {
         _later = null;
         if (allKnow())
         {
-            TellAll();
+            SendAll();
         }
         else
         {
-            TellAllLater();
+            SendAllLater();
         }
     });
 
     private void Note(RecordKind kind, in SpliceRecord record, bool isUrgent)
     {
         long now = DataSyscalls.MonotonicMs();
-        _news.Add(kind, record, isUrgent, now);
-        if (_news.Count >= RecordsAtOnce)
+        _batcher.Add(kind, record, isUrgent, now);
+        if (_batcher.Count >= RecordsAtOnce)
         {
             _ = Flush(now, all: true);
         }
@@ -138,7 +138,8 @@ internal sealed class SpliceReplication(
         foreach (var kind in news.GroupBy(static n => n.Kind, static n => n.Record))
         {
             messages.Add(
-                [SpliceHost.Mark, (byte)kind.Key, .. RecordBatch.Write([.. kind], whole: kind.Key != RecordKind.End)]);
+                [SpliceHost.KindByte, (byte)kind.Key,
+                    .. RecordBatch.Write([.. kind], whole: kind.Key != RecordKind.End)]);
         }
 
         loop.Post(() =>
@@ -151,20 +152,20 @@ internal sealed class SpliceReplication(
             }
             else if (_members > 1)
             {
-                TellAllLater();
+                SendAllLater();
             }
         });
     }
 
     private void Send()
     {
-        while (_underWay < MostUnderWay && _waiting.TryDequeue(out byte[]? message))
+        while (_underWay < MaxUnderWay && _waiting.TryDequeue(out byte[]? message))
         {
             _underWay++;
             send(message);
         }
 
-        if (_hasMore && _underWay < MostUnderWay)
+        if (_hasMore && _underWay < MaxUnderWay)
         {
             _hasMore = false;
             _pace?.Cancel();

@@ -30,12 +30,12 @@ internal sealed class WatchdogKeeper
     private WatchdogDuty? _duty;
 
     /// <summary>Throws <see cref="IOException"/> on a node that is being fenced.</summary>
-    public WatchdogKeeper(EventLoop loop, Watchdog watchdog, string runFolder, Action<string> log)
+    public WatchdogKeeper(EventLoop loop, Watchdog watchdog, string runDirectory, Action<string> log)
     {
-        (_loop, _watchdog, _log, _mark) = (loop, watchdog, log, Path.Combine(runFolder, "watchdog"));
+        (_loop, _watchdog, _log, _mark) = (loop, watchdog, log, Path.Combine(runDirectory, "watchdog"));
         string? found = File.Exists(_mark) ? File.ReadAllText(_mark) : null;
-        IsLeftArmed = found == MarkOf(Armed);
-        if (found == MarkOf(Fenced))
+        IsLeftArmed = found == MarkerOf(Armed);
+        if (found == MarkerOf(Fenced))
         {
             throw new IOException($"this node is being fenced by its watchdog ({_mark}): it can join after a reboot");
         }
@@ -66,11 +66,11 @@ internal sealed class WatchdogKeeper
     }
 
     /// <summary>Also after the run directory was removed.</summary>
-    public void WriteMark()
+    public void WriteMarker()
     {
         if (_device is not null || IsLeftArmed)
         {
-            AtomicFile.Write(_mark, MarkOf(_duty == WatchdogDuty.Reset ? Fenced : Armed));
+            AtomicFile.Write(_mark, MarkerOf(_duty == WatchdogDuty.Reset ? Fenced : Armed));
         }
     }
 
@@ -86,7 +86,7 @@ internal sealed class WatchdogKeeper
         }
     }
 
-    private string MarkOf(string state) => $"1 {state} {_boot}\n";
+    private string MarkerOf(string state) => $"1 {state} {_boot}\n";
 
     private void Enter(WatchdogDuty duty)
     {
@@ -116,7 +116,7 @@ internal sealed class WatchdogKeeper
             Feed();
         }
 
-        WriteMark();
+        WriteMarker();
     }
 
     private void Feed()

@@ -17,7 +17,7 @@ namespace Buoy.Cluster.Probes;
 internal sealed class ProbeHost(
     EventLoop loop, uint self, ClusterController controller, Action<byte[]> send, ILogger log) : IDisposable
 {
-    private const byte Mark = (byte)RingMessageKind.ProbeResults;
+    private const byte KindByte = (byte)RingMessageKind.ProbeResults;
     private const string Part = "probes";
     private const int TickMs = 1000, OptionalMs = 300, MaxSources = 64;
 
@@ -49,7 +49,7 @@ internal sealed class ProbeHost(
     private NodeProbes Own => new(controller.NodeName,
         [.. _watches.Values.Select(static watch => watch.Report).OfType<ProbeReport>()], [.. _ownSources]);
 
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
 
     /// <param name="left">Also a node that is back already, with another daemon.</param>
     public void OnView(IEnumerable<uint> left)
@@ -233,7 +233,7 @@ internal sealed class ProbeHost(
         if (!_isSent && controller.AllKnow)
         {
             _isSent = true;
-            send([Mark, .. JsonSerializer.SerializeToUtf8Bytes(Own, ControlJson.Default.NodeProbes)]);
+            send([KindByte, .. JsonSerializer.SerializeToUtf8Bytes(Own, ControlJson.Default.NodeProbes)]);
         }
     }
 }

@@ -14,8 +14,8 @@ namespace Buoy.Cluster.Quic;
 /// </summary>
 internal sealed class QuicHost : IDisposable
 {
-    private const byte Mark = (byte)RingMessageKind.Quic;
-    private const int LookMs = AddressTimes.HeartbeatMs, InOneMessage = 1000;
+    private const byte KindByte = (byte)RingMessageKind.Quic;
+    private const int PollMs = AddressTimes.HeartbeatMs, InOneMessage = 1000;
 
     /// <summary>Where all nodes are active, one that has just joined the ring looks passive for a moment.</summary>
     private const int SharedWaitMs = 500;
@@ -26,26 +26,26 @@ internal sealed class QuicHost : IDisposable
     private readonly Action<string> _problem;
     private readonly QuicLedger _ledger;
     private readonly Dictionary<QuicClient, bool> _untold = [];
-    private EventLoop.LoopTimer? _look;
+    private EventLoop.LoopTimer? _pollTimer;
 
     /// <summary>The next message begins the whole list.</summary>
     private bool _replaces = true;
 
     /// <param name="send">Into the total order.</param>
-    public QuicHost(EventLoop loop, AddressNode node, string folder, Action<byte[]> send, Action<string> problem)
+    public QuicHost(EventLoop loop, AddressNode node, string directory, Action<byte[]> send, Action<string> problem)
     {
         (_loop, _node, _send, _problem, _ledger) = (loop, node, send, problem, new QuicLedger(WaitMs));
-        Links = new QuicLinks(loop, folder)
+        Links = new QuicLinks(loop, directory)
         {
-            Changed = changes => loop.Contain(FaultReport.Quic, () => Tell(changes)),
-            Lost = clients => loop.Contain(FaultReport.Quic, () => _ledger.Hear(null, Opened(clients))),
+            Changed = changes => loop.Contain(FaultReport.Quic, () => SendChanges(changes)),
+            Lost = clients => loop.Contain(FaultReport.Quic, () => _ledger.Receive(null, Opened(clients))),
         };
         Listen();
     }
 
     public QuicLinks Links { get; }
 
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, _, ..];
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, _, ..];
 
     /// <inheritdoc cref="QuicLinks.Listen"/>
     public void Listen()
@@ -66,7 +66,7 @@ internal sealed class QuicHost : IDisposable
         {
             _untold.Clear();
             _replaces = true;
-            Tell(Opened(Links.All));
+            SendChanges(Opened(Links.All));
         }
     }
 
@@ -74,14 +74,14 @@ internal sealed class QuicHost : IDisposable
     {
         if (sender != _node.Node)
         {
-            _ledger.Hear(sender, QuicChange.Read(message[2..]), replaces: message[1] == 1);
+            _ledger.Receive(sender, QuicChange.Read(message[2..]), replaces: message[1] == 1);
             Plan();
         }
     }
 
     public void Dispose()
     {
-        _look?.Cancel();
+        _pollTimer?.Cancel();
         Links.Dispose();
     }
 
@@ -92,7 +92,7 @@ internal sealed class QuicHost : IDisposable
         _node.Hosts.FirstOrDefault(h => address.Equals(h.Kernel?.Address)) is { } host
         && _node.HasReplaced(node, host.Resource) ? host.Machine!.IsShared ? SharedWaitMs : 0 : null;
 
-    private void Tell(IEnumerable<QuicChange> changes)
+    private void SendChanges(IEnumerable<QuicChange> changes)
     {
         // A client that comes and goes between two looks costs the ring nothing.
         foreach (var (client, isOpen) in changes)
@@ -103,16 +103,16 @@ internal sealed class QuicHost : IDisposable
         Plan();
     }
 
-    private void Plan() => _look ??= _loop.ScheduleAligned(LookMs, () => _loop.Contain(FaultReport.Quic, Look));
+    private void Plan() => _pollTimer ??= _loop.ScheduleAligned(PollMs, () => _loop.Contain(FaultReport.Quic, Poll));
 
-    private void Look()
+    private void Poll()
     {
-        _look = null;
+        _pollTimer = null;
         List<QuicChange> told = [.. _untold.Take(InOneMessage).Select(static c => new QuicChange(c.Key, c.Value))];
         told.ForEach(c => _untold.Remove(c.Client));
         if (told.Count > 0 && _node.Nodes.Count > 1)
         {
-            _send([Mark, (byte)(_replaces ? 1 : 0), .. QuicChange.Write(told)]);
+            _send([KindByte, (byte)(_replaces ? 1 : 0), .. QuicChange.Write(told)]);
             _replaces = false;
         }
 

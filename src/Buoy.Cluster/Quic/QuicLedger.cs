@@ -27,7 +27,7 @@ internal sealed class QuicLedger(Func<uint, IPAddress, int?> waitMs)
 
     /// <param name="node">Null: they are certain to be lost.</param>
     /// <param name="replaces">The node begins its whole list.</param>
-    public void Hear(uint? node, IEnumerable<QuicChange> changes, bool replaces = false)
+    public void Receive(uint? node, IEnumerable<QuicChange> changes, bool replaces = false)
     {
         foreach (var key in _groups.Keys.Where(k => replaces && k.Node == node))
         {
@@ -38,7 +38,7 @@ internal sealed class QuicLedger(Func<uint, IPAddress, int?> waitMs)
         {
             var key = (node, change.Client.Local.Address);
             var group = _groups.GetValueOrDefault(key) ?? (_groups[key] = new Group());
-            if (!change.IsOpen || group.Clients.Count < ClientLedger.Most)
+            if (!change.IsOpen || group.Clients.Count < ClientLedger.MaxCount)
             {
                 change.ApplyTo(group.Clients);
                 group.DueAt = change.IsOpen ? null : group.DueAt;

@@ -82,7 +82,7 @@ internal sealed class ClusterJournal
                 file.Write(entry.Body.Span);
             }
         }, AtomicFile.OwnerOnly, flush: true);
-        FolderSync.Sync(Path.GetDirectoryName(path)!);
+        DirectorySync.Sync(Path.GetDirectoryName(path)!);
         return true;
     }
 }

@@ -11,7 +11,7 @@ internal sealed class FileComparison
     /// <summary>Of one resource. More would only lengthen each <c>crm status</c>.</summary>
     private const int MaxDifferences = 50;
 
-    private const int MostServed = 32;
+    private const int MaxServed = 32;
 
     /// <summary>In the place of a node's id in a key of digests, so older releases skip the entry.</summary>
     private const string UnloadedKey = "unloaded", VariablesKey = "variables";
@@ -89,7 +89,7 @@ internal sealed class FileComparison
             {
                 _served.Remove(result.Loaded);
                 _served.Add(result.Loaded);
-                _served.RemoveRange(0, Math.Max(0, _served.Count - MostServed));
+                _served.RemoveRange(0, Math.Max(0, _served.Count - MaxServed));
             }
 
             if (seen.Digests is { } digests)

@@ -58,7 +58,7 @@ internal sealed class FileInstaller(
     public static string[] StageVariables(FileRequest request)
     {
         string[] addresses = request.ExpectedAddresses is { } all ? [$"BUOY_FLOATING_IPS={string.Join(',', all)}"] : [];
-        return [$"{DamagedPem.Variable}={DamagedPem.Refuse}", .. addresses];
+        return [$"{DamagedPemSetting.Variable}={DamagedPemSetting.Refuse}", .. addresses];
     }
 
     /// <summary>The file or directory of each <c>-f</c>.</summary>
@@ -177,7 +177,7 @@ internal sealed class FileInstaller(
                 Log($"removed {place}");
             }
 
-            written.Keys.Concat(places[FileKind.Absent]).Select(Parent).Distinct().ToList().ForEach(FolderSync.Sync);
+            written.Keys.Concat(places[FileKind.Absent]).Select(Parent).Distinct().ToList().ForEach(DirectorySync.Sync);
         });
         return Changes.Count;
     }
@@ -207,7 +207,7 @@ internal sealed class FileInstaller(
         {
             Prepare(Parent(directory));
             Directory.CreateDirectory(directory, FilePermissions.UserBits);
-            FolderSync.Sync(Parent(directory));
+            DirectorySync.Sync(Parent(directory));
             Log($"created {directory}");
         }
 
@@ -247,7 +247,7 @@ internal sealed class FileInstaller(
                 if (item.Kind != FileKind.Directory)
                 {
                     File.WriteAllBytes(
-                        staged + (item.Kind == FileKind.File ? "" : NamedFiles.Absent), item.Content ?? []);
+                        staged + (item.Kind == FileKind.File ? "" : ReferencedFiles.Absent), item.Content ?? []);
                 }
             }
 
@@ -267,7 +267,7 @@ internal sealed class FileInstaller(
     private void WriteBeside(Action<OrderedDictionary<string, string>> then)
     {
         OrderedDictionary<string, string> written = [];
-        HashSet<string> folders = [];
+        HashSet<string> directories = [];
         try
         {
             foreach (var (item, place, _) in Changes.Where(static c => c is { Item.Kind: FileKind.File, Place: { } })
@@ -288,27 +288,27 @@ internal sealed class FileInstaller(
         }
         finally
         {
-            folders.ToList().ForEach(Remove);
+            directories.ToList().ForEach(Remove);
         }
 
         string Beside(string place)
         {
-            string folder = Path.Combine(Ancestors(place).First(Directory.Exists), Hidden);
-            if (folders.Add(folder))
+            string directory = Path.Combine(Ancestors(place).First(Directory.Exists), Hidden);
+            if (directories.Add(directory))
             {
-                Remove(folder);
-                Directory.CreateDirectory(folder, FilePermissions.UserBits);
+                Remove(directory);
+                Directory.CreateDirectory(directory, FilePermissions.UserBits);
             }
 
-            return written[place] = Path.Combine(folder, $"{written.Count}");
+            return written[place] = Path.Combine(directory, $"{written.Count}");
         }
     }
 
-    private static void Remove(string folder)
+    private static void Remove(string directory)
     {
-        if (Directory.Exists(folder))
+        if (Directory.Exists(directory))
         {
-            Directory.Delete(folder, recursive: true);
+            Directory.Delete(directory, recursive: true);
         }
     }
 }

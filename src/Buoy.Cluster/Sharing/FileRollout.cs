@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Buoy.Agents;
-using Buoy.Agents.OneBalancer;
+using Buoy.Agents.Balancer;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Replication;
@@ -74,15 +74,15 @@ internal sealed class FileRollout(
 
         long stamp = journal.Find(ClusterJournal.Applied, name)!.Stamp;
         _waits[name] = (long.MaxValue, null);
-        exchange.Need(applied.Version, lack =>
+        exchange.Need(applied.Version, impairment =>
         {
-            if (lack is null)
+            if (impairment is null)
             {
                 AskInstalled(name, applied.Version, Install);
             }
             else
             {
-                Wait(lack);
+                Wait(impairment);
             }
         });
 

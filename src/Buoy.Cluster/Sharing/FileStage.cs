@@ -1,5 +1,5 @@
 using Buoy.Agents;
-using Buoy.Agents.OneBalancer;
+using Buoy.Agents.Balancer;
 using Buoy.Control;
 using Buoy.Linux;
 

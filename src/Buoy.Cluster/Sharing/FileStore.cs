@@ -4,15 +4,15 @@ using Buoy.Linux;
 namespace Buoy.Cluster.Sharing;
 
 /// <summary>Versions of files on this node's disk, each under its digest. For root only: they may hold keys.</summary>
-internal sealed class FileStore(string folder)
+internal sealed class FileStore(string directory)
 {
     /// <summary>A version that nothing names stays so long: an apply may be under way.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromMinutes(5);
 
-    private const int MostCopies = 20;
+    private const int MaxCopies = 20;
 
     /// <summary>Where a version is laid out for a check.</summary>
-    public string Staging => Path.Combine(folder, "staging");
+    public string Staging => Path.Combine(directory, "staging");
 
     public bool Has(string version) => File.Exists(PathOf(version));
 
@@ -20,7 +20,7 @@ internal sealed class FileStore(string folder)
     public string Save(ReadOnlyMemory<byte> bytes)
     {
         string version = Convert.ToHexStringLower(SHA256.HashData(bytes.Span));
-        Directory.CreateDirectory(folder, AtomicFile.OwnerOnly | UnixFileMode.UserExecute);
+        Directory.CreateDirectory(directory, AtomicFile.OwnerOnly | UnixFileMode.UserExecute);
         if (Has(version))
         {
             File.SetLastWriteTimeUtc(PathOf(version), DateTime.UtcNow);
@@ -37,7 +37,7 @@ internal sealed class FileStore(string folder)
             File.Delete(PathOf(version) + ".new");
         }
 
-        FolderSync.Sync(folder);
+        DirectorySync.Sync(directory);
         return version;
     }
 
@@ -57,9 +57,9 @@ internal sealed class FileStore(string folder)
     /// <returns>The directory below which they have their full paths.</returns>
     public string KeepCopies(IEnumerable<string> files)
     {
-        Directory.CreateDirectory(folder, FilePermissions.UserBits);
-        var all = Directory.CreateDirectory(Path.Combine(folder, "replaced"), FilePermissions.UserBits);
-        foreach (var old in all.GetDirectories().OrderByDescending(static d => d.LastWriteTimeUtc).Skip(MostCopies - 1))
+        Directory.CreateDirectory(directory, FilePermissions.UserBits);
+        var all = Directory.CreateDirectory(Path.Combine(directory, "replaced"), FilePermissions.UserBits);
+        foreach (var old in all.GetDirectories().OrderByDescending(static d => d.LastWriteTimeUtc).Skip(MaxCopies - 1))
         {
             old.Delete(recursive: true);
         }
@@ -78,12 +78,12 @@ internal sealed class FileStore(string folder)
     /// <returns>How many were removed.</returns>
     public int Prune(IReadOnlySet<string?> kept)
     {
-        string[] unused = Array.FindAll(Directory.Exists(folder) ? Directory.GetFiles(folder) : [],
+        string[] unused = Array.FindAll(Directory.Exists(directory) ? Directory.GetFiles(directory) : [],
             file => !kept.Contains(Path.GetFileName(file)) && DateTime.UtcNow - File.GetLastWriteTimeUtc(file) > Grace);
         Array.ForEach(unused, File.Delete);
         return unused.Length;
     }
 
     private string PathOf(string version) => version.Length == 64 && version.All(char.IsAsciiHexDigitLower)
-        ? Path.Combine(folder, version) : throw new IOException($"the version is '{version}', expected a SHA-256");
+        ? Path.Combine(directory, version) : throw new IOException($"the version is '{version}', expected a SHA-256");
 }

@@ -5,7 +5,7 @@ using Buoy.Replication;
 namespace Buoy.Cluster.Sharing;
 
 /// <summary>Runs the balancer's check and diff(1), and waits for them. For <see cref="FileWorker"/>'s thread.</summary>
-internal sealed class FileTools(string runFolder)
+internal sealed class FileTools(string runDirectory)
 {
     private const string DiffProgram = "/usr/bin/diff";
 
@@ -18,7 +18,7 @@ internal sealed class FileTools(string runFolder)
     /// <param name="Changes">Identifies the files that stood in for the real ones. Empty: there were none.</param>
     private sealed record PassedStart(string Terms, string Changes, FileList Files, string[] Lines, long At);
 
-    private string ListPath => Path.Combine(runFolder, "files.list");
+    private string ListPath => Path.Combine(runDirectory, "files.list");
 
     /// <summary>
     /// The files that a configuration names, as far as it could be read, and what is wrong with it. An apply asks four
@@ -31,11 +31,11 @@ internal sealed class FileTools(string runFolder)
             return (known, null);
         }
 
-        string terms = TermsOf(setup);
+        string settings = TermsOf(setup);
         var (code, output) = RunCheck(setup, []);
         string? problem = code == 0 ? null : BalancerSetup.Reason(output);
         var files = FileList.Read(ListPath) ?? throw new IOException(problem ?? $"{ListPath} was not written");
-        _lastValid = problem is null ? (terms, files) : null;
+        _lastValid = problem is null ? (settings, files) : null;
         return (files, problem);
     }
 
@@ -69,7 +69,8 @@ internal sealed class FileTools(string runFolder)
             return _lastStart!.Lines;
         }
 
-        var (code, lines) = RunStartCheck(setup, changes, [$"{NamedFiles.StagingVariable}={staging}", .. variables]);
+        var (code, lines) =
+            RunStartCheck(setup, changes, [$"{ReferencedFiles.StagingVariable}={staging}", .. variables]);
         return code == 0 ? lines : throw new IOException(BalancerSetup.Reason(string.Join('\n', lines)));
     }
 
@@ -93,7 +94,7 @@ internal sealed class FileTools(string runFolder)
 
     private (int Code, string[] Lines) RunStartCheck(BalancerSetup setup, string changes, string[] variables)
     {
-        string list = Path.Combine(runFolder, "certificates.list"), terms = TermsOf(setup);
+        string list = Path.Combine(runDirectory, "certificates.list"), settings = TermsOf(setup);
         _lastStart = null;
         File.Delete(list);
         var (code, output) = RunCheck(setup, ["BUOY_CHECK_START=1", $"{TlsOffer.Variable}={list}", .. variables]);
@@ -102,7 +103,7 @@ internal sealed class FileTools(string runFolder)
         File.Delete(list);
         if (code == 0 && FileList.Read(ListPath) is { } files)
         {
-            _lastStart = new PassedStart(terms, changes, files, lines, EventLoop.Now);
+            _lastStart = new PassedStart(settings, changes, files, lines, EventLoop.Now);
         }
 
         return (code, lines);
@@ -112,9 +113,9 @@ internal sealed class FileTools(string runFolder)
     {
         File.Delete(ListPath);
         return Run(setup.Command[0], [.. setup.Command.Skip(1), "-c", .. setup.Arguments],
-            [$"{NamedFiles.ListVariable}={ListPath}", .. variables]);
+            [$"{ReferencedFiles.ListVariable}={ListPath}", .. variables]);
     }
 
     private (int Code, string Output) Run(string program, IReadOnlyList<string> arguments, string[] variables) =>
-        BlockingRun.Wait(Path.Combine(runFolder, "files.out"), program, arguments, variables);
+        BlockingRun.Wait(Path.Combine(runDirectory, "files.out"), program, arguments, variables);
 }

@@ -8,7 +8,7 @@ internal static class RuntimeProblems
 {
     private const int MaxNamed = 3;
 
-    public static IEnumerable<SharingProblem> Of(string resource, Roster roster, Func<uint, string> nameOf) =>
+    public static IEnumerable<SharingProblem> Of(string resource, BalancerRoster roster, Func<uint, string> nameOf) =>
         roster.Coordinator is not { } reference ? [] :
         from parts in roster.Lasting
         let named = string.Join(", ", parts.Order(StringComparer.Ordinal).Take(MaxNamed))

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Buoy.Agents;
-using Buoy.Agents.OneBalancer;
+using Buoy.Agents.Balancer;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Host;
@@ -17,7 +17,7 @@ namespace Buoy.Cluster.Sharing;
 /// </summary>
 internal sealed class SharingHost : IDisposable
 {
-    private const int LookMs = 1000, PruneMs = 60_000, ResultLookMs = 20, NextStepMs = 1000;
+    private const int PollMs = 1000, PruneMs = 60_000, ResultPollMs = 20, NextStepMs = 1000;
 
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
@@ -44,12 +44,12 @@ internal sealed class SharingHost : IDisposable
     {
         (_loop, _engine, _controller, _options, _nameOf) = (loop, engine, controller, options, nameOf);
         (_context, _hub) = (options.Balancers!, options.Balancers!.Hub);
-        string folder = Path.GetFullPath(Path.Combine(options.StateFolder, ".."));
+        string directory = Path.GetFullPath(Path.Combine(options.StateDirectory, ".."));
         void Warn(string text) => Log.Sharing(options.Logger, text);
         _worker = new FileWorker(loop);
-        _store = new FileStore(Path.Combine(folder, "files"));
-        _tools = new FileTools(options.RunFolder);
-        _journal = new ClusterJournal(_hub, _worker, Path.Combine(folder, "journal"), text =>
+        _store = new FileStore(Path.Combine(directory, "files"));
+        _tools = new FileTools(options.RunDirectory);
+        _journal = new ClusterJournal(_hub, _worker, Path.Combine(directory, "journal"), text =>
         {
             Warn(text);
             loop.Faults?.Note(FaultReport.StoredFile, text);
@@ -65,7 +65,7 @@ internal sealed class SharingHost : IDisposable
         // The status at the end of an apply must not show the files from before it.
         _journal.Changed += kind => _worker.Contain(() =>
             (kind == ClusterJournal.Result ? Setups : []).ForEach(s => _comparison.Look(s, LocalFilesOf(s))));
-        Look();
+        Poll();
         Prune();
     }
 
@@ -115,7 +115,7 @@ internal sealed class SharingHost : IDisposable
             })],
             [.. compared.SelectMany(c => Problems(c.Name, c.Files?.Differences.Count > 0))])
         {
-            HeldServers = HeldServer.OutIn(_hub).ToDictionary(static s => s.Name, static s => s.State),
+            HeldServers = ServerStateOverride.OutIn(_hub).ToDictionary(static s => s.Name, static s => s.State),
         };
     }
 
@@ -124,14 +124,14 @@ internal sealed class SharingHost : IDisposable
     {
         foreach (string server in servers)
         {
-            _journal.Put(System.Text.Encoding.UTF8.GetBytes(state), HeldServer.KeyPart, server);
+            _journal.Put(System.Text.Encoding.UTF8.GetBytes(state), ServerStateOverride.KeyPart, server);
         }
 
         _hub.Confirm(done);
     }
 
     /// <summary>False: it is no request about files.</summary>
-    public bool Handle(ControlRequest r, Action<ControlResponse> answer)
+    public bool Handle(ControlRequest r, Action<ControlResponse> reply)
     {
         if (r.Command == ControlCommand.ReloadResource)
         {
@@ -158,7 +158,7 @@ internal sealed class SharingHost : IDisposable
             : null;
         if (refusal is not null)
         {
-            answer(new ControlResponse(ControlStatus.Error, "", refusal));
+            reply(new ControlResponse(ControlStatus.Error, "", refusal));
             return true;
         }
 
@@ -169,7 +169,7 @@ internal sealed class SharingHost : IDisposable
         {
             bool goesOn = !request.IsDryRun && responses.TrueForAll(static response => response.Error is null);
             ExpectInstallation(goesOn ? NextStepMs : 0);
-            answer(new ControlResponse(
+            reply(new ControlResponse(
                 ControlStatus.Ok, JsonSerializer.Serialize(responses, FileJson.Default.ListFileResponse)));
         });
         return true;
@@ -307,7 +307,7 @@ internal sealed class SharingHost : IDisposable
             bool isReplaced = _journal.Find(ClusterJournal.Applied, name)?.Stamp != stamp;
             if (!isReplaced && EventLoop.Now < limit && Nodes.Any(n => _rollout.ResultOf(name, n) is null))
             {
-                _loop.Schedule(ResultLookMs, () => _worker.Contain(Await));
+                _loop.Schedule(ResultPollMs, () => _worker.Contain(Await));
                 return;
             }
 
@@ -332,14 +332,14 @@ internal sealed class SharingHost : IDisposable
             return;
         }
 
-        _exchange.Need(request.Version ?? "", lack =>
+        _exchange.Need(request.Version ?? "", impairment =>
         {
             var open = Open(request.Version ?? "", setup);
             var role = setup is null ? BalancerRole.None : _context.RoleOf(setup.Resource);
             var stage = command == FileCommand.Stage && setup is not null ? Stage(request, setup) : null;
             _worker.Run(() =>
             {
-                var installer = lack is null ? open() : throw new IOException(lack);
+                var installer = impairment is null ? open() : throw new IOException(impairment);
                 response = response with
                 {
                     Difference = installer.Difference(response.Node),
@@ -393,9 +393,9 @@ internal sealed class SharingHost : IDisposable
         setup is not null && new CibResources(_controller.Cib).Find(setup.Name)?.Meta(LocalFiles.Attribute) is { } names
             ? new LocalFiles(names, FilePaths.Parent(setup.Arguments[1])) : LocalFiles.None;
 
-    private void Look()
+    private void Poll()
     {
-        _loop.ScheduleAligned(LookMs, () => _worker.Contain(Look));
+        _loop.ScheduleAligned(PollMs, () => _worker.Contain(Poll));
         EndOverruledHolds();
         foreach (var setup in Setups)
         {
@@ -410,11 +410,11 @@ internal sealed class SharingHost : IDisposable
     /// </summary>
     private void EndOverruledHolds()
     {
-        var ended = HeldServer.OutIn(_hub).Where(held => Setups.Exists(s => held.IsReadyIn(_hub[s.Name])))
+        var ended = ServerStateOverride.OutIn(_hub).Where(held => Setups.Exists(s => held.IsReadyIn(_hub[s.Name])))
             .Select(static held => held.Name).ToArray();
         if (ended.Length > 0)
         {
-            HoldServers(ended, HeldServer.Ready, static () => { });
+            HoldServers(ended, ServerStateOverride.Ready, static () => { });
         }
     }
 

@@ -9,7 +9,7 @@ namespace Buoy.Cluster.Traffic;
 internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
 {
     /// <summary>A scanner can ask for each port of a range.</summary>
-    private const int MostPorts = 256;
+    private const int MaxPorts = 256;
     private const int RateSeconds = 60;
 
     /// <summary>The new clients of each second.</summary>
@@ -23,7 +23,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
     private bool _isHere;
     private string? _address;
 
-    public MoveTrial Trial { get; } = new();
+    public MoveProbation Probation { get; } = new();
 
     public RefusalWatch Refusals { get; private set; } = new();
 
@@ -73,12 +73,13 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
     /// <summary>Once a second while the address is here.</summary>
     /// <param name="isReloaded">The last counts of a balancer are lost.</param>
     /// <param name="mustRespond">Whether the configuration shows that a port is not one-way.</param>
-    public List<PortReport> Look(Func<int, bool> listens, IEnumerable<(FlowKey Flow, bool IsReset)> syns,
+    public List<PortReport> Poll(Func<int, bool> listens, IEnumerable<(FlowKey Flow, bool IsReset)> syns,
         IEnumerable<ClientCounts> counted, long now, bool isReloaded = false, Func<int, bool>? mustRespond = null)
     {
         if (!_isHere && _previous is var (from, last) && isImpaired(from))
         {
-            Trial.Begin(from, _known.Where(k => now - k.Value.ServedAt < MoveTrial.TrialMs).Select(k => k.Key),
+            Probation.Begin(
+                from, _known.Where(k => now - k.Value.ServedAt < MoveProbation.ProbationMs).Select(k => k.Key),
                 last.Ports ?? [], now);
         }
 
@@ -88,7 +89,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
         _responding.RemoveWhere(p => !listens(p));
         foreach (int port in counts.Select(static c => c.Key)
             .Union(_known.Keys.Union(arrived.Select(static a => a.Key)).Where(listens)).Except(_ports.Keys)
-            .Take(MostPorts - _ports.Count).ToList())
+            .Take(MaxPorts - _ports.Count).ToList())
         {
             var (known, servedAt) = _known.GetValueOrDefault(port);
             _ports[port] = new(port, known?.Regulars ?? [], known?.Usual ?? default) { AcceptedAt = servedAt };
@@ -103,7 +104,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
         foreach (var (port, traffic) in _ports)
         {
             traffic.Responds |= _responding.Contains(port) || mustRespond?.Invoke(port) == true;
-            traffic.Look(arrived[port], [.. counts[port]], now, isReloaded);
+            traffic.Poll(arrived[port], [.. counts[port]], now, isReloaded);
         }
 
         var reports = _ports.Values.Where(static p => p.HasHadClients).Select(static p => p.Report).ToList();

@@ -1,4 +1,4 @@
-using Buoy.Agents.Fitness;
+using Buoy.Agents.NodeHealth;
 
 namespace Buoy.Cluster.Traffic;
 
@@ -15,7 +15,7 @@ internal sealed class BalancerChanges
     public long At { get; private set; } = long.MinValue;
 
     /// <summary>Once a second.</summary>
-    public void Look(List<RunningBalancer> processes, long unixSeconds, long now)
+    public void Poll(List<RunningBalancer> processes, long unixSeconds, long now)
     {
         HashCode hash = default;
         foreach (var c in processes.SelectMany(static p => p.Inventory?.Certificates ?? []))

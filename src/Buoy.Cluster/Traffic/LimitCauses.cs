@@ -17,12 +17,12 @@ internal static class LimitCauses
             return report;
         }
 
-        bool lackResponses = ports.Any(static p => p.State == PortState.NotAnswered || p.Drop is not null);
+        bool lacksResponses = ports.Any(static p => p.State == PortState.NotAnswered || p.Drop is not null);
         return report with
         {
             Ports = [.. ports.Select(port => WithLimit(port, listenerOf(port.Port), limits))],
             WithoutPorts = ListOrNull(limits.SelectMany(static l => l.WithoutPorts)),
-            Queueing = lackResponses ? ListOrNull(limits.SelectMany(static l => l.Queueing)) : null,
+            Queueing = lacksResponses ? ListOrNull(limits.SelectMany(static l => l.Queueing)) : null,
         };
     }
 

@@ -11,7 +11,7 @@ namespace Buoy.Cluster.Traffic;
 /// <param name="regulars">The clients that the previous active node knew.</param>
 internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRates usual = default)
 {
-    private const int RecentMs = 10_000, ForgetMs = 30_000, MostRegulars = 32, MostWaiting = 256;
+    private const int RecentMs = 10_000, ForgetMs = 30_000, MaxRegulars = 32, MaxWaiting = 256;
 
     /// <summary>Clients must fail in so many different seconds, with no success between them.</summary>
     private const int BadSeconds = 3;
@@ -25,7 +25,7 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
     /// <summary>SYNs since the last accepted client, with the time of the look that found each.</summary>
     private readonly List<(FlowKey Flow, long At)> _waiting = [];
     private readonly List<long> _failures = [], _silences = [];
-    private long _lost, _accepted, _answered, _lookedAt;
+    private long _lost, _accepted, _answered, _polledAt;
     private long? _servedAt;
 
     public PortState State { get; private set; }
@@ -49,22 +49,22 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
 
     /// <summary>Once a second.</summary>
     /// <param name="isReloaded">The last counts of a balancer are lost.</param>
-    public void Look(IEnumerable<(FlowKey Flow, bool IsReset)> arrived, IReadOnlyList<ClientCounts> counts, long now,
+    public void Poll(IEnumerable<(FlowKey Flow, bool IsReset)> arrived, IReadOnlyList<ClientCounts> counts, long now,
         bool isReloaded = false)
     {
         if (isReloaded)
         {
             // The previous process may have accepted these clients, and those of the last look.
             arrived = [];
-            _waiting.RemoveAll(w => w.At == _lookedAt);
+            _waiting.RemoveAll(w => w.At == _polledAt);
         }
 
-        _lookedAt = now;
-        LookAtArrivals(arrived, counts, now);
+        _polledAt = now;
+        CheckArrivals(arrived, counts, now);
         int answered = counts.Sum(static c => c.Answered), connected = counts.Sum(static c => c.Connected);
         _answered += answered;
         Responds |= answered > 0;
-        _share.Look(connected, answered, counts.Sum(static c => c.Failed + c.Silent));
+        _share.Poll(connected, answered, counts.Sum(static c => c.Failed + c.Silent));
         Track(_failures, counts.Any(static c => c.Failed > 0), answered + connected > 0, now);
 
         // Silence is normal for a one-way protocol.
@@ -88,7 +88,7 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
     /// <inheritdoc cref="ClientCounts.LastClient"/>
     private static uint Fold(UInt128 a) => (uint)(a ^ (a >> 32) ^ (a >> 64) ^ (a >> 96));
 
-    private void LookAtArrivals(
+    private void CheckArrivals(
         IEnumerable<(FlowKey Flow, bool IsReset)> arrived, IReadOnlyList<ClientCounts> counts, long now)
     {
         if (counts.Where(static c => c.Accepted > 0).ToList() is [var first, ..] accepted)
@@ -96,7 +96,7 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
             (_accepted, AcceptedAt) = (_accepted + accepted.Sum(static c => c.Accepted), now);
             _waiting.Clear();
             _regulars.Enqueue(first.LastClient);
-            _ = _regulars.Count > MostRegulars && _regulars.TryDequeue(out _);
+            _ = _regulars.Count > MaxRegulars && _regulars.TryDequeue(out _);
             return;
         }
 
@@ -117,9 +117,9 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
 
         // A first second without an accept may only mean that the balancer's report is on its way.
         _lost += _waiting.Count > 0 ? syns.Except(_waiting.Select(static w => w.Flow)).Count() : 0;
-        _waiting.AddRange(syns.DistinctBy(static s => s.Client).Take(MostRegulars).Select(s => (s, now)));
+        _waiting.AddRange(syns.DistinctBy(static s => s.Client).Take(MaxRegulars).Select(s => (s, now)));
         _ = _waiting.RemoveAll(w => now - w.At > ForgetMs);
-        _waiting.RemoveRange(0, Math.Max(0, _waiting.Count - MostWaiting));
+        _waiting.RemoveRange(0, Math.Max(0, _waiting.Count - MaxWaiting));
     }
 
     /// <summary>Those who are not accepted were most of the port's clients, or are many.</summary>

@@ -13,16 +13,16 @@ namespace Buoy.Cluster.Traffic;
 /// <param name="serve">Begins on the loop, and must not block it.</param>
 internal sealed class ProbeRelay(
     EventLoop loop, uint self, Func<string, Task<string>> serve, Action<byte[]> send,
-    Action<long, ControlResponse> answer)
+    Action<long, ControlResponse> reply)
 {
-    private const byte Mark = (byte)RingMessageKind.Probe;
-    private const int PatienceMs = 15_000;
+    private const byte KindByte = (byte)RingMessageKind.Probe;
+    private const int TimeoutMs = 15_000;
 
     /// <summary>The ring takes a message of 1 MiB.</summary>
-    private const int MostBytes = 1_000_000;
+    private const int MaxBytes = 1_000_000;
     private readonly Dictionary<long, string?> _open = [];
 
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
 
     public void Ask(long id, ControlRequest r)
     {
@@ -35,7 +35,7 @@ internal sealed class ProbeRelay(
         }
 
         bool hasLimit = ushort.TryParse(r.Arguments.GetValueOrDefault("timeout"), out ushort seconds);
-        _ = loop.Schedule(hasLimit ? seconds * 1000 : PatienceMs,
+        _ = loop.Schedule(hasLimit ? seconds * 1000 : TimeoutMs,
             () => End(id, new(ControlStatus.Timeout, "", "that node does not respond")));
     }
 
@@ -67,15 +67,15 @@ internal sealed class ProbeRelay(
     }
 
     private static string Bounded(string result) =>
-        Encoding.UTF8.GetByteCount(result) <= MostBytes ? result : "the response has more than 1 MB";
+        Encoding.UTF8.GetByteCount(result) <= MaxBytes ? result : "the response has more than 1 MB";
 
-    private void Send(string text) => send([Mark, .. Encoding.UTF8.GetBytes(text)]);
+    private void Send(string text) => send([KindByte, .. Encoding.UTF8.GetBytes(text)]);
 
     private void End(long id, ControlResponse response)
     {
         if (_open.Remove(id))
         {
-            answer(id, response);
+            reply(id, response);
         }
     }
 }

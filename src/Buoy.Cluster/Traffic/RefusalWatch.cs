@@ -8,7 +8,7 @@ namespace Buoy.Cluster.Traffic;
 /// <param name="Listens">Whether the balancer has a port, on any address.</param>
 /// <param name="IsOpen">Whether any program listens on a port of this floating IP.</param>
 /// <param name="HasHadClients">On any floating IP of any node.</param>
-/// <param name="ChangedAt">See <see cref="RejectionWatch.Look"/>.</param>
+/// <param name="ChangedAt">See <see cref="RejectionWatch.Poll"/>.</param>
 internal sealed record ListenerFacts(
     Func<int, bool> Listens, Func<int, bool> IsOpen, bool HasHadClients, long ChangedAt);
 
@@ -36,7 +36,7 @@ internal sealed class RefusalWatch
     }
 
     /// <summary>Once a second while the address is here.</summary>
-    public List<PortRefusal> Look(IReadOnlyList<PortReport> ports, ListenerFacts listener,
+    public List<PortRefusal> Poll(IReadOnlyList<PortReport> ports, ListenerFacts listener,
         IEnumerable<(FlowKey Flow, bool IsReset)> syns, IEnumerable<ClientCounts> counted, long now)
     {
         Learn(ports, now);
@@ -55,7 +55,7 @@ internal sealed class RefusalWatch
             else
             {
                 _closed.TryAdd(port, new(port, regulars) { AcceptedAt = at });
-                _closed[port].Look(syns.Where(s => s.Flow.Port == port), [], now);
+                _closed[port].Poll(syns.Where(s => s.Flow.Port == port), [], now);
             }
         }
 
@@ -67,10 +67,10 @@ internal sealed class RefusalWatch
 
         foreach (var (port, watch) in _rejections)
         {
-            watch.Look([.. counts[port]], listener.ChangedAt, now);
+            watch.Poll([.. counts[port]], listener.ChangedAt, now);
         }
 
-        var neverOpen = HasHadClients ? [] : _unbound.Look(
+        var neverOpen = HasHadClients ? [] : _unbound.Poll(
             syns.Where(static s => !s.IsReset).Select(static s => s.Flow), listener.Listens, listener.HasHadClients,
             now);
         return

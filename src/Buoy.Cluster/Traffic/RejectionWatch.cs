@@ -8,7 +8,7 @@ namespace Buoy.Cluster.Traffic;
 /// </summary>
 internal sealed class RejectionWatch
 {
-    private const int MostRegulars = 32, BadSeconds = 3, ForgetMs = 30_000, Crowd = 8;
+    private const int MaxRegulars = 32, BadSeconds = 3, ForgetMs = 30_000, Crowd = 8;
 
     /// <summary>A success may be reported so long after the change that it preceded.</summary>
     private const int ReportMs = 3000;
@@ -24,14 +24,14 @@ internal sealed class RejectionWatch
 
     /// <summary>Once a second.</summary>
     /// <param name="changedAt">When the balancer or one of its certificates was last replaced, or one expired.</param>
-    public void Look(IReadOnlyList<RejectionCounts> counts, long changedAt, long now)
+    public void Poll(IReadOnlyList<RejectionCounts> counts, long changedAt, long now)
     {
         if (counts.FirstOrDefault(static c => c.Served > 0) is { Served: > 0 } good)
         {
             (_servedAt, IsFailing) = (now, false);
             _failures.Clear();
             _regulars.Enqueue(good.LastServed);
-            if (_regulars.Count > MostRegulars)
+            if (_regulars.Count > MaxRegulars)
             {
                 _regulars.Dequeue();
             }

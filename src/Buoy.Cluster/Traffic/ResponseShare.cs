@@ -13,7 +13,7 @@ internal sealed class ResponseShare(ClientRates usual)
     private const int RecentSeconds = 10, UsualSeconds = 600, SlowSeconds = 36_000;
 
     /// <summary>Fewer clients, or a shorter burst, can be one browser or a server's restart.</summary>
-    private const int LeastClients = 10, LeastSeconds = 4;
+    private const int MinClients = 10, MinSeconds = 4;
 
     /// <summary>One dead server of three is below this.</summary>
     private const double LowPart = 0.7;
@@ -22,13 +22,13 @@ internal sealed class ResponseShare(ClientRates usual)
     private ClientRates _usual = usual;
 
     /// <summary>Null: the share is as usual.</summary>
-    public ShareDrop? Drop { get; private set; }
+    public SuccessRateDrop? Drop { get; private set; }
 
     /// <summary>For the next active node.</summary>
     public ClientRates Usual => Drop is null ? _recent.Aggregate(_usual, Learn) : _usual;
 
     /// <summary>Once a second.</summary>
-    public void Look(int connected, int answered, int failed)
+    public void Poll(int connected, int answered, int failed)
     {
         // HTTP counts no connections to servers. Its failures are all known.
         _recent.Enqueue(new(1, answered, failed, Math.Max(0, connected - answered)));
@@ -36,7 +36,7 @@ internal sealed class ResponseShare(ClientRates usual)
         Drop = Judge();
     }
 
-    private ShareDrop? Judge()
+    private SuccessRateDrop? Judge()
     {
         double answered = _recent.Sum(static s => s.Answered), seconds = _recent.Count;
 
@@ -44,11 +44,11 @@ internal sealed class ResponseShare(ClientRates usual)
         double waiting = Math.Min(_recent.Sum(static s => s.Waiting) - (_usual.Waiting * seconds),
             (_usual.Answered * seconds) - answered);
         double lost = Math.Max(_recent.Sum(static s => s.Failed), waiting);
-        bool isKnown = _usual.Answered * _usual.Seconds >= LeastClients;
-        bool lasts = _recent.Count(s => s.Failed > 0 || s.Waiting > _usual.Waiting) >= LeastSeconds;
+        bool isKnown = _usual.Answered * _usual.Seconds >= MinClients;
+        bool lasts = _recent.Count(s => s.Failed > 0 || s.Waiting > _usual.Waiting) >= MinSeconds;
 
         // At night the same scanners are a larger share of the clients.
-        bool hasGrown = lost >= Math.Max(LeastClients, 2 * _usual.Failed * seconds);
+        bool hasGrown = lost >= Math.Max(MinClients, 2 * _usual.Failed * seconds);
         double now = answered / (answered + lost), before = _usual.Answered / (_usual.Answered + _usual.Failed);
         return isKnown && lasts && hasGrown && now < LowPart * before
             ? new((int)Math.Round(100 * now), (int)Math.Round(100 * before)) : null;

@@ -7,9 +7,9 @@ using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Control;
 using Buoy.Linux;
-using Buoy.Network.Fitness;
 using Buoy.Network.Floating;
 using Buoy.Network.GuardHost;
+using Buoy.Network.NodeHealth;
 using Buoy.Replication;
 using Buoy.Service;
 
@@ -23,20 +23,20 @@ internal sealed class TrafficHost(
     EventLoop loop, AddressNode node, BalancerContext balancers, ClusterController controller, Action<byte[]> send,
     Action<string> problem) : IDisposable
 {
-    private const byte Mark = (byte)RingMessageKind.Traffic;
+    private const byte KindByte = (byte)RingMessageKind.Traffic;
 
     /// <summary>A change of state is sent at once. Mere numbers wait, because each message wakes the ring.</summary>
-    private const int LookMs = 1000, NumbersMs = 5000;
-    private const int MostBans = 64;
+    private const int PollMs = 1000, NumbersMs = 5000;
+    private const int MaxBans = 64;
 
     /// <summary>Of all floating IPs in one message. That keeps it well below what the ring takes.</summary>
-    private const int MostPorts = 1000;
+    private const int MaxPorts = 1000;
 
     private readonly SortedDictionary<uint, List<TrafficReport>> _reports = [];
     private readonly Dictionary<string, AddressTraffic> _addresses = [];
     private readonly List<SynSample> _samples = [];
     private readonly Queue<IPNetwork> _banned = [];
-    private readonly List<(Need Need, string? Problem)> _verdicts = [];
+    private readonly List<(HealthRequirement Need, string? Problem)> _verdicts = [];
     private readonly BalancerChanges _changes = new();
     private HashSet<IPAddress> _sampled = [];
     private (string? States, long Numbers, long At) _sent = ("", 0, 0);
@@ -55,7 +55,7 @@ internal sealed class TrafficHost(
             Ports = r.Ports?.Select(static p => p with { Regulars = null, Usual = null, Responds = null }).ToList(),
         });
 
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
 
     /// <param name="left">Also a node that is back already, with another daemon.</param>
     public void OnView(IEnumerable<uint> left)
@@ -63,7 +63,7 @@ internal sealed class TrafficHost(
         left.ToList().ForEach(id => _reports.Remove(id));
         _sent.States = _sent.States == "" ? "" : null;
         balancers.Probes = CurrentProbes;
-        _timer ??= loop.ScheduleAligned(LookMs, Look);
+        _timer ??= loop.ScheduleAligned(PollMs, Poll);
     }
 
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
@@ -84,7 +84,7 @@ internal sealed class TrafficHost(
     public void OnDisconnected(IPNetwork clients)
     {
         _banned.Enqueue(clients);
-        _ = _banned.Count > MostBans && _banned.TryDequeue(out _);
+        _ = _banned.Count > MaxBans && _banned.TryDequeue(out _);
     }
 
     public void Dispose()
@@ -95,34 +95,36 @@ internal sealed class TrafficHost(
 
     /// <summary>Of too many ports, each floating IP names its worst.</summary>
     internal static byte[] Encode(List<TrafficReport> reports) => JsonSerializer.SerializeToUtf8Bytes(
-        reports.Sum(static r => r.Ports?.Count) <= MostPorts ? reports : reports.ConvertAll(r => r with
+        reports.Sum(static r => r.Ports?.Count) <= MaxPorts ? reports : reports.ConvertAll(r => r with
         {
-            Ports = r.Ports?.OrderByDescending(static p => p.State).Take(MostPorts / reports.Count).ToList(),
+            Ports = r.Ports?.OrderByDescending(static p => p.State).Take(MaxPorts / reports.Count).ToList(),
         }), ControlJson.Default.ListTrafficReport);
 
     private AddressTraffic Of(string resource) =>
         _addresses.GetValueOrDefault(resource) ?? (_addresses[resource] = new AddressTraffic(IsImpaired));
 
     private bool IsImpaired(uint id) =>
-        NodeLack.Certain(controller.Cib).Any(l => l.Node == NameOf(id) && !l.IsMinor && l.Kind != NodeLack.Clients);
+        NodeImpairment.Certain(controller.Cib)
+            .Any(l => l.Node == NameOf(id) && !l.IsMinor && l.Kind != NodeImpairment.Clients);
 
-    private void Look()
+    private void Poll()
     {
-        _timer = loop.ScheduleAligned(LookMs, Look);
+        _timer = loop.ScheduleAligned(PollMs, Poll);
         if (!loop.Contain("traffic", Count))
         {
             // Counters that stand still must not move a floating IP, or show clients as served.
             _verdicts.AddRange(
                 from a in _addresses
-                where a.Value.Trial.Mark is not null
-                select (new Need(a.Key, Need.Clients, $"{a.Value.Trial.Mark!.Value.Node}"), (string?)null));
+                where a.Value.Probation.Rollback is not null
+                select (new HealthRequirement(
+                    a.Key, HealthRequirement.Clients, $"{a.Value.Probation.Rollback!.Value.Node}"), (string?)null));
             _addresses.Clear();
-            node.Fitness.Clients.Clear();
+            node.Health.Clients.Clear();
             Publish([]);
         }
 
         // These reach the floating IPs, whose exceptions must not be contained.
-        _verdicts.ForEach(v => node.Fitness.Note(v.Need, v.Problem));
+        _verdicts.ForEach(v => node.Health.Note(v.Need, v.Problem));
         _verdicts.Clear();
     }
 
@@ -142,7 +144,7 @@ internal sealed class TrafficHost(
         balancers.ShareProbes();
         var own = node.Hosts.Where(static h => h.Machine?.Role == AddressRole.Active).ToList();
         var reports = Measure(own);
-        var lacks = new Lazy<List<NodeLack>>(() => [.. NodeLack.Certain(controller.Cib)]);
+        var impairments = new Lazy<List<NodeImpairment>>(() => [.. NodeImpairment.Certain(controller.Cib)]);
         foreach (var (resource, traffic) in _addresses)
         {
             if (!reports.TryGetValue(resource, out var report))
@@ -150,9 +152,9 @@ internal sealed class TrafficHost(
                 traffic.Leave();
             }
 
-            if (traffic.Trial.IsOpen)
+            if (traffic.Probation.IsOpen)
             {
-                Judge(resource, traffic.Trial, report, lacks.Value);
+                Judge(resource, traffic.Probation, report, impairments.Value);
             }
         }
 
@@ -166,9 +168,9 @@ internal sealed class TrafficHost(
         balancers.Processes.Values.ToList().ForEach(static p => p.Counts.Clear());
         var syns = Arrivals(balancers.Setups.Count == 0 ? [] : [.. own.Select(static h => h.Kernel!.Address)])
             .ToLookup(static s => s.To, static s => (s.Flow, s.IsReset));
-        var (reports, evidence) = (new Dictionary<string, TrafficReport>(), node.Fitness.Clients);
+        var (reports, evidence) = (new Dictionary<string, TrafficReport>(), node.Health.Clients);
         evidence.Clear();
-        _changes.Look(
+        _changes.Poll(
             counting.ConvertAll(static p => p.Value), DateTimeOffset.UtcNow.ToUnixTimeSeconds(), EventLoop.Now);
         bool hasHadClients = _addresses.Values.Any(static a => a.Refusals.HasHadClients);
         foreach (var host in own)
@@ -182,7 +184,7 @@ internal sealed class TrafficHost(
             IReadOnlyCollection<ushort>? open = null;
             bool IsOpen(int port) => (open ??= OpenPorts(host)).Contains((ushort)Mapped(port));
             bool IsKubernetes(int port) => behind.Exists(p => p.Value.KubernetesPorts.Contains(Mapped(port)));
-            var ports = behind.Count == 0 ? null : traffic.Look(
+            var ports = behind.Count == 0 ? null : traffic.Poll(
                 Listens, syns[address], counts[address], EventLoop.Now, _changes.IsReloaded, IsKubernetes);
             var report = new TrafficReport(host.Resource, $"{address}", controller.NodeName, ports,
 
@@ -192,7 +194,7 @@ internal sealed class TrafficHost(
                 host.Conflict.Stranger(EventLoop.Now)?.ToString())
             {
                 ClientRate = traffic.ClientRate,
-                Refusals = ports is null ? null : traffic.Refusals.Look(ports,
+                Refusals = ports is null ? null : traffic.Refusals.Poll(ports,
                     new(Listens, IsOpen, hasHadClients, _changes.At), syns[address], counts[address], EventLoop.Now),
             };
             report = LimitCauses.AddTo(report, behind.ConvertAll(static p => p.Value.Limits), Mapped);
@@ -256,17 +258,18 @@ internal sealed class TrafficHost(
         return !_banned.Any(network => network.Contains(source)) && !_probes.Contains(source, new(to, flow.Port));
     }
 
-    private void Judge(string resource, MoveTrial trial, TrafficReport? here, List<NodeLack> lacks)
+    private void Judge(string resource, MoveProbation trial, TrafficReport? here, List<NodeImpairment> impairments)
     {
-        var before = trial.Mark;
+        var before = trial.Rollback;
         bool moves = node.Find(resource)?.Machine is { IsShared: false };
-        trial.Look(here, id => !moves || !node.Nodes.Contains(id) ? null
+        trial.Poll(here, id => !moves || !node.Nodes.Contains(id) ? null
             : (_reports.GetValueOrDefault(id)?.Find(r => r.Resource == resource),
-                [.. lacks.Where(l => l.ServesNobody && l.Node == NameOf(id)).Select(static l => l.Kind)]),
+                [.. impairments.Where(l => l.ServesNobody && l.Node == NameOf(id)).Select(static l => l.Kind)]),
             EventLoop.Now);
-        if ((trial.Mark ?? before) is var (from, port))
+        if ((trial.Rollback ?? before) is var (from, port))
         {
-            _verdicts.Add((new Need(resource, Need.Clients, $"{from}"), trial.Mark is null ? null
+            _verdicts.Add(
+                (new HealthRequirement(resource, HealthRequirement.Clients, $"{from}"), trial.Rollback is null ? null
                 : $"clients of port {port} were served by {NameOf(from)}, and failed after the move to this node"));
         }
     }
@@ -287,7 +290,7 @@ internal sealed class TrafficHost(
             && (states != _sent.States || (numbers != _sent.Numbers && EventLoop.Now - _sent.At >= NumbersMs)))
         {
             _sent = (states, numbers, EventLoop.Now);
-            send([Mark, .. Encode(reports)]);
+            send([KindByte, .. Encode(reports)]);
         }
     }
 }

@@ -9,7 +9,7 @@ namespace Buoy.Cluster.Traffic;
 internal sealed class UnboundPorts
 {
     /// <summary>One connection that a firewall drops repeats its SYN, so only new connections count.</summary>
-    private const int BadSeconds = 8, ForgetMs = 30_000, MostPerSecond = 32;
+    private const int BadSeconds = 8, ForgetMs = 30_000, MaxPerSecond = 32;
     private const int Http = 80, Https = 443, KubernetesApi = 6443;
 
     private readonly List<(FlowKey Flow, long At)> _arrivals = [];
@@ -17,11 +17,11 @@ internal sealed class UnboundPorts
     /// <summary>Once a second. It returns the ports at which clients keep arriving.</summary>
     /// <param name="listens">Whether the balancer has a port, on any address.</param>
     /// <param name="hasHadClients">The balancer has had clients elsewhere, so its ports are the intended ones.</param>
-    public List<int> Look(IEnumerable<FlowKey> syns, Func<int, bool> listens, bool hasHadClients, long now)
+    public List<int> Poll(IEnumerable<FlowKey> syns, Func<int, bool> listens, bool hasHadClients, long now)
     {
         _arrivals.RemoveAll(a => now - a.At > ForgetMs);
         _arrivals.AddRange([.. syns.Except(_arrivals.Select(static a => a.Flow))
-            .DistinctBy(static s => (s.Client, s.Port)).Take(MostPerSecond).Select(s => (s, now))]);
+            .DistinctBy(static s => (s.Client, s.Port)).Take(MaxPerSecond).Select(s => (s, now))]);
         return
         [
             .. from source in _arrivals.GroupBy(static a => a.Flow.Client)

@@ -11,41 +11,43 @@ internal sealed class DatagramLink : IWitnessLink
 {
     private const int ResolveMs = 30_000, SilentMs = 10_000, NextAddressMs = 2500;
     private readonly EventLoop _loop;
-    private readonly Action<WitnessAnswer> _answered;
-    private readonly Action<string> _tell;
+    private readonly Action<WitnessResponse> _onResponse;
+    private readonly Action<string> _report;
     private readonly string _host;
     private readonly ushort _port;
     private readonly byte[] _key = new byte[WitnessCodec.KeyBytes];
     private readonly byte[] _datagram = new byte[WitnessCodec.Size], _received = new byte[WitnessCodec.Size + 1];
     private UdpSocket? _socket;
     private UdpEndpoint? _address;
-    private WitnessQuestion? _unsent;
+    private WitnessRequest? _unsent;
     private long _resolvedAt, _answeredAt, _openedAt;
     private List<UdpEndpoint> _addresses = [];
     private int _tried;
     private bool _disposed;
 
-    /// <param name="tell">Gets why there is no answer.</param>
+    /// <param name="report">Gets why there is no answer.</param>
     /// <exception cref="FormatException">The name or the key is none.</exception>
-    public DatagramLink(EventLoop loop, string name, string key, Action<WitnessAnswer> answered, Action<string> tell)
+    public DatagramLink(
+        EventLoop loop, string name, string key, Action<WitnessResponse> answered, Action<string> report)
     {
-        (_loop, _answered, _tell) = (loop, answered, tell);
+        (_loop, _onResponse, _report) = (loop, answered, report);
         if (!WitnessAddress.TryParse(name, out _host, out _port))
         {
-            throw new FormatException($"{WitnessStanding.Host} is '{name}', expected a name or address, with :PORT "
+            throw new FormatException($"{WitnessCoordinator.Host} is '{name}', expected a name or address, with :PORT "
                 + $"where that is not {WitnessCodec.Port}");
         }
 
         if (!Convert.TryFromBase64String(key, _key, out int n) || n != _key.Length)
         {
-            throw new FormatException($"{WitnessStanding.Key} is no key: expected what crm cluster witness add writes");
+            throw new FormatException(
+                $"{WitnessCoordinator.Key} is no key: expected what crm cluster witness add writes");
         }
 
         Resolve();
     }
 
     /// <inheritdoc/>
-    public void Ask(in WitnessQuestion question)
+    public void Ask(in WitnessRequest query)
     {
         if (EventLoop.Now - _resolvedAt >= (_addresses.Count > 0 ? ResolveMs : 2 * NextAddressMs)
             && EventLoop.Now - _answeredAt >= SilentMs)
@@ -59,13 +61,13 @@ internal sealed class DatagramLink : IWitnessLink
             OpenNext();
         }
 
-        _unsent = _socket is null ? question : null;
-        WitnessCodec.Write(_datagram, question, _key);
+        _unsent = _socket is null ? query : null;
+        WitnessCodec.Write(_datagram, query, _key);
         _ = _socket?.Send(_datagram, _address!.Value);
     }
 
     /// <inheritdoc/>
-    public void Leave(in WitnessQuestion farewell) => Ask(farewell);
+    public void Leave(in WitnessRequest farewell) => Ask(farewell);
 
     /// <inheritdoc/>
     public void Dispose()
@@ -93,7 +95,7 @@ internal sealed class DatagramLink : IWitnessLink
             }
             else
             {
-                _tell(found.Exception?.InnerException?.Message ?? "it has no address");
+                _report(found.Exception?.InnerException?.Message ?? "it has no address");
             }
         }), TaskScheduler.Default);
     }
@@ -119,14 +121,14 @@ internal sealed class DatagramLink : IWitnessLink
             var socket = _socket = UdpSocket.Open(new UdpEndpoint(any, 0), 64 * 1024, reuseAddress: false);
             _address = address;
             _loop.Add(socket.Fd, PollEvents.Readable, _ => OnReadable(socket));
-            if (_unsent is { } question)
+            if (_unsent is { } query)
             {
-                Ask(question);
+                Ask(query);
             }
         }
         catch (LinuxException e)
         {
-            _tell(e.Message);
+            _report(e.Message);
         }
     }
 
@@ -145,10 +147,10 @@ internal sealed class DatagramLink : IWitnessLink
         int n;
         while (socket.Fd >= 0 && (n = socket.Receive(_received, out var from)) >= 0)
         {
-            if (from == _address && WitnessCodec.ReadAnswer(_received.AsSpan(0, n), _key) is { } answer)
+            if (from == _address && WitnessCodec.ReadResponse(_received.AsSpan(0, n), _key) is { } reply)
             {
                 _answeredAt = EventLoop.Now;
-                _answered(answer);
+                _onResponse(reply);
             }
         }
     }

@@ -6,10 +6,10 @@ namespace Buoy.Cluster.Witness;
 internal interface IWitnessLink : IDisposable
 {
     /// <summary>Passes a question on.</summary>
-    void Ask(in WitnessQuestion question);
+    void Ask(in WitnessRequest query);
 
     /// <summary>Sends the last question, where that needs no waiting.</summary>
-    void Leave(in WitnessQuestion farewell)
+    void Leave(in WitnessRequest farewell)
     {
     }
 }

@@ -12,7 +12,7 @@ namespace Buoy.Cluster.Witness;
 /// <summary>Reads and writes one Lease over HTTPS, as a service account.</summary>
 public sealed class LeaseApi : IDisposable
 {
-    private const int LongestAnswer = 1 << 20, ConnectSeconds = 10;
+    private const int MaxResponseBytes = 1 << 20, ConnectSeconds = 10;
     private readonly LeaseAddress _address;
     private readonly HttpClient _http;
     private Uri _quickest;
@@ -48,7 +48,7 @@ public sealed class LeaseApi : IDisposable
             },
         })
         {
-            MaxResponseContentBufferSize = LongestAnswer,
+            MaxResponseContentBufferSize = MaxResponseBytes,
             DefaultRequestHeaders =
             {
                 Authorization = new AuthenticationHeaderValue("Bearer", token),

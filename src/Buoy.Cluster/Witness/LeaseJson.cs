@@ -15,31 +15,31 @@ public static class LeaseJson
     {
         string version = Version(lease)
             ?? throw new FormatException("the response has no resourceVersion, expected a Lease");
-        uint holder = 0;
+        uint owner = 0;
         if (Text(lease, "spec", "holderIdentity") is { Length: > 0 } name
-            && !(name.StartsWith(Node, StringComparison.Ordinal) && uint.TryParse(name[Node.Length..], out holder)))
+            && !(name.StartsWith(Node, StringComparison.Ordinal) && uint.TryParse(name[Node.Length..], out owner)))
         {
             throw new FormatException($"the Lease is held by '{name}', expected one that no other program uses");
         }
 
-        return new LeaseState(version, new LeaseTerms(holder, int.TryParse(Note(lease, Token), out int ms) ? ms : 0,
-            holder != 0 && Note(lease, Long) == "true", Note(lease, Wanted) == "true"));
+        return new LeaseState(version, new LeaseSpec(owner, int.TryParse(Note(lease, Token), out int ms) ? ms : 0,
+            owner != 0 && Note(lease, Long) == "true", Note(lease, Wanted) == "true"));
     }
 
     /// <summary>The merge patch of a write. Duration and time are for people: no node reads them.</summary>
     public static JsonObject Patch(WriteLease write)
     {
-        var terms = write.Terms;
+        var settings = write.Spec;
         var patch = Patch(write.Version, new JsonObject
         {
-            [Token] = terms.TokenMs.ToString(CultureInfo.InvariantCulture),
-            [Long] = terms.IsLong ? "true" : null,
-            [Wanted] = terms.IsWanted ? "true" : null,
+            [Token] = settings.TokenMs.ToString(CultureInfo.InvariantCulture),
+            [Long] = settings.IsLong ? "true" : null,
+            [Wanted] = settings.IsWanted ? "true" : null,
         });
         patch["spec"] = new JsonObject
         {
-            ["holderIdentity"] = $"{Node}{terms.Holder}",
-            ["leaseDurationSeconds"] = Math.Max(1, (terms.TokenMs + 999) / 1000),
+            ["holderIdentity"] = $"{Node}{settings.Holder}",
+            ["leaseDurationSeconds"] = Math.Max(1, (settings.TokenMs + 999) / 1000),
             ["renewTime"] = DateTime.UtcNow.ToString("yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'", CultureInfo.InvariantCulture),
         };
         return patch;

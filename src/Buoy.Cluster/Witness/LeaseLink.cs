@@ -5,20 +5,20 @@ using Buoy.Membership.Witness;
 namespace Buoy.Cluster.Witness;
 
 /// <summary>A Lease in the Kubernetes API as a witness: the election runs on the loop, HTTPS beside it.</summary>
-/// <param name="tell">Gets why there is no answer.</param>
-internal sealed class LeaseLink(EventLoop loop, LeaseApi api, Action<WitnessAnswer> answered, Action<string> tell)
+/// <param name="report">Gets why there is no answer.</param>
+internal sealed class LeaseLink(EventLoop loop, LeaseApi api, Action<WitnessResponse> answered, Action<string> report)
     : IWitnessLink
 {
-    private const int LeastTimeoutMs = 1000, HedgesInToken = 6;
+    private const int MinTimeoutMs = 1000, HedgesInToken = 6;
     private readonly LeaseElection _election = new(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)));
     private int _tokenMs;
     private bool _disposed;
 
     /// <inheritdoc/>
-    public void Ask(in WitnessQuestion question)
+    public void Ask(in WitnessRequest query)
     {
-        _tokenMs = question.TokenMs;
-        Carry(_election.OnQuestion(question, EventLoop.Now));
+        _tokenMs = query.TokenMs;
+        Carry(_election.OnRequest(query, EventLoop.Now));
     }
 
     /// <inheritdoc/>
@@ -32,9 +32,9 @@ internal sealed class LeaseLink(EventLoop loop, LeaseApi api, Action<WitnessAnsw
     {
         foreach (var step in steps)
         {
-            if (step is LeaseAnswer a)
+            if (step is LeaseResponse a)
             {
-                answered(a.Answer);
+                answered(a.Response);
                 continue;
             }
 
@@ -47,7 +47,7 @@ internal sealed class LeaseLink(EventLoop loop, LeaseApi api, Action<WitnessAnsw
     /// <summary>A read goes to all servers at once: so each connection is open when a write needs it.</summary>
     private async Task<LeaseState?> Request(WriteLease? write, int tokenMs) =>
         await api.AskAny(write is null ? null : LeaseJson.Patch(write).ToJsonString(),
-            write is null ? 0 : tokenMs / HedgesInToken, Math.Max(tokenMs, LeastTimeoutMs)) is { } lease
+            write is null ? 0 : tokenMs / HedgesInToken, Math.Max(tokenMs, MinTimeoutMs)) is { } lease
             ? LeaseJson.Read(lease) : null;
 
     private void OnEnded(Task<LeaseState?> request)
@@ -60,7 +60,7 @@ internal sealed class LeaseLink(EventLoop loop, LeaseApi api, Action<WitnessAnsw
         long now = EventLoop.Now;
         if (request.Exception is { } e)
         {
-            tell(e.InnerException!.Message);
+            report(e.InnerException!.Message);
             Carry(_election.OnFailed(now));
         }
         else

@@ -72,7 +72,7 @@ public sealed class CgiParameters
     /// </summary>
     public void AddHeaders(FieldReader fields)
     {
-        Span<byte> buffer = stackalloc byte[5 + PackedHead.LongestName];
+        Span<byte> buffer = stackalloc byte[5 + PackedHeaders.MaxName];
         while (fields.Next(out var field, out var value))
         {
             if (field.ContainsAnyExcept(NameBytes))

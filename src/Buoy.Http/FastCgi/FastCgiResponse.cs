@@ -121,7 +121,7 @@ public sealed class FastCgiResponse(
     {
         if (IsChunked)
         {
-            _ = content.Length.TryFormat(_output.Room(8), out int digits, "x", Numbers);
+            _ = content.Length.TryFormat(_output.Reserve(8), out int digits, "x", Numbers);
             _output.Add(digits);
             WriteLine(default);
             WriteLine(content);

@@ -15,7 +15,7 @@ public class ByteQueue(SpareBuffers? spare = null)
     public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(_start, Length);
 
     /// <summary>Room for that many bytes, of which <see cref="Add"/> says how many were written.</summary>
-    public Span<byte> Room(int size)
+    public Span<byte> Reserve(int size)
     {
         if (_end + size > _bytes.Length)
         {
@@ -59,7 +59,7 @@ public class ByteQueue(SpareBuffers? spare = null)
 
     public void Append(ReadOnlySpan<byte> bytes)
     {
-        bytes.CopyTo(Room(bytes.Length));
+        bytes.CopyTo(Reserve(bytes.Length));
         _end += bytes.Length;
     }
 

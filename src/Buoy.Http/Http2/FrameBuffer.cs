@@ -8,7 +8,7 @@ public sealed class FrameBuffer(SpareBuffers? spare = null) : ByteQueue(spare)
     /// <summary>A frame with its payload.</summary>
     public void Write(FrameType type, FrameFlags flags, int stream, ReadOnlySpan<byte> payload)
     {
-        var room = Room(FrameHeader.Size + payload.Length);
+        var room = Reserve(FrameHeader.Size + payload.Length);
         new FrameHeader(payload.Length, type, flags, stream).Write(room);
         payload.CopyTo(room[FrameHeader.Size..]);
         Add(room.Length);

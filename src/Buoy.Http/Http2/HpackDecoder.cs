@@ -19,7 +19,7 @@ public enum HpackResult : byte
 public sealed class HpackDecoder
 {
     /// <summary>Numbers in a block are smaller than this.</summary>
-    private const int LargestNumber = int.MaxValue >> 1;
+    private const int MaxNumber = int.MaxValue >> 1;
 
     private readonly HpackTable _table = new();
 
@@ -58,7 +58,7 @@ public sealed class HpackDecoder
             }
 
             // A new size of the table: at the beginning only, and never above what we allow.
-            if (_begun || !Number(ref block, 5, out int size) || size > HpackTable.Most)
+            if (_begun || !Number(ref block, 5, out int size) || size > HpackTable.SizeLimit)
             {
                 return HpackResult.Broken;
             }
@@ -114,10 +114,10 @@ public sealed class HpackDecoder
     /// <summary>RFC 7541, 5.1.</summary>
     internal static bool Number(scoped ref ReadOnlySpan<byte> block, int bits, out int number)
     {
-        int most = (1 << bits) - 1;
-        number = block[0] & most;
+        int max = (1 << bits) - 1;
+        number = block[0] & max;
         int at = 1;
-        if (number == most)
+        if (number == max)
         {
             byte b;
             int shift = 0;
@@ -130,7 +130,7 @@ public sealed class HpackDecoder
 
                 b = block[at++];
                 long sum = number + ((long)(b & 0x7f) << shift);
-                if (sum > LargestNumber)
+                if (sum > MaxNumber)
                 {
                     return false;
                 }

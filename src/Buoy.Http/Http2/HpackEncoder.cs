@@ -76,16 +76,16 @@ public static class HpackEncoder
 
     internal static int WriteNumber(Span<byte> into, int bits, int number)
     {
-        int most = (1 << bits) - 1;
-        if (number < most)
+        int max = (1 << bits) - 1;
+        if (number < max)
         {
             into[0] = (byte)number;
             return 1;
         }
 
-        into[0] = (byte)most;
+        into[0] = (byte)max;
         int at = 1;
-        for (number -= most; number >= 0x80; number >>= 7)
+        for (number -= max; number >= 0x80; number >>= 7)
         {
             into[at++] = (byte)(number | 0x80);
         }

@@ -10,9 +10,9 @@ public sealed class HpackTable
     public const int Overhead = 32;
 
     /// <summary>Largest table: what peers are told, and the protocol's own first value.</summary>
-    public const int Most = 4096;
-    private const int LeastBytes = 256;
-    private const int LeastEntries = 8;
+    public const int SizeLimit = 4096;
+    private const int MinBytes = 256;
+    private const int MinEntries = 8;
 
     private static readonly (byte[] Name, byte[] Value)[] Static = [.. (
         ":authority|;:method|GET;:method|POST;:path|/;:path|/index.html;:scheme|http;:scheme|https;:status|200;"
@@ -44,7 +44,7 @@ public sealed class HpackTable
     /// <summary>Size as RFC 7541 counts it.</summary>
     public int Size => _end - _start + (_count * Overhead);
 
-    public int MaxSize { get; private set; } = Most;
+    public int MaxSize { get; private set; } = SizeLimit;
 
     /// <summary>The number of the first static field of a name, 0 = there is none.</summary>
     public static int Find(ReadOnlySpan<byte> name)
@@ -112,7 +112,7 @@ public sealed class HpackTable
             return;
         }
 
-        MakeRoom(size);
+        EnsureCapacity(size);
         name.CopyTo(_bytes.AsSpan(_end));
         value.CopyTo(_bytes.AsSpan(_end + name.Length));
         _end += size;
@@ -136,11 +136,11 @@ public sealed class HpackTable
         }
     }
 
-    private void MakeRoom(int size)
+    private void EnsureCapacity(int size)
     {
         if (_count == _entries.Length)
         {
-            var larger = new (ushort, ushort)[Math.Max(LeastEntries, 2 * _count)];
+            var larger = new (ushort, ushort)[Math.Max(MinEntries, 2 * _count)];
             for (int i = 0; i < _count; i++)
             {
                 larger[i] = _entries[(_oldest + i) & (_count - 1)];
@@ -158,7 +158,7 @@ public sealed class HpackTable
         byte[] from = _bytes;
         if (used + size > _bytes.Length)
         {
-            _bytes = new byte[Math.Min(Most, Math.Max(LeastBytes, 2 * (used + size)))];
+            _bytes = new byte[Math.Min(SizeLimit, Math.Max(MinBytes, 2 * (used + size)))];
         }
 
         from.AsSpan(_start, used).CopyTo(_bytes);

@@ -14,12 +14,12 @@ public sealed class Http2Connection
     public static ReadOnlySpan<byte> Preface => "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8;
 
     /// <summary>Largest frame that either side may send: nobody asks for more.</summary>
-    public const int LargestFrame = 16384;
+    public const int MaxFrame = 16384;
 
     /// <summary>Goes with the first GOAWAY: its answer shows that the peer has read that.</summary>
     private static ReadOnlySpan<byte> FarewellPing => "farewell"u8;
 
-    private readonly Http2Tools _tools;
+    private readonly Http2Scratch _tools;
     private readonly Http2Limits _limits;
     private readonly Func<Http2Stream> _newStream;
     private readonly ulong _seed;
@@ -30,7 +30,7 @@ public sealed class Http2Connection
     private readonly FieldBlock _block = new();
     private readonly StreamTable _streams = new();
     private readonly ReceiveWindows _windows;
-    private IdleFrames _idle;
+    private FrameFloodBudget _idle;
     private PeerSettings _peer = new();
 
     /// <summary>Bytes of the preface that are awaited.</summary>
@@ -48,12 +48,12 @@ public sealed class Http2Connection
     /// <param name="seed">What is to look random is made of it.</param>
     /// <param name="now">ms.</param>
     /// <param name="client">We are the client.</param>
-    public Http2Connection(Http2Tools tools, Func<Http2Stream> newStream, ulong seed, long now, bool client = false)
+    public Http2Connection(Http2Scratch tools, Func<Http2Stream> newStream, ulong seed, long now, bool client = false)
     {
         _client = client;
         Output = new FrameBuffer(tools.Spare);
         (_tools, _limits, _newStream, _seed) = (tools, tools.Limits, newStream, seed);
-        _idle = new IdleFrames(_limits, now);
+        _idle = new FrameFloodBudget(_limits, now);
         if (client)
         {
             _preface = 0;
@@ -104,10 +104,11 @@ public sealed class Http2Connection
     public bool TakesUpgrades => _peer.TakesUpgrades;
 
     /// <summary>Streams that the peer may have open.</summary>
-    public int MostStreams => _limits.Streams;
+    public int MaxStreams => _limits.Streams;
 
     /// <summary>May we open another stream? Only the server's settings say whether it takes a second one.</summary>
-    public bool HasRoom => _settled && !IsOver && !HasLeft && Streams.Count < Math.Min(_peer.Streams, _limits.Streams)
+    public bool CanOpenStream =>
+        _settled && !IsOver && !HasLeft && Streams.Count < Math.Min(_peer.Streams, _limits.Streams)
         && _streams.Highest < int.MaxValue - 2;
 
     /// <summary>
@@ -125,7 +126,7 @@ public sealed class Http2Connection
         while (!IsOver && _preface == 0 && input.Length >= FrameHeader.Size)
         {
             var frame = FrameHeader.Read(input);
-            if (frame.Length > LargestFrame)
+            if (frame.Length > MaxFrame)
             {
                 return Fail(ErrorCode.FrameSizeError);
             }
@@ -242,14 +243,14 @@ public sealed class Http2Connection
     {
         switch (_streams.PastOf(frame.Stream))
         {
-            case StreamPast.Idle:
+            case StreamCloseState.Idle:
                 return Fail(ErrorCode.ProtocolError);
-            case StreamPast.ResetByUs:
+            case StreamCloseState.ResetByUs:
             case var _ when mayBeLate:
                 return default;
-            case StreamPast.ResetByPeer:
+            case StreamCloseState.ResetByPeer:
                 return Refuse(frame.Stream, null, ErrorCode.StreamClosed);
-            case StreamPast.Skipped:
+            case StreamCloseState.Skipped:
                 return Fail(ErrorCode.ProtocolError); // 5.1.1
             default:
                 return Fail(ErrorCode.StreamClosed);
@@ -336,8 +337,9 @@ public sealed class Http2Connection
         int id = frame.Stream;
         var stream = _streams.Find(id);
         var head = _tools.Head;
-        bool answer = _client && stream is not { HasAnswer: true };
-        head.Begin(answer ? HeadKind.Answer : stream is null ? HeadKind.Request : HeadKind.Trailers);
+        bool isResponse = _client && stream is not { HasResponse: true };
+        head.Begin(isResponse
+            ? FieldBlockKind.Answer : stream is null ? FieldBlockKind.Request : FieldBlockKind.Trailers);
         _decoder.Begin();
         HpackResult result;
         int room = _limits.Unpacked;
@@ -360,7 +362,7 @@ public sealed class Http2Connection
 
         if (stream is not null)
         {
-            return answer ? TakeAnswer(frame, stream) : TakeTrailers(frame, stream);
+            return isResponse ? TakeResponse(frame, stream) : TakeTrailers(frame, stream);
         }
 
         if (_client || id <= _streams.Highest)
@@ -416,21 +418,21 @@ public sealed class Http2Connection
     }
 
     /// <summary>RFC 9113, 8.1 and 8.3.2.</summary>
-    private Http2Event TakeAnswer(FrameHeader frame, Http2Stream stream)
+    private Http2Event TakeResponse(FrameHeader frame, Http2Stream stream)
     {
         bool ended = frame.Has(FrameFlags.EndStream);
         var head = _tools.Head;
         bool interim = head.Status < 200;
         bool tunnel = stream.IsConnect && head.Status is >= 200 and < 300;
         bool bodiless = stream.IsHead || head.Status is 204 or 304 || tunnel;
-        var text = head.FinishAnswer(tunnel && stream.IsUpgrade ? stream : null);
+        var text = head.FinishResponse(tunnel && stream.IsUpgrade ? stream : null);
         if (head.IsMalformed || (interim && ended)
             || (ended && head.Length > 0 && !stream.IsHead && head.Status is not (204 or 304)))
         {
-            return RefuseAnswer(stream);
+            return RefuseResponse(stream);
         }
 
-        stream.HasAnswer = !interim;
+        stream.HasResponse = !interim;
         stream.IsConnect &= interim || tunnel;
         stream.Promised = interim || tunnel || ended ? -1 : bodiless ? 0 : head.Length;
         stream.RemoteEnded = ended;
@@ -438,7 +440,7 @@ public sealed class Http2Connection
         return new Http2Event(Http2EventKind.Answer, stream, text, ended);
     }
 
-    private Http2Event RefuseAnswer(Http2Stream stream)
+    private Http2Event RefuseResponse(Http2Stream stream)
     {
         var met = Refuse(stream.Id, stream, ErrorCode.ProtocolError);
         return met.Kind == Http2EventKind.Failed ? met : new Http2Event(Http2EventKind.BadAnswer, stream);
@@ -498,9 +500,9 @@ public sealed class Http2Connection
         bool ended = frame.Has(FrameFlags.EndStream);
         stream.ReceiveWindow -= frame.Length;
         stream.Untaken += frame.Length;
-        if (_client && !stream.HasAnswer)
+        if (_client && !stream.HasResponse)
         {
-            return RefuseAnswer(stream); // 8.1: a head comes first
+            return RefuseResponse(stream); // 8.1: a head comes first
         }
 
         if (stream.Promised >= 0)
@@ -591,7 +593,7 @@ public sealed class Http2Connection
             _streams.NotePeersReset(frame.Stream);
         }
 
-        return met.Kind == Http2EventKind.Failed || _now - stream?.OpenedAt >= Http2Stream.PatienceMs
+        return met.Kind == Http2EventKind.Failed || _now - stream?.OpenedAt >= Http2Stream.RapidResetMs
             || AllowsSpare() ? met : Fail(ErrorCode.EnhanceYourCalm);
     }
 
@@ -698,7 +700,7 @@ public sealed class Http2Connection
 
     // What streams say.
 
-    /// <summary>Opens a stream to the server; <see cref="HasRoom"/> says whether that is possible.</summary>
+    /// <summary>Opens a stream to the server; <see cref="CanOpenStream"/> says whether that is possible.</summary>
     public void Open(Http2Stream stream)
     {
         stream.Id = _streams.Highest == 0 ? 1 : _streams.Highest + 2;
@@ -712,7 +714,7 @@ public sealed class Http2Connection
     public bool IsClient => _client;
 
     /// <summary>Bytes of a body that may go out now on a stream.</summary>
-    public int RoomFor(Http2Stream stream) => (int)Math.Max(0, Math.Min(stream.SendWindow, SendWindow));
+    public int SpaceFor(Http2Stream stream) => (int)Math.Max(0, Math.Min(stream.SendWindow, SendWindow));
 
     /// <summary>What stands before the fields of a block; gives the bytes written, one at most.</summary>
     public int BeginBlock(Span<byte> into)
@@ -734,7 +736,7 @@ public sealed class Http2Connection
         var flags = ended ? FrameFlags.EndStream : FrameFlags.None;
         do
         {
-            var part = block[..Math.Min(block.Length, LargestFrame)];
+            var part = block[..Math.Min(block.Length, MaxFrame)];
             block = block[part.Length..];
             Output.Write(type, block.IsEmpty ? flags | FrameFlags.EndHeaders : flags, stream.Id, part);
             (type, flags) = (FrameType.Continuation, FrameFlags.None);
@@ -746,16 +748,16 @@ public sealed class Http2Connection
         }
     }
 
-    /// <summary>DATA; as much as <see cref="RoomFor"/> says at most.</summary>
+    /// <summary>DATA; as much as <see cref="SpaceFor"/> says at most.</summary>
     public void SendData(Http2Stream stream, ReadOnlySpan<byte> data, bool ended)
     {
         stream.SendWindow -= data.Length;
         SendWindow -= data.Length;
         _idle.ExpectUpdates(data.Length);
-        _ = Output.Room(data.Length + ((1 + (data.Length / LargestFrame)) * FrameHeader.Size));
+        _ = Output.Reserve(data.Length + ((1 + (data.Length / MaxFrame)) * FrameHeader.Size));
         do
         {
-            var part = data[..Math.Min(data.Length, LargestFrame)];
+            var part = data[..Math.Min(data.Length, MaxFrame)];
             data = data[part.Length..];
             Output.Write(
                 FrameType.Data, ended && data.IsEmpty ? FrameFlags.EndStream : FrameFlags.None, stream.Id, part);

@@ -15,7 +15,7 @@ public sealed record Http2Limits
     public int SharedWindow { get; init; } = 2 << 20;
 
     /// <summary>Largest window of one stream: about 25 MB/s over a round trip of 50 ms.</summary>
-    public int LargestWindow { get; init; } = 1536 * 1024;
+    public int MaxWindow { get; init; } = 1536 * 1024;
 
     /// <summary>Is the peer told that it may ask for WebSockets (RFC 8441)?</summary>
     public bool WebSockets { get; init; } = true;

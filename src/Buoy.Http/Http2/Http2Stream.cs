@@ -8,7 +8,7 @@ public class Http2Stream
     /// <summary>
     /// A reset after so many ms is a client that gave up, and no flood: the limit on streams bounds their rate.
     /// </summary>
-    public const long PatienceMs = 10;
+    public const long RapidResetMs = 10;
 
     public int Id { get; set; }
 
@@ -61,7 +61,7 @@ public class Http2Stream
     public bool IsSecure { get; set; }
 
     /// <summary>We opened it, and its answer's head came.</summary>
-    public bool HasAnswer { get; set; }
+    public bool HasResponse { get; set; }
 
     /// <summary>Neither side has more to say.</summary>
     public bool IsClosed { get; set; }
@@ -77,6 +77,6 @@ public class Http2Stream
         HasCaughtUp = false;
         Promised = -1;
         Upgrade = WebSocketAccept = null;
-        RemoteEnded = LocalEnded = IsHead = IsConnect = IsUpgrade = IsClosed = Waits = HasAnswer = IsSecure = false;
+        RemoteEnded = LocalEnded = IsHead = IsConnect = IsUpgrade = IsClosed = Waits = HasResponse = IsSecure = false;
     }
 }

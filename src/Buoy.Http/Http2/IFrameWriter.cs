@@ -11,7 +11,7 @@ public interface IFrameWriter
     bool IsUpgrade { get; }
 
     /// <summary>Bytes of a body that may be sent now.</summary>
-    int Room { get; }
+    int Space { get; }
 
     /// <summary>Writes what stands before the fields. Like the next two, it returns the bytes written.</summary>
     int BeginBlock(Span<byte> into);
@@ -34,7 +34,7 @@ public readonly record struct Http2Frames(Http2Connection Connection, Http2Strea
 
     public bool IsUpgrade => Stream.IsUpgrade;
 
-    public int Room => Connection.RoomFor(Stream);
+    public int Space => Connection.SpaceFor(Stream);
 
     public int BeginBlock(Span<byte> into) => Connection.BeginBlock(into);
 

@@ -3,7 +3,7 @@ using System.Buffers.Text;
 namespace Buoy.Http.Http2;
 
 /// <summary>
-/// Turns a message into frames: a response, or a request to a server. Headers come whole (<see cref="StoredHead"/>);
+/// Turns a message into frames: a response, or a request to a server. Headers come whole (<see cref="StoredHeaders"/>);
 /// bodies in any pieces, of which it takes what the peer's windows have room for. A body from HTTP/1.1 ends as its
 /// fields say; one from another stream is plain bytes, and its end and trailers are given apart
 /// (<see cref="EndAfter"/>).
@@ -55,9 +55,9 @@ public struct MessageWriter
     /// </summary>
     /// <param name="frames">Where frames go.</param>
     /// <param name="data">Of the answer.</param>
-    /// <param name="most">Bytes of a body that may be written, besides what windows allow.</param>
+    /// <param name="max">Bytes of a body that may be written, besides what windows allow.</param>
     /// <param name="scratch">For field blocks: twice the longest head.</param>
-    public int Take<T>(T frames, ReadOnlySpan<byte> data, int most, byte[] scratch)
+    public int Take<T>(T frames, ReadOnlySpan<byte> data, int max, byte[] scratch)
         where T : struct, IFrameWriter
     {
         int all = data.Length;
@@ -75,14 +75,14 @@ public struct MessageWriter
 
                     break;
                 case Part.Length or Part.ChunkData or Part.Rest:
-                    int room = Math.Min(most, frames.Room);
+                    int room = Math.Min(max, frames.Space);
                     taken = (int)Math.Min(Math.Min(data.Length, room), _part == Part.Rest ? int.MaxValue : _left);
                     if (taken == 0)
                     {
                         return all - data.Length;
                     }
 
-                    most -= taken;
+                    max -= taken;
                     TakeBody(frames, data[..taken]);
                     break;
                 case Part.Done:
@@ -149,7 +149,7 @@ public struct MessageWriter
     private int TakeHead<T>(T frames, ReadOnlySpan<byte> data, byte[] scratch)
         where T : struct, IFrameWriter
     {
-        var head = new StoredHead(data);
+        var head = new StoredHeaders(data);
         int end = head.Length;
         if (end == 0)
         {
@@ -194,7 +194,7 @@ public struct MessageWriter
     }
 
     /// <summary>RFC 9113, 8.3.1: a request's method, target and Host become pseudo-fields.</summary>
-    private void TakeRequest(Http2Connection connection, Http2Stream stream, in StoredHead head, byte[] scratch)
+    private void TakeRequest(Http2Connection connection, Http2Stream stream, in StoredHeaders head, byte[] scratch)
     {
         // Numbers are used in the order in which requests go out (5.1.1).
         connection.Open(stream);
@@ -246,7 +246,7 @@ public struct MessageWriter
         }
 
         var first = HttpHead.Trim(offered.IndexOf((byte)',') is >= 0 and var comma ? offered[..comma] : offered);
-        return MessageHead.MayUpgradeTo(first) ? first : default;
+        return HeaderValidator.MayUpgradeTo(first) ? first : default;
     }
 
     /// <summary>
@@ -257,7 +257,7 @@ public struct MessageWriter
         where T : struct, IFrameWriter
     {
         int written = 0;
-        Span<byte> lower = stackalloc byte[PackedHead.LongestName];
+        Span<byte> lower = stackalloc byte[PackedHeaders.MaxName];
         while (fields.Next(out var given, out var value))
         {
             if (given.Length > lower.Length)

@@ -26,14 +26,14 @@ public struct PeerSettings()
             switch ((Setting)BinaryPrimitives.ReadUInt16BigEndian(payload))
             {
                 case Setting.HeaderTableSize:
-                    AwaitsTableSize |= value < HpackTable.Most;
+                    AwaitsTableSize |= value < HpackTable.SizeLimit;
                     break;
                 case Setting.MaxConcurrentStreams:
                     Streams = (int)Math.Min(value, int.MaxValue);
                     break;
                 case Setting.EnablePush when value > (isServer ? 0u : 1u):
                 case Setting.EnableConnectProtocol when value > 1:
-                case Setting.MaxFrameSize when value is < Http2Connection.LargestFrame or > 0xffffff:
+                case Setting.MaxFrameSize when value is < Http2Connection.MaxFrame or > 0xffffff:
                     return ErrorCode.ProtocolError;
                 case Setting.InitialWindowSize when value > int.MaxValue:
                     return ErrorCode.FlowControlError;

@@ -80,7 +80,7 @@ public sealed class ReceiveWindows
         }
 
         int more = !stream.HasCaughtUp ? 0
-            : Math.Clamp(_limits.LargestWindow - stream.Window, 0, Math.Min(stream.Window, _spare));
+            : Math.Clamp(_limits.MaxWindow - stream.Window, 0, Math.Min(stream.Window, _spare));
         stream.HasCaughtUp = false;
         _spare -= more;
         stream.Window += more;

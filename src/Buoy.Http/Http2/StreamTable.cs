@@ -1,7 +1,7 @@
 namespace Buoy.Http.Http2;
 
 /// <summary>How a stream came to its end, as far as frames that still come on it matter (RFC 9113, 5.1).</summary>
-public enum StreamPast : byte
+public enum StreamCloseState : byte
 {
     /// <summary>It is still to come.</summary>
     Idle,
@@ -107,26 +107,26 @@ public sealed class StreamTable
     }
 
     /// <summary>Of a stream that is not open.</summary>
-    public StreamPast PastOf(int id)
+    public StreamCloseState PastOf(int id)
     {
         if (id > Highest || (id & 1) == 0)
         {
-            return StreamPast.Idle;
+            return StreamCloseState.Idle;
         }
 
         if (id >= _skippedFrom && id < _skippedTo)
         {
-            return StreamPast.Skipped;
+            return StreamCloseState.Skipped;
         }
 
         foreach (uint reset in _resets)
         {
             if ((reset & int.MaxValue) == (uint)id)
             {
-                return reset == (uint)id ? StreamPast.ResetByUs : StreamPast.ResetByPeer;
+                return reset == (uint)id ? StreamCloseState.ResetByUs : StreamCloseState.ResetByPeer;
             }
         }
 
-        return id <= _forgotten ? StreamPast.ResetByUs : StreamPast.Ended;
+        return id <= _forgotten ? StreamCloseState.ResetByUs : StreamCloseState.Ended;
     }
 }

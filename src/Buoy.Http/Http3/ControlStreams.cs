@@ -7,12 +7,12 @@ namespace Buoy.Http.Http3;
 public sealed class ControlStreams
 {
     /// <summary>Three are needed. The others are for types that clients send to see that they are ignored.</summary>
-    public const int Most = 16;
+    public const int MaxStreams = 16;
 
     /// <summary>In a GOAWAY: open no more requests, but all that are on their way are served.</summary>
     public const long AnyRequest = (1L << 62) - 4;
 
-    private const int Control = 0, Push = 1, Encoder = 2, Decoder = 3, MostSettings = 64;
+    private const int Control = 0, Push = 1, Encoder = 2, Decoder = 3, MaxSettings = 64;
 
     private readonly Dictionary<long, (VarInt Prefix, long? Type)> _streams = [];
     private readonly List<long> _numbers = [];
@@ -110,7 +110,7 @@ public sealed class ControlStreams
         while (_number.Read(ref piece, out long number))
         {
             _numbers.Add(number);
-            if (_numbers.Count > 2 * MostSettings)
+            if (_numbers.Count > 2 * MaxSettings)
             {
                 return Http3Error.ExcessiveLoad;
             }

@@ -32,7 +32,7 @@ public static class Http3Frames
     public const int Data = 0, Headers = 1, CancelPush = 3, Settings = 4, GoAway = 7, MaxPushId = 13;
 
     /// <summary>Of a type below 64 and any length.</summary>
-    public const int LongestHeader = 9;
+    public const int MaxHeader = 9;
 
     /// <summary>Other types are skipped. These include the ones that only HTTP/2 has, which are errors.</summary>
     public static bool IsKnown(long type) => type is <= 9 or MaxPushId;

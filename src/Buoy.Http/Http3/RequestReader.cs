@@ -6,7 +6,7 @@ namespace Buoy.Http.Http3;
 /// Reads a request stream (RFC 9114, 4.1) into packed headers, a plain body and trailers. The fields are checked as
 /// those of HTTP/2 are.
 /// </summary>
-public sealed class RequestReader(Http2Tools tools)
+public sealed class RequestReader(Http2Scratch tools)
 {
     private readonly ByteQueue _section = new(tools.Spare);
     private FrameReader _frames;
@@ -109,7 +109,7 @@ public sealed class RequestReader(Http2Tools tools)
 
     private bool Decode(ReadOnlySpan<byte> section)
     {
-        tools.Head.Begin(HasHeaders ? HeadKind.Trailers : HeadKind.Request);
+        tools.Head.Begin(HasHeaders ? FieldBlockKind.Trailers : FieldBlockKind.Request);
         if (!Qpack.ReadPrefix(ref section))
         {
             return false;
@@ -134,7 +134,7 @@ public sealed class RequestReader(Http2Tools tools)
         var packed = head.IsTooLong ? default : head.Finish(0);
 
         // We do not offer the extended CONNECT of RFC 9220. A host is required (RFC 9114, 4.3.1).
-        if (head.IsMalformed || head.IsUpgrade || (!packed.IsEmpty && new StoredHead(packed).Find("host"u8).IsEmpty))
+        if (head.IsMalformed || head.IsUpgrade || (!packed.IsEmpty && new StoredHeaders(packed).Find("host"u8).IsEmpty))
         {
             return Http3Error.Message;
         }

@@ -17,7 +17,7 @@ internal sealed class CorosyncLibrary(string name)
     /// <summary>
     /// "libquorum.so.5 has no quorum_initialize": the newest thing that a library too old for us lacks.
     /// </summary>
-    public static string? Lacks { get; private set; }
+    public static string? MissingSymbol { get; private set; }
 
     /// <summary>
     /// Address of a function; 0 in a library that is missing, or too old for us: <see cref="Fault"/> tells.
@@ -33,7 +33,7 @@ internal sealed class CorosyncLibrary(string name)
             }
 
             _isOld = true;
-            Lacks = $"{name} has no {function}";
+            MissingSymbol = $"{name} has no {function}";
             return 0;
         }
     }

@@ -46,7 +46,7 @@ public static class CorosyncStatusText
         CorosyncStatus.NoLibrary =>
             "the Corosync libraries (libcpg4, libquorum5, libcmap4, libvotequorum8) are not installed",
         CorosyncStatus.OldLibrary =>
-            $"the Corosync libraries are too old: {CorosyncLibrary.Lacks}; Corosync 3.0 or later is needed",
+            $"the Corosync libraries are too old: {CorosyncLibrary.MissingSymbol}; Corosync 3.0 or later is needed",
         CorosyncStatus.Library => "no response (does corosync run on this node?)",
         CorosyncStatus.Access => "access denied (only root and the users in uidgid.d may connect)",
         CorosyncStatus.NotSupported => "corosync does not run that service",

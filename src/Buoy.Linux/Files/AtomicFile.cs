@@ -18,7 +18,7 @@ public static class AtomicFile
     /// <param name="fill">Writes the content.</param>
     /// <param name="mode">Holds from the first byte on, less the umask. Null: the default of new files.</param>
     /// <param name="flush">
-    /// The content is on the disk before the rename. The rename itself needs <see cref="FolderSync"/>.
+    /// The content is on the disk before the rename. The rename itself needs <see cref="DirectorySync"/>.
     /// </param>
     public static void Write(string path, Action<FileStream> fill, UnixFileMode? mode = null, bool flush = false)
     {

@@ -8,8 +8,8 @@ public sealed class DiskQueue : IDisposable
     /// <summary>A sound disk takes a small file within this time, and no timer of a failover minds it.</summary>
     public const int ShortMs = 50;
 
-    private const int MostWaiting = 10_000, EndMs = 2000;
-    private readonly BlockingCollection<Action> _jobs = new(MostWaiting);
+    private const int MaxWaiting = 10_000, EndMs = 2000;
+    private readonly BlockingCollection<Action> _jobs = new(MaxWaiting);
     private readonly Thread _thread;
     private Task _last = Task.CompletedTask;
 

@@ -8,7 +8,7 @@ public sealed class FileChanges : IDisposable
     private readonly Inotify? _inotify;
 
     /// <summary>In place of inotify, whose instances or watches other programs may have used up.</summary>
-    private FolderPoll? _poll;
+    private DirectoryPoll? _poll;
 
     /// <param name="loop">Where changes are told.</param>
     /// <param name="changed"> Gets the path of what was written, made, renamed or removed; the folder's own path when
@@ -17,25 +17,25 @@ public sealed class FileChanges : IDisposable
         (_loop, _changed, _inotify) = (loop, changed, Inotify.Join(loop, this));
 
     /// <summary>By the id of their watch.</summary>
-    internal Dictionary<int, string> Folders { get; } = [];
+    internal Dictionary<int, string> Directories { get; } = [];
 
     /// <summary>Watches a folder; a second time changes nothing. False: there is none.</summary>
-    public bool Add(string folder)
+    public bool Add(string directory)
     {
-        if (_inotify?.Watch(folder) is >= 0 and var id)
+        if (_inotify?.Watch(directory) is >= 0 and var id)
         {
-            Folders[id] = folder;
+            Directories[id] = directory;
             return true;
         }
 
-        if (_poll is null && Directory.Exists(folder))
+        if (_poll is null && Directory.Exists(directory))
         {
-            _poll = new FolderPoll(_loop, Report);
-            _loop.Faults?.Note("watch", $"cannot watch {folder}, so it is listed each second; "
+            _poll = new DirectoryPoll(_loop, Report);
+            _loop.Faults?.Note("watch", $"cannot watch {directory}, so it is listed each second; "
                 + "raise fs.inotify.max_user_instances or max_user_watches");
         }
 
-        return _poll?.Add(folder) == true;
+        return _poll?.Add(directory) == true;
     }
 
     /// <inheritdoc/>

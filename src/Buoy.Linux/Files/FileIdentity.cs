@@ -7,7 +7,8 @@ namespace Buoy.Linux;
 /// </summary>
 public readonly unsafe partial record struct FileIdentity(ulong Device, ulong Inode)
 {
-    private const int WorkingFolder = -100, EmptyPath = 0x1000, NoFollow = 0x100, WantInode = 0x100, WantBasics = 0x7ff;
+    private const int WorkingDirectory = -100, EmptyPath = 0x1000, NoFollow = 0x100, WantInode = 0x100,
+        WantBasics = 0x7ff;
 
     /// <summary>struct statx in numbers of 64 bits: its size, stx_ino, and stx_dev_major with stx_dev_minor.</summary>
     private const int Size = 32, InodeAt = 4, DeviceAt = 17;
@@ -16,7 +17,7 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
     private const int SizeAt = 5, ChangedAt = 12;
 
     /// <summary>Null: there is no such file.</summary>
-    public static FileIdentity? Of(string path) => Ask(WorkingFolder, path, 0);
+    public static FileIdentity? Of(string path) => Ask(WorkingDirectory, path, 0);
 
     /// <summary>Null: the descriptor is not open.</summary>
     public static FileIdentity? Of(int fd) => Ask(fd, "", EmptyPath);
@@ -24,16 +25,16 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
     /// <summary>Changes with a file's content or mode, and with the entries of a directory. 0: there is none.</summary>
     public static ulong VersionOf(string path)
     {
-        ulong* answer = stackalloc ulong[Size];
-        return statx(WorkingFolder, path, 0, WantBasics, answer) != 0 ? 0
-            : ChangeTime(answer) + (answer[InodeAt] << 32) + (answer[SizeAt] << 16);
+        ulong* reply = stackalloc ulong[Size];
+        return statx(WorkingDirectory, path, 0, WantBasics, reply) != 0 ? 0
+            : ChangeTime(reply) + (reply[InodeAt] << 32) + (reply[SizeAt] << 16);
     }
 
     /// <summary>Of a link's target. 0 also for a pipe, a device and a missing file.</summary>
     public static ulong SizeOf(string path)
     {
-        ulong* answer = stackalloc ulong[Size];
-        return statx(WorkingFolder, path, 0, WantBasics, answer) != 0 ? 0 : answer[SizeAt];
+        ulong* reply = stackalloc ulong[Size];
+        return statx(WorkingDirectory, path, 0, WantBasics, reply) != 0 ? 0 : reply[SizeAt];
     }
 
     /// <summary>
@@ -44,35 +45,35 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
 
     internal static long ChangeTimeOf(string path, bool ofTarget)
     {
-        ulong* answer = stackalloc ulong[Size];
-        return statx(WorkingFolder, path, ofTarget ? 0 : NoFollow, WantBasics, answer) != 0 ? 0
-            : (long)ChangeTime(answer);
+        ulong* reply = stackalloc ulong[Size];
+        return statx(WorkingDirectory, path, ofTarget ? 0 : NoFollow, WantBasics, reply) != 0 ? 0
+            : (long)ChangeTime(reply);
     }
 
     /// <summary>Of a link's target. The class library takes a pipe, a socket and a device for files too.</summary>
     public static bool IsRegular(string path)
     {
         const int ModeAt = 14, TypeBits = 0xf000, Regular = 0x8000;
-        ulong* answer = stackalloc ulong[Size];
-        return statx(WorkingFolder, path, 0, WantBasics, answer) == 0
-            && (((ushort*)answer)[ModeAt] & TypeBits) == Regular;
+        ulong* reply = stackalloc ulong[Size];
+        return statx(WorkingDirectory, path, 0, WantBasics, reply) == 0
+            && (((ushort*)reply)[ModeAt] & TypeBits) == Regular;
     }
 
     /// <summary>stx_uid and stx_gid. Null: there is no such file.</summary>
     public static (uint User, uint Group)? OwnerOf(string path)
     {
         const int WantOwner = 0x18, UserAt = 5, GroupAt = 6;
-        ulong* answer = stackalloc ulong[Size];
-        return statx(WorkingFolder, path, 0, WantOwner, answer) != 0 ? null
-            : (((uint*)answer)[UserAt], ((uint*)answer)[GroupAt]);
+        ulong* reply = stackalloc ulong[Size];
+        return statx(WorkingDirectory, path, 0, WantOwner, reply) != 0 ? null
+            : (((uint*)reply)[UserAt], ((uint*)reply)[GroupAt]);
     }
 
-    private static ulong ChangeTime(ulong* answer) => (answer[ChangedAt] * 1_000_000_000) + (uint)answer[ChangedAt + 1];
+    private static ulong ChangeTime(ulong* reply) => (reply[ChangedAt] * 1_000_000_000) + (uint)reply[ChangedAt + 1];
 
     private static FileIdentity? Ask(int fd, string path, int flags)
     {
-        ulong* answer = stackalloc ulong[Size];
-        return statx(fd, path, flags, WantInode, answer) == 0 ? new(answer[DeviceAt], answer[InodeAt]) : null;
+        ulong* reply = stackalloc ulong[Size];
+        return statx(fd, path, flags, WantInode, reply) == 0 ? new(reply[DeviceAt], reply[InodeAt]) : null;
     }
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]

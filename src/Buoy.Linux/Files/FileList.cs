@@ -6,7 +6,7 @@ namespace Buoy.Linux;
 public sealed class FileList
 {
     /// <summary>Formats 2 and 3 each add entries with one of these marks. Older releases skip them.</summary>
-    private const char ChecksumMark = '#', VariableMark = '$';
+    private const char ChecksumPrefix = '#', VariablePrefix = '$';
 
     private readonly SortedDictionary<string, ulong> _versions = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ulong> _checksums = [];
@@ -38,9 +38,9 @@ public sealed class FileList
             foreach (string[] words in File.ReadAllText(path).Split('\0').Select(static line => line.Split(' ', 2)))
             {
                 _ = words is [var number, var file]
-                    && ulong.TryParse(number.TrimStart(ChecksumMark, VariableMark), out ulong value)
-                    && (number[0] == ChecksumMark ? list._checksums.TryAdd(file, value)
-                        : number[0] == VariableMark ? list.Variables.TryAdd(file, value)
+                    && ulong.TryParse(number.TrimStart(ChecksumPrefix, VariablePrefix), out ulong value)
+                    && (number[0] == ChecksumPrefix ? list._checksums.TryAdd(file, value)
+                        : number[0] == VariablePrefix ? list.Variables.TryAdd(file, value)
                         : list._versions.TryAdd(file, value));
             }
 
@@ -85,8 +85,8 @@ public sealed class FileList
     }
 
     public void Write(string path) => AtomicFile.Write(path, string.Concat(_versions.Select(Entry))
-        + string.Concat(_checksums.Select(static c => ChecksumMark + Entry(c)))
-        + string.Concat(Variables.Select(static v => VariableMark + Entry(v))));
+        + string.Concat(_checksums.Select(static c => ChecksumPrefix + Entry(c)))
+        + string.Concat(Variables.Select(static v => VariablePrefix + Entry(v))));
 
     private static string Entry(KeyValuePair<string, ulong> file) =>
         string.Create(CultureInfo.InvariantCulture, $"{file.Value} {file.Key}\0");

@@ -9,16 +9,16 @@ public sealed record FilePermissions(UnixFileMode Mode, string User, string Grou
     public const UnixFileMode UserBits = (UnixFileMode)0b111_000_000, GroupBits = (UnixFileMode)0b111_000,
         OtherBits = (UnixFileMode)0b111, AllBits = UserBits | GroupBits | OtherBits;
 
-    private static readonly LastAnswer<uint, string> UserNames =
+    private static readonly LookupCache<uint, string> UserNames =
         new(static id => ProcessAccounts.FindAccount(id)?.Name ?? $"{id}");
 
-    private static readonly LastAnswer<uint, string> GroupNames =
+    private static readonly LookupCache<uint, string> GroupNames =
         new(static id => ProcessAccounts.GroupName(id) ?? $"{id}");
 
-    private static readonly LastAnswer<string, int?> UserIds =
+    private static readonly LookupCache<string, int?> UserIds =
         new(static name => ProcessAccounts.FindUser(name) ?? Number(name));
 
-    private static readonly LastAnswer<string, int?> GroupIds =
+    private static readonly LookupCache<string, int?> GroupIds =
         new(static name => ProcessAccounts.FindGroup(name) ?? Number(name));
 
     public static FilePermissions Of(string path) => FileIdentity.OwnerOf(path) is var (user, group)
@@ -55,11 +55,11 @@ public sealed record FilePermissions(UnixFileMode Mode, string User, string Grou
     private int? GroupId() => GroupIds.Of(Group);
 
     /// <summary>Each look-up reads the account files, and thousands of certificates have the same owner.</summary>
-    private sealed class LastAnswer<TKey, TValue>(Func<TKey, TValue> lookUp)
+    private sealed class LookupCache<TKey, TValue>(Func<TKey, TValue> lookUp)
         where TKey : IEquatable<TKey>
     {
         private const int ValidMs = 100;
-        private volatile Answer? _last;
+        private volatile CachedLookup? _last;
 
         public TValue Of(TKey key)
         {
@@ -70,10 +70,10 @@ public sealed record FilePermissions(UnixFileMode Mode, string User, string Grou
             }
 
             var value = lookUp(key);
-            _last = new Answer(key, value, now);
+            _last = new CachedLookup(key, value, now);
             return value;
         }
 
-        private sealed record Answer(TKey Key, TValue Value, long At);
+        private sealed record CachedLookup(TKey Key, TValue Value, long At);
     }
 }

@@ -12,7 +12,7 @@ internal sealed unsafe partial class Inotify
     /// IN_MOVE_SELF; IN_ONLYDIR.
     /// </summary>
     private const uint Mask = 0x2 | 0x4 | 0x8 | 0x40 | 0x80 | 0x100 | 0x200 | 0x400 | 0x800 | 0x01000000;
-    private const int NonBlocking = 0x800, CloseOnExec = 0x80000, Head = 16, Room = 16384;
+    private const int NonBlocking = 0x800, CloseOnExec = 0x80000, HeaderSize = 16, BufferSize = 16384;
     private static readonly ConditionalWeakTable<EventLoop, Inotify> Instances = [];
 
     private readonly EventLoop _loop;
@@ -38,7 +38,7 @@ internal sealed unsafe partial class Inotify
     }
 
     /// <summary>The watch's id, the same for all users of a directory; negative after a failure.</summary>
-    public int Watch(string folder) => inotify_add_watch(_fd, folder, Mask);
+    public int Watch(string directory) => inotify_add_watch(_fd, directory, Mask);
 
     public void Leave(FileChanges user)
     {
@@ -47,7 +47,7 @@ internal sealed unsafe partial class Inotify
             return;
         }
 
-        foreach (int id in user.Folders.Keys.Except(_users.SelectMany(static u => u.Folders.Keys)))
+        foreach (int id in user.Directories.Keys.Except(_users.SelectMany(static u => u.Directories.Keys)))
         {
             _ = inotify_rm_watch(_fd, id);
         }
@@ -62,17 +62,17 @@ internal sealed unsafe partial class Inotify
 
     private void Read()
     {
-        byte* buffer = stackalloc byte[Room];
-        nint n = read(_fd, buffer, Room);
+        byte* buffer = stackalloc byte[BufferSize];
+        nint n = read(_fd, buffer, BufferSize);
         var told = new List<(FileChanges User, string Path)>();
-        for (nint at = 0; at + Head <= n;)
+        for (nint at = 0; at + HeaderSize <= n;)
         {
             // struct inotify_event: wd, mask, cookie, length of the name, the name filled up with zeros.
             int id = *(int*)(buffer + at);
             uint what = *(uint*)(buffer + at + 4);
             int length = *(int*)(buffer + at + 12);
-            string name = Encoding.UTF8.GetString(buffer + at + Head, length).TrimEnd('\0');
-            at += Head + length;
+            string name = Encoding.UTF8.GetString(buffer + at + HeaderSize, length).TrimEnd('\0');
+            at += HeaderSize + length;
             const uint Overflow = 0x4000, Ignored = 0x8000;
             foreach (var user in _users)
             {
@@ -80,10 +80,10 @@ internal sealed unsafe partial class Inotify
                 {
                     told.Add((user, ""));
                 }
-                else if (user.Folders.TryGetValue(id, out string? folder))
+                else if (user.Directories.TryGetValue(id, out string? directory))
                 {
-                    told.Add((user, name.Length == 0 ? folder : Path.Combine(folder, name)));
-                    _ = (what & Ignored) != 0 && user.Folders.Remove(id);
+                    told.Add((user, name.Length == 0 ? directory : Path.Combine(directory, name)));
+                    _ = (what & Ignored) != 0 && user.Directories.Remove(id);
                 }
             }
         }

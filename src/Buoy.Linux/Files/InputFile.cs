@@ -6,15 +6,15 @@ namespace Buoy.Linux;
 public static class InputFile
 {
     /// <summary>The limit for a configuration file.</summary>
-    public const int MostMebibytes = 16;
+    public const int MaxMebibytes = 16;
 
     /// <summary>Throws as <see cref="File.ReadAllText(string)"/> does, and also for a file that is too large.</summary>
-    public static string ReadText(string path, int mostMebibytes = MostMebibytes)
+    public static string ReadText(string path, int maxMebibytes = MaxMebibytes)
     {
         using var reader = Open(path);
-        long most = (long)mostMebibytes << 20, size = reader.BaseStream.CanSeek ? reader.BaseStream.Length : 0;
+        long max = (long)maxMebibytes << 20, size = reader.BaseStream.CanSeek ? reader.BaseStream.Length : 0;
         var (text, buffer) = (new StringBuilder(), new char[4096]);
-        while (Math.Max(size, text.Length) <= most)
+        while (Math.Max(size, text.Length) <= max)
         {
             if (reader.Read(buffer) is not (> 0 and var count))
             {
@@ -24,7 +24,7 @@ public static class InputFile
             text.Append(buffer, 0, count);
         }
 
-        throw new IOException($"{path} is too large, expected at most {mostMebibytes} MiB");
+        throw new IOException($"{path} is too large, expected at most {maxMebibytes} MiB");
     }
 
     /// <summary>The runtime would report a directory as denied access.</summary>

@@ -13,7 +13,7 @@ public static unsafe partial class GuardPages
     public const byte Freed = 0xDD;
 
     /// <summary>Each block takes two of the 65,530 mappings that Linux allows by default.</summary>
-    private const int MostBlocks = 20_000;
+    private const int MaxBlocks = 20_000;
 
     /// <summary>Freed blocks of one page are used again, oldest first: fuzzers would wait for the kernel.</summary>
     private const int Quarantine = 256;
@@ -30,47 +30,47 @@ public static unsafe partial class GuardPages
     {
         // A larger alignment is only for speed, unless the size is a multiple of it, and then it holds anyway.
         alignment = Math.Min(alignment, CacheLine);
-        nuint size = (bytes + alignment - 1) & ~(alignment - 1), room = RoomFor(size);
+        nuint size = (bytes + alignment - 1) & ~(alignment - 1), room = SpaceFor(size);
         block = null;
-        lock (Books.Sizes)
+        lock (BlockRegistry.Sizes)
         {
-            if (Books.Sizes.Count == MostBlocks)
+            if (BlockRegistry.Sizes.Count == MaxBlocks)
             {
                 return false;
             }
 
-            bool isUsed = room == Page && Books.Free.Count > Quarantine;
-            byte* start = isUsed ? (byte*)Books.Free.Dequeue() : Map(room);
+            bool isUsed = room == Page && BlockRegistry.Free.Count > Quarantine;
+            byte* start = isUsed ? (byte*)BlockRegistry.Free.Dequeue() : Map(room);
             block = start + room - size;
             NativeMemory.Clear(block, isUsed && zeroed ? size : 0);
-            Books.Sizes.Add((nint)block, size);
+            BlockRegistry.Sizes.Add((nint)block, size);
             return true;
         }
     }
 
     internal static nuint? SizeOf(void* block)
     {
-        lock (Books.Sizes)
+        lock (BlockRegistry.Sizes)
         {
-            return Books.Sizes.TryGetValue((nint)block, out nuint size) ? size : null;
+            return BlockRegistry.Sizes.TryGetValue((nint)block, out nuint size) ? size : null;
         }
     }
 
     internal static bool TryReturn(void* block)
     {
-        lock (Books.Sizes)
+        lock (BlockRegistry.Sizes)
         {
-            if (!Books.Sizes.Remove((nint)block, out nuint size))
+            if (!BlockRegistry.Sizes.Remove((nint)block, out nuint size))
             {
                 return false;
             }
 
-            nuint room = RoomFor(size);
+            nuint room = SpaceFor(size);
             byte* start = (byte*)block + size - room;
-            if (room == Page && Books.Free.Count < 8 * Quarantine)
+            if (room == Page && BlockRegistry.Free.Count < 8 * Quarantine)
             {
                 NativeMemory.Fill(block, size, Freed);
-                Books.Free.Enqueue((nint)start);
+                BlockRegistry.Free.Enqueue((nint)start);
             }
             else
             {
@@ -81,7 +81,7 @@ public static unsafe partial class GuardPages
         }
     }
 
-    private static nuint RoomFor(nuint size) => Math.Max(Page, (size + Page - 1) & ~(Page - 1));
+    private static nuint SpaceFor(nuint size) => Math.Max(Page, (size + Page - 1) & ~(Page - 1));
 
     private static byte* Map(nuint room)
     {
@@ -91,9 +91,9 @@ public static unsafe partial class GuardPages
     }
 
     /// <summary>At their full size from the start, because tests count what a request allocates.</summary>
-    private static class Books
+    private static class BlockRegistry
     {
-        public static readonly Dictionary<nint, nuint> Sizes = new(MostBlocks);
+        public static readonly Dictionary<nint, nuint> Sizes = new(MaxBlocks);
         public static readonly Queue<nint> Free = new(8 * Quarantine);
     }
 

@@ -31,7 +31,7 @@ internal static unsafe partial class OpenSsl
     public const int SetServerNameCallback = 53, SetStatusCallback = 63;
 
     /// <summary>SSL_ctrl: the answer to who asks for the status.</summary>
-    public const int SetStatusAnswer = 71;
+    public const int SetOcspResponse = 71;
 
     /// <summary>SSL_ctrl: the name that the server is asked for.</summary>
     public const int SetServerName = 55;

@@ -8,7 +8,7 @@ namespace Buoy.Linux;
 /// </summary>
 public static unsafe partial class DescriptorBudget
 {
-    private const int OpenFiles = 7, LargestReserve = 4096;
+    private const int OpenFiles = 7, MaxReserve = 4096;
 
     /// <summary>The soft limit that children get; 0: ours.</summary>
     private static ulong s_forChildren;
@@ -71,7 +71,7 @@ public static unsafe partial class DescriptorBudget
     private static long Unreserved(int divisor)
     {
         long limit = ControlSocket.DescriptorLimit();
-        return limit - (Math.Min(limit / 2, LargestReserve) / divisor);
+        return limit - (Math.Min(limit / 2, MaxReserve) / divisor);
     }
 
     private record struct Limit(ulong Soft, ulong Hard);

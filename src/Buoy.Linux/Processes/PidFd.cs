@@ -5,7 +5,7 @@ namespace Buoy.Linux;
 /// <summary>How a process ended.</summary>
 /// <param name="Code">Exit status, or the signal's number.</param>
 /// <param name="Signalled">True: a signal ended it.</param>
-public readonly record struct ProcessEnd(int Code, bool Signalled);
+public readonly record struct ProcessExitStatus(int Code, bool Signalled);
 
 /// <summary>
 /// A process held by descriptor (pidfd_open(2)): readable once it has ended, and a signal can never reach another
@@ -60,16 +60,16 @@ public sealed unsafe partial class PidFd : IDisposable
     /// Reaps the child if it has ended; null: it still runs. Of a process that is not our child only the end is known
     /// (through the descriptor), not how: it then reads as exit status -1.
     /// </summary>
-    public ProcessEnd? TryReap()
+    public ProcessExitStatus? TryReap()
     {
         SigInfo info = default;
         if (waitid(PPidfd, Fd, &info, Wexited | Wnohang, null) < 0)
         {
             int errno = Marshal.GetLastPInvokeError();
-            return errno == Echild ? new ProcessEnd(-1, false) : throw new LinuxException("waitid", errno);
+            return errno == Echild ? new ProcessExitStatus(-1, false) : throw new LinuxException("waitid", errno);
         }
 
-        return info.Pid == 0 ? null : new ProcessEnd(info.Status, info.Code != CldExited);
+        return info.Pid == 0 ? null : new ProcessExitStatus(info.Status, info.Code != CldExited);
     }
 
     /// <summary>Waits until it has ended, no longer than <paramref name="milliseconds"/>; false: it lives.</summary>

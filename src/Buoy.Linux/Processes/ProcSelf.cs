@@ -9,26 +9,26 @@ namespace Buoy.Linux;
 /// </summary>
 public static unsafe partial class ProcSelf
 {
-    private const int PathOnly = 0x200000, CloseOnExec = 0x80000, CurrentFolder = -100;
+    private const int PathOnly = 0x200000, CloseOnExec = 0x80000, CurrentDirectory = -100;
     private const int MaxLink = 4096;
-    private static int _folder = -1;
+    private static int _directory = -1;
 
     /// <summary>
     /// Opens the folder for later. Not before the last fork: it is that of the process that opens it.
     /// </summary>
     public static void Keep()
     {
-        if (_folder < 0)
+        if (_directory < 0)
         {
-            _folder = openat(CurrentFolder, "/proc/self", PathOnly | CloseOnExec);
+            _directory = openat(CurrentDirectory, "/proc/self", PathOnly | CloseOnExec);
         }
     }
 
     /// <summary>Names in a folder below it (<c>fd</c>, <c>task</c>), in the kernel's order.</summary>
-    public static IReadOnlyList<string> List(string folder)
+    public static IReadOnlyList<string> List(string directory)
     {
         var names = new List<string>();
-        int fd = Open(folder, CloseOnExec);
+        int fd = Open(directory, CloseOnExec);
         nint stream = fd < 0 ? 0 : fdopendir(fd);
         if (stream == 0)
         {
@@ -75,19 +75,19 @@ public static unsafe partial class ProcSelf
     public static string? Link(string link)
     {
         byte* buffer = stackalloc byte[MaxLink];
-        nint n = _folder >= 0 ? readlinkat(_folder, link, buffer, MaxLink)
-            : readlinkat(CurrentFolder, "/proc/self/" + link, buffer, MaxLink);
+        nint n = _directory >= 0 ? readlinkat(_directory, link, buffer, MaxLink)
+            : readlinkat(CurrentDirectory, "/proc/self/" + link, buffer, MaxLink);
         return n < 0 ? null : Encoding.UTF8.GetString(buffer, (int)n);
     }
 
     private static int Open(string path, int flags) =>
-        _folder >= 0 ? openat(_folder, path, flags) : openat(CurrentFolder, "/proc/self/" + path, flags);
+        _directory >= 0 ? openat(_directory, path, flags) : openat(CurrentDirectory, "/proc/self/" + path, flags);
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int openat(int folder, string path, int flags);
+    private static partial int openat(int directory, string path, int flags);
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial nint readlinkat(int folder, string path, byte* buffer, nint size);
+    private static partial nint readlinkat(int directory, string path, byte* buffer, nint size);
 
     [LibraryImport("libc")]
     private static partial nint fdopendir(int fd);

@@ -79,7 +79,7 @@ public static unsafe partial class ProcessAccounts
     /// <summary>getgrouplist(3): names of all groups of a user.</summary>
     public static IReadOnlyList<string> GroupsOf(Account user)
     {
-        const int Most = 65536; // NGROUPS_MAX
+        const int MaxCount = 65536; // NGROUPS_MAX
         lock (Gate)
         {
             int count = 64;
@@ -95,7 +95,7 @@ public static unsafe partial class ProcessAccounts
                     }
                 }
 
-                if (room >= Most)
+                if (room >= MaxCount)
                 {
                     return [];
                 }

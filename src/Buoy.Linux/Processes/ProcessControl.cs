@@ -74,7 +74,7 @@ public static unsafe partial class ProcessControl
     /// Lifts the limit of locked memory: up to Linux 5.10 it bounds the maps of programs in the kernel. Without the
     /// right to do so, the limit stays as it is, and whoever needs more of it is told then.
     /// </summary>
-    public static void LiftLockedMemory()
+    public static void RaiseMemlockLimit()
     {
         var l = new Limit { Soft = ulong.MaxValue, Hard = ulong.MaxValue };
         _ = setrlimit(Memlock, &l);

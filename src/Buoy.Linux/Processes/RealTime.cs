@@ -19,10 +19,10 @@ public static unsafe partial class RealTime
     /// The calling thread goes before every ordinary one (SCHED_FIFO). Children and threads made later are ordinary.
     /// </summary>
     /// <param name="priority">1 to 99; the kernel's own interrupt threads have 50.</param>
-    public static int GoFirst(int priority) => Schedule(Fifo, priority);
+    public static int UseFifo(int priority) => Schedule(Fifo, priority);
 
     /// <summary>The same by turns with others of its priority (SCHED_RR), with the highest there is.</summary>
-    public static int TakeTurns() => Schedule(RoundRobin, sched_get_priority_max(RoundRobin));
+    public static int UseRoundRobin() => Schedule(RoundRobin, sched_get_priority_max(RoundRobin));
 
     /// <summary>What the process has touched, and what it will, is never paged out.</summary>
     public static int LockMemory() => mlockall(UsedPages) == 0 ? 0 : Marshal.GetLastPInvokeError();

@@ -13,7 +13,7 @@ public static unsafe partial class SpawnedProcess
     private const int FDupFdCloexec = 1030, NoKnownFormat = 8, TextBusy = 26;
 
     /// <summary>Ms before the last try to start a program that is being written; 31 in all.</summary>
-    private const int LongestWait = 16;
+    private const int MaxWait = 16;
 
     /// <summary>Held while a child has copies of our descriptors.</summary>
     private static readonly Lock Copies = new();
@@ -99,7 +99,7 @@ public static unsafe partial class SpawnedProcess
                         error = posix_spawn(&pid, path, actions, attributes, a, e);
                     }
                 }
-                while (error == TextBusy && wait <= LongestWait);
+                while (error == TextBusy && wait <= MaxWait);
 
                 if (error == NoKnownFormat)
                 {

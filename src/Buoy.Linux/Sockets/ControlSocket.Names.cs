@@ -7,24 +7,24 @@ namespace Buoy.Linux;
 /// <summary>Which addresses a connection has.</summary>
 public static unsafe partial class ControlSocket
 {
-    private const int LongestAddress = 28;
+    private const int MaxAddress = 28;
 
     /// <summary>getsockname(2); null where the socket has no IP address.</summary>
     public static IPEndPoint? LocalEndPoint(int fd)
     {
-        byte* a = stackalloc byte[LongestAddress];
-        int length = LongestAddress;
+        byte* a = stackalloc byte[MaxAddress];
+        int length = MaxAddress;
         return getsockname(fd, a, &length) < 0 ? null
-            : EndPoint(new ReadOnlySpan<byte>(a, Math.Min(length, LongestAddress)));
+            : EndPoint(new ReadOnlySpan<byte>(a, Math.Min(length, MaxAddress)));
     }
 
     /// <summary>getpeername(2); null where the socket has no IP address or no peer.</summary>
     public static IPEndPoint? RemoteEndPoint(int fd)
     {
-        byte* a = stackalloc byte[LongestAddress];
-        int length = LongestAddress;
+        byte* a = stackalloc byte[MaxAddress];
+        int length = MaxAddress;
         return getpeername(fd, a, &length) < 0 ? null
-            : EndPoint(new ReadOnlySpan<byte>(a, Math.Min(length, LongestAddress)));
+            : EndPoint(new ReadOnlySpan<byte>(a, Math.Min(length, MaxAddress)));
     }
 
     private static IPEndPoint? EndPoint(ReadOnlySpan<byte> a)
@@ -38,7 +38,7 @@ public static unsafe partial class ControlSocket
         return BinaryPrimitives.ReadUInt16LittleEndian(a) switch
         {
             2 => new IPEndPoint(new IPAddress(a.Slice(4, 4)), port),
-            10 when a.Length >= LongestAddress => new IPEndPoint(new IPAddress(a.Slice(8, 16)), port),
+            10 when a.Length >= MaxAddress => new IPEndPoint(new IPAddress(a.Slice(8, 16)), port),
             _ => null,
         };
     }

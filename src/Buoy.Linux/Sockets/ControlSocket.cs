@@ -28,7 +28,7 @@ public static unsafe partial class ControlSocket
     /// Delays the handshake's last ACK (TCP_QUICKACK off). If a reset follows, the server's accept(2) sees nothing.
     /// </param>
     public static int ConnectTcp(
-        IPEndPoint to, NetworkNamespace? from, OwnAddress? source, out bool refused, bool holdAck = false)
+        IPEndPoint to, NetworkNamespace? from, SourceBinding? source, out bool refused, bool holdAck = false)
     {
         refused = false;
         int fd = Open(to.AddressFamily, 1, from);
@@ -87,7 +87,7 @@ public static unsafe partial class ControlSocket
     }
 
     /// <summary>A connected UDP socket, or a negated errno.</summary>
-    public static int ConnectUdp(IPEndPoint to, OwnAddress? source = null, bool reportsIcmp = false)
+    public static int ConnectUdp(IPEndPoint to, SourceBinding? source = null, bool reportsIcmp = false)
     {
         const int ReportErrors = 11, ReportErrorsV6 = 25;
         int fd = Open(to.AddressFamily, DataSyscalls.SOCK_DGRAM);
@@ -283,7 +283,7 @@ public static unsafe partial class ControlSocket
     private static void Set(int fd, int level, int option, int value) => _ = setsockopt(fd, level, option, &value, 4);
 
     /// <summary>Interface and address of a socket that is to connect; 0 or an errno.</summary>
-    private static int Bind(int fd, OwnAddress source)
+    private static int Bind(int fd, SourceBinding source)
     {
         const int BindToDevice = 25, NoPort = 24, ReuseAddress = 2;
         if (source.Interface is { } name)

@@ -58,7 +58,7 @@ public record struct DatagramPath
 public sealed unsafe partial class DatagramIo : IDisposable
 {
     /// <summary>The kernel's limits for one send with segments (UDP GSO).</summary>
-    public const int MostSegments = 64, MostBytes = 65000;
+    public const int MaxSegments = 64, MaxBytes = 65000;
 
     private const int InfoV4 = 8, AskInfoV6 = 49, InfoV6 = 50, Udp = 17, UdpSegment = 103, Truncated = 0x20, EIO = 5;
     private const int ControlHead = 16, ControlSize = 128;

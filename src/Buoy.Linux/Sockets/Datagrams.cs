@@ -5,7 +5,7 @@ namespace Buoy.Linux;
 /// <summary>Many datagrams in one system call.</summary>
 public static unsafe partial class Datagrams
 {
-    private const int Most = 64, DontWait = 0x40, NoSignal = 0x4000;
+    private const int MaxBatch = 64, DontWait = 0x40, NoSignal = 0x4000;
 
     /// <summary>struct mmsghdr.</summary>
     [StructLayout(LayoutKind.Explicit, Size = 64)]
@@ -22,7 +22,7 @@ public static unsafe partial class Datagrams
     /// <param name="bounds">Where each datagram starts in the buffer, and where the last one ends.</param>
     public static int Send(int fd, ReadOnlySpan<byte> buffer, ReadOnlySpan<int> bounds)
     {
-        int count = Math.Min(bounds.Length - 1, Most);
+        int count = Math.Min(bounds.Length - 1, MaxBatch);
         var messages = stackalloc Message[count];
         nint* vectors = stackalloc nint[2 * count];
         fixed (byte* p = buffer)

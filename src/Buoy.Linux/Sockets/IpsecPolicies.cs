@@ -9,7 +9,7 @@ namespace Buoy.Linux;
 public sealed class IpsecPolicies : IDisposable
 {
     /// <summary>Each new connection is compared with the list. A longer one counts as covering all servers.</summary>
-    private const int MostNetworks = 256;
+    private const int MaxNetworks = 256;
 
     private const ushort NewPolicy = 0x13, GetPolicy = 0x15, Dump = 0x300, Templates = 5;
     private const uint ExpireAndPolicyGroups = 2 | 8;
@@ -58,7 +58,7 @@ public sealed class IpsecPolicies : IDisposable
         socket.Send(new NetlinkWriter(GetPolicy, Dump, 0, []).Finish());
         byte[] buffer = new byte[1 << 15];
         HashSet<IPNetwork> found = [];
-        while (found.Count <= MostNetworks && socket.Receive(buffer) is > 0 and var length)
+        while (found.Count <= MaxNetworks && socket.Receive(buffer) is > 0 and var length)
         {
             ReadOnlySpan<byte> rest = buffer.AsSpan(0, length);
             while (NetlinkFrame.Next(ref rest, out var frame))

@@ -28,7 +28,7 @@ public sealed unsafe partial class PacketSocket : IDisposable
     public int Fd { get; private set; }
 
     /// <summary>A packet that it has sent still waits in the interface's queue (SIOCOUTQ).</summary>
-    public bool HasUnsent => TcpNumbers.Unacknowledged(Fd) > 0;
+    public bool HasUnsent => TcpSequenceState.Unacknowledged(Fd) > 0;
 
     /// <summary>The firewall mark of what it sends (SO_MARK). Throws <see cref="LinuxException"/>.</summary>
     public uint Mark

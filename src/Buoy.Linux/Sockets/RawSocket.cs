@@ -8,7 +8,7 @@ namespace Buoy.Linux;
 public sealed unsafe partial class RawSocket : IDisposable
 {
     private const int SockRaw = 3, SockCloexec = 0x80000, SockNonblock = 0x800, Tcp = 6, Udp = 17, HeaderBytes = 20;
-    private const int WithIPHeader = 255, LongestIPHeader = 40, Ttl = 64;
+    private const int WithIPHeader = 255, MaxIPHeader = 40, Ttl = 64;
     private const int SolIP = 0, IPFreeBind = 15, IPTransparent = 19;
     private const int SolIPv6 = 41, IPv6FreeBind = 78, IPv6Transparent = 75;
     private const byte SynFlag = 2, AckFlag = 0x10;
@@ -78,8 +78,8 @@ public sealed unsafe partial class RawSocket : IDisposable
     private int Send(ushort port, IPAddress client, ushort clientPort, byte flags)
     {
         byte[] from = _from, to = client.GetAddressBytes();
-        byte* b = stackalloc byte[LongestIPHeader + HeaderBytes];
-        var packet = new Span<byte>(b, LongestIPHeader + HeaderBytes);
+        byte* b = stackalloc byte[MaxIPHeader + HeaderBytes];
+        var packet = new Span<byte>(b, MaxIPHeader + HeaderBytes);
         packet.Clear();
         int before = 0;
         if (_inbound)

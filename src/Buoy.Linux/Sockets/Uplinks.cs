@@ -12,10 +12,10 @@ public static class Uplinks
     private static List<string[]> Rows(string table)
     {
         // A router's full table would hold up the daemon's loop.
-        const int most = 1000;
+        const int max = 1000;
         try
         {
-            return [.. File.ReadLines($"/proc/thread-self/net/{table}").Take(most)
+            return [.. File.ReadLines($"/proc/thread-self/net/{table}").Take(max)
                 .Select(static line => line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries))];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -129,12 +129,12 @@ internal sealed partial class CorosyncConfigReader
         switch (priority.Value)
         {
             case "max":
-                return SystemSettings.LeastNice;
+                return SystemSettings.MinNice;
             case "min":
                 return 19;
             case var text when int.TryParse(
                 text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int nice):
-                return Math.Clamp(nice, SystemSettings.LeastNice, 19);
+                return Math.Clamp(nice, SystemSettings.MinNice, 19);
             default:
                 Warn(priority.Line, $"priority: {priority.Value} has no effect: expected max, min or a number");
                 return new SystemSettings().Nice;

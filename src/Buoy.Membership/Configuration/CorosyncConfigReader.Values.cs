@@ -10,14 +10,14 @@ namespace Buoy.Membership.Configuration;
 internal sealed partial class CorosyncConfigReader
 {
     /// <summary>Corosync keeps unsigned 32-bit numbers; no time or count of ours goes beyond this.</summary>
-    private const int Largest = 1_000_000_000;
+    private const int MaxSize = 1_000_000_000;
 
     /// <summary>Keys and sections that nobody knows have no effect, there as here; they may be slips.</summary>
     private void Known(ConfigSection section, IReadOnlyCollection<string> keys, IReadOnlyCollection<string> sections)
     {
         foreach (var entry in section.Entries.Where(e => !keys.Contains(e.Key)))
         {
-            string? near = keys.FirstOrDefault(k => IsSlip(k, entry.Key));
+            string? near = keys.FirstOrDefault(k => IsTypo(k, entry.Key));
             Warn(entry.Line, $"key '{entry.Key}' in {section.Name} has no effect here: it is not known"
                 + (near is null ? "" : $"; did you mean {near}?"));
         }
@@ -29,7 +29,7 @@ internal sealed partial class CorosyncConfigReader
     }
 
     /// <summary>One letter is missing, too many, or another.</summary>
-    private static bool IsSlip(string known, string given)
+    private static bool IsTypo(string known, string given)
     {
         int same = known.Zip(given).TakeWhile(p => p.First == p.Second).Count();
         string a = known[same..], b = given[same..];
@@ -39,7 +39,7 @@ internal sealed partial class CorosyncConfigReader
                 : a.Length > 0 && a[1..] == b[1..]);
     }
 
-    private int Number(ConfigSection s, string key, int fallback, int min, int max = Largest)
+    private int Number(ConfigSection s, string key, int fallback, int min, int max = MaxSize)
     {
         if (s.Find(key) is not { } entry)
         {
@@ -50,11 +50,11 @@ internal sealed partial class CorosyncConfigReader
             && value >= min && value <= max
             ? value
             : throw Error(entry.Line, $"{key}: {entry.Value}",
-                max == Largest ? $"a number of {min} or more" : $"a number of {min} to {max}");
+                max == MaxSize ? $"a number of {min} or more" : $"a number of {min} to {max}");
     }
 
     /// <summary>A number whose 0 means "the default".</summary>
-    private int Given(ConfigSection s, string key, int fallback, int min, int max = Largest) =>
+    private int Given(ConfigSection s, string key, int fallback, int min, int max = MaxSize) =>
         s.Find(key) is { } entry && entry.Value.Length > 0 && entry.Value.Trim('0', '+').Length == 0
             ? fallback : Number(s, key, fallback, min, max);
 

@@ -84,7 +84,7 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
 
         var given = ReadInterfaces(totem);
         var transport = ReadTransport(totem, given.GetValueOrDefault(0), nodes);
-        CheckWords(totem);
+        CheckKeywords(totem);
         int netMtu = Nearest(totem, "netmtu", transport is TransportKind.Knet ? 65536 : 1500, 576, 65536);
         var parameters = ReadParameters(totem, nodes.Count, netMtu);
         var links = ReadLinks(totem, given, transport, nodes, parameters.Token);
@@ -120,7 +120,7 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
     }
 
     /// <summary>Values of keys that have no effect here, but are checked as Corosync checks them.</summary>
-    private void CheckWords(ConfigSection totem)
+    private void CheckKeywords(ConfigSection totem)
     {
         _ = totem.Find("crypto_model") is { } model ? OneOf(model, "nss", "openssl") : null;
         _ = totem.Find("knet_compression_model") is { } compression
@@ -198,7 +198,7 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
         int token = Given(totem, "token", usual, 30);
 
         // Corosync's own proportion, so that a third node does not make a short default long again.
-        int coefficient = Number(totem, "token_coefficient", 650 * usual / 3000, 0, Largest / TotemLimits.Members);
+        int coefficient = Number(totem, "token_coefficient", 650 * usual / 3000, 0, MaxSize / TotemLimits.Members);
         if (nodes >= 3)
         {
             token += (nodes - 2) * coefficient;

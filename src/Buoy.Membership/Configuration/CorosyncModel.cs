@@ -89,7 +89,7 @@ public sealed record InterfaceSettings
     public bool IsSpare { get; init; }
 
     /// <summary>What protects the spare link where the ring itself has no key.</summary>
-    internal SpareSeal? Seal { get; init; }
+    internal SpareLinkCrypto? SpareCrypto { get; init; }
 
     /// <summary>Line of its section; 0 where there is none.</summary>
     public int Line { get; init; }
@@ -131,7 +131,7 @@ public enum RootGroupUse
 public sealed record SystemSettings
 {
     /// <summary>The nice value that goes before all others.</summary>
-    public const int LeastNice = -20;
+    public const int MinNice = -20;
 
     /// <summary>sched_rr; null where it is not given.</summary>
     public bool? RoundRobin { get; init; }

@@ -17,9 +17,9 @@ public sealed class HeartbeatProcess : IDisposable
     private const int Priority = 40;
 
     private readonly int _daemon;
-    private readonly VoucherRing _vouchers = new();
+    private readonly HeartbeatQueue _heartbeats = new();
     private readonly byte[] _packet = new byte[HeartbeatWire.MaxPacket];
-    private readonly byte[] _last = new byte[VoucherRing.MaxLength];
+    private readonly byte[] _last = new byte[HeartbeatQueue.MaxLength];
     private readonly List<int> _passed = new(DescriptorPassing.MaxPerMessage);
     private readonly List<UdpSocket> _sockets = new(DescriptorPassing.MaxPerMessage);
     private (int Socket, UdpEndpoint To)[] _routes = [];
@@ -45,7 +45,7 @@ public sealed class HeartbeatProcess : IDisposable
         }
 
         using var process = new HeartbeatProcess(Descriptor);
-        process.Introduce(RealTime.GoFirst(Priority), RealTime.LockMemory());
+        process.Introduce(RealTime.UseFifo(Priority), RealTime.LockMemory());
         while (process.Step(EventLoop.Now))
         {
         }
@@ -56,8 +56,8 @@ public sealed class HeartbeatProcess : IDisposable
     /// <summary>Sends what is due, then waits for the daemon or for the next slot. False: it is over.</summary>
     public bool Step(long now)
     {
-        Send(_vouchers.Take(now));
-        return !RealTime.WaitReadable(_daemon, _vouchers.WaitMs(now)) || Receive();
+        Send(_heartbeats.Take(now));
+        return !RealTime.WaitReadable(_daemon, _heartbeats.WaitMs(now)) || Receive();
     }
 
     /// <inheritdoc/>
@@ -103,8 +103,8 @@ public sealed class HeartbeatProcess : IDisposable
             case HeartbeatWire.Routes:
                 TakeRoutes(packet);
                 break;
-            case HeartbeatWire.Voucher:
-                _ = _vouchers.Keep(BinaryPrimitives.ReadInt64LittleEndian(packet[1..]), packet[9..]);
+            case HeartbeatWire.HeartbeatKind:
+                _ = _heartbeats.Keep(BinaryPrimitives.ReadInt64LittleEndian(packet[1..]), packet[9..]);
                 break;
             case HeartbeatWire.Last when n - 1 <= _last.Length:
                 packet[1..].CopyTo(_last);
@@ -135,7 +135,7 @@ public sealed class HeartbeatProcess : IDisposable
             _sockets.Add(UdpSocket.Adopt(fd, Array.Exists(_routes, r => r.Socket == number && r.To.Address.IsV6)));
         }
 
-        _vouchers.Begin(BinaryPrimitives.ReadInt32LittleEndian(packet[1..]));
+        _heartbeats.Begin(BinaryPrimitives.ReadInt32LittleEndian(packet[1..]));
     }
 
     private void Send(ReadOnlySpan<byte> datagram)

@@ -16,7 +16,8 @@ namespace Buoy.Membership.Heartbeat;
 /// </summary>
 internal static class HeartbeatWire
 {
-    public const byte Routes = (byte)'R', Voucher = (byte)'V', Last = (byte)'L', End = (byte)'E', Granted = (byte)'G';
+    public const byte Routes = (byte)'R', HeartbeatKind = (byte)'V', Last = (byte)'L', End = (byte)'E',
+        Granted = (byte)'G';
 
     /// <summary>Bytes before the first route, and of each.</summary>
     public const int RoutesHead = 9, RouteSize = 24;

@@ -28,8 +28,8 @@ public static class Authkey
             throw new IOException($"{path}: {why} The key is needed: {config.File} sets crypto_hash.", e);
         }
 
-        return key.Length >= DatagramSeal.MinKeySize ? key : throw new IOException(
+        return key.Length >= DatagramCrypto.MinKeySize ? key : throw new IOException(
             $"{(inline ? $"{config.File}: key" : path)}: the key has {key.Length} bytes; expected "
-            + $"{DatagramSeal.MinKeySize} or more, as corosync-keygen makes");
+            + $"{DatagramCrypto.MinKeySize} or more, as corosync-keygen makes");
     }
 }

@@ -7,9 +7,9 @@ namespace Buoy.Membership.Host;
 /// expected_votes_tracking (votequorum(5)): the highest expected votes ever seen, in <c>ev_tracking</c> of the state
 /// folder.
 /// </summary>
-internal sealed class ExpectedVotesFile(string folder, RingNode node)
+internal sealed class ExpectedVotesFile(string directory, RingNode node)
 {
-    private readonly string _path = Path.Combine(folder, "ev_tracking");
+    private readonly string _path = Path.Combine(directory, "ev_tracking");
     private int _stored;
 
     /// <summary>0 where there is no file yet.</summary>

@@ -7,17 +7,17 @@ namespace Buoy.Membership.Host;
 /// Changes the ring's key or cipher in three steps, so that no datagram is lost. Every member accepts both keys and
 /// reports that in an ordered message. When all have, each sends with the new key. A while later the old one ends.
 /// </summary>
-internal sealed class KeyRotation(RingNode node, DatagramSeal seal, TotemHost totem, ViewSync sync)
+internal sealed class KeyRotation(RingNode node, DatagramCrypto seal, TotemHost totem, ViewSync sync)
 {
     private readonly HashSet<uint> _ready = [];
-    private SealKey? _next;
-    private SealKey? _old;
+    private DatagramKey? _next;
+    private DatagramKey? _old;
 
     /// <summary>A new key is accepted, but not yet used for sending.</summary>
     public bool IsPending => _next is not null;
 
     /// <summary>Takes the key of a reloaded configuration, and owns it from now on.</summary>
-    public void Take(SealKey key)
+    public void Take(DatagramKey key)
     {
         if (_next is not null && _next.Id != key.Id)
         {

@@ -5,7 +5,7 @@ namespace Buoy.Membership.Host;
 /// <summary>Hosts whose datagrams do not fit this node's key or settings. Only the status reads this.</summary>
 internal sealed class RefusedSenders
 {
-    private const int MostSenders = 32, RecentMs = 10_000;
+    private const int MaxSenders = 32, RecentMs = 10_000;
     private readonly Dictionary<UdpAddress, (bool IsKey, long At)> _senders = [];
 
     public void Note(UdpAddress from, string drop, long now)
@@ -13,7 +13,7 @@ internal sealed class RefusedSenders
         if (drop is "drop.authentication" or "drop.other-cluster" or "drop.other-crypto")
         {
             // Anybody can send these. A node that is forgotten here sends again.
-            if (_senders.Count > MostSenders)
+            if (_senders.Count > MaxSenders)
             {
                 _senders.Clear();
             }

@@ -26,7 +26,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     private readonly byte[] _firstKey;
     private readonly ulong _incarnation;
     private IClusterEngineSink? _sink;
-    private HeartbeatKeeper? _heartbeat;
+    private HeartbeatSupervisor? _heartbeat;
     private bool _hasListened;
     private int _refusals;
 
@@ -50,7 +50,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         _incarnation = ((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() << 20)
             | (uint)RandomNumberGenerator.GetInt32(1 << 20);
         _stateDirectory =
-            options.StateFolder ?? Environment.GetEnvironmentVariable("BUOY_STATE") ?? "/var/lib/corosync";
+            options.StateDirectory ?? Environment.GetEnvironmentVariable("BUOY_STATE") ?? "/var/lib/corosync";
         _spare = new SpareLink(_stateDirectory, _node);
         _transport = new RingTransport(loop, Config, options.Log, a => AddressSegment.IsFloating(_spare.Floating, a))
         {
@@ -94,7 +94,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     public EngineStatus Status => RingStatus.Of(
         Config, _parts?.Totem.Core, _parts?.Quorum.Votes, _transport, _parts?.Views.Sync.Records ?? [], _node.Id,
         _node.Name, _node.Counters, _parts?.Totem.Packer.Waiting ?? 0,
-        RingWire.IpHeaders(_transport) + (_parts?.Seal.Overhead ?? 0)) with
+        RingWire.IpHeaders(_transport) + (_parts?.Crypto.Overhead ?? 0)) with
     {
         Device = _parts?.Quorum.Device?.Description,
         Refused = _node.Refused.Recent(EventLoop.Now),
@@ -113,7 +113,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     public static RingEngine Create(EventLoop loop, RingOptions options) => new(loop, options);
 
     /// <inheritdoc/>
-    public PeerSigns? SignsOf(uint node) => _parts?.Totem.Core.SignsOf(node) ?? PeerSigns.None;
+    public PeerLiveness? SignsOf(uint node) => _parts?.Totem.Core.SignsOf(node) ?? PeerLiveness.None;
 
     /// <inheritdoc/>
     public void RestEarly(RingId ring)
@@ -195,7 +195,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
             _heartbeat?.Dispose();
             _parts?.Quorum.Dispose();
             _transport.Dispose();
-            _parts?.Seal.Dispose();
+            _parts?.Crypto.Dispose();
             _node.Disk.Dispose();
             CryptographicOperations.ZeroMemory(_firstKey);
         }
@@ -346,7 +346,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
 
     private void Begin()
     {
-        var seal = new DatagramSeal(Config.Crypto, _firstKey, ClusterName, _node.Id, _incarnation, TokenMs);
+        var seal = new DatagramCrypto(Config.Crypto, _firstKey, ClusterName, _node.Id, _incarnation, TokenMs);
         CryptographicOperations.ZeroMemory(_firstKey);
         var quorum = new QuorumHost(_node, _stateDirectory, quorate => _sink?.OnQuorum(quorate));
         var wire = new RingWire(_node, _transport, seal);
@@ -358,7 +358,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         totem.Start();
         if (_node.Options.HeartbeatCommand is { } command)
         {
-            _heartbeat = new HeartbeatKeeper(_node.Loop, command, _transport, seal, _node.Id, _node.Options.Log);
+            _heartbeat = new HeartbeatSupervisor(_node.Loop, command, _transport, seal, _node.Id, _node.Options.Log);
             ConfigureHeartbeat();
         }
     }
@@ -409,7 +409,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         if (_spare.Floating.Count > 0 || known is not null)
         {
             parts.Totem.Queue(EngineChannel.SpareAddress,
-                address is { } own ? new SpareAddress(own, known?.Key ?? SpareSeal.NewKey()).Encode() : [0]);
+                address is { } own ? new SpareAddress(own, known?.Key ?? SpareLinkCrypto.NewKey()).Encode() : [0]);
         }
     }
 
@@ -436,7 +436,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         }
 
         _node.Self = Config.Nodes.FirstOrDefault(n => n.NodeId == _node.Id) ?? _node.Self;
-        parts.Keys.Take(new SealKey(Config.Crypto, key, ClusterName));
+        parts.Keys.Take(new DatagramKey(Config.Crypto, key, ClusterName));
         CryptographicOperations.ZeroMemory(key);
         UseLinks();
         UpdateDeafness();
@@ -463,7 +463,8 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         });
     }
 
-    private sealed record Parts(DatagramSeal Seal, TotemHost Totem, QuorumHost Quorum, ViewHost Views, KeyRotation Keys)
+    private sealed record Parts(
+        DatagramCrypto Crypto, TotemHost Totem, QuorumHost Quorum, ViewHost Views, KeyRotation Keys)
     {
         /// <summary>The newest ring has become a view.</summary>
         public bool IsSynced => Views.Sync.IsSynced;

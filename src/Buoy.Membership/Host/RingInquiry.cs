@@ -18,14 +18,14 @@ public sealed class RingInquiry
     private const int SilentRounds = 30, DescriptionRounds = 100, RepeatMs = 100;
 
     private readonly RingTransport _transport;
-    private readonly DatagramSeal _seal;
+    private readonly DatagramCrypto _crypto;
     private readonly uint _id;
     private readonly byte[] _plain = new byte[65536];
     private readonly Dictionary<uint, Peer> _peers = [];
     private readonly HashSet<string> _withOtherKey = [];
 
-    private RingInquiry(RingTransport transport, DatagramSeal seal, uint id) =>
-        (_transport, _seal, _id) = (transport, seal, id);
+    private RingInquiry(RingTransport transport, DatagramCrypto seal, uint id) =>
+        (_transport, _crypto, _id) = (transport, seal, id);
 
     /// <summary>Empty also if this machine has no address of a node.</summary>
     /// <exception cref="IOException">Another program has the ring's port.</exception>
@@ -39,7 +39,8 @@ public sealed class RingInquiry
         }
 
         ulong incarnation = (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() << 20;
-        using var seal = new DatagramSeal(config.Crypto, key, config.ClusterName, id, incarnation, config.Totem.Token);
+        using var seal =
+            new DatagramCrypto(config.Crypto, key, config.ClusterName, id, incarnation, config.Totem.Token);
         var inquiry = new RingInquiry(transport, seal, id);
         inquiry.Run(loop, config.Nodes.Count - 1);
         return
@@ -127,13 +128,13 @@ public sealed class RingInquiry
 
     private byte[] Sealed(byte[] message)
     {
-        byte[] datagram = new byte[message.Length + _seal.Overhead];
-        return datagram[.._seal.Seal(message, datagram)];
+        byte[] datagram = new byte[message.Length + _crypto.Overhead];
+        return datagram[.._crypto.Protect(message, datagram)];
     }
 
     private void OnDatagram(int link, ReadOnlyMemory<byte> datagram, UdpEndpoint from)
     {
-        string? drop = _seal.Open(EventLoop.Now, datagram.Span, _plain, out uint sender, out _, out int length);
+        string? drop = _crypto.Open(EventLoop.Now, datagram.Span, _plain, out uint sender, out _, out int length);
         if (drop is "drop.authentication" or "drop.other-crypto" && _transport.IsListed(link, from))
         {
             _withOtherKey.Add($"{from.Address}");

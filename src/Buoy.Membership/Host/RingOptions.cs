@@ -16,7 +16,7 @@ public sealed record RingOptions
     public string? AuthkeyPath { get; init; }
 
     /// <summary>Where the ring seq is kept; null = BUOY_STATE, else /var/lib/corosync.</summary>
-    public string? StateFolder { get; init; }
+    public string? StateDirectory { get; init; }
 
     /// <summary>Name of this host; null = what the kernel says.</summary>
     public string? LocalName { get; init; }

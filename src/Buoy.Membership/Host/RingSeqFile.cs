@@ -9,13 +9,13 @@ namespace Buoy.Membership.Host;
 /// turn, in place, each with its check, so that a torn write leaves the other one and a store costs one fsync. A
 /// damaged file is an error, not 0: a ring id would be used twice.
 /// </summary>
-public sealed class RingSeqFile(string folder, uint nodeId)
+public sealed class RingSeqFile(string directory, uint nodeId)
 {
     private const int SlotSize = 64;
     private int _slot;
 
     /// <summary>The file.</summary>
-    public string Path { get; } = System.IO.Path.Combine(folder, $"ringid_{nodeId}");
+    public string Path { get; } = System.IO.Path.Combine(directory, $"ringid_{nodeId}");
 
     /// <summary>
     /// What was stored; 0 where nothing was. Throws <see cref="IOException"/> for what cannot be used.
@@ -45,7 +45,7 @@ public sealed class RingSeqFile(string folder, uint nodeId)
     /// <summary>Stores; returns only when it is durable. Throws <see cref="IOException"/>.</summary>
     public void Store(ulong seq)
     {
-        Directory.CreateDirectory(folder);
+        Directory.CreateDirectory(directory);
         using var handle = File.OpenHandle(Path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.Read);
         byte[] slot = Encoding.ASCII.GetBytes(Line(seq).PadRight(SlotSize - 1) + "\n");
         if (RandomAccess.GetLength(handle) < 2 * SlotSize)

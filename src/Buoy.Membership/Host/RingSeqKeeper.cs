@@ -14,7 +14,7 @@ internal sealed class RingSeqKeeper(RingNode node, RingSeqFile file)
     /// </summary>
     private const ulong Ahead = 16 * TotemLimits.RingSeqStep;
 
-    private const int StartMs = 2000, MostSkipped = 4096;
+    private const int StartMs = 2000, MaxSkipped = 4096;
     private ulong _stored;
 
     /// <summary>The number to go on from.</summary>
@@ -29,13 +29,13 @@ internal sealed class RingSeqKeeper(RingNode node, RingSeqFile file)
         {
             // The first join brings the members' number. Until then, avoid those that this node once began with.
             node.Loop.Faults?.Note("stored-file", $"{e.Message}; ring numbers start again, as on a new node");
-            last = (ulong)RandomNumberGenerator.GetInt32(MostSkipped);
+            last = (ulong)RandomNumberGenerator.GetInt32(MaxSkipped);
         }
 
         Store(last + 1, StartMs);
 
         // The previous daemon may have begun with the same file, and its rings must not be taken for this one's.
-        return Volatile.Read(ref _stored) > last ? last : last + (ulong)RandomNumberGenerator.GetInt32(MostSkipped);
+        return Volatile.Read(ref _stored) > last ? last : last + (ulong)RandomNumberGenerator.GetInt32(MaxSkipped);
     }
 
     /// <summary>A ring is about to get this number.</summary>

@@ -67,8 +67,8 @@ internal static class RingStatus
                     counters[prefix + "down_count"] = path.DownCount;
                     counters[prefix + "enabled"] = 1;
                     counters[prefix + "latency_ave"] = (long)(path.Latency * 1000);
-                    counters[prefix + "latency_min"] = path.Samples == 0 ? uint.MaxValue : path.LeastLatency * 1000;
-                    counters[prefix + "latency_max"] = path.MostLatency * 1000;
+                    counters[prefix + "latency_min"] = path.Samples == 0 ? uint.MaxValue : path.MinLatency * 1000;
+                    counters[prefix + "latency_max"] = path.MaxLatency * 1000;
                     counters[prefix + "latency_samples"] = path.Samples;
                     counters[prefix + "tx_ping_packets"] = path.Pings;
                     counters[prefix + "rx_pong_packets"] = path.Pongs;

@@ -6,7 +6,7 @@ using Buoy.Membership.Transport;
 namespace Buoy.Membership.Host;
 
 /// <summary>Encodes, encrypts and sends the ring's datagrams, and authenticates those that arrive.</summary>
-internal sealed class RingWire(RingNode node, RingTransport transport, DatagramSeal seal)
+internal sealed class RingWire(RingNode node, RingTransport transport, DatagramCrypto seal)
 {
     /// <summary>A regular message's own fields, and those of one it carries in recovery, bytes.</summary>
     private const int RegularHeader = 96;
@@ -54,7 +54,7 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramS
             // With several links each datagram arrives several times, so a copy is no sign of a replay.
             Drop(drop == "drop.replay" && transport.Links.Count > 1 ? "drop.repeat" : drop, from);
             node.Refused.Note(from.Address, drop, now);
-            if (drop == DatagramSeal.Superseded && MessageCodec.Decode(_plain.AsSpan(0, length)) is ProbeMessage probe
+            if (drop == DatagramCrypto.Superseded && MessageCodec.Decode(_plain.AsSpan(0, length)) is ProbeMessage probe
                 && core.ProvesLife(now, probe))
             {
                 seal.OnProvenAlive(now, sender.Id);
@@ -73,8 +73,8 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramS
     public void AddToBatch(RegularMessage message)
     {
         int length = MessageCodec.Encode(message, _encoded);
-        var space = _batch.Room(node.Id, length + seal.Overhead);
-        _batch.Add(node.Id, seal.Seal(_encoded.AsSpan(0, length), space));
+        var space = _batch.Reserve(node.Id, length + seal.Overhead);
+        _batch.Add(node.Id, seal.Protect(_encoded.AsSpan(0, length), space));
     }
 
     public void Flush() => _batch.Flush(node.Id);
@@ -84,7 +84,7 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramS
     public void Send(uint? to, TotemMessage message, bool again)
     {
         int length = MessageCodec.Encode(message, _encoded);
-        length = seal.Seal(_encoded.AsSpan(0, length), _sealed);
+        length = seal.Protect(_encoded.AsSpan(0, length), _sealed);
         bool everywhere = again || message is JoinMessage or ProbeMessage or CommitTokenMessage;
         if (to is { } id)
         {
@@ -101,18 +101,18 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramS
     {
         int size = packet == 0 ? 0 : Math.Clamp(packet - Overhead, LinkMessage.Size, _encoded.Length);
         int length = message.Encode(_encoded, size);
-        length = seal.Seal(_encoded.AsSpan(0, length), _sealed);
+        length = seal.Protect(_encoded.AsSpan(0, length), _sealed);
         transport.SendOn(link, to, _sealed.AsSpan(0, length), whole: packet > 0);
     }
 
     public void SendOnLink(int link, uint to, InquiryMessage message) =>
-        transport.SendOn(link, to, _sealed.AsSpan(0, seal.Seal(message.Encode(), _sealed)), whole: false);
+        transport.SendOn(link, to, _sealed.AsSpan(0, seal.Protect(message.Encode(), _sealed)), whole: false);
 
     /// <summary>The first drop for a reason that an operator should know is logged.</summary>
     private void Drop(string reason, UdpEndpoint from)
     {
         if (node.Count(reason) == 1
-            && reason is not ("drop.own" or "drop.replay" or "drop.repeat" or DatagramSeal.Superseded))
+            && reason is not ("drop.own" or "drop.replay" or "drop.repeat" or DatagramCrypto.Superseded))
         {
             node.Warn($"dropped a datagram from {from}: {reason[5..]}. If that is a node, compare its corosync.conf "
                 + $"and authkey with this node's. Further ones are only counted, as {reason}");

@@ -18,12 +18,12 @@ internal sealed class SpareLink
     private readonly string _file;
     private readonly RingNode _node;
     private readonly SortedDictionary<uint, SpareAddress> _addresses = [];
-    private SpareSeal? _seal;
+    private SpareLinkCrypto? _crypto;
 
     /// <summary>Reads what is known from <c>spare_link</c> of the state folder.</summary>
-    public SpareLink(string folder, RingNode node)
+    public SpareLink(string directory, RingNode node)
     {
-        _file = Path.Combine(folder, "spare_link");
+        _file = Path.Combine(directory, "spare_link");
         _node = node;
         Load();
     }
@@ -98,9 +98,9 @@ internal sealed class SpareLink
             return config;
         }
 
-        _seal?.Dispose();
-        _seal = config.Crypto.Enabled
-            ? null : new SpareSeal(_addresses[self].Key, _addresses.Values.Select(a => (a.Address, a.Key)));
+        _crypto?.Dispose();
+        _crypto = config.Crypto.Enabled
+            ? null : new SpareLinkCrypto(_addresses[self].Key, _addresses.Values.Select(a => (a.Address, a.Key)));
 
         // Without a node list, or with one that has no ids, a member is known by what it told.
         var told = config.Nodes.All(n => n.NodeId != 0) && config.Nodes.Count > 0 ? []
@@ -113,7 +113,7 @@ internal sealed class SpareLink
         {
             Links = [.. config.Links, config.Links[0] with
             {
-                LinkNumber = number, IsSpare = true, Seal = _seal, IsAbsent = false, BindNetAddr = null,
+                LinkNumber = number, IsSpare = true, SpareCrypto = _crypto, IsAbsent = false, BindNetAddr = null,
                 McastAddr = null,
                 Broadcast = false,
             }],
@@ -143,7 +143,7 @@ internal sealed class SpareLink
                         break;
                     case ["node", var id, var text, var key] when uint.TryParse(
                         id, CultureInfo.InvariantCulture, out uint node)
-                        && UdpAddress.Parse(text) is { } address && key.Length == 2 * SpareSeal.KeySize:
+                        && UdpAddress.Parse(text) is { } address && key.Length == 2 * SpareLinkCrypto.KeySize:
                         _addresses[node] = new SpareAddress(address, Convert.FromHexString(key));
                         break;
                     default:
@@ -194,14 +194,14 @@ internal sealed record SpareAddress(UdpAddress Address, byte[] Key)
     {
         address = null;
         if (from.Length == 0 || from[0] is not (0 or 4 or 16)
-            || (from[0] > 0 && from.Length < 1 + from[0] + SpareSeal.KeySize))
+            || (from[0] > 0 && from.Length < 1 + from[0] + SpareLinkCrypto.KeySize))
         {
             return false;
         }
 
         address = from[0] == 0 ? null : new SpareAddress(
             UdpAddress.Of(new System.Net.IPAddress(from.Slice(1, from[0]))),
-            from.Slice(1 + from[0], SpareSeal.KeySize).ToArray());
+            from.Slice(1 + from[0], SpareLinkCrypto.KeySize).ToArray());
         return true;
     }
 }

@@ -27,7 +27,7 @@ internal sealed class ViewHost(
     public void OnConfiguration(ConfigurationChange change)
     {
         if (Sync.OnConfiguration(change, node.Name, transport.Local, node.Config.ConfigVersion,
-            totem.Core.HasSaidGoodbye) is not { } record)
+            totem.Core.HasSentLeave) is not { } record)
         {
             return;
         }

@@ -152,7 +152,7 @@ public sealed class LinkMonitor
     public void OnPong(long now, uint from, int link, ulong number)
     {
         if (!_paths.TryGetValue((from, link), out var path) || !_links.TryGetValue(link, out var local)
-            || path.Answered(number, now, local.Parameters.PingPrecision) is not { } size)
+            || path.OnPong(number, now, local.Parameters.PingPrecision) is not { } size)
         {
             return;
         }
@@ -160,7 +160,7 @@ public sealed class LinkMonitor
         path.LastPong = now;
         if (size > 0)
         {
-            OnSizeAnswered(now, path, size);
+            OnSizeConfirmed(now, path, size);
             return;
         }
 
@@ -365,7 +365,7 @@ public sealed class LinkMonitor
         Ping(now, path, trying);
     }
 
-    private void OnSizeAnswered(long now, LinkPath path, int size)
+    private void OnSizeConfirmed(long now, LinkPath path, int size)
     {
         if (path.Search is not { } search || size != search.Trying)
         {

@@ -49,10 +49,10 @@ public sealed class LinkPath(int link, uint nodeId)
     public int Samples { get; private set; }
 
     /// <summary>Shortest and longest round trip, ms.</summary>
-    public long LeastLatency { get; private set; } = long.MaxValue;
+    public long MinLatency { get; private set; } = long.MaxValue;
 
-    /// <inheritdoc cref="LeastLatency"/>
-    public long MostLatency { get; private set; }
+    /// <inheritdoc cref="MinLatency"/>
+    public long MaxLatency { get; private set; }
 
     /// <summary>Pings sent, and answers that came.</summary>
     public long Pings { get; private set; }
@@ -68,7 +68,7 @@ public sealed class LinkPath(int link, uint nodeId)
     }
 
     /// <summary>An answer counts once. Returns the size of what it answers, or null.</summary>
-    internal int? Answered(ulong number, long now, int precision)
+    internal int? OnPong(ulong number, long now, int precision)
     {
         for (int i = 0; i < Memory; i++)
         {
@@ -82,8 +82,8 @@ public sealed class LinkPath(int link, uint nodeId)
                     long sample = now - at;
                     Samples = Math.Min(Samples + 1, precision);
                     Latency += (sample - Latency) / Samples;
-                    LeastLatency = Math.Min(LeastLatency, sample);
-                    MostLatency = Math.Max(MostLatency, sample);
+                    MinLatency = Math.Min(MinLatency, sample);
+                    MaxLatency = Math.Max(MaxLatency, sample);
                 }
 
                 return size;

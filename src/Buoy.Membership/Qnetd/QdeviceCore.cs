@@ -32,7 +32,7 @@ public sealed record QdeviceCast(bool Casts, RingId Ring) : QdeviceEffect;
 /// <param name="random">A number below its argument, to spread attempts to connect.</param>
 public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint me, Func<int, int> random)
 {
-    private const int LeastRetryMs = 100;
+    private const int MinRetryMs = 100;
     private readonly List<QdeviceEffect> _effects = [];
     private QdeviceState _state = QdeviceState.Away;
     private uint _counter;
@@ -232,7 +232,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
     private void Leave(long now)
     {
         (_state, Vote) = (QdeviceState.Away, QnetdVote.Nack);
-        _connectAt = now + LeastRetryMs + random(settings.TimeoutMs * 45 / 100);
+        _connectAt = now + MinRetryMs + random(settings.TimeoutMs * 45 / 100);
         Do(new QdeviceCast(false, _ring));
     }
 

@@ -50,7 +50,7 @@ public sealed class QnetdClient(int number, string address)
     /// <summary>Numbers of the server's own messages.</summary>
     public uint Sent { get; set; }
 
-    public long HeardAt { get; set; }
+    public long ReceivedAt { get; set; }
 }
 
 /// <summary>Something the host must do.</summary>

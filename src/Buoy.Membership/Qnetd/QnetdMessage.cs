@@ -55,7 +55,7 @@ public sealed class QnetdMessage(QnetdType type)
     public const int HeadBytes = 6;
 
     /// <summary>Longest message, head and all, until both sides have said more.</summary>
-    public const int MostBytes = 32_768;
+    public const int MaxBytes = 32_768;
 
     private const int OptionHead = 4, RingBytes = 12;
     private readonly List<(QnetdOption Option, byte[] Value)> _options = [];
@@ -169,9 +169,9 @@ public sealed class QnetdMessage(QnetdType type)
         }
 
         int length = BinaryPrimitives.ReadInt32BigEndian(from[2..]);
-        if (length is < 0 or > MostBytes - HeadBytes)
+        if (length is < 0 or > MaxBytes - HeadBytes)
         {
-            throw new IOException($"a message of {(uint)length} bytes, expected at most {MostBytes}");
+            throw new IOException($"a message of {(uint)length} bytes, expected at most {MaxBytes}");
         }
 
         if (from.Length < HeadBytes + length)

@@ -7,13 +7,13 @@ namespace Buoy.Membership.Qnetd;
 /// <param name="requiresTls">Without a certificate anybody may speak for any cluster.</param>
 public sealed class QnetdServer(bool hasTls, bool requiresTls)
 {
-    private const int LeastHeartbeat = 1000, MostHeartbeat = 120_000;
+    private const int MinHeartbeat = 1000, MaxHeartbeat = 120_000;
     private static readonly QnetdAlgorithm[] Algorithms = Enum.GetValues<QnetdAlgorithm>();
     private readonly Dictionary<int, QnetdClient> _clients = [];
     private readonly List<QnetdEffect> _effects = [];
 
     /// <summary>The last vote of each client, and the ring that it was for.</summary>
-    private readonly Dictionary<int, (QnetdVote Vote, RingId Ring)> _told = [];
+    private readonly Dictionary<int, (QnetdVote Vote, RingId Ring)> _sentVotes = [];
 
     /// <summary>All that are connected.</summary>
     public IReadOnlyCollection<QnetdClient> Clients => _clients.Values;
@@ -23,7 +23,7 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
 
     /// <summary>A connection was made.</summary>
     public void OnConnected(int client, string address, long now) =>
-        _clients[client] = new QnetdClient(client, address) { HeardAt = now };
+        _clients[client] = new QnetdClient(client, address) { ReceivedAt = now };
 
     /// <summary>TLS stands.</summary>
     /// <param name="name">The name (CN) in the client's certificate.</param>
@@ -56,7 +56,7 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
     /// <summary>A message came.</summary>
     public IReadOnlyList<QnetdEffect> OnMessage(int client, QnetdMessage m, long now) => Step(client, c =>
     {
-        c.HeardAt = now;
+        c.ReceivedAt = now;
         switch (m.Type)
         {
             case QnetdType.Preinit when m.Text(QnetdOption.ClusterName) is { Length: > 0 } name:
@@ -90,10 +90,10 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
                 break;
             case QnetdType.HeuristicsChange:
                 c.Heuristics = (byte)(m.Number(QnetdOption.Heuristics) ?? 0);
-                Answer(c, QnetdType.HeuristicsChangeReply, m, Vote(c));
+                Respond(c, QnetdType.HeuristicsChangeReply, m, Vote(c));
                 break;
             case QnetdType.AskForVote when c.Algorithm != QnetdAlgorithm.FiftyFifty:
-                Answer(c, QnetdType.AskForVoteReply, m, Vote(c));
+                Respond(c, QnetdType.AskForVoteReply, m, Vote(c));
                 break;
             case QnetdType.VoteInfoReply:
                 c.Open = m.Counter == c.Open ? 0 : c.Open;
@@ -105,7 +105,7 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         }
     });
 
-    private static long SilentAt(QnetdClient c) => c.HeardAt + (3L * c.HeartbeatMs / 2);
+    private static long SilentAt(QnetdClient c) => c.ReceivedAt + (3L * c.HeartbeatMs / 2);
 
     private IReadOnlyList<QnetdEffect> Step(int client, Action<QnetdClient> action)
     {
@@ -129,7 +129,7 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         var error = requiresTls && !c.IsSecured ? QnetdError.TlsRequired
             : c.NodeId == 0 || m.Ring is null ? QnetdError.OptionMissing
             : !Algorithms.Contains(c.Algorithm) ? QnetdError.UnknownAlgorithm
-            : heartbeat is < LeastHeartbeat or > MostHeartbeat ? QnetdError.HeartbeatRange
+            : heartbeat is < MinHeartbeat or > MaxHeartbeat ? QnetdError.HeartbeatRange
             : others.Exists(o => o.Algorithm != c.Algorithm) ? QnetdError.AlgorithmDiffers
             : others.Exists(o => o.TieBreaker != c.TieBreaker) ? QnetdError.TieBreakerDiffers
             : others.Exists(o => o.NodeId == c.NodeId) ? QnetdError.NodeIsThere
@@ -142,8 +142,8 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         var reply = new QnetdMessage(QnetdType.InitReply).Add(QnetdOption.Error, (ulong)error, 2)
             .Add(QnetdOption.Messages, Enum.GetValues<QnetdType>())
             .Add(QnetdOption.Options, Enum.GetValues<QnetdOption>())
-            .Add(QnetdOption.Counter, m.Counter, 4).Add(QnetdOption.LongestRequest, QnetdMessage.MostBytes, 4)
-            .Add(QnetdOption.LongestReply, QnetdMessage.MostBytes, 4).Add(QnetdOption.Algorithms, Algorithms);
+            .Add(QnetdOption.Counter, m.Counter, 4).Add(QnetdOption.LongestRequest, QnetdMessage.MaxBytes, 4)
+            .Add(QnetdOption.LongestReply, QnetdMessage.MaxBytes, 4).Add(QnetdOption.Algorithms, Algorithms);
         _effects.Add(new QnetdSend(c.Number, reply));
     }
 
@@ -195,14 +195,14 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         var chosen = QnetdVotes.Choose(all);
         foreach (var c in all.Where(c => !chosen.Contains(c)))
         {
-            Tell(c, QnetdVote.Nack);
+            SendVote(c, QnetdVote.Nack);
         }
 
         if (all.All(c => chosen.Contains(c) || c.Open == 0))
         {
             foreach (var c in chosen)
             {
-                Tell(c, QnetdVote.Ack);
+                SendVote(c, QnetdVote.Ack);
             }
 
             all.ForEach(c => c.HadVote = chosen.Contains(c));
@@ -211,14 +211,14 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         return true;
     }
 
-    private void Tell(QnetdClient c, QnetdVote vote)
+    private void SendVote(QnetdClient c, QnetdVote vote)
     {
-        if (_told.GetValueOrDefault(c.Number) == (vote, c.Ring))
+        if (_sentVotes.GetValueOrDefault(c.Number) == (vote, c.Ring))
         {
             return;
         }
 
-        _told[c.Number] = (vote, c.Ring);
+        _sentVotes[c.Number] = (vote, c.Ring);
         (c.Vote, c.Open) = (vote, ++c.Sent);
         _effects.Add(new QnetdSend(c.Number, new QnetdMessage(QnetdType.VoteInfo).Add(QnetdOption.Counter, c.Sent, 4)
             .Add(c.Ring).Add(QnetdOption.Vote, (ulong)vote, 1)));
@@ -230,7 +230,7 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
     private void Remove(QnetdClient c)
     {
         _clients.Remove(c.Number);
-        _told.Remove(c.Number);
+        _sentVotes.Remove(c.Number);
         GiveVotes(c.Cluster);
     }
 
@@ -247,7 +247,7 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         return reply;
     }
 
-    private void Answer(QnetdClient c, QnetdType type, QnetdMessage to, QnetdVote vote)
+    private void Respond(QnetdClient c, QnetdType type, QnetdMessage to, QnetdVote vote)
     {
         var reply = Reply(c, type, to).Add(c.Ring);
         if (type == QnetdType.HeuristicsChangeReply)

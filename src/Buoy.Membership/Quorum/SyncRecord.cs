@@ -50,14 +50,14 @@ internal sealed record SyncRecord(
 
     public static SyncRecord? Decode(ReadOnlySpan<byte> from)
     {
-        const int least = Fixed + 2;
-        if (from.Length < least || from[0] < Version || from.Length < least + from[Fixed])
+        const int min = Fixed + 2;
+        if (from.Length < min || from[0] < Version || from.Length < min + from[Fixed])
         {
             return null;
         }
 
         int name = from[Fixed];
-        int length = least + name + from[Fixed + 1 + name];
+        int length = min + name + from[Fixed + 1 + name];
         if (from.Length < length || (from.Length > length && from[0] == Version) || from[58] > 1
             || ReadQuorum(from[33..]) is not { } quorum)
         {

@@ -163,7 +163,7 @@ public sealed class ConfigurationMap
         if (!had || old != value)
         {
             _values[key] = value;
-            Tell(had ? MapEvent.Modify : MapEvent.Create, key, value);
+            Notify(had ? MapEvent.Modify : MapEvent.Create, key, value);
         }
     }
 
@@ -171,11 +171,11 @@ public sealed class ConfigurationMap
     {
         if (_values.Remove(key, out var old))
         {
-            Tell(MapEvent.Delete, key, old);
+            Notify(MapEvent.Delete, key, old);
         }
     }
 
-    private void Tell(MapEvent what, string key, MapValue value)
+    private void Notify(MapEvent what, string key, MapValue value)
     {
         foreach (var t in _trackers.ToList())
         {

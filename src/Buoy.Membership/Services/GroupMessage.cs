@@ -40,7 +40,7 @@ public enum GroupReason
 internal static class GroupMessage
 {
     /// <summary>First byte of every message of the services.</summary>
-    public const byte Mark = ProcessGroups.FirstByte;
+    public const byte KindByte = ProcessGroups.FirstByte;
 
     public const byte Join = 1;
     public const byte Leave = 2;
@@ -71,7 +71,7 @@ internal static class GroupMessage
         }
 
         var bytes = buffer.AsSpan(0, length);
-        bytes[0] = Mark;
+        bytes[0] = KindByte;
         bytes[1] = kind;
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[2..], process);
         bytes[6] = (byte)group.Length;
@@ -87,7 +87,7 @@ internal static class GroupMessage
         kind = 0;
         process = 0;
         group = payload = default;
-        if (from.Length < HeadSize || from[0] != Mark || from.Length < HeadSize + from[6] || from[6] > MaxName)
+        if (from.Length < HeadSize || from[0] != KindByte || from.Length < HeadSize + from[6] || from[6] > MaxName)
         {
             return false;
         }

@@ -52,8 +52,8 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
     private bool _abandoning;
 
     /// <summary>For what processes say; one of the largest messages does not stay.</summary>
-    private byte[] _said = [];
-    private const int KeptSaid = 128 << 10;
+    private byte[] _sendBuffer = [];
+    private const int MaxSendBuffer = 128 << 10;
 
     private sealed class Client(string group, byte[] name, uint process)
     {
@@ -98,7 +98,7 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
             if (left.Count > 0)
             {
                 group.ExceptWith(left);
-                Tell(name, [.. left.Select(p => (p, GroupReason.NodeDown))], []);
+                Notify(name, [.. left.Select(p => (p, GroupReason.NodeDown))], []);
             }
         }
 
@@ -181,8 +181,8 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
             return "this process is in no group";
         }
 
-        sink.Multicast(GroupMessage.Encode(GroupMessage.Multicast, c.Process, c.Name, payload, ref _said));
-        _said = _said.Length > KeptSaid ? [] : _said;
+        sink.Multicast(GroupMessage.Encode(GroupMessage.Multicast, c.Process, c.Name, payload, ref _sendBuffer));
+        _sendBuffer = _sendBuffer.Length > MaxSendBuffer ? [] : _sendBuffer;
         return null;
     }
 
@@ -211,7 +211,7 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
             group.UnionWith(joined);
             if (left.Count + joined.Count > 0)
             {
-                Tell(
+                Notify(
                     name, [.. left.Select(p => (p, GroupReason.NodeDown))],
                     [.. joined.Select(p => (p, GroupReason.NodeUp))]);
             }
@@ -252,14 +252,15 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
                         client.In = true;
                     }
 
-                    Tell(group, [], [(who, GroupReason.Join)]);
+                    Notify(group, [], [(who, GroupReason.Join)]);
                 }
 
                 break;
             case GroupMessage.Leave or GroupMessage.ProcessDown:
                 if (_groups.TryGetValue(group, out var from) && from.Remove(who))
                 {
-                    Tell(group, [(who, kind == GroupMessage.Leave ? GroupReason.Leave : GroupReason.ProcessDown)], []);
+                    Notify(group, [(who, kind == GroupMessage.Leave ? GroupReason.Leave : GroupReason.ProcessDown)],
+                        []);
                 }
 
                 if (sender == nodeId)
@@ -280,7 +281,7 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
     private SortedSet<GroupProcess> Group(string name) =>
         _groups.TryGetValue(name, out var group) ? group : _groups[name] = [];
 
-    private void Tell(
+    private void Notify(
         string name, IReadOnlyList<(GroupProcess, GroupReason)> left, IReadOnlyList<(GroupProcess, GroupReason)> joined)
     {
         var group = _groups[name];

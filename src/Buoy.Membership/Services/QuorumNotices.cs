@@ -9,8 +9,8 @@ public sealed record QuorumNotice(bool Quorate, RingId RingId, IReadOnlyList<uin
 /// Pure core of the quorum notifications: who tracks is told the verdict at once where there is one, then at every view
 /// and at every other verdict on it, in that order.
 /// </summary>
-/// <param name="tell">Hands a notice to a client.</param>
-public sealed class QuorumNotices(Action<long, QuorumNotice> tell)
+/// <param name="report">Hands a notice to a client.</param>
+public sealed class QuorumNotices(Action<long, QuorumNotice> report)
 {
     private readonly SortedSet<long> _clients = [];
     private QuorumNotice? _last;
@@ -24,7 +24,7 @@ public sealed class QuorumNotices(Action<long, QuorumNotice> tell)
         _clients.Add(client);
         if (_last is { } notice)
         {
-            tell(client, notice);
+            report(client, notice);
         }
     }
 
@@ -33,23 +33,23 @@ public sealed class QuorumNotices(Action<long, QuorumNotice> tell)
 
     /// <summary>A new view with its verdict.</summary>
     public void OnView(ClusterView view) =>
-        Tell(new QuorumNotice(view.Quorate, view.RingId, [.. view.Members.Select(m => m.NodeId)]));
+        Notify(new QuorumNotice(view.Quorate, view.RingId, [.. view.Members.Select(m => m.NodeId)]));
 
     /// <summary>Another verdict on the same view.</summary>
     public void OnQuorum(bool quorate)
     {
         if (_last is { } last)
         {
-            Tell(last with { Quorate = quorate });
+            Notify(last with { Quorate = quorate });
         }
     }
 
-    private void Tell(QuorumNotice notice)
+    private void Notify(QuorumNotice notice)
     {
         _last = notice;
         foreach (long client in _clients)
         {
-            tell(client, notice);
+            report(client, notice);
         }
     }
 }

@@ -14,10 +14,10 @@ public sealed class MessageAssembler
     /// <summary>Bytes of a buffer that is kept.</summary>
     private const int KeptBuffer = 128 << 10;
 
-    private readonly Dictionary<uint, Half> _halves = [];
+    private readonly Dictionary<uint, PartialMessage> _halves = [];
 
     /// <summary>The message of one originator that is not complete.</summary>
-    private sealed class Half
+    private sealed class PartialMessage
     {
         private byte[] _bytes = [];
         private int _length;
@@ -86,7 +86,7 @@ public sealed class MessageAssembler
 
             if (!_halves.TryGetValue(sender, out var half))
             {
-                _halves[sender] = half = new Half();
+                _halves[sender] = half = new PartialMessage();
             }
 
             if ((flags & 1) != 0)

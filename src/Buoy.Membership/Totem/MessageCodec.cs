@@ -94,9 +94,9 @@ public static class MessageCodec
                 }
 
                 break;
-            case VoucherMessage m:
+            case HeartbeatMessage m:
                 w.U32(m.SenderId);
-                w.U32((uint)m.Patience);
+                w.U32((uint)m.GraceMs);
                 w.U8(m.IsLast ? (byte)1 : (byte)0);
                 break;
         }
@@ -117,7 +117,7 @@ public static class MessageCodec
             TotemMessageType.MergeDetect => new MergeDetectMessage(r.U32(), r.Ring()),
             TotemMessageType.HoldCancel => new HoldCancelMessage(r.U32(), r.Ring()),
             TotemMessageType.Probe => ReadProbe(ref r),
-            TotemMessageType.Voucher => new VoucherMessage(r.U32(), (int)r.U32(), r.Flag()),
+            TotemMessageType.Voucher => new HeartbeatMessage(r.U32(), (int)r.U32(), r.Flag()),
             _ => null,
         };
         return r.Complete ? message : null;

@@ -11,16 +11,16 @@ public static class MessageFaults
         JoinMessage m => OfJoin(m, from),
         CommitTokenMessage m => OfCommitToken(m, myId),
         TokenMessage m => m.Rtr.Count > TotemLimits.RetransmitRequests ? "drop.token-limits"
-            : m.Aru > m.Seq || m.Seq > TotemLimits.Mark ? "drop.token-marks" : null,
+            : m.Aru > m.Seq || m.Seq > TotemLimits.MaxSeq ? "drop.token-marks" : null,
         RegularMessage m =>
-            m.Seq is 0 or > TotemLimits.Mark || m.SenderId == 0 || m.Contents.Length > TotemLimits.Contents
+            m.Seq is 0 or > TotemLimits.MaxSeq || m.SenderId == 0 || m.Contents.Length > TotemLimits.Contents
             ? "drop.regular-fields" : null,
         MergeDetectMessage m => m.SenderId != from ? "drop.sender-mismatch" : null,
         HoldCancelMessage m => m.SenderId != from ? "drop.sender-mismatch" : null,
         ProbeMessage m => m.SenderId != from ? "drop.sender-mismatch" : m.Echoes.Count > TotemLimits.Members
             ? "drop.probe-limits" : null,
-        VoucherMessage m => m.SenderId != from ? "drop.sender-mismatch"
-            : m.Patience is < 0 or > VoucherMessage.MostPatience ? "drop.voucher-fields" : null,
+        HeartbeatMessage m => m.SenderId != from ? "drop.sender-mismatch"
+            : m.GraceMs is < 0 or > HeartbeatMessage.MaxGraceMs ? "drop.voucher-fields" : null,
         _ => "drop.unknown-type",
     };
 
@@ -31,7 +31,7 @@ public static class MessageFaults
             return "drop.sender-mismatch";
         }
 
-        if (m.RingSeq > TotemLimits.Mark)
+        if (m.RingSeq > TotemLimits.MaxSeq)
         {
             return "drop.join-marks";
         }
@@ -48,14 +48,14 @@ public static class MessageFaults
     {
         int n = m.Members.Count;
         if (n is 0 or > TotemLimits.Members || m.Hop == 0 || m.Hop > 2 * n || m.RingId.Rep != m.Members[0].Id
-            || m.RingId.Seq > TotemLimits.Mark)
+            || m.RingId.Seq > TotemLimits.MaxSeq)
         {
             return "drop.commit-token-fields";
         }
 
         for (int i = 0; i < n; i++)
         {
-            if (m.Members[i].Id == 0 || m.Members[i].OldAru > TotemLimits.Mark
+            if (m.Members[i].Id == 0 || m.Members[i].OldAru > TotemLimits.MaxSeq
                 || (i > 0 && m.Members[i].Id <= m.Members[i - 1].Id) || (i < m.Hop
                 && !m.Members[i].Filled))
             {

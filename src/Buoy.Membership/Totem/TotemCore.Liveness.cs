@@ -23,10 +23,10 @@ public sealed partial class TotemCore
     private sealed class Peer
     {
         public ulong Incarnation { get; set; }
-        public long LastHeard { get; set; } = long.MinValue / 2;
+        public long LastReceived { get; set; } = long.MinValue / 2;
         public long WatchSince { get; set; }
         public long ConfirmedAt { get; set; } = long.MinValue / 2;
-        public long AnsweredAt { get; set; } = long.MinValue / 2;
+        public long RespondedAt { get; set; } = long.MinValue / 2;
 
         /// <summary>As <see cref="ConfirmedAt"/>, by a process that was on this node's ring.</summary>
         public long EvidenceAt { get; set; } = long.MinValue / 2;
@@ -42,13 +42,13 @@ public sealed partial class TotemCore
         public bool Departed { get; set; }
 
         /// <summary>It did so itself, rather than by its end.</summary>
-        public bool SaidGoodbye { get; set; }
+        public bool SentLeave { get; set; }
 
         /// <summary>When a voucher for it came last.</summary>
         public long VouchedAt { get; set; } = long.MinValue / 2;
 
         /// <summary>Shorter silence of it means nothing, ms.</summary>
-        public int Patience { get; set; }
+        public int GraceMs { get; set; }
     }
 
     /// <summary>Peers heard of, and whether round trips to them work.</summary>
@@ -56,15 +56,15 @@ public sealed partial class TotemCore
         _peers.Select(p => (p.Key, IsReachable(now, p.Key))).OrderBy(p => p.Key);
 
     /// <summary>Signs between this node and another.</summary>
-    public PeerSigns SignsOf(uint id) => _peers.TryGetValue(id, out var p)
-        ? new PeerSigns(p.LastHeard, p.EvidenceAt) : PeerSigns.None;
+    public PeerLiveness SignsOf(uint id) => _peers.TryGetValue(id, out var p)
+        ? new PeerLiveness(p.LastReceived, p.EvidenceAt) : PeerLiveness.None;
 
     /// <summary>
     /// The latest moment at which another node is known to have been on this node's ring. The token counts beside the
     /// probes: it can go round where no two members hear each other both ways.
     /// </summary>
     public long TogetherAt(uint id) =>
-        Math.Max(SignsOf(id).Answered, _myMemb.Contains(id) ? _roundAt : long.MinValue / 2);
+        Math.Max(SignsOf(id).RespondedAt, _myMemb.Contains(id) ? _roundAt : long.MinValue / 2);
 
     /// <summary>
     /// When this node last left a ring with a node that it still hears: that one lives, and may not know yet.
@@ -85,7 +85,7 @@ public sealed partial class TotemCore
 
     /// <summary>Things remembered by message, node or ring; the limits bound it whatever arrives.</summary>
     public int Retained => _old.Count + (ReferenceEquals(_ring, _old) ? 0 : _ring.Count) + _peers.Count + _myLast.Count
-        + _latestJoin.Count + _mergeHistory.Count + _mergeWanted.Count + _answeredAt.Count + _joinedAt.Count
+        + _latestJoin.Count + _mergeHistory.Count + _mergeWanted.Count + _respondedAt.Count + _joinedAt.Count
         + _missCount.Count
         + _digestWarned.Count + _myProcSet.Count + _myFailSet.Count + _retransQueue.Count + _counters.Count;
 
@@ -101,7 +101,7 @@ public sealed partial class TotemCore
         foreach (uint id in _mergeHistory.Keys.Where(id => !_peers.ContainsKey(id)).ToList())
         {
             _mergeHistory.Remove(id);
-            _answeredAt.Remove(id);
+            _respondedAt.Remove(id);
         }
 
         foreach (uint id in _joinedAt.Keys.Where(id => !_myMemb.Contains(id)).ToList())
@@ -121,7 +121,7 @@ public sealed partial class TotemCore
     }
 
     /// <summary>The process of this node that was last heard left with a word.</summary>
-    public bool HasSaidGoodbye(uint id) => _peers.TryGetValue(id, out var p) && p.SaidGoodbye;
+    public bool HasSentLeave(uint id) => _peers.TryGetValue(id, out var p) && p.SentLeave;
 
     private bool HasDeparted(uint id, ulong incarnation) =>
         _peers.TryGetValue(id, out var p) && p.Departed && p.Incarnation == incarnation;
@@ -135,7 +135,7 @@ public sealed partial class TotemCore
         if (join.IsLeave && _peers.TryGetValue(join.SenderId, out var peer)
             && (_myFailSet.Contains(join.SenderId) || !_myProcSet.Contains(join.SenderId)))
         {
-            peer.Departed = peer.SaidGoodbye = true;
+            peer.Departed = peer.SentLeave = true;
         }
     }
 
@@ -184,10 +184,10 @@ public sealed partial class TotemCore
         }
     }
 
-    private void OnHeard(long now, uint from, ulong incarnation)
+    private void OnPeerSeen(long now, uint from, ulong incarnation)
     {
         var peer = PeerOf(now, from);
-        peer.LastHeard = now;
+        peer.LastReceived = now;
         if (peer.Incarnation == incarnation)
         {
             return;
@@ -195,14 +195,14 @@ public sealed partial class TotemCore
 
         bool restarted = peer.Incarnation != 0;
         peer.Incarnation = incarnation;
-        peer.Departed = peer.SaidGoodbye = false;
+        peer.Departed = peer.SentLeave = false;
         peer.VouchedAt = long.MinValue / 2;
-        peer.Patience = 0;
+        peer.GraceMs = 0;
         peer.WatchSince = now;
         peer.LastNumber = peer.EchoedNumber = 0;
         peer.ConfirmedAt = peer.EvidenceAt = peer.PartedAt = long.MinValue / 2;
         _mergeHistory.Remove(from);
-        _answeredAt.Remove(from);
+        _respondedAt.Remove(from);
         _myLast.Remove(from);
         _latestJoin.Remove(from);
         _consensus.Remove(from);
@@ -212,7 +212,7 @@ public sealed partial class TotemCore
             EnterGather(now, "member restarted");
         }
 
-        Answer(now, peer);
+        Respond(now, peer);
     }
 
     private void OnProbe(long now, uint from, ProbeMessage probe)
@@ -238,7 +238,7 @@ public sealed partial class TotemCore
 
         if (!echoed || peer.EchoedNumber == 0)
         {
-            Answer(now, peer);
+            Respond(now, peer);
         }
 
         if (probe.State is TotemState.Operational)
@@ -256,11 +256,11 @@ public sealed partial class TotemCore
         && now - _probeSentAt[e.Number % ProbeMemory] < _parameters.LinkTimeout);
 
     /// <summary>A probe out of turn, so that a new link is confirmed within a round trip.</summary>
-    private void Answer(long now, Peer peer)
+    private void Respond(long now, Peer peer)
     {
-        if (now - peer.AnsweredAt >= _parameters.Join || peer.EchoedNumber == 0)
+        if (now - peer.RespondedAt >= _parameters.Join || peer.EchoedNumber == 0)
         {
-            peer.AnsweredAt = now;
+            peer.RespondedAt = now;
             SendProbe(now);
         }
     }
@@ -316,17 +316,17 @@ public sealed partial class TotemCore
     private long SilentAt(long now, uint id)
     {
         var peer = PeerOf(now, id);
-        return Math.Max(peer.LastHeard, peer.WatchSince) + PatienceWith(peer);
+        return Math.Max(peer.LastReceived, peer.WatchSince) + GraceMsOf(peer);
     }
 
     private NodeSet HeardSet(long now) =>
-        NodeSet.Of(_peers.Where(p => now - p.Value.LastHeard < PatienceWith(p.Value)).Select(p => p.Key));
+        NodeSet.Of(_peers.Where(p => now - p.Value.LastReceived < GraceMsOf(p.Value)).Select(p => p.Key));
 
     /// <summary>
     /// Adds to the fail set everybody who was silent for token (design/ring.md, "Silence"), whom no one else who
     /// was asked heard; all at once. True: the set grew. Arms the Silence timer for the next moment to look.
     /// </summary>
-    private bool AccuseTheSilent(long now)
+    private bool FailSilentPeers(long now)
     {
         Cancel(TotemTimer.Silence);
         if (!_parameters.SilenceRule || State is not TotemState.Gather)
@@ -385,7 +385,7 @@ public sealed partial class TotemCore
             return;
         }
 
-        if (AccuseTheSilent(now))
+        if (FailSilentPeers(now))
         {
             EnterGather(now, "silence");
         }

@@ -20,7 +20,7 @@ public sealed partial class TotemCore
     private long? _tokenOverdueSince;
     private readonly Dictionary<uint, (int Fruitless, long NotBefore)> _mergeHistory = [];
     private readonly HashSet<uint> _mergeWanted = [];
-    private readonly Dictionary<uint, long> _answeredAt = [];
+    private readonly Dictionary<uint, long> _respondedAt = [];
     private readonly Dictionary<uint, long> _joinedAt = [];
 
     private NodeSet Proposal => _myProcSet.Except(_myFailSet);
@@ -67,7 +67,7 @@ public sealed partial class TotemCore
         _discardRegularToken = true;
         _heldToken = null;
         _lastCommitSent = null;
-        AccuseTheSilent(now);
+        FailSilentPeers(now);
         Cancel(TotemTimer.TokenLoss);
         Cancel(TotemTimer.TokenRetransmit);
         Cancel(TotemTimer.TokenWarning);
@@ -168,7 +168,7 @@ public sealed partial class TotemCore
                     return;
                 }
 
-                if (!member && !MayAnswer(now, q))
+                if (!member && !MayRespond(now, q))
                 {
                     return;
                 }
@@ -298,7 +298,7 @@ public sealed partial class TotemCore
         // It has gone on without this node and does not hear it, so the wait for its Join would be in vain.
         if (member && _parameters.SilenceRule && State is TotemState.Gather && now - _gatherSince >= _parameters.Join
             && !_myFailSet.Contains(from) && PeerOf(now, from) is var peer
-            && now - Math.Max(peer.ConfirmedAt, peer.WatchSince) >= PatienceWith(peer))
+            && now - Math.Max(peer.ConfirmedAt, peer.WatchSince) >= GraceMsOf(peer))
         {
             _myFailSet = _myFailSet.With(from);
             EnterGather(now, "member does not hear");
@@ -333,16 +333,16 @@ public sealed partial class TotemCore
     /// A call is answered now and then even while its sender's foreign traffic is left alone: two nodes that both pause
     /// would else call each other in turn for ever.
     /// </summary>
-    private bool MayAnswer(long now, uint from)
+    private bool MayRespond(long now, uint from)
     {
         bool paused = _mergeHistory.TryGetValue(from, out var history) && now < history.NotBefore;
-        if (paused && now - _answeredAt.GetValueOrDefault(from, long.MinValue / 2) < TotemLimits.MergeBackoff)
+        if (paused && now - _respondedAt.GetValueOrDefault(from, long.MinValue / 2) < TotemLimits.MergeBackoff)
         {
             Count("drop.merge-pause");
             return false;
         }
 
-        _answeredAt[from] = now;
+        _respondedAt[from] = now;
         _mergeWanted.Add(from);
         return true;
     }

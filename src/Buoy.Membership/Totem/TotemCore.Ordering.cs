@@ -9,7 +9,7 @@ public sealed partial class TotemCore
     private bool _discardRegularToken;
     private TokenMessage? _lastTokenSent;
     private TokenMessage? _heldToken;
-    private TokenRest _rest = new();
+    private TokenHoldPolicy _rest = new();
     private ulong _myLastAru;
     private ulong _myPrevAru;
     private int _myAruCount;
@@ -24,7 +24,7 @@ public sealed partial class TotemCore
     {
         _myTokenSeq = null;
         _lastTokenSent = _heldToken = null;
-        _rest = new TokenRest();
+        _rest = new TokenHoldPolicy();
         _myLastAru = _myPrevAru = 0;
         _myAruCount = 0;
         _myTrc = _myPbl = 0;

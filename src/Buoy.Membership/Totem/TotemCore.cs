@@ -235,7 +235,7 @@ public sealed partial class TotemCore
         _received[(int)message.Type]++;
         Step(() =>
         {
-            OnHeard(now, from, incarnation);
+            OnPeerSeen(now, from, incarnation);
             Dispatch(now, from, message);
             if (message is JoinMessage join && join.SenderId == from)
             {
@@ -300,7 +300,9 @@ public sealed partial class TotemCore
         }
     }
 
-    /// <summary>Sets <see cref="TokenRest.IsEarly"/> for a ring. True: call <see cref="OnMessageQueued"/>.</summary>
+    /// <summary>
+    /// Sets <see cref="TokenHoldPolicy.IsEarly"/> for a ring. True: call <see cref="OnMessageQueued"/>.
+    /// </summary>
     public bool RestEarly(RingId ring) => (_rest.IsEarly |= ring == _ring.Id) && _outgoing.Count > 0;
 
     private void Step(Action step, long now)
@@ -336,7 +338,7 @@ public sealed partial class TotemCore
             case MergeDetectMessage m: OnForeign(now, from, m.RingId); break;
             case HoldCancelMessage m: OnHoldCancel(now, m); break;
             case ProbeMessage m: OnProbe(now, from, m); break;
-            case VoucherMessage m: OnVoucher(now, from, m); break;
+            case HeartbeatMessage m: OnHeartbeat(now, from, m); break;
         }
     }
 

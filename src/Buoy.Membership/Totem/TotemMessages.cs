@@ -152,12 +152,12 @@ public sealed record ProbeMessage : TotemMessage
 /// A sign of life for a daemon whose loop turned a moment ago, sent by its heartbeat process, which goes on while the
 /// daemon stands still for a moment (<c>Heartbeat/LIFECYCLE.md</c>).
 /// </summary>
-/// <param name="Patience">Silence of less than this, ms, means nothing with this node; 0: token alone decides.</param>
+/// <param name="GraceMs">Silence of less than this, ms, means nothing with this node; 0: token alone decides.</param>
 /// <param name="IsLast">The daemon's process has ended.</param>
-public sealed record VoucherMessage(uint SenderId, int Patience, bool IsLast) : TotemMessage
+public sealed record HeartbeatMessage(uint SenderId, int GraceMs, bool IsLast) : TotemMessage
 {
     /// <summary>What a node may ask for, ms: more would hide a crash.</summary>
-    public const int MostPatience = 1000;
+    public const int MaxGraceMs = 1000;
 
     public override TotemMessageType Type => TotemMessageType.Voucher;
 }

@@ -16,7 +16,7 @@ public static class TotemLimits
     public const ulong RingSeqJump = 1UL << 32;
 
     /// <summary>Highest ring seq and message number believed; arithmetic beyond it cannot overflow.</summary>
-    public const ulong Mark = 1UL << 62;
+    public const ulong MaxSeq = 1UL << 62;
 
     /// <summary>Contents of one regular message: a UDP datagram less all headers.</summary>
     public const int Contents = 60000;

@@ -17,9 +17,9 @@ internal sealed class SendBatch(RingTransport transport)
     /// <summary>
     /// Room for one more datagram of so many bytes at most; write it there, then call <see cref="Add"/>.
     /// </summary>
-    public Span<byte> Room(uint self, int most)
+    public Span<byte> Reserve(uint self, int max)
     {
-        if (_count == UdpSocket.MaxSegments || _length + most > UdpSocket.MaxSegmentBytes)
+        if (_count == UdpSocket.MaxSegments || _length + max > UdpSocket.MaxSegmentBytes)
         {
             Flush(self);
         }
@@ -27,7 +27,7 @@ internal sealed class SendBatch(RingTransport transport)
         return _bytes.AsSpan(_length);
     }
 
-    /// <summary>The datagram in <see cref="Room"/> is complete.</summary>
+    /// <summary>The datagram in <see cref="Reserve"/> is complete.</summary>
     /// <param name="self">This node.</param>
     public void Add(uint self, int length)
     {

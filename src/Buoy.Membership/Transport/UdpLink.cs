@@ -189,7 +189,7 @@ internal sealed class UdpLink(
             return;
         }
 
-        if (_settings.Seal is not { } seal)
+        if (_settings.SpareCrypto is not { } seal)
         {
             Note(_unicast.SendSegments(datagrams, size, to));
             return;
@@ -197,7 +197,7 @@ internal sealed class UdpLink(
 
         for (; !datagrams.IsEmpty; datagrams = datagrams[Math.Min(size, datagrams.Length)..])
         {
-            Note(_unicast.Send(seal.Seal(datagrams[..Math.Min(size, datagrams.Length)]), to));
+            Note(_unicast.Send(seal.Protect(datagrams[..Math.Min(size, datagrams.Length)]), to));
         }
     }
 
@@ -209,7 +209,7 @@ internal sealed class UdpLink(
             _unicast.SetFragmentation(allowed: false);
 
             // Too large for the interface: an answer that does not come says so.
-            _ = _unicast.Send(_settings.Seal is { } seal ? seal.Seal(datagram) : datagram, to);
+            _ = _unicast.Send(_settings.SpareCrypto is { } seal ? seal.Protect(datagram) : datagram, to);
             _unicast.SetFragmentation(allowed: true);
         }
     }
@@ -228,7 +228,7 @@ internal sealed class UdpLink(
 
     /// <summary>What a datagram to all others has to be sent through, and where to.</summary>
     public IEnumerable<(int Socket, UdpEndpoint To)> Everybody(uint self) =>
-        _unicast is not { } socket || _settings.Seal is not null ? []
+        _unicast is not { } socket || _settings.SpareCrypto is not null ? []
         : _multicast is not null ? [(socket.Fd, _group)]
         : _configured.Where(p => p.Key != self).Select(p => (socket.Fd, p.Value));
 
@@ -313,7 +313,7 @@ internal sealed class UdpLink(
         }
 
         // What no member sealed is fed as an empty one, which is dropped and counted as not ours.
-        feed(Number, _settings.Seal is { } seal ? seal.Open(from.Address, datagram.Span) : datagram, from);
+        feed(Number, _settings.SpareCrypto is { } seal ? seal.Open(from.Address, datagram.Span) : datagram, from);
     }
 
     private void Open(UdpAddress local, IReadOnlyList<UdpInterface> here)

@@ -5,19 +5,19 @@ namespace Buoy.Membership.Witness;
 /// <param name="TokenMs">How long that right lasted.</param>
 /// <param name="IsLong">It lasts until the holder ends it.</param>
 /// <param name="IsWanted">The other node has said that it is there.</param>
-public readonly record struct LeaseTerms(uint Holder, int TokenMs, bool IsLong = false, bool IsWanted = false);
+public readonly record struct LeaseSpec(uint Holder, int TokenMs, bool IsLong = false, bool IsWanted = false);
 
 /// <summary>A Lease as the store had it. Each write gives it a version that it never had.</summary>
-public sealed record LeaseState(string Version, LeaseTerms Terms);
+public sealed record LeaseState(string Version, LeaseSpec Spec);
 
 /// <summary>Read the Lease.</summary>
 public sealed record ReadLease : LeaseStep;
 
 /// <summary>Write the Lease, if it still has this version.</summary>
-public sealed record WriteLease(string Version, LeaseTerms Terms) : LeaseStep;
+public sealed record WriteLease(string Version, LeaseSpec Spec) : LeaseStep;
 
 /// <summary>The question has its answer.</summary>
-public sealed record LeaseAnswer(WitnessAnswer Answer) : LeaseStep;
+public sealed record LeaseResponse(WitnessResponse Response) : LeaseStep;
 
 /// <summary>What the host does next. A read or a write ends with one call of the election.</summary>
 public abstract record LeaseStep;
@@ -38,8 +38,8 @@ public abstract record LeaseStep;
 public sealed class LeaseElection(ulong run)
 {
     private const int LongAfterMs = 60_000, WantAfterMs = 10_000;
-    private WitnessQuestion _question;
-    private WitnessQuestion? _waiting;
+    private WitnessRequest _request;
+    private WitnessRequest? _waiting;
     private LeaseStep? _underWay;
     private LeaseState? _known;
     private long _knownSince, _wantsSince, _minuteSince;
@@ -50,9 +50,9 @@ public sealed class LeaseElection(ulong run)
     private string? _longVersion;
 
     /// <summary>The node asks. While the store is busy only the newest question waits.</summary>
-    public IReadOnlyList<LeaseStep> OnQuestion(in WitnessQuestion question, long now)
+    public IReadOnlyList<LeaseStep> OnRequest(in WitnessRequest query, long now)
     {
-        (_waiting, _waitingSince) = (question, now);
+        (_waiting, _waitingSince) = (query, now);
         return _underWay is null ? Next(now) : [];
     }
 
@@ -64,19 +64,19 @@ public sealed class LeaseElection(ulong run)
             _knownSince = now;
         }
 
-        if (state.Terms.Holder != _question.Node || state.Terms.IsLong
-            || (_known is { Terms.IsWanted: true } && !state.Terms.IsWanted))
+        if (state.Spec.Holder != _request.Node || state.Spec.IsLong
+            || (_known is { Spec.IsWanted: true } && !state.Spec.IsWanted))
         {
             _minuteSince = now;
         }
 
         _known = state;
-        bool isOwn = state.Terms.Holder == _question.Node;
+        bool isOwn = state.Spec.Holder == _request.Node;
         long waited = 0;
         if (_underWay is WriteLease)
         {
             waited = _wroteAt - _askedAt;
-            _longVersion = isOwn && state.Terms.IsLong ? state.Version : null;
+            _longVersion = isOwn && state.Spec.IsLong ? state.Version : null;
         }
         else if ((Claim(now) ?? Want(state, now)) is { } write)
         {
@@ -88,15 +88,15 @@ public sealed class LeaseElection(ulong run)
         bool isLong = state.Version == _longVersion;
         _stamps++;
         _lastLongStamp = isLong ? _stamps : _lastLongStamp;
-        var word = !_question.Wants ? WitnessWord.Noted : isOwn ? WitnessWord.Granted : WitnessWord.Refused;
-        var answer = new WitnessAnswer(_question.Number, new WitnessStamp(run, _stamps), word, isLong, waited);
-        return [new LeaseAnswer(answer), .. Next(now)];
+        var word = !_request.Wants ? WitnessVerdict.Noted : isOwn ? WitnessVerdict.Granted : WitnessVerdict.Refused;
+        var reply = new WitnessResponse(_request.Number, new WitnessStamp(run, _stamps), word, isLong, waited);
+        return [new LeaseResponse(reply), .. Next(now)];
     }
 
     /// <summary>The Lease had another version, and was not written.</summary>
     public IReadOnlyList<LeaseStep> OnConflict(long now)
     {
-        TakeQuestion(now);
+        TakeRequest(now);
         return [_underWay = new ReadLease()];
     }
 
@@ -105,24 +105,24 @@ public sealed class LeaseElection(ulong run)
 
     private IReadOnlyList<LeaseStep> Next(long now)
     {
-        _underWay = TakeQuestion(now) ? Claim(now) ?? (LeaseStep)new ReadLease() : null;
+        _underWay = TakeRequest(now) ? Claim(now) ?? (LeaseStep)new ReadLease() : null;
         _wroteAt = now;
         return _underWay is null ? [] : [_underWay];
     }
 
-    private bool TakeQuestion(long now)
+    private bool TakeRequest(long now)
     {
-        if (_waiting is not { } question)
+        if (_waiting is not { } query)
         {
             return false;
         }
 
-        if (!question.Wants || !_question.Wants)
+        if (!query.Wants || !_request.Wants)
         {
             (_wantsSince, _minuteSince, _longVersion) = (now, now, null);
         }
 
-        (_question, _waiting, _askedAt) = (question, null, _waitingSince);
+        (_request, _waiting, _askedAt) = (query, null, _waitingSince);
         return true;
     }
 
@@ -134,27 +134,27 @@ public sealed class LeaseElection(ulong run)
             return null;
         }
 
-        var own = new LeaseTerms(_question.Node, _question.TokenMs);
-        if (terms.Holder != _question.Node)
+        var own = new LeaseSpec(_request.Node, _request.TokenMs);
+        if (terms.Holder != _request.Node)
         {
             bool isOver = !terms.IsLong && now - _knownSince >= Math.Max(terms.TokenMs, own.TokenMs);
-            return _question.Wants && isOver ? new WriteLease(version, own) : null;
+            return _request.Wants && isOver ? new WriteLease(version, own) : null;
         }
 
         if (terms.IsLong)
         {
-            bool knowsItsEnd = _question.Seen.Run == run && _question.Seen.Number > _lastLongStamp;
+            bool knowsItsEnd = _request.Seen.Run == run && _request.Seen.Number > _lastLongStamp;
             return knowsItsEnd ? new WriteLease(version, own with { IsWanted = terms.IsWanted }) : null;
         }
 
         // Each minute the other node's mark is wiped: one that is still there sets it again.
-        return !_question.Wants ? null : new WriteLease(version, now - _minuteSince < LongAfterMs
+        return !_request.Wants ? null : new WriteLease(version, now - _minuteSince < LongAfterMs
             ? own with { IsWanted = terms.IsWanted } : own with { IsLong = !terms.IsWanted });
     }
 
     /// <summary>The mark costs the holder a conflict, so it waits until the split has settled.</summary>
     private WriteLease? Want(LeaseState state, long now) =>
-        _question.Wants && state.Terms is { IsWanted: false, Holder: not 0 } terms && terms.Holder != _question.Node
+        _request.Wants && state.Spec is { IsWanted: false, Holder: not 0 } terms && terms.Holder != _request.Node
             && (terms.IsLong || now - _wantsSince >= WantAfterMs)
             ? new WriteLease(state.Version, terms with { IsWanted = true }) : null;
 }

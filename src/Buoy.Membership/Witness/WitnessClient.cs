@@ -38,14 +38,14 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     private readonly List<WitnessEffect> _effects = [];
     private readonly Dictionary<uint, bool> _reach = [];
     private readonly long[] _sentAt = new long[Remembered];
-    private WitnessSet _set = new(false, false);
+    private WitnessConfigured _set = new(false, false);
     private WitnessView _view = new([], 0, false, false);
-    private WitnessSigns _signs;
+    private WitnessFacts _signs;
     private bool _silent;
 
     private ulong _number = firstNumber, _accepted = firstNumber;
     private WitnessStamp _seen;
-    private long _askedAt = Never, _grantedAt = Never, _answeredAt = Never;
+    private long _requestedAt = Never, _grantedAt = Never, _respondedAt = Never;
     private bool _wanted;
 
     /// <summary>Since when this node has a reason to ask, and when it sent the last question that was answered.
@@ -55,7 +55,7 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
 
     /// <summary>The other node has left in order: the ring's verdict holds until the witness gives its own.</summary>
     private long _graceUntil = Never;
-    private TellReach? _told;
+    private ReportReach? _reported;
 
     /// <summary>The other node's lease is measured by its own token, which differs where the files do.</summary>
     private int _otherTokenMs;
@@ -76,13 +76,13 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     public bool IsLong { get; private set; }
 
     /// <summary>The witness's last word.</summary>
-    public WitnessWord Word { get; private set; } = WitnessWord.Noted;
+    public WitnessVerdict Verdict { get; private set; } = WitnessVerdict.Noted;
 
     /// <summary>Members by whether they reach the witness, as they said.</summary>
     public IReadOnlyDictionary<uint, bool> Reach => _reach;
 
     /// <summary>This node has had an answer lately.</summary>
-    public bool Reaches(long now) => now - _answeredAt < LostMs;
+    public bool Reaches(long now) => now - _respondedAt < LostMs;
 
     /// <summary>A new witness counts as reached for a while, though it has not responded yet.</summary>
     public bool HasResponded { get; private set; }
@@ -94,14 +94,14 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     /// N1: until then this node may speak for what it has; <see cref="long.MaxValue"/>: there is no end.
     /// </summary>
     /// <param name="shortUntil">When the right from the other node ends by the heartbeats.</param>
-    public long LeaseUntil(PeerSigns peer, long shortUntil = long.MaxValue)
+    public long LeaseUntil(PeerLiveness peer, long shortUntil = long.MaxValue)
     {
         if (!Applies || IsAbsent || (IsAlone && IsLong))
         {
             return long.MaxValue;
         }
 
-        return Math.Max(_grantedAt + LeaseMs, IsAlone ? _graceUntil : Math.Min(peer.Answered + LeaseMs, shortUntil));
+        return Math.Max(_grantedAt + LeaseMs, IsAlone ? _graceUntil : Math.Min(peer.RespondedAt + LeaseMs, shortUntil));
     }
 
     /// <summary>
@@ -120,7 +120,7 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
                 return long.MaxValue;
             }
 
-            long next = _askedAt + IntervalMs;
+            long next = _requestedAt + IntervalMs;
             if (IsParted && _needsSince is null)
             {
                 next = Math.Min(next, AsksFrom);
@@ -141,32 +141,32 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     private bool IsParted => Applies && (IsAlone || _silent);
 
     /// <summary>N2.</summary>
-    private long AsksFrom => _signs.Holds || IsAlone ? Never : _signs.Peer.Heard + (2L * TokenMs / 3);
+    private long AsksFrom => _signs.Holds || IsAlone ? Never : _signs.Peer.ReceivedAt + (2L * TokenMs / 3);
 
     /// <summary>W6. Nothing may be served or asked after it.</summary>
-    public WitnessQuestion Farewell => new(me, _number + 1, _seen, TokenMs: 1, Wants: false);
+    public WitnessRequest Farewell => new(me, _number + 1, _seen, TokenMs: 1, Wants: false);
 
     /// <summary>Handles one event; the effects are to be carried out in order.</summary>
-    public IReadOnlyList<WitnessEffect> Handle(WitnessEvent e, WitnessSigns signs, long now)
+    public IReadOnlyList<WitnessEffect> Handle(WitnessEvent e, WitnessFacts signs, long now)
     {
         _effects.Clear();
         _signs = signs;
         switch (e)
         {
-            case WitnessSet s:
+            case WitnessConfigured s:
                 OnSet(s, now);
                 break;
             case WitnessView v:
                 OnView(v, now);
                 break;
-            case QuorumWithout q:
+            case BaseQuorumChanged q:
                 _view = _view with { Quorate = q.Quorate };
                 break;
             case RingSilence s:
                 _silent = s.Silent;
                 break;
-            case WitnessAnswered a:
-                OnAnswer(a.Answer, now);
+            case WitnessResponded a:
+                OnResponse(a.Response, now);
                 break;
             case MemberReaches m:
                 OnMember(m);
@@ -174,17 +174,17 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         }
 
         Ask(now);
-        Tell(now);
+        Report(now);
         Judge(now);
         return _effects.ToArray();
     }
 
-    private void OnSet(WitnessSet set, long now)
+    private void OnSet(WitnessConfigured set, long now)
     {
         if (set.Exists && !_set.Exists)
         {
             // It has its time to answer before anybody says that it does not.
-            (_answeredAt, HasResponded) = (now, false);
+            (_respondedAt, HasResponded) = (now, false);
         }
 
         _set = set;
@@ -195,12 +195,12 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     private void OnView(WitnessView view, long now)
     {
         _graceUntil = view is { LeftInOrder: true, Members.Count: 1 } && _view.Members.Count == 2 && IsQuorate
-            ? Math.Min(now + GraceMs, _signs.Peer.Answered + LeaseMs) : Never;
+            ? Math.Min(now + GraceMs, _signs.Peer.RespondedAt + LeaseMs) : Never;
         _view = view;
         if (IsAlone)
         {
-            TakeFrom = view is { LeftInOrder: true, StillAnswered: false } ? Never
-                : Math.Max(_signs.Peer.Heard, startedAt) + Math.Max(TokenMs, _otherTokenMs);
+            TakeFrom = view is { LeftInOrder: true, StillOwnedAddress: false } ? Never
+                : Math.Max(_signs.Peer.ReceivedAt, startedAt) + Math.Max(TokenMs, _otherTokenMs);
             return;
         }
 
@@ -208,10 +208,10 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         TakeFrom = Never;
         IsAbsent = IsLong = false;
         _reach.Clear();
-        _told = null;
+        _reported = null;
     }
 
-    private void OnAnswer(WitnessAnswer a, long now)
+    private void OnResponse(WitnessResponse a, long now)
     {
         if (a.Number <= _accepted || a.Number > _number || a.Number + Remembered <= _number)
         {
@@ -225,11 +225,11 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         }
 
         bool isAnother = a.Stamp.Run != _seen.Run;
-        (_accepted, _seen, _answeredAt, Word) = (a.Number, a.Stamp, now, a.Word);
+        (_accepted, _seen, _respondedAt, Verdict) = (a.Number, a.Stamp, now, a.Verdict);
         (IsLong, HasResponded) = (a.IsLong && IsAlone, true);
         _reachedAt = _sentAt[a.Number % Remembered];
-        _graceUntil = a.Word == WitnessWord.Refused ? Never : _graceUntil;
-        if (a.Word == WitnessWord.Granted)
+        _graceUntil = a.Verdict == WitnessVerdict.Refused ? Never : _graceUntil;
+        if (a.Verdict == WitnessVerdict.Granted)
         {
             _grantedAt = Math.Max(_grantedAt, _sentAt[a.Number % Remembered] + a.WaitedMs);
         }
@@ -242,7 +242,7 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         if (isAnother)
         {
             // It knows now that this question was no recording of an old one.
-            _askedAt = Never;
+            _requestedAt = Never;
         }
     }
 
@@ -274,23 +274,23 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         _needsSince = needs ? _needsSince ?? now : null;
 
         // A node that receives nothing would get a right that it never learns of, and keep the other from taking over.
-        bool wants = needs && (_wanted || IsAlone || !_signs.HasShortRight || _reachedAt >= _needsSince);
-        if (begins || now >= _askedAt + IntervalMs || (wants && !_wanted))
+        bool wants = needs && (_wanted || IsAlone || !_signs.HasShortLease || _reachedAt >= _needsSince);
+        if (begins || now >= _requestedAt + IntervalMs || (wants && !_wanted))
         {
             _number++;
-            (_askedAt, _sentAt[_number % Remembered]) = (now, now);
-            _effects.Add(new AskWitness(new WitnessQuestion(me, _number, _seen, TokenMs, wants)));
+            (_requestedAt, _sentAt[_number % Remembered]) = (now, now);
+            _effects.Add(new QueryWitness(new WitnessRequest(me, _number, _seen, TokenMs, wants)));
         }
 
         _wanted = wants;
     }
 
-    private void Tell(long now)
+    private void Report(long now)
     {
         bool reaches = Reaches(now);
-        if (_set.Exists && _view.Members.Count > 1 && (reaches != _told?.Reaches || TokenMs != _told.TokenMs))
+        if (_set.Exists && _view.Members.Count > 1 && (reaches != _reported?.Reaches || TokenMs != _reported.TokenMs))
         {
-            _effects.Add(_told = new TellReach(reaches, TokenMs));
+            _effects.Add(_reported = new ReportReach(reaches, TokenMs));
         }
     }
 

@@ -30,7 +30,7 @@ public readonly record struct WitnessRecord(uint Owner, bool IsLong)
 /// <param name="stored">What the disk said then.</param>
 public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stored)
 {
-    private const int WriteAfterMs = 1000, LongAfterMs = 60_000, MostNodes = 64;
+    private const int WriteAfterMs = 1000, LongAfterMs = 60_000, MaxNodes = 64;
     private readonly long _startedAt = startedAt;
     private readonly Dictionary<uint, Node> _nodes = [];
     private WitnessRecord _stored = stored, _wanted = stored;
@@ -52,7 +52,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
 
         public ulong Number { get; set; }
 
-        public long HeardAt { get; set; } = long.MinValue / 2;
+        public long ReceivedAt { get; set; } = long.MinValue / 2;
     }
 
     /// <summary>The node that has the right now; 0: none.</summary>
@@ -62,17 +62,17 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
     public bool IsLong => _isLong;
 
     /// <summary>Answers a question; null: it is not heeded.</summary>
-    public WitnessAnswer? OnQuestion(in WitnessQuestion q, long now)
+    public WitnessResponse? OnRequest(in WitnessRequest q, long now)
     {
         if (q.Seen.Run != run)
         {
             // The first since this process or the node's began, or a recording. The next one proves which.
-            return Answer(q, WitnessWord.NotYet);
+            return Respond(q, WitnessVerdict.NotYet);
         }
 
         if (!_nodes.TryGetValue(q.Node, out var node))
         {
-            if (_nodes.Count == MostNodes)
+            if (_nodes.Count == MaxNodes)
             {
                 return null;
             }
@@ -85,9 +85,9 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
             return null;
         }
 
-        (node.Seen, node.Number, node.HeardAt) = (q.Seen.Number, q.Number, now);
+        (node.Seen, node.Number, node.ReceivedAt) = (q.Seen.Number, q.Number, now);
         TakeBack(q);
-        return Answer(q, q.Wants ? Decide(q, now) : Release(q.Node));
+        return Respond(q, q.Wants ? Decide(q, now) : Release(q.Node));
     }
 
     /// <summary>What is to be written now; <see cref="OnStored"/> is to follow. Null: nothing.</summary>
@@ -114,7 +114,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
     }
 
     /// <summary>W5.</summary>
-    private void TakeBack(in WitnessQuestion q)
+    private void TakeBack(in WitnessRequest q)
     {
         if (!_isLong)
         {
@@ -130,18 +130,18 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         }
     }
 
-    private WitnessWord Decide(in WitnessQuestion q, long now)
+    private WitnessVerdict Decide(in WitnessRequest q, long now)
     {
         if (q.Node != _owner)
         {
             if (_isLong || now < _until)
             {
-                return WitnessWord.Refused;
+                return WitnessVerdict.Refused;
             }
 
             if (now - _startedAt < q.TokenMs)
             {
-                return WitnessWord.NotYet;
+                return WitnessVerdict.NotYet;
             }
 
             (_owner, _since) = (q.Node, now);
@@ -152,11 +152,11 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         if (!Allows(q.Node))
         {
             _wanted = new WitnessRecord(q.Node, false);
-            return WitnessWord.NotYet;
+            return WitnessVerdict.NotYet;
         }
 
         Write(q.Node, now);
-        return WitnessWord.Granted;
+        return WitnessVerdict.Granted;
     }
 
     /// <summary>The disk names nobody else, whatever becomes of a write that is under way.</summary>
@@ -166,7 +166,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
     private void Write(uint owner, long now)
     {
         bool isAlone = now - _startedAt >= LongAfterMs
-            && _nodes.All(n => n.Key == owner || now - n.Value.HeardAt >= LongAfterMs);
+            && _nodes.All(n => n.Key == owner || now - n.Value.ReceivedAt >= LongAfterMs);
         if (isAlone && !_isLong)
         {
             _wanted = new WitnessRecord(owner, true);
@@ -178,17 +178,17 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
     }
 
     /// <summary>The ring is whole again: nobody needs a witness's right.</summary>
-    private WitnessWord Release(uint node)
+    private WitnessVerdict Release(uint node)
     {
         if (node == _owner && !_isLong)
         {
             _wanted = WitnessRecord.Nobody;
         }
 
-        return WitnessWord.Noted;
+        return WitnessVerdict.Noted;
     }
 
-    private WitnessAnswer Answer(in WitnessQuestion q, WitnessWord word)
+    private WitnessResponse Respond(in WitnessRequest q, WitnessVerdict word)
     {
         _stamps++;
         bool isLong = _isLong && !_takesBack && q.Node == _owner;
@@ -197,6 +197,6 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
             _takenBackAt ??= _stamps;
         }
 
-        return new WitnessAnswer(q.Number, new WitnessStamp(run, _stamps), word, isLong);
+        return new WitnessResponse(q.Number, new WitnessStamp(run, _stamps), word, isLong);
     }
 }

@@ -23,7 +23,7 @@ public static class WitnessCodec
     public const ushort Port = 5403;
 
     private const int IdBytes = 16, TagBytes = 16, Tagged = Size - TagBytes;
-    private const byte Version = 1, Question = 1, Answer = 2;
+    private const byte Version = 1, RequestKind = 1, ResponseKind = 2;
 
     private static ReadOnlySpan<byte> Magic => "BUOYW"u8;
 
@@ -36,13 +36,13 @@ public static class WitnessCodec
     }
 
     /// <summary>The cluster that a question is of; null: it is none.</summary>
-    public static UInt128? ClusterOf(ReadOnlySpan<byte> datagram) => IsOne(datagram, Question)
+    public static UInt128? ClusterOf(ReadOnlySpan<byte> datagram) => IsOne(datagram, RequestKind)
         ? BinaryPrimitives.ReadUInt128LittleEndian(datagram[8..]) : null;
 
     /// <summary>Writes a question.</summary>
-    public static void Write(Span<byte> to, in WitnessQuestion q, ReadOnlySpan<byte> key)
+    public static void Write(Span<byte> to, in WitnessRequest q, ReadOnlySpan<byte> key)
     {
-        Begin(to, Question, key, q.Number, q.Seen);
+        Begin(to, RequestKind, key, q.Number, q.Seen);
         BinaryPrimitives.WriteUInt32LittleEndian(to[48..], q.Node);
         BinaryPrimitives.WriteInt32LittleEndian(to[52..], q.TokenMs);
         to[57] = q.Wants ? (byte)1 : (byte)0;
@@ -50,35 +50,36 @@ public static class WitnessCodec
     }
 
     /// <summary>Writes an answer.</summary>
-    public static void Write(Span<byte> to, in WitnessAnswer a, ReadOnlySpan<byte> key)
+    public static void Write(Span<byte> to, in WitnessResponse a, ReadOnlySpan<byte> key)
     {
-        Begin(to, Answer, key, a.Number, a.Stamp);
-        to[56] = (byte)a.Word;
+        Begin(to, ResponseKind, key, a.Number, a.Stamp);
+        to[56] = (byte)a.Verdict;
         to[57] = a.IsLong ? (byte)1 : (byte)0;
         Tag(to, key, to[Tagged..Size]);
     }
 
     /// <summary>Reads a question; null: it is none, or was not made with this key.</summary>
-    public static WitnessQuestion? ReadQuestion(ReadOnlySpan<byte> datagram, ReadOnlySpan<byte> key)
+    public static WitnessRequest? ReadRequest(ReadOnlySpan<byte> datagram, ReadOnlySpan<byte> key)
     {
-        if (!IsOne(datagram, Question) || !IsTagged(datagram, key))
+        if (!IsOne(datagram, RequestKind) || !IsTagged(datagram, key))
         {
             return null;
         }
 
         int token = BinaryPrimitives.ReadInt32LittleEndian(datagram[52..]);
-        return token is < 1 or > MostTokenMs ? null : new WitnessQuestion(
+        return token is < 1 or > MaxTokenMs ? null : new WitnessRequest(
             BinaryPrimitives.ReadUInt32LittleEndian(datagram[48..]), Number(datagram), Stamp(datagram), token,
             datagram[57] == 1);
     }
 
     /// <summary>Reads an answer; null: it is none, or was not made with this key.</summary>
-    public static WitnessAnswer? ReadAnswer(ReadOnlySpan<byte> datagram, ReadOnlySpan<byte> key) =>
-        IsOne(datagram, Answer) && IsTagged(datagram, key) && datagram[56] <= (byte)WitnessWord.NotYet
-            ? new WitnessAnswer(Number(datagram), Stamp(datagram), (WitnessWord)datagram[56], datagram[57] == 1) : null;
+    public static WitnessResponse? ReadResponse(ReadOnlySpan<byte> datagram, ReadOnlySpan<byte> key) =>
+        IsOne(datagram, ResponseKind) && IsTagged(datagram, key) && datagram[56] <= (byte)WitnessVerdict.NotYet
+            ? new WitnessResponse(Number(datagram), Stamp(datagram), (WitnessVerdict)datagram[56], datagram[57] == 1)
+                : null;
 
     /// <summary>No ring waits longer for its token.</summary>
-    private const int MostTokenMs = 3_600_000;
+    private const int MaxTokenMs = 3_600_000;
 
     private static bool IsOne(ReadOnlySpan<byte> datagram, byte kind) =>
         datagram.Length == Size && datagram.StartsWith(Magic) && datagram[5] == Version && datagram[6] == kind;

@@ -6,7 +6,7 @@ public abstract record WitnessEvent;
 /// <summary>A witness was configured, another one, or none any more.</summary>
 /// <param name="Exists">There is one.</param>
 /// <param name="IsStrict">It is asked also when nobody has reached it for long.</param>
-public sealed record WitnessSet(bool Exists, bool IsStrict) : WitnessEvent;
+public sealed record WitnessConfigured(bool Exists, bool IsStrict) : WitnessEvent;
 
 /// <summary>A view was installed.</summary>
 /// <param name="Members">Ids of its members.</param>
@@ -16,17 +16,17 @@ public sealed record WitnessSet(bool Exists, bool IsStrict) : WitnessEvent;
 public sealed record WitnessView(IReadOnlyList<uint> Members, int Nodes, bool Quorate, bool LeftInOrder) : WitnessEvent
 {
     /// <summary>A missing node still answered for an address: it was waiting for its successor.</summary>
-    public bool StillAnswered { get; init; }
+    public bool StillOwnedAddress { get; init; }
 }
 
 /// <summary>What holds without a witness has changed.</summary>
-public sealed record QuorumWithout(bool Quorate) : WitnessEvent;
+public sealed record BaseQuorumChanged(bool Quorate) : WitnessEvent;
 
 /// <summary>The ring became silent, or is heard again.</summary>
 public sealed record RingSilence(bool Silent) : WitnessEvent;
 
 /// <summary>The witness answered.</summary>
-public sealed record WitnessAnswered(WitnessAnswer Answer) : WitnessEvent;
+public sealed record WitnessResponded(WitnessResponse Response) : WitnessEvent;
 
 /// <summary>A member said, in the total order, whether it reaches the witness.</summary>
 /// <param name="TokenMs">Its token; 0: it did not say.</param>
@@ -38,10 +38,10 @@ public sealed record WitnessTick : WitnessEvent;
 /// <summary>What is known of the other node, and of this one, at the moment of an event.</summary>
 /// <param name="Peer">Signs between the two.</param>
 /// <param name="Holds">This node has what clients use: it asks first.</param>
-public readonly record struct WitnessSigns(PeerSigns Peer, bool Holds)
+public readonly record struct WitnessFacts(PeerLiveness Peer, bool Holds)
 {
     /// <summary>Heartbeats bound the right that the other node gives, so that it may take over early.</summary>
-    public bool HasShortRight { get; init; }
+    public bool HasShortLease { get; init; }
 
     /// <summary>They have stopped: the witness must decide long before the ring does.</summary>
     public bool IsUrgent { get; init; }
@@ -51,10 +51,10 @@ public readonly record struct WitnessSigns(PeerSigns Peer, bool Holds)
 public abstract record WitnessEffect;
 
 /// <summary>Send this to the witness.</summary>
-public sealed record AskWitness(WitnessQuestion Question) : WitnessEffect;
+public sealed record QueryWitness(WitnessRequest Request) : WitnessEffect;
 
 /// <summary>Tell the members in the total order: a <see cref="MemberReaches"/> on each.</summary>
-public sealed record TellReach(bool Reaches, int TokenMs) : WitnessEffect;
+public sealed record ReportReach(bool Reaches, int TokenMs) : WitnessEffect;
 
 /// <summary>The verdict on quorum is another one.</summary>
 public sealed record QuorumJudged(bool Quorate) : WitnessEffect;

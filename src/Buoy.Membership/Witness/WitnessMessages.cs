@@ -13,14 +13,14 @@ public readonly record struct WitnessStamp(ulong Run, ulong Number);
 /// <param name="TokenMs">How long a right lasts in its cluster.</param>
 /// <param name="Wants">It asks for the right to go on without the other node; else it only says that it is
 /// there.</param>
-public readonly record struct WitnessQuestion(uint Node, ulong Number, WitnessStamp Seen, int TokenMs, bool Wants)
+public readonly record struct WitnessRequest(uint Node, ulong Number, WitnessStamp Seen, int TokenMs, bool Wants)
 {
     /// <summary>W6: its daemon has ended, and runs nothing. A witness up to 0.3.0 only notes it.</summary>
     public bool IsFarewell => TokenMs == 1 && !Wants;
 }
 
 /// <summary>What the witness says to that.</summary>
-public enum WitnessWord : byte
+public enum WitnessVerdict : byte
 {
     /// <summary>Nothing was asked for.</summary>
     Noted,
@@ -43,5 +43,5 @@ public enum WitnessWord : byte
 /// <param name="WaitedMs">
 /// The question waited on its own node for so long before it left: the right counts from then. In no datagram.
 /// </param>
-public readonly record struct WitnessAnswer(
-    ulong Number, WitnessStamp Stamp, WitnessWord Word, bool IsLong, long WaitedMs = 0);
+public readonly record struct WitnessResponse(
+    ulong Number, WitnessStamp Stamp, WitnessVerdict Verdict, bool IsLong, long WaitedMs = 0);

@@ -22,10 +22,10 @@ internal sealed class AnnouncerDriver(IAnnouncer? announcer, AnnounceKind kind)
     public bool IsSettled(long now) => kind == AnnounceKind.Arp || now - _succeededAt >= kind.SettleMs();
 
     /// <param name="isOwn">The address is this node's, though perhaps silent for a moment.</param>
-    public void Look(AddressMachine machine, bool isOwn, IReadOnlyList<AddressPeer> peers, long now)
+    public void Poll(AddressMachine machine, bool isOwn, IReadOnlyList<AddressPeer> peers, long now)
     {
         bool hasSuccessor = machine.Drains && peers.Any(p =>
-            p.IsHeard(now) && p.Status is { Answers: true, IsUnannounced: false });
+            p.IsInContact(now) && p.Status is { AnswersArp: true, IsUnannounced: false });
         _succeededAt = hasSuccessor ? _succeededAt ?? now : null;
         _isWanted = isOwn && machine.Role == AddressRole.Active;
         if (_isWanted)

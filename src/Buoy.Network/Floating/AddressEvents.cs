@@ -9,10 +9,10 @@ public readonly record struct AddressFacts
     public bool GuardWants { get; init; }
 
     /// <summary>The kernel answers for it.</summary>
-    public bool Answers { get; init; }
+    public bool AnswersArp { get; init; }
 
     /// <summary>It can be on the interface and silent: the kernel has nf_tables.</summary>
-    public bool CanBeSilent { get; init; }
+    public bool CanBeMuted { get; init; }
 
     /// <summary>What listened on the active node listens here, or will not; and this node may answer.</summary>
     public bool IsServiceReady { get; init; }
@@ -32,13 +32,13 @@ public readonly record struct AddressFacts
     public NeighbourVerdict Neighbours { get; init; }
 
     /// <summary>One of them has responded in the last half second.</summary>
-    public bool HearsNeighbours { get; init; }
+    public bool ReachesNeighbours { get; init; }
 
     /// <summary>A witness decides between the two nodes.</summary>
     public bool HasWitness { get; init; }
 
     /// <summary>This node's own right ends soon after the other's consent.</summary>
-    public bool HasShortRight { get; init; }
+    public bool HasShortLease { get; init; }
 
     public bool IsRingSilent { get; init; }
 
@@ -56,8 +56,8 @@ public readonly record struct AddressFacts
     /// <summary>See <see cref="AddressPlan.IsDisabled"/>.</summary>
     public bool IsDisabled { get; init; }
 
-    /// <inheritdoc cref="AddressPlan.MovesToFittest"/>
-    public bool MovesToFittest { get; init; }
+    /// <inheritdoc cref="AddressPlan.MovesToHealthiest"/>
+    public bool MovesToHealthiest { get; init; }
 
     /// <summary>A lost node's right to it lasts until then.</summary>
     public long TakeFrom { get; init; }
@@ -74,10 +74,10 @@ public readonly record struct AddressFacts
     public bool IsUnprobed { get; init; }
 
     /// <summary>This node's.</summary>
-    public LinkAddress Mac { get; init; }
+    public MacAddress Mac { get; init; }
 
     /// <summary>The shortest silence before an early takeover.</summary>
-    public int LeastWaitMs { get; init; }
+    public int MinWaitMs { get; init; }
 
     /// <summary>The network may still send new clients here, so a drain without connections goes on.</summary>
     public bool ExpectsClients { get; init; }
@@ -88,7 +88,7 @@ public readonly record struct AddressFacts
     public long DrainIdleMs { get; init; }
 
     /// <summary>The nodes' MAC addresses.</summary>
-    public required IReadOnlyDictionary<LinkAddress, GuardMember> Members { get; init; }
+    public required IReadOnlyDictionary<MacAddress, GuardMember> Members { get; init; }
 
     internal string NameOf(AddressPeer peer) =>
         Members.TryGetValue(peer.Status.Mac, out var m) ? $"{m.Name} ({peer.Status.Mac})" : $"node {peer.Node}";
@@ -98,18 +98,18 @@ public readonly record struct AddressFacts
 public abstract record AddressEvent;
 
 /// <summary>Time has passed, or a fact or a status has changed.</summary>
-public sealed record LookAgain : AddressEvent;
+public sealed record Reevaluate : AddressEvent;
 
-/// <summary>The cluster starts it here. <see cref="AnswerStart"/> follows, unless a stop comes first.</summary>
-public sealed record StartAsked : AddressEvent;
+/// <summary>The cluster starts it here. <see cref="CompleteStart"/> follows, unless a stop comes first.</summary>
+public sealed record StartRequested : AddressEvent;
 
 /// <summary>The cluster stops it here.</summary>
 /// <param name="Moves">The same transition starts it again.</param>
 /// <param name="IsInPlace">It does so on this node.</param>
-public sealed record StopAsked(bool Moves, bool IsInPlace = false) : AddressEvent;
+public sealed record StopRequested(bool Moves, bool IsInPlace = false) : AddressEvent;
 
 /// <summary>The guard has taken the address, or says why not.</summary>
-public sealed record TakeEnded(string? Refused) : AddressEvent;
+public sealed record AcquireEnded(string? Refused) : AddressEvent;
 
 /// <summary>A previous daemon left a drain.</summary>
 public sealed record DrainInherited(long Until, long IdleFrom) : AddressEvent;
@@ -121,12 +121,12 @@ public sealed record ConnectionsCounted(int Connections) : AddressEvent;
 public sealed record LimitChanged(long Ms) : AddressEvent;
 
 /// <summary>The drain closes idle connections from now on.</summary>
-public sealed record IdleUnwanted : AddressEvent;
+public sealed record CloseIdleRequested : AddressEvent;
 
 /// <summary>Something that the host must do.</summary>
 public abstract record AddressEffect;
 
-public sealed record TellGuard(GuardEvent Event) : AddressEffect;
+public sealed record NotifyGuard(GuardEvent Event) : AddressEffect;
 
 /// <summary>Put the address on the interface, silently.</summary>
 public sealed record PrepareAddress : AddressEffect;
@@ -135,7 +135,7 @@ public sealed record PrepareAddress : AddressEffect;
 public sealed record SharingChanged : AddressEffect;
 
 /// <summary>The start is over. A reason: it failed.</summary>
-public sealed record AnswerStart(string? Refused) : AddressEffect;
+public sealed record CompleteStart(string? Refused) : AddressEffect;
 
 /// <summary>It was started and cannot be had: the monitor must say so.</summary>
 public sealed record ReportFailure(string Reason) : AddressEffect;
@@ -146,7 +146,7 @@ public sealed record EndService(bool Closes) : AddressEffect;
 
 /// <summary>An early takeover begins, and the active node may only be paused.</summary>
 /// <param name="Since">From when on it could have been heard.</param>
-public sealed record SpareClients(AddressPeer Of, long Since) : AddressEffect;
+public sealed record PreserveClients(AddressPeer Of, long Since) : AddressEffect;
 
 /// <summary>A line for the log.</summary>
 public sealed record AddressNote(AddressNotice Notice, string Text) : AddressEffect;

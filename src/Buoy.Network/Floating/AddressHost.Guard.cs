@@ -9,16 +9,17 @@ public sealed partial class AddressHost
     {
         while (_guardEvents.TryDequeue(out var e))
         {
-            if (e is Heard { Sighting: { Kind: not SightingKind.Claim } seen })
+            if (e is AddressPacketReceived { AddressPacket: { Kind: not AddressPacketKind.Claim } seen })
             {
                 _node.Yield.OnProbe(seen.Mac, seen.CannotServe);
             }
-            else if (e is Heard claim && Conflict.Ignores(claim.Sighting, _node, _outage.WasServed, p.Guard.State))
+            else if (e is AddressPacketReceived claim
+                && Conflict.Ignores(claim.AddressPacket, _node, _outage.WasServed, p.Guard.State))
             {
                 continue;
             }
 
-            p.Guard.RightUntil = _node.LeaseUntil();
+            p.Guard.PermittedUntil = _node.LeaseUntil();
             p.Guard.SpacingMs = _node.SpacingMs;
             p.Guard.Yields = p.Machine.IsUnproven;
             // An early takeover is for an address that the cluster still has on the other node.
@@ -51,13 +52,13 @@ public sealed partial class AddressHost
                 Announce(p);
                 break;
             case Defend:
-                _ = kernel.Send(SightingKind.Claim, p.Machine.Epoch, null);
+                _ = kernel.Send(AddressPacketKind.Claim, p.Machine.Epoch, null);
                 break;
-            case AskHolder ask:
-                _node.Link?.Ask(ask.Mac, kernel.Address, holds => OnGuardEvent(new HolderAnswered(ask.Mac, holds)));
+            case QueryOwner ask:
+                _node.Link?.Ask(ask.Mac, kernel.Address, holds => OnGuardEvent(new OwnerResponded(ask.Mac, holds)));
                 break;
-            case TakeAnswered answered:
-                _events.Enqueue(new TakeEnded(answered.Refused));
+            case AcquireCompleted answered:
+                _events.Enqueue(new AcquireEnded(answered.Refused));
                 break;
             case GuardReport report:
                 _node.Count(report.Notice);
@@ -66,5 +67,5 @@ public sealed partial class AddressHost
         }
     }
 
-    private void Announce(Parts p) => Try("announcement", () => p.Kernel.Announce(p.Machine.Epoch, () => Answers));
+    private void Announce(Parts p) => Try("announcement", () => p.Kernel.Announce(p.Machine.Epoch, () => AnswersArp));
 }

@@ -9,11 +9,11 @@ public sealed partial class AddressHost
     private const int CountMs = 1000, LostCountMs = 10_000;
     private readonly LegacyHandover _legacy;
     private readonly ServiceWait _serviceWait = new();
-    private readonly SplitWatch _split = new();
+    private readonly SplitBrainWatch _split = new();
     private AddressDetails _details = AddressDetails.None;
     private AddressStatus? _published;
     private bool _hasNews, _wasLeaving, _wasHandingOver;
-    private long _countAt, _seekAt, _toldUntil;
+    private long _countAt, _seekAt, _publishedUntil;
 
     /// <summary>As the other nodes were told last.</summary>
     public AddressStatus Status { get; private set; }
@@ -54,7 +54,8 @@ public sealed partial class AddressHost
         if (Machine is { Role: AddressRole.Requesting, Giver: { IsLegacy: true } giver }
             && leftInOrder.Contains(giver.Node))
         {
-            Hear(giver.Node, new(HandoverWordKind.Muted) { Last = true, Alive = giver.Details.Connections }, true);
+            Receive(giver.Node, new(HandoverMessageKind.Muted) { Last = true, Alive = giver.Details.Connections },
+                true);
         }
 
         _peers.ForEach(
@@ -78,23 +79,23 @@ public sealed partial class AddressHost
         Turn();
     }
 
-    internal void Hear(uint from, HandoverWord word, bool isLegacy)
+    internal void Receive(uint from, HandoverMessage word, bool isLegacy)
     {
-        if (word.Kind is HandoverWordKind.Clients or HandoverWordKind.ClientsLeft)
+        if (word.Kind is HandoverMessageKind.Clients or HandoverMessageKind.ClientsLeft)
         {
-            ClientLedger.Hear(PeerOf(from).Clients, word);
+            ClientLedger.Receive(PeerOf(from).Clients, word);
         }
         else if (isLegacy)
         {
-            _legacy.Hear(PeerOf(from), word, Now);
+            _legacy.Receive(PeerOf(from), word, Now);
             Turn();
         }
     }
 
-    private void Look(Parts p)
+    private void CheckPeers(Parts p)
     {
         var (m, now) = (p.Machine, Now);
-        if (m.IsUnproven ? _neighbours.Search(now) : m.Watch.Owner is not null && _neighbours.Look(
+        if (m.IsUnproven ? _neighbours.Search(now) : m.Watch.Owner is not null && _neighbours.Poll(
             m.Watch.IsInTouch, m.Watch.Suspects || _node.Suspicious || (m.IsStarted && !m.Watch.IsInTouch)
                 || (m.Drains && !m.Watch.IsInTouch), now))
         {
@@ -104,25 +105,26 @@ public sealed partial class AddressHost
         if (SeeksOwner(m) && now >= _seekAt)
         {
             _seekAt = now + _forwarder.ProbeMs;
-            _ = p.Kernel.Send(SightingKind.Watch, m.Epoch, null);
+            _ = p.Kernel.Send(AddressPacketKind.Watch, m.Epoch, null);
         }
 
         foreach (var peer in _peers)
         {
-            peer.IsImpaired = m.IsShared && _node.Fitness.FailsAny(peer.Node, Resource, Plan.Balancer);
+            peer.IsImpaired = m.IsShared && _node.Health.FailsAny(peer.Node, Resource, Plan.Balancer);
         }
 
-        _forwarder.Look(p.Kernel);
+        _forwarder.Poll(p.Kernel);
         if (IsLeaving && now >= _countAt)
         {
             Count(p);
         }
 
-        Clients.Look(m, p.Kernel, p.Agent.Spliced);
+        Clients.Poll(m, p.Kernel, p.Agent.Spliced);
     }
 
     /// <summary>Without heartbeats, only a probe tells a node whose link is back that it is a second owner.</summary>
-    private bool SeeksOwner(AddressMachine m) => m is { SeemsCutOff: true, HasJustArrived: true } && !_node.Beats;
+    private bool SeeksOwner(AddressMachine m) =>
+        m is { SeemsCutOff: true, HasJustArrived: true } && !_node.SendsHeartbeats;
 
     private void Count(Parts p)
     {
@@ -177,7 +179,7 @@ public sealed partial class AddressHost
     private void Publish(Parts p)
     {
         var m = p.Machine;
-        var status = m.Status(p.Kernel.Mac, Answers) with { IsUnannounced = p.Announcing.IsPending };
+        var status = m.Status(p.Kernel.Mac, AnswersArp) with { IsUnannounced = p.Announcing.IsPending };
         if ((Status.Role, status.Role) == (AddressRole.Passive, AddressRole.Requesting)
             && !p.Kernel.IsForwardingSettled)
         {
@@ -209,15 +211,15 @@ public sealed partial class AddressHost
         }
 
         Status = status;
-        if (_hasNews || status != _published || (IsLeaving && m.Until != _toldUntil))
+        if (_hasNews || status != _published || (IsLeaving && m.Until != _publishedUntil))
         {
-            (_hasNews, _published, _toldUntil) = (false, status, m.Until);
+            (_hasNews, _published, _publishedUntil) = (false, status, m.Until);
             _node.Publish(this);
         }
 
         if (_node.HasLegacyMembers)
         {
-            _legacy.Tell(m, status, Details, _peers, Now);
+            _legacy.SendStatus(m, status, Details, _peers, Now);
         }
 
         _node.OnTurn(this, changed || IsHandingOver != _wasHandingOver);
@@ -230,7 +232,7 @@ public sealed partial class AddressHost
         {
             _outage.Forget();
         }
-        else if (_outage.Look(_peers, Status.Answers, _node.Beats, _node.Suspicious, Now) is { } began)
+        else if (_outage.Poll(_peers, Status.AnswersArp, _node.SendsHeartbeats, _node.Suspicious, Now) is { } began)
         {
             _node.ReportOutage(Resource, began, Now);
         }
@@ -248,6 +250,6 @@ public sealed partial class AddressHost
         return all;
     }
 
-    internal void Say(HandoverWord word) => _node.Say(HandoverCodec.Encode(
-        Resource, word with { Station = Kernel!.Mac }, Kernel.Address.IsIPv4()));
+    internal void SendHandover(HandoverMessage word) => _node.SendHandover(HandoverCodec.Encode(
+        Resource, word with { Mac = Kernel!.Mac }, Kernel.Address.IsIPv4()));
 }

@@ -11,7 +11,7 @@ namespace Buoy.Network.Floating;
 /// </summary>
 public sealed partial class AddressHost
 {
-    private static readonly LookAgain Again = new();
+    private static readonly Reevaluate Again = new();
     private readonly AddressNode _node;
     private readonly List<AddressPeer> _peers = [];
     private readonly Queue<AddressEvent> _events = new();
@@ -33,7 +33,7 @@ public sealed partial class AddressHost
     internal AddressHost(AddressNode node, string resource)
     {
         (_node, Resource, Name) = (node, resource, AddressStatus.NameOf(resource));
-        _legacy = new LegacyHandover(node.Node, AllFlows, Say);
+        _legacy = new LegacyHandover(node.Node, AllFlows, SendHandover);
         (Clients, _forwarder, _local, _timer) = (new(this, node), new(this, node), new(this), new(node, Turn));
         _decide = () => Decide(_parts!);
     }
@@ -68,7 +68,7 @@ public sealed partial class AddressHost
     public IReadOnlyList<AddressPeer> Peers => _peers;
 
     /// <summary>The kernel answers for the address now.</summary>
-    public bool Answers => _parts?.Guard.IsHolder(Now) == true;
+    public bool AnswersArp => _parts?.Guard.IsOwner(Now) == true;
 
     /// <summary>It is this node's, though perhaps silent for a moment.</summary>
     public bool IsOwn => _parts?.Guard.IsOwn == true;
@@ -87,7 +87,7 @@ public sealed partial class AddressHost
     /// A cloud's agent may remove and add the address itself, as aws-vpc-move-ip does, and fails if it is put back. So
     /// a local route keeps the connections.
     /// </summary>
-    public bool SharesInterface => _parts is { Settings.Announce: AnnounceKind.Agent, Kernel.CanBeSilent: true };
+    public bool SharesInterface => _parts is { Settings.Announce: AnnounceKind.Agent, Kernel.CanBeMuted: true };
 
     /// <summary>The kernel guards it.</summary>
     public bool IsOpen => _isOpen;
@@ -121,20 +121,20 @@ public sealed partial class AddressHost
             _events.Enqueue(left);
         }
 
-        TellContext();
+        NotifyContext();
     }
 
     /// <summary>Starts it. <paramref name="done"/> gets null, or why it failed. It may still be silent then.</summary>
-    /// <param name="answers">It answers already without a guard, and goes on so while the segment is probed.</param>
-    public void Start(Action<string?> done, bool answers = false)
+    /// <param name="answersArp">It answers already without a guard, and goes on so while the segment is probed.</param>
+    public void Start(Action<string?> done, bool answersArp = false)
     {
-        (_started, _leaseAtOpen) = (done, answers ? _parts!.Settings.Guard.LeaseMs : 0);
+        (_started, _leaseAtOpen) = (done, answersArp ? _parts!.Settings.Guard.LeaseMs : 0);
         _serviceWait.Begin(Now);
-        Turn(new StartAsked());
+        Turn(new StartRequested());
     }
 
     /// <summary>When this returns, the cluster may count it as stopped.</summary>
-    public void Stop(StopAsked stop)
+    public void Stop(StopRequested stop)
     {
         (_started, _isStopping) = (null, true);
         Turn(stop);
@@ -168,8 +168,8 @@ public sealed partial class AddressHost
         else if (_parts is { } used)
         {
             // The first stop leaves the drain of a node that was started and never active.
-            Stop(new StopAsked(Moves: false));
-            Stop(new StopAsked(Moves: false));
+            Stop(new StopRequested(Moves: false));
+            Stop(new StopRequested(Moves: false));
             Close(used);
             Abandon();
         }
@@ -205,7 +205,7 @@ public sealed partial class AddressHost
 
     public void OnNeighbour()
     {
-        _neighbours.OnAnswer(Now);
+        _neighbours.OnResponse(Now);
         Poll();
     }
 
@@ -248,7 +248,7 @@ public sealed partial class AddressHost
                 p.Kernel.SetLocal(true);
             }
 
-            if (p.Kernel is { CanBeSilent: true, IsConfigured: true } && !SharesInterface
+            if (p.Kernel is { CanBeMuted: true, IsConfigured: true } && !SharesInterface
                 && (p.Machine.IsPrepared || p.Guard.State == GuardState.Held))
             {
                 p.Kernel.SetAddress(true);
@@ -259,10 +259,10 @@ public sealed partial class AddressHost
     }
 
     /// <summary>The view, the right to renew, or the ring's silence has changed.</summary>
-    internal void TellContext()
+    internal void NotifyContext()
     {
         _guardEvents.Enqueue(new MembersChanged(_node.Members));
-        OnGuardEvent(new RightChanged(_node.Denied, _node.Yield.IsUrgent));
+        OnGuardEvent(new PermissionChanged(_node.Denied, _node.Yield.IsUrgent));
     }
 
     /// <summary>Does what is due. A call from within is left to the turn that runs.</summary>
@@ -310,7 +310,7 @@ public sealed partial class AddressHost
     private void Decide(Parts p)
     {
         _decidedAt = Now;
-        Look(p);
+        CheckPeers(p);
         while (Step(p) || _events.Count > 0 || _guardEvents.Count > 0)
         {
         }
@@ -333,7 +333,7 @@ public sealed partial class AddressHost
         if (!_isOpen && (watches || p.Machine is not { Role: AddressRole.Passive, Drains: false, IsPrepared: false })
             && !Open(p))
         {
-            effects = [.. effects.Where(static x => x is not TellGuard and not PrepareAddress)];
+            effects = [.. effects.Where(static x => x is not NotifyGuard and not PrepareAddress)];
         }
 
         Route(p);
@@ -362,31 +362,31 @@ public sealed partial class AddressHost
         {
             Mac = p.Kernel.Mac,
             GuardWants = p.Guard.IsWanted,
-            Answers = p.Guard.IsHolder(now),
-            CanBeSilent = p.Kernel.CanBeSilent,
+            AnswersArp = p.Guard.IsOwner(now),
+            CanBeMuted = p.Kernel.CanBeMuted,
             IsServiceReady = starts && machine.Role == AddressRole.Passive
-                && (machine.IsShared || _node.ShortRightUntil > now) && IsServiceReady(p),
+                && (machine.IsShared || _node.ShortLeaseUntil > now) && IsServiceReady(p),
             IsPreparingDrain = _forwarder.IsPreparingDrain(machine, p.Kernel),
             MayRenew = _node.Denied is null,
-            AllowsEarly = plan.NoEarly is null && _node.Beats,
+            AllowsEarly = plan.NoEarly is null && _node.SendsHeartbeats,
             MayTakeEarly = _node.Obstacle(plan) is null,
             Neighbours = _neighbours.Verdict(now, p.Guard.State == GuardState.Probing),
-            HearsNeighbours = _neighbours.IsRecent(now),
+            ReachesNeighbours = _neighbours.IsRecent(now),
             HasWitness = _node.HasWitness,
-            HasShortRight = _node.HasShortRight,
+            HasShortLease = _node.HasShortLease,
             IsRingSilent = _node.Suspicious,
             HasLegacyMembers = _node.HasLegacyMembers,
             WasReleased = starts && _node.Cluster?.WasReleased(Resource) == true,
             RunsElsewhere = decides && machine.Role == AddressRole.Active && RunsElsewhere,
             IsShared = p.Settings.Announce == AnnounceKind.Route ? plan.IsShared : null,
             IsDisabled = plan.IsDisabled,
-            MovesToFittest = plan.MovesToFittest,
+            MovesToHealthiest = plan.MovesToHealthiest,
             TakeFrom = decides ? _node.Quorum?.TakeFrom ?? long.MinValue : 0,
             HasNewMember = now < _node.HasNewMemberUntil,
             Ring = _node.Term,
             TokenMs = _node.TokenMs,
             IsUnprobed = p.Settings.Announce != AnnounceKind.Arp,
-            LeastWaitMs = p.Settings.Announce.LeastWaitMs(),
+            MinWaitMs = p.Settings.Announce.LeastWaitMs(),
             ExpectsClients = !p.Announcing.IsSettled(now),
             DrainMs = plan.Drains || p.Settings.IsDrainAsked ? p.Settings.DrainMs : 0,
             DrainIdleMs = p.Settings.DrainIdleMs,
@@ -406,7 +406,7 @@ public sealed partial class AddressHost
             Report("guard", e.Message);
             if (p.Machine.Role == AddressRole.Taking)
             {
-                _events.Enqueue(new TakeEnded(e.Message));
+                _events.Enqueue(new AcquireEnded(e.Message));
             }
         }
 
@@ -423,7 +423,7 @@ public sealed partial class AddressHost
     {
         switch (effect)
         {
-            case TellGuard t:
+            case NotifyGuard t:
                 _guardEvents.Enqueue(t.Event);
                 RunGuard(p);
                 break;
@@ -434,10 +434,10 @@ public sealed partial class AddressHost
                 p.Kernel.OnOwnAddress();
                 RepairSoon();
                 break;
-            case SpareClients spare:
+            case PreserveClients spare:
                 Clients.Spare(spare.Of, spare.Since);
                 break;
-            case AnswerStart a:
+            case CompleteStart a:
                 var started = _started;
                 _started = null;
                 _node.Clock.After(0, () => started?.Invoke(a.Refused));
@@ -452,7 +452,7 @@ public sealed partial class AddressHost
                     Try("connections", () => p.Kernel.CloseConnections(onlyIdle: false));
                 }
 
-                _guardEvents.Enqueue(new ReleaseAsked());
+                _guardEvents.Enqueue(new ReleaseRequested());
                 RunGuard(p);
                 break;
             case AddressNote n:
@@ -465,7 +465,7 @@ public sealed partial class AddressHost
     /// <summary>The machine is at rest: everybody who depends on it is brought up to date.</summary>
     private void Settle(Parts p)
     {
-        Try("announcement", () => p.Announcing.Look(p.Machine, p.Guard.IsOwn, _peers, Now));
+        Try("announcement", () => p.Announcing.Poll(p.Machine, p.Guard.IsOwn, _peers, Now));
         if (_isOpen && !_local.IsSet && !_isWatching && p.Guard.State is GuardState.Free or GuardState.Gone
             && p.Machine is { Role: AddressRole.Passive, Drains: false, IsPrepared: false })
         {
@@ -480,7 +480,7 @@ public sealed partial class AddressHost
         Publish(p);
         Clients.Listen(p.Kernel);
         ReportOutage();
-        if (_split.HasEnded(_peers, Now) && Answers && !p.Machine.IsUnproven)
+        if (_split.HasEnded(_peers, Now) && AnswersArp && !p.Machine.IsUnproven)
         {
             Announce(p);
         }
@@ -504,10 +504,10 @@ public sealed partial class AddressHost
     private void Rearm(Parts p)
     {
         var m = p.Machine;
-        bool isBusy = (_forwarder.Plan is { } plan && (!plan.IsShared || _local.IsSet || !_node.Beats))
+        bool isBusy = (_forwarder.Plan is { } plan && (!plan.IsShared || _local.IsSet || !_node.SendsHeartbeats))
             || _neighbours.IsUrgent(Now) || SeeksOwner(m) || (m.IsStarted && m.Role != AddressRole.Active);
         long at = isBusy ? _timer.Next(Math.Max(AddressTimes.HeartbeatMs, _node.PollMs))
-            : _isOpen || m.Watch.Owner is not null ? _timer.Next(ClientLedger.LookMs) : long.MaxValue;
+            : _isOpen || m.Watch.Owner is not null ? _timer.Next(ClientLedger.PollMs) : long.MaxValue;
         _timer.WakeAt(Math.Min(Math.Min(at, _timer.AwaitsSlice ? at : Clients.NextAt), p.Guard.NextAt ?? at));
     }
 

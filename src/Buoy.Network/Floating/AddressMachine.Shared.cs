@@ -38,7 +38,7 @@ public sealed partial class AddressMachine
         }
     }
 
-    private void DecideShared(in Survey seen)
+    private void DecideShared(in PeerSummary seen)
     {
         if (IsStarted || seen.AnyStarted)
         {
@@ -46,7 +46,7 @@ public sealed partial class AddressMachine
         }
 
         // A node whose lease has ended drops its packets, so its route must not keep up with the others'.
-        if (Role != AddressRole.Active || _facts.Answers)
+        if (Role != AddressRole.Active || _facts.AnswersArp)
         {
             _epoch = Math.Max(_epoch, seen.Epoch);
             Outbid();
@@ -54,7 +54,7 @@ public sealed partial class AddressMachine
 
         if (Role == AddressRole.Active && _facts.GuardWants)
         {
-            AnswerStart(null);
+            CompleteStart(null);
         }
         else if (Role is AddressRole.Passive or AddressRole.Active && IsStarted)
         {
@@ -70,7 +70,7 @@ public sealed partial class AddressMachine
             // The first node may meet the route of one that died before it came.
             _epoch = seen.Active is null ? Math.Max(_epoch + 1, _facts.Ring) : _epoch;
             EnterTaking(Purpose.Start, null);
-            Tell(new TakeAsked(_epoch, Released: true));
+            NotifyGuard(new AcquireRequested(_epoch, Released: true));
         }
     }
 
@@ -79,7 +79,7 @@ public sealed partial class AddressMachine
         foreach (var peer in peers)
         {
             peer.Misses = peer.Status.Drains || peer.IsSuspect(_now) ? peer.Misses : 0;
-            if (_routes.Look(peer, _epoch, _now) is { } why)
+            if (_routes.Check(peer, _epoch, _now) is { } why)
             {
                 _epoch = peer.Status.Epoch + 1;
                 Note(AddressNotice.Outbid, $"{address} gets a better route: {_facts.NameOf(peer)} {why}");
@@ -88,10 +88,10 @@ public sealed partial class AddressMachine
     }
 
     /// <summary>True: the other nodes go on serving, so this one drains.</summary>
-    private bool Leaves(StopAsked stop)
+    private bool Leaves(StopRequested stop)
     {
-        bool goesOn = stop is { Moves: true, IsInPlace: false } || new Survey(peers, _now).AnyInCharge;
-        if (Role != AddressRole.Active || _facts is not { DrainMs: > 0, CanBeSilent: true } || !goesOn)
+        bool goesOn = stop is { Moves: true, IsInPlace: false } || new PeerSummary(peers, _now).AnyInCharge;
+        if (Role != AddressRole.Active || _facts is not { DrainMs: > 0, CanBeMuted: true } || !goesOn)
         {
             return false;
         }

@@ -55,8 +55,8 @@ public sealed partial class AddressMachine
     /// Without probes no other owner would be found, and a router goes by the epoch alone. A standby whose neighbours
     /// have never responded could earn no epoch, and would never reset the lost node's clients.
     /// </summary>
-    private bool HearsNobody => _facts is { IsUnprobed: false, HasLegacyMembers: false, Members.Count: > 0 }
-        && !_facts.HearsNeighbours && !peers.Any(p => p.IsHeard(_now)) && !HasMembers
+    private bool IsOutOfContact => _facts is { IsUnprobed: false, HasLegacyMembers: false, Members.Count: > 0 }
+        && !_facts.ReachesNeighbours && !peers.Any(p => p.IsInContact(_now)) && !HasMembers
         && (_watch.Owner is null || _watch.IsCutOff(_facts));
 
     private bool HasMembers => _facts.Members.Values.Any(static m => m.InView);
@@ -77,7 +77,7 @@ public sealed partial class AddressMachine
 
     private void EnterDraining(bool isInherited = false)
     {
-        Assert(isInherited ? State == Passive : Role == AddressRole.Active && _facts.CanBeSilent);
+        Assert(isInherited ? State == Passive : Role == AddressRole.Active && _facts.CanBeMuted);
         (State, Drains, _emptyCounts) = (Draining, true, 0);
         KeepDraining();
     }
@@ -85,7 +85,7 @@ public sealed partial class AddressMachine
     private void EnterRequesting(long requestedAt)
     {
         Assert(State is Passive or Draining && IsStarted);
-        Assert(IsPrepared ? _facts.IsServiceReady : !_facts.CanBeSilent);
+        Assert(IsPrepared ? _facts.IsServiceReady : !_facts.CanBeMuted);
         (State, _firstRequestAt, _requestedAt) = (Requesting, _now, requestedAt);
     }
 
@@ -118,7 +118,7 @@ public sealed partial class AddressMachine
         State = Offering;
     }
 
-    private void RaiseEpoch(in Survey seen)
+    private void RaiseEpoch(in PeerSummary seen)
     {
         // An earlier release compares ring numbers, and would yield to a late announcement with a higher one.
         _epoch = _facts.HasLegacyMembers ? _facts.Ring
@@ -129,9 +129,9 @@ public sealed partial class AddressMachine
     private void EnterUnproven() =>
         (_highestEpoch, _epoch, _isUnproven, _wasCutOff) = (_epoch - 1, 0, true, _watch.IsCutOff(_facts));
 
-    private void EarnEpoch(in Survey seen)
+    private void EarnEpoch(in PeerSummary seen)
     {
-        if (seen.Active is not null || !_facts.Answers || !(_facts.HearsNeighbours || HasMembers))
+        if (seen.Active is not null || !_facts.AnswersArp || !(_facts.ReachesNeighbours || HasMembers))
         {
             _aloneAt = _now;
         }
@@ -139,7 +139,7 @@ public sealed partial class AddressMachine
         {
             RaiseEpoch(seen);
             Note(AddressNotice.EpochEarned, $"{address} stays here: other hosts respond, and no other node has it");
-            Tell(new EpochRaised(_epoch));
+            NotifyGuard(new EpochRaised(_epoch));
         }
     }
 

@@ -88,11 +88,12 @@ public sealed partial class AddressMachine(
 
     public ulong Epoch => _epoch;
 
-    public AddressStatus Status(LinkAddress mac, bool answers) => new()
+    public AddressStatus Status(MacAddress mac, bool answersArp) => new()
     {
-        Role = Role, Answers = answers && Role == AddressRole.Active, IsStarted = IsStarted, IsStopped = _isStopped,
+        Role = Role, AnswersArp = answersArp && Role == AddressRole.Active, IsStarted = IsStarted,
+        IsStopped = _isStopped,
         Drains = Drains, Epoch = _epoch, Mac = mac, Request = _request, Released = _released,
-        HearsActive = peers.Count > 1 && _watch.HearsOwner(_now),
+        ReachesActive = peers.Count > 1 && _watch.ReachesOwner(_now),
     };
 
     /// <summary>Handles one event. The effects are to be carried out in order, and then it is to look again.</summary>
@@ -103,20 +104,20 @@ public sealed partial class AddressMachine(
         {
             // This daemon has stalled, perhaps before it has the address back from the last time.
             _wokeAt = now;
-            StalledAgainAt = Role == AddressRole.Passive && facts.MovesToFittest ? now : StalledAgainAt;
+            StalledAgainAt = Role == AddressRole.Passive && facts.MovesToHealthiest ? now : StalledAgainAt;
         }
 
         (_facts, _now, _deniedAt) = (facts, now, facts.MayRenew ? _deniedAt : now);
         FollowSharing();
         switch (e)
         {
-            case StartAsked:
+            case StartRequested:
                 (IsStarted, _startWaits, _isStopped, _hasServed) = (true, true, false, false);
                 break;
-            case StopAsked stop:
+            case StopRequested stop:
                 OnStop(stop);
                 break;
-            case TakeEnded ended when Role == AddressRole.Taking:
+            case AcquireEnded ended when Role == AddressRole.Taking:
                 OnTakeEnded(ended.Refused);
                 break;
             case DrainInherited left:
@@ -132,9 +133,9 @@ public sealed partial class AddressMachine(
                 break;
             case LimitChanged limit when !IsProvisional:
                 // A successor that is about to be ready shall find no gap.
-                Until = now + Math.Max(limit.Ms, IsOffering ? AnswerMs : 0);
+                Until = now + Math.Max(limit.Ms, IsOffering ? ResponseMs : 0);
                 break;
-            case IdleUnwanted:
+            case CloseIdleRequested:
                 IdleFrom = now;
                 break;
         }
@@ -146,11 +147,11 @@ public sealed partial class AddressMachine(
 
     private void Decide()
     {
-        var seen = new Survey(peers, _now);
+        var seen = new PeerSummary(peers, _now);
         Giver = Role == AddressRole.Active ? null : seen.Giver;
         _isStopped &= !seen.AnyStarted;
         _mayTakeBack |= Drains && seen.AnyInCharge;
-        _watch.Look(seen, Role == AddressRole.Active || IsShared, _facts.MayTakeEarly || IsStarted || MayReturnEarly,
+        _watch.Poll(seen, Role == AddressRole.Active || IsShared, _facts.MayTakeEarly || IsStarted || MayReturnEarly,
             _facts, _now);
         bool isStoppedElsewhere = !IsStarted && !seen.AnyStarted && (IsStoppedForGood(seen) || IsAbandoned);
         switch (Role)
@@ -182,7 +183,7 @@ public sealed partial class AddressMachine(
     }
 
     /// <summary>A successor that is stopped before it has served tells no epoch: its start may have failed.</summary>
-    private bool IsStoppedForGood(in Survey seen) => seen.StoppedEpoch >= _epoch || _facts.IsDisabled;
+    private bool IsStoppedForGood(in PeerSummary seen) => seen.StoppedEpoch >= _epoch || _facts.IsDisabled;
 
     private bool MayReturnEarly => Drains && _facts.AllowsEarly;
 
@@ -200,7 +201,7 @@ public sealed partial class AddressMachine(
         : _facts.IsUnprobed ? rival.Node > node
         : !_facts.HasLegacyMembers && rival.Status.Mac.CompareTo(_facts.Mac) > 0;
 
-    private void WhileActive(in Survey seen, bool isStoppedElsewhere)
+    private void WhileActive(in PeerSummary seen, bool isStoppedElsewhere)
     {
         if (IsStarted)
         {
@@ -215,18 +216,18 @@ public sealed partial class AddressMachine(
             }
 
             _hasServed = true;
-            AnswerStart(null);
+            CompleteStart(null);
         }
 
         if (AwaitsQuorum)
         {
-            Until = Math.Max(Until, Math.Min(_now - (_now % AnswerMs) + DecideMs, _stoppedAt + _facts.DrainMs));
+            Until = Math.Max(Until, Math.Min(_now - (_now % ResponseMs) + DecideMs, _stoppedAt + _facts.DrainMs));
         }
 
         if (!_facts.GuardWants || (seen.Server is { } rival && GoesFirst(rival)))
         {
             Note(AddressNotice.Displaced, $"{address} is released: another node has taken over");
-            if (IsStarted && _facts.MovesToFittest && seen.Server is not { Status.IsStarted: true })
+            if (IsStarted && _facts.MovesToHealthiest && seen.Server is not { Status.IsStarted: true })
             {
                 // Without a stall of its own, it may be the other node's link that flaps.
                 bool isAgain = _now - _replacedAt < RememberMs && _now - _wokeAt < DecideMs;
@@ -248,7 +249,7 @@ public sealed partial class AddressMachine(
 
             // After a lapse of the lease somebody else may have it, so the taker must probe. So must a third node
             // while the lost one's lease may last: it may hear what this node does not.
-            bool isSure = _facts.Answers && taker.Status.Role == AddressRole.Requesting
+            bool isSure = _facts.AnswersArp && taker.Status.Role == AddressRole.Requesting
                 && (peers.Count < 2 || _purpose == Purpose.Start || _now - _activeAt >= LeaseMs);
             Release((taker.Node, isSure ? taker.Status.Request : 0));
         }
@@ -264,7 +265,7 @@ public sealed partial class AddressMachine(
         }
     }
 
-    private void WhileTaking(in Survey seen)
+    private void WhileTaking(in PeerSummary seen)
     {
         bool isNeedless = _purpose switch
         {
@@ -275,16 +276,16 @@ public sealed partial class AddressMachine(
         if (isNeedless || ((seen.Giver ?? seen.Server) is { } other && other != _against))
         {
             StepBack();
-            Tell(new TakeWithdrawn());
+            NotifyGuard(new AcquireCancelled());
         }
     }
 
-    private void WhileStarted(in Survey seen)
+    private void WhileStarted(in PeerSummary seen)
     {
         if (Role == AddressRole.Requesting && seen.ReleasedFor(node, _request) is { } former)
         {
             BeginTake(Purpose.Start, null, seen);
-            Tell(new HandedOver(_epoch, former.Status.Mac));
+            NotifyGuard(new HandedOver(_epoch, former.Status.Mac));
         }
         else if (seen.Server is { Status.IsStarted: true } rival)
         {
@@ -299,21 +300,21 @@ public sealed partial class AddressMachine(
         {
             Request(giver, seen);
         }
-        else if (_now >= _facts.TakeFrom && IsTicketOver(seen) && (!_watch.IsCutOff(_facts) || HearsNobody))
+        else if (_now >= _facts.TakeFrom && IsTicketOver(seen) && (!_watch.IsCutOff(_facts) || IsOutOfContact))
         {
             BeginTake(Purpose.Start, null, seen);
-            if (HearsNobody)
+            if (IsOutOfContact)
             {
                 EnterUnproven();
             }
 
             // This node has lacked quorum too. If a switch has restarted, the active node is back in a moment.
-            if (_facts.AllowsEarly && _watch.Owner is { IsInView: false } lost && _now - _deniedAt < AnswerMs)
+            if (_facts.AllowsEarly && _watch.Owner is { IsInView: false } lost && _now - _deniedAt < ResponseMs)
             {
-                _effects.Add(new SpareClients(lost, _now + WindowMs));
+                _effects.Add(new PreserveClients(lost, _now + WindowMs));
             }
 
-            Tell(new TakeAsked(_epoch, _facts.WasReleased && _watch.Owner is null));
+            NotifyGuard(new AcquireRequested(_epoch, _facts.WasReleased && _watch.Owner is null));
         }
         else
         {
@@ -321,7 +322,7 @@ public sealed partial class AddressMachine(
         }
 
         // A node that is heard serves, whether it hears this one or not.
-        if (IsStarted && Role != AddressRole.Taking && _watch.Owner?.Beats(_now) == false)
+        if (IsStarted && Role != AddressRole.Taking && _watch.Owner?.HasHeartbeat(_now) == false)
         {
             TakeEarly(seen);
         }
@@ -330,7 +331,7 @@ public sealed partial class AddressMachine(
     /// <summary>The start ends as soon as services can bind the address: they may be ordered after it.</summary>
     private void Prepare()
     {
-        if (_facts.CanBeSilent && !IsPrepared)
+        if (_facts.CanBeMuted && !IsPrepared)
         {
             IsPrepared = true;
             _effects.Add(new PrepareAddress());
@@ -338,11 +339,11 @@ public sealed partial class AddressMachine(
 
         if (IsPrepared)
         {
-            AnswerStart(null);
+            CompleteStart(null);
         }
     }
 
-    private void Request(AddressPeer giver, in Survey seen)
+    private void Request(AddressPeer giver, in PeerSummary seen)
     {
         // The other node serves well. One that has stalled for a lease first runs for as long.
         if (LeavesItThere || (_hasServed && Role == AddressRole.Passive && _now - _wokeAt < LeaseMs))
@@ -361,22 +362,22 @@ public sealed partial class AddressMachine(
             return;
         }
 
-        if (_now - _firstRequestAt >= AnswerMs && !giver.Beats(_now))
+        if (_now - _firstRequestAt >= ResponseMs && !giver.HasHeartbeat(_now))
         {
             Note(AddressNotice.NoResponse, "the active node does not respond: the segment is probed");
             BeginTake(Purpose.Start, giver, seen);
-            Tell(new TakeAsked(_epoch, Released: false));
+            NotifyGuard(new AcquireRequested(_epoch, Released: false));
         }
         else if (_now - _requestedAt >= TicketMs)
         {
             // The ticket comes first: however long this daemon stalls, the kernel refuses what comes too late.
             // A new daemon must not repeat a number that another node still names in its status.
             (_request, _requestedAt) = (Math.Max(_request + 1, (uint)_now), _now);
-            Tell(new HandoverExpected(TicketMs));
+            NotifyGuard(new HandoverExpected(TicketMs));
         }
     }
 
-    private void WhilePassive(in Survey seen)
+    private void WhilePassive(in PeerSummary seen)
     {
         StepBack();
         if (Drains && _mayTakeBack && !seen.AnyInCharge && !IsStoppedForGood(seen) && _facts.MayRenew
@@ -384,7 +385,7 @@ public sealed partial class AddressMachine(
         {
             _mayTakeBack = false;
             BeginTake(Purpose.Return, null, seen);
-            Tell(new TakeAsked(_epoch, Released: false));
+            NotifyGuard(new AcquireRequested(_epoch, Released: false));
         }
         else
         {
@@ -392,14 +393,14 @@ public sealed partial class AddressMachine(
         }
     }
 
-    private void TakeEarly(in Survey seen)
+    private void TakeEarly(in PeerSummary seen)
     {
         if (_watch.Suspects && _watch.IsDue(_facts, _now - Deference()) && _now >= _retryAt && IsTicketOver(seen)
             && (seen.Server is null || seen.Server == _watch.Owner) && seen.AgreeOnLossOf(_watch.Owner!, _now))
         {
             BeginTake(Purpose.Early, _watch.Owner, seen);
-            _effects.Add(new SpareClients(_watch.Owner!, _watch.Owner!.Contact.ContactAt));
-            Tell(new TakeAsked(_epoch, Released: false));
+            _effects.Add(new PreserveClients(_watch.Owner!, _watch.Owner!.Contact.ContactAt));
+            NotifyGuard(new AcquireRequested(_epoch, Released: false));
         }
     }
 
@@ -408,10 +409,10 @@ public sealed partial class AddressMachine(
         * peers.Count(p => p != _watch.Owner && p.IsInView && (!p.Status.Drains || p.Node < node));
 
     /// <summary>The node that this one released the address for cannot take it without probing any more.</summary>
-    private bool IsTicketOver(in Survey seen) =>
+    private bool IsTicketOver(in PeerSummary seen) =>
         _released.Request == 0 || _now - _releasedAt >= TicketMs || seen.HasUsed(_released, _epoch);
 
-    private void BeginTake(Purpose purpose, AddressPeer? against, in Survey seen)
+    private void BeginTake(Purpose purpose, AddressPeer? against, in PeerSummary seen)
     {
         EnterTaking(purpose, against);
         RaiseEpoch(seen);
@@ -460,14 +461,14 @@ public sealed partial class AddressMachine(
         (Drains, IsPrepared, _mayTakeBack, _isStopped) = (false, false, false, false);
     }
 
-    private void OnStop(StopAsked stop)
+    private void OnStop(StopRequested stop)
     {
         bool wasStarted = IsStarted;
 
         // Without quorum it is only stopped here. The majority may start it on a node that drains.
         if (wasStarted && _hasServed && !stop.Moves && _facts.MayRenew)
         {
-            (_isStopped, _epoch) = (true, Math.Max(_epoch, new Survey(peers, _now).Epoch));
+            (_isStopped, _epoch) = (true, Math.Max(_epoch, new PeerSummary(peers, _now).Epoch));
         }
 
         (IsStarted, _startWaits) = (false, false);
@@ -481,7 +482,7 @@ public sealed partial class AddressMachine(
             return;
         }
 
-        if (Role == AddressRole.Active && stop.Moves && !IsShared && _facts is { DrainMs: > 0, CanBeSilent: true })
+        if (Role == AddressRole.Active && stop.Moves && !IsShared && _facts is { DrainMs: > 0, CanBeMuted: true })
         {
             if (wasStarted)
             {
@@ -518,7 +519,7 @@ public sealed partial class AddressMachine(
         }
 
         (_released, _releasedAt) = (to, _now);
-        if (_facts is { DrainMs: > 0, CanBeSilent: true })
+        if (_facts is { DrainMs: > 0, CanBeMuted: true })
         {
             EnterDraining();
         }
@@ -530,12 +531,12 @@ public sealed partial class AddressMachine(
 
     private void SetLimits(long ms) => (Until, IdleFrom) = (_now + ms, _now + Math.Min(ms, _facts.DrainIdleMs));
 
-    private void KeepDraining() => Tell(new DrainAsked(Math.Max(1, Until - _now)));
+    private void KeepDraining() => NotifyGuard(new DrainRequested(Math.Max(1, Until - _now)));
 
     private void Fail(string why)
     {
         IsStarted = false;
-        _effects.Add(_startWaits ? new AnswerStart(why) : new ReportFailure(why));
+        _effects.Add(_startWaits ? new CompleteStart(why) : new ReportFailure(why));
         _startWaits = false;
         if (Drains)
         {
@@ -548,16 +549,16 @@ public sealed partial class AddressMachine(
         }
     }
 
-    private void AnswerStart(string? refused)
+    private void CompleteStart(string? refused)
     {
         if (_startWaits)
         {
             _startWaits = false;
-            _effects.Add(new AnswerStart(refused));
+            _effects.Add(new CompleteStart(refused));
         }
     }
 
-    private void Tell(GuardEvent e) => _effects.Add(new TellGuard(e));
+    private void NotifyGuard(GuardEvent e) => _effects.Add(new NotifyGuard(e));
 
     private void Note(AddressNotice notice, string text) => _effects.Add(new AddressNote(notice, text));
 }

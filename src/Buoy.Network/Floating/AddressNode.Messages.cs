@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using Buoy.Linux;
-using Buoy.Network.Fitness;
+using Buoy.Network.NodeHealth;
 using static Buoy.Network.Floating.AddressTimes;
 
 namespace Buoy.Network.Floating;
@@ -9,26 +9,26 @@ namespace Buoy.Network.Floating;
 public sealed partial class AddressNode
 {
     /// <summary>First bytes of messages in the ring. Release 0.1.0 ignores those of ours with the second.</summary>
-    public const byte WordMark = 3, StatusMark = 6;
+    public const byte HandoverPrefix = 3, StatusPrefix = 6;
 
-    private const byte KeyKind = 1, StatusKind = 2, FitnessKind = 3, PortsKind = 4;
+    private const byte KeyKind = 1, StatusKind = 2, HealthKind = 3, PortsKind = 4;
 
-    private readonly byte[] _datagram = new byte[Heartbeats.MostBytes];
-    private readonly (uint, AddressStatus)[] _statuses = new (uint, AddressStatus)[Heartbeats.MostAddresses];
+    private readonly byte[] _datagram = new byte[Heartbeats.MaxBytes];
+    private readonly (uint, AddressStatus)[] _statuses = new (uint, AddressStatus)[Heartbeats.MaxAddresses];
 
     /// <summary>Members that have sent their key, and so send statuses.</summary>
     private readonly HashSet<uint> _current = [];
     private readonly HashSet<AddressHost> _suspecting = [], _unsent = [];
     private readonly Queue<AddressHost> _informed = new();
-    private (AddressHost? Host, long At) _lastNews;
-    private long _calmAt, _beatAt, _nextBeatAt = long.MaxValue;
+    private (AddressHost? Host, long At) _lastUpdate;
+    private long _calmAt, _heartbeatAt, _nextHeartbeatAt = long.MaxValue;
     private (long Since, int Peers) _steady;
     private int _nextStatus;
     private ulong _number;
     private bool _sendsStatuses, _allowsEarly, _wantsWitness, _suspects, _tellsChange, _isNodeMissing, _isAlarmed;
     private long _shortSince, _shortUntil = PeerContact.Never;
     private bool _follows;
-    private ILoopTimer? _beat;
+    private ILoopTimer? _heartbeatTimer;
     private PeerContact? _other;
     private Heartbeats.Receiver? _receiver;
 
@@ -45,22 +45,22 @@ public sealed partial class AddressNode
     public bool IsCalm { get; private set; }
 
     /// <summary>Heartbeats are being sent.</summary>
-    public bool Beats { get; private set; }
+    public bool SendsHeartbeats { get; private set; }
 
     /// <summary>A member runs an earlier release.</summary>
     public bool HasLegacyMembers { get; private set; }
 
     /// <summary>This node has promised, or is about to, that its right ends soon after the other's consent.</summary>
-    public bool HasShortRight => Clock.Now < _shortUntil;
+    public bool HasShortLease => Clock.Now < _shortUntil;
 
     /// <summary>When the right ends that the other node's consent gives.</summary>
-    public long ShortRightUntil => HasShortRight ? _other!.Evidence + WitnessTakeMs - MarginMs : long.MaxValue;
+    public long ShortLeaseUntil => HasShortLease ? _other!.Evidence + WitnessTakeMs - MarginMs : long.MaxValue;
 
     /// <summary>
     /// Where a majority decides, a node that hears no other must not answer beside a standby that took over early
     /// until the token is lost. So its right ends one lease after the last heartbeat that another node has heard.
     /// </summary>
-    public long IsolatedUntil => Beats && Suspicious && Nodes.Count > 1
+    public long IsolatedUntil => SendsHeartbeats && Suspicious && Nodes.Count > 1
         ? Nodes.Where(n => n != Node).Select(Heartbeats.Of)
             .Max(static c => c.HadContact ? c.Echo.Ours + LeaseMs : long.MaxValue) : long.MaxValue;
 
@@ -68,7 +68,7 @@ public sealed partial class AddressNode
     public bool WantsWitness => _wantsWitness;
 
     /// <summary>What this node lacks for serving.</summary>
-    public NodeFitness Fitness => field ??= new(() => Clock, message => Tell(FitnessKind, message));
+    public NodeHealthTracker Health => field ??= new(() => Clock, message => SendToMembers(HealthKind, message));
 
 #pragma warning disable RS0030 // No decision depends on the key.
     internal Heartbeats Heartbeats { get; } = new(RandomNumberGenerator.GetBytes(Heartbeats.KeyBytes));
@@ -77,7 +77,7 @@ public sealed partial class AddressNode
     internal bool SendsClients => _sendsStatuses && Nodes.Count > 1;
 
     /// <summary>Whether a message of the ring is one of these.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [WordMark or StatusMark, ..];
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [HandoverPrefix or StatusPrefix, ..];
 
     /// <summary>The members of a new view have told their releases.</summary>
     /// <param name="ignoreUnknown">None of them is of the first release, which logs what it does not know.</param>
@@ -87,14 +87,14 @@ public sealed partial class AddressNode
         HasLegacyMembers = !areCurrent;
         BeginStatuses(ignoreUnknown);
         Array.ForEach(_all, static h => h.Repeat());
-        Fitness.OnMembers(Nodes);
+        Health.OnMembers(Nodes);
     }
 
     /// <summary>
     /// No member of a new view is of the first release. So the statuses go ahead of the members' state, and the first
     /// decision knows which node has the clients.
     /// </summary>
-    public void TellStatuses()
+    public void SendStatuses()
     {
         BeginStatuses(true);
         Array.ForEach(Array.FindAll(_all, static h => h.Machine is not null), Publish);
@@ -106,26 +106,26 @@ public sealed partial class AddressNode
         _sendsStatuses = may;
         if (begins && Nodes.Count > 1)
         {
-            Cluster?.SendOrdered([StatusMark, KeyKind, .. Heartbeats.Key]);
+            Cluster?.SendOrdered([StatusPrefix, KeyKind, .. Heartbeats.Key]);
         }
     }
 
     /// <summary>A message of the ring. False: it cannot be read.</summary>
-    public bool Hear(uint sender, ReadOnlySpan<byte> message)
+    public bool Receive(uint sender, ReadOnlySpan<byte> message)
     {
         if (sender == Node)
         {
             return true;
         }
 
-        if (message[0] == WordMark)
+        if (message[0] == HandoverPrefix)
         {
             if (HandoverCodec.Decode(message[1..]) is not var (resource, word))
             {
                 return false;
             }
 
-            Host(resource).Hear(sender, word, isLegacy: !_current.Contains(sender));
+            Host(resource).Receive(sender, word, isLegacy: !_current.Contains(sender));
         }
         else if (message is [_, KeyKind, .. { Length: Heartbeats.KeyBytes } key])
         {
@@ -137,9 +137,9 @@ public sealed partial class AddressNode
                 Array.ForEach(_all, h => h.OnNewDaemon(sender));
             }
         }
-        else if (message is [_, FitnessKind, ..])
+        else if (message is [_, HealthKind, ..])
         {
-            Fitness.Hear(sender, message[2..]);
+            Health.Receive(sender, message[2..]);
         }
         else if (message is [_, PortsKind, ..])
         {
@@ -153,7 +153,7 @@ public sealed partial class AddressNode
             }
 
             var host = Host(m.Resource);
-            if (host.PeerOf(sender).Hear(m.Number, m.Status))
+            if (host.PeerOf(sender).Receive(m.Number, m.Status))
             {
                 Rouse();
             }
@@ -166,7 +166,7 @@ public sealed partial class AddressNode
     }
 
     /// <summary>A datagram that may be a heartbeat, or name new clients.</summary>
-    public void HearHeartbeat(ReadOnlySpan<byte> datagram)
+    public void ReceiveHeartbeat(ReadOnlySpan<byte> datagram)
     {
         if (NewClients.Is(datagram))
         {
@@ -178,7 +178,7 @@ public sealed partial class AddressNode
             return;
         }
 
-        long before = ShortRightUntil;
+        long before = ShortLeaseUntil;
         if (!Heartbeats.Read(datagram, Node, Clock.Now, _receiver ??= OnStatus))
         {
             return;
@@ -188,7 +188,7 @@ public sealed partial class AddressNode
         {
             // Without a response this node would be late at the next tick. The pause keeps two standbys from
             // responding to each other without end.
-            PlanBeat((int)Math.Max(0, _beatAt + (TickMs / 2) - Clock.Now));
+            ScheduleHeartbeat((int)Math.Max(0, _heartbeatAt + (TickMs / 2) - Clock.Now));
         }
 
         while (_informed.TryDequeue(out var host))
@@ -201,15 +201,15 @@ public sealed partial class AddressNode
             Poll();
         }
 
-        if (before - Clock.Now < WitnessTakeMs / 2 && ShortRightUntil > before)
+        if (before - Clock.Now < WitnessTakeMs / 2 && ShortLeaseUntil > before)
         {
-            TellContext();
+            NotifyContext();
         }
     }
 
     private void OnStatus(uint node, ulong number, uint resource, AddressStatus status)
     {
-        if (_named.GetValueOrDefault(resource) is { } host && host.PeerOf(node).Hear(number, status))
+        if (_named.GetValueOrDefault(resource) is { } host && host.PeerOf(node).Receive(number, status))
         {
             _informed.Enqueue(host);
             Rouse();
@@ -220,31 +220,31 @@ public sealed partial class AddressNode
     {
         if (_sendsStatuses && Nodes.Count > 1)
         {
-            Cluster?.SendOrdered([StatusMark, StatusKind,
+            Cluster?.SendOrdered([StatusPrefix, StatusKind,
                 .. new StatusMessage(host.Resource, ++_number, host.Status, host.Details).Write()]);
         }
     }
 
-    internal void ReportPorts(byte[] report) => Tell(PortsKind, report);
+    internal void ReportPorts(byte[] report) => SendToMembers(PortsKind, report);
 
-    private void Tell(byte kind, byte[] message)
+    private void SendToMembers(byte kind, byte[] message)
     {
         if (SendsClients)
         {
-            Cluster?.SendOrdered([StatusMark, kind, .. message]);
+            Cluster?.SendOrdered([StatusPrefix, kind, .. message]);
         }
     }
 
-    internal void Say(byte[] word) => Cluster?.SendOrdered([WordMark, .. word]);
+    internal void SendHandover(byte[] word) => Cluster?.SendOrdered([HandoverPrefix, .. word]);
 
     /// <summary>A host has come to rest.</summary>
     internal void OnTurn(AddressHost host, bool hasNewStatus)
     {
         _ = host.Machine!.Watch.Suspects ? _suspecting.Add(host) : _suspecting.Remove(host);
-        if (hasNewStatus && Beats)
+        if (hasNewStatus && SendsHeartbeats)
         {
             Rouse();
-            SendNews(host);
+            SendUpdate(host);
         }
 
         if ((hasNewStatus || _suspecting.Count > 0 != _suspects) && !_tellsChange)
@@ -261,12 +261,12 @@ public sealed partial class AddressNode
     }
 
     /// <summary>The news of floating IPs that change together share their heartbeats.</summary>
-    private void SendNews(AddressHost host)
+    private void SendUpdate(AddressHost host)
     {
         _ = _unsent.Add(host);
-        if (_lastNews.Host == host || _lastNews.At != Clock.Now || _unsent.Count == _statuses.Length)
+        if (_lastUpdate.Host == host || _lastUpdate.At != Clock.Now || _unsent.Count == _statuses.Length)
         {
-            _lastNews = (host, Clock.Now);
+            _lastUpdate = (host, Clock.Now);
             Send();
         }
         else if (_unsent.Count == 1)
@@ -279,7 +279,7 @@ public sealed partial class AddressNode
     {
         (_calmAt, IsCalm) = (Clock.Now + CalmAfterMs, Heartbeats.Rests = false);
         Link?.Listen(true);
-        PlanBeat(HeartbeatMs);
+        ScheduleHeartbeat(HeartbeatMs);
     }
 
     /// <summary>
@@ -310,14 +310,14 @@ public sealed partial class AddressNode
         }
 
         _isAlarmed = _suspects || (silentMs >= SuspectMs && silentMs <= TokenMs);
-        if (Math.Max(silentMs, now - _beatAt) >= LateMs || Suspicious || _suspects || HasLegacyMembers
+        if (Math.Max(silentMs, now - _heartbeatAt) >= LateMs || Suspicious || _suspects || HasLegacyMembers
             || _current.Count == 0 || _isNodeMissing)
         {
             _calmAt = now + CalmAfterMs;
         }
 
         // A witness's short lease leaves no time for rare heartbeats.
-        (_beatAt, IsCalm) = (now, now >= _calmAt);
+        (_heartbeatAt, IsCalm) = (now, now >= _calmAt);
         Heartbeats.Rests = IsCalm && !HasWitness;
 
         // At rest a standby reads each heartbeat at once, so that its wait counts from the right moment. In a pair it
@@ -331,49 +331,49 @@ public sealed partial class AddressNode
     }
 
     /// <summary>Unless it is planned for sooner.</summary>
-    private void PlanBeat(int ms)
+    private void ScheduleHeartbeat(int ms)
     {
-        if (Beats && Clock.Now + ms < _nextBeatAt)
+        if (SendsHeartbeats && Clock.Now + ms < _nextHeartbeatAt)
         {
-            _beat?.Cancel();
-            (_nextBeatAt, _beat) = (Clock.Now + ms, Clock.Schedule(ms, Beat));
+            _heartbeatTimer?.Cancel();
+            (_nextHeartbeatAt, _heartbeatTimer) = (Clock.Now + ms, Clock.Schedule(ms, OnHeartbeatDue));
         }
     }
 
-    private void BeginBeats()
+    private void StartHeartbeats()
     {
         _allowsEarly = Plans.Values.Any(static p => p.NoEarly is null);
-        if (_allowsEarly && !Beats)
+        if (_allowsEarly && !SendsHeartbeats)
         {
-            Beats = true;
-            Beat();
+            SendsHeartbeats = true;
+            OnHeartbeatDue();
         }
     }
 
-    private void Beat()
+    private void OnHeartbeatDue()
     {
         Link?.Read();
-        long now = Clock.Now, due = _nextBeatAt;
-        _nextBeatAt = long.MaxValue;
-        if (!_allowsEarly && !HasShortRight)
+        long now = Clock.Now, due = _nextHeartbeatAt;
+        _nextHeartbeatAt = long.MaxValue;
+        if (!_allowsEarly && !HasShortLease)
         {
-            (Beats, _wantsWitness) = (false, false);
+            (SendsHeartbeats, _wantsWitness) = (false, false);
             Heartbeats.Pause();
             Rouse();
             return;
         }
 
-        Heartbeats.Beat(now, now - due);
+        Heartbeats.Tick(now, now - due);
         ForgetBlockedContacts(now);
         KeepPromise(now);
-        PlanBeat(JudgeCalm(now));
+        ScheduleHeartbeat(JudgeCalm(now));
         if (!IsCalm)
         {
             Poll();
         }
 
         Send();
-        bool wants = HasShortRight && (HoldsAny ? now - _other!.Evidence >= AskWitnessMs
+        bool wants = HasShortLease && (HoldsAny ? now - _other!.Evidence >= AskWitnessMs
             : _suspects && now - _other!.ConsentedAt >= WitnessTakeMs * 2 / 3);
         if (wants != _wantsWitness)
         {
@@ -393,7 +393,7 @@ public sealed partial class AddressNode
             return;
         }
 
-        if (!HasShortRight)
+        if (!HasShortLease)
         {
             _other = Nodes.Where(n => n != Node).Select(Heartbeats.Of)
                 .FirstOrDefault(c => now - c.Evidence < SuspectMs);
@@ -414,7 +414,7 @@ public sealed partial class AddressNode
     /// <summary>The ring works, but heartbeats do not pass any more. The promise would leave this node without a right.
     /// </summary>
     private bool IsUnheard =>
-        HasShortRight && Nodes.Count > 1 && !Suspicious && Clock.Now - _other!.Evidence > TokenMs;
+        HasShortLease && Nodes.Count > 1 && !Suspicious && Clock.Now - _other!.Evidence > TokenMs;
 
     private void Send()
     {

@@ -1,12 +1,12 @@
 using System.Net;
-using Buoy.Network.Fitness;
 using Buoy.Network.Guard;
+using Buoy.Network.NodeHealth;
 
 namespace Buoy.Network.Floating;
 
 /// <summary>What a floating IP asks of a balancer that the cluster has not started on this node.</summary>
 [Flags]
-public enum BalancerNeed
+public enum BalancerDemand
 {
     None = 0,
 
@@ -72,8 +72,8 @@ public sealed partial class AddressNode
     // ── What the daemon tells ────────────────────────────────────────────────────────────────────────────────────
 
     /// <summary>MAC addresses of the other nodes, also of those that are away.</summary>
-    public IReadOnlyDictionary<LinkAddress, GuardMember> Members { get; private set; } =
-        new Dictionary<LinkAddress, GuardMember>();
+    public IReadOnlyDictionary<MacAddress, GuardMember> Members { get; private set; } =
+        new Dictionary<MacAddress, GuardMember>();
 
     /// <summary>Ids of the nodes in the view, this one included.</summary>
     public IReadOnlyCollection<uint> Nodes { get; private set; } = [];
@@ -88,7 +88,7 @@ public sealed partial class AddressNode
     /// <summary>Why leases may not be renewed; null: they may.</summary>
     public string? Denied { get; private set; }
 
-    public SplitRingYield Yield => field ??= new(this);
+    public PartitionStepDown Yield => field ??= new(this);
 
     /// <summary>The ring is silent.</summary>
     public bool Suspicious { get; private set; }
@@ -152,17 +152,17 @@ public sealed partial class AddressNode
 
     public bool RunsElsewhere(string resource) => Quorum?.RunsElsewhere(resource) == true;
 
-    public bool IsMember(LinkAddress mac) => Members.ContainsKey(mac);
+    public bool IsMember(MacAddress mac) => Members.ContainsKey(mac);
 
     public AddressHost? Find(string resource) => _hosts.GetValueOrDefault(resource);
 
-    public bool Holds(IPAddress address) => Array.Exists(_all, h => h.Answers && h.Kernel!.Address.Equals(address));
+    public bool Holds(IPAddress address) => Array.Exists(_all, h => h.AnswersArp && h.Kernel!.Address.Equals(address));
 
     /// <summary>The member that serves a resource's address, whatever the cluster has recorded.</summary>
     public uint? ServerOf(string resource) => Find(resource) is not { Machine: null or { IsShared: false } } host
         ? null
-        : host.Peers.Where(static p => p is { IsInView: true, Status.Answers: true })
-            .Select(static p => (p.Status.Epoch, p.Node)).Concat(host.Answers ? [(host.Status.Epoch, Node)] : [])
+        : host.Peers.Where(static p => p is { IsInView: true, Status.AnswersArp: true })
+            .Select(static p => (p.Status.Epoch, p.Node)).Concat(host.AnswersArp ? [(host.Status.Epoch, Node)] : [])
             .OrderByDescending(static s => s.Epoch).Select(static s => (uint?)s.Node).FirstOrDefault();
 
     /// <summary>
@@ -192,11 +192,11 @@ public sealed partial class AddressNode
 
     public string? BalancerOf(string resource) => PlanOf(resource).Balancer;
 
-    public BalancerNeed NeedOf(string balancer) =>
+    public BalancerDemand DemandOf(string balancer) =>
         (Plans.Values.Any(p => p.Balancer == balancer && p is { HasStandby: true, NotNext: null }
-            or { ChecksServers: true }) ? BalancerNeed.Standby : BalancerNeed.None)
+            or { ChecksServers: true }) ? BalancerDemand.Standby : BalancerDemand.None)
         | (Behind(balancer).Any(static m => m.Drains || m.HasJustArrived
-            || m is { Role: not AddressRole.Passive, IsStarted: false }) ? BalancerNeed.Keep : BalancerNeed.None);
+            || m is { Role: not AddressRole.Passive, IsStarted: false }) ? BalancerDemand.Keep : BalancerDemand.None);
 
     /// <summary>A floating IP has connections with a balancer on this node, or gets new ones.</summary>
     public bool HasClients(string balancer) =>
@@ -226,19 +226,19 @@ public sealed partial class AddressNode
 
         // No client has one of the IPv6 addresses that are as small as an IPv4 address (RFC 4291 section 2.5.5.1).
         DrainingAddress Report(AddressHost host, uint node, AddressStatus s, AddressDetails d) => new(
-            host.Resource, node, d.Connections, d.LeftMs, !s.Drains && (s.Answers || Denied is null),
+            host.Resource, node, d.Connections, d.LeftMs, !s.Drains && (s.AnswersArp || Denied is null),
             [.. d.Clients.Select(static f => f.Address(v4: f.Client <= uint.MaxValue))]);
     }
 
     /// <summary>For each address, the member that would take over first, and how soon by its own account.</summary>
-    public IEnumerable<(string Resource, uint Node, TakeoverOutlook Outlook)> Outlooks() => _all
+    public IEnumerable<(string Resource, uint Node, TakeoverEstimate Outlook)> Outlooks() => _all
         .SelectMany(h => h.Peers.Where(static p => p.IsInView).Select(p => (h.Resource, p.Node, p.Details.Outlook))
             .Append((h.Resource, Node, h.Details.Outlook))
             .Where(o => o.Outlook.Ms > 0 && ServerOf(h.Resource) is { } server && server != o.Node)
             .OrderBy(static o => (o.Outlook.Ms, o.Node)).Take(1));
 
     /// <summary>Hands a command to the addresses that drain here (null: all). False: none does.</summary>
-    public bool TellLeaving(string? resource, AddressEvent command)
+    public bool NotifyDraining(string? resource, AddressEvent command)
     {
         var leaving = Array.FindAll(_all, h => h.IsLeaving && (resource is null || h.Resource == resource));
         Array.ForEach(leaving, h => h.Turn(command));
@@ -246,10 +246,10 @@ public sealed partial class AddressNode
     }
 
     /// <summary>Another view, or other MAC addresses.</summary>
-    public void SetView(IReadOnlyDictionary<LinkAddress, GuardMember> members, ulong term)
+    public void SetView(IReadOnlyDictionary<MacAddress, GuardMember> members, ulong term)
     {
         (Members, Term, _isNodeMissing) = (members, term, members.Values.Any(static m => !m.InView));
-        TellContext();
+        NotifyContext();
         Operations?.OnMembersChanged();
     }
 
@@ -285,7 +285,7 @@ public sealed partial class AddressNode
         }
 
         Plans = plans;
-        BeginBeats();
+        StartHeartbeats();
         Turn();
         Changed?.Invoke();
     }
@@ -295,7 +295,7 @@ public sealed partial class AddressNode
         if (denied != Denied)
         {
             Denied = denied;
-            TellContext();
+            NotifyContext();
         }
     }
 
@@ -307,7 +307,7 @@ public sealed partial class AddressNode
     }
 
     /// <summary><see cref="LeaseUntil"/> has changed: a lease that is about to end is renewed at once.</summary>
-    public void TellContext() => Array.ForEach(_all, static h => h.TellContext());
+    public void NotifyContext() => Array.ForEach(_all, static h => h.NotifyContext());
 
     /// <summary>Something has changed that a host may wait for.</summary>
     public void Turn() => Array.ForEach(_all, static h => h.Turn());

@@ -22,7 +22,7 @@ public interface IAddressCluster
     void OnGivenBack(string resource);
 
     /// <summary>An interface of this node has another MAC address, and the members have to know it.</summary>
-    void SendStations();
+    void SendMacs();
 }
 
 /// <summary>What a witness or a majority allows this node.</summary>
@@ -59,10 +59,10 @@ public interface IHeartbeatLink
     }
 
     /// <summary>Asks the daemon at a MAC address whether it holds an address. No response: no call.</summary>
-    void Ask(LinkAddress mac, IPAddress address, Action<bool> answered);
+    void Ask(MacAddress mac, IPAddress address, Action<bool> answered);
 
     /// <summary>The addresses at which the node with this MAC address is reached, the best first.</summary>
-    IReadOnlyList<IPAddress> PathsTo(LinkAddress mac) => [];
+    IReadOnlyList<IPAddress> PathsTo(MacAddress mac) => [];
 }
 
 /// <summary>The built-in balancers behind the floating IPs.</summary>

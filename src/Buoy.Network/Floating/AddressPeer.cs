@@ -46,20 +46,20 @@ public sealed class AddressPeer(uint node, PeerContact contact)
         (contact.Clients, _counted) = (contact.Clients + Clients.Count - _counted, Clients.Count);
 
     /// <summary>Its heartbeats arrive.</summary>
-    public bool Beats(long now) => now - contact.HeardAt < TakeMs;
+    public bool HasHeartbeat(long now) => now - contact.ReceivedAt < TakeMs;
 
     /// <summary>Its status counts.</summary>
-    public bool IsHeard(long now) => IsInView || Beats(now);
+    public bool IsInContact(long now) => IsInView || HasHeartbeat(now);
 
     /// <summary>It hears this node too.</summary>
-    public bool IsInTouch(long now) => Beats(now) ? now - contact.ContactAt < SuspectMs || !contact.HadContact
+    public bool IsInTouch(long now) => HasHeartbeat(now) ? now - contact.ContactAt < SuspectMs || !contact.HadContact
         : IsInView;
 
     /// <summary>Heartbeats were exchanged, and have stopped.</summary>
     public bool IsSuspect(long now) => contact.HadContact && now - contact.ContactAt >= SuspectMs;
 
     /// <summary>A status by any path. True: it is news.</summary>
-    public bool Hear(ulong number, AddressStatus status)
+    public bool Receive(ulong number, AddressStatus status)
     {
         if (number <= _number)
         {
@@ -89,13 +89,13 @@ public sealed class AddressPeer(uint node, PeerContact contact)
     /// <param name="isRepeated">Heartbeats repeat its status, which is then current whatever the ring says.</param>
     internal void OnView(bool isMember, bool hasLeftInOrder, bool isRepeated, long now)
     {
-        if (IsInView != isMember && !(isRepeated && Beats(now) && !hasLeftInOrder))
+        if (IsInView != isMember && !(isRepeated && HasHeartbeat(now) && !hasLeftInOrder))
         {
             Forget(drains: !IsInView || !IsLegacy || hasLeftInOrder);
         }
 
         // One that was given up may be reachable again. It needs its clients' resets to end its drain.
-        (IsInView, Misses) = (isMember, Math.Min(Misses, ForwardPlan.MostMisses));
+        (IsInView, Misses) = (isMember, Math.Min(Misses, ForwardPlan.MaxMisses));
     }
 
     /// <summary>Its daemon has left the view, or is another one. Its kernel may drain on.</summary>

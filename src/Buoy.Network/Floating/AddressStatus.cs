@@ -31,7 +31,7 @@ public readonly record struct AddressStatus
     public AddressRole Role { get; init; }
 
     /// <summary>Its kernel answers for the address at this moment.</summary>
-    public bool Answers { get; init; }
+    public bool AnswersArp { get; init; }
 
     /// <summary>The cluster has started the resource on this node.</summary>
     public bool IsStarted { get; init; }
@@ -43,7 +43,7 @@ public readonly record struct AddressStatus
     public bool Drains { get; init; }
 
     /// <summary>It is in contact with the active node. Told only where there is a third node.</summary>
-    public bool HearsActive { get; init; }
+    public bool ReachesActive { get; init; }
 
     /// <summary>It has claimed the address, but the router or the provider does not know that yet.</summary>
     public bool IsUnannounced { get; init; }
@@ -51,7 +51,7 @@ public readonly record struct AddressStatus
     /// <summary>Grows with each takeover. Of two active nodes the later one stays.</summary>
     public ulong Epoch { get; init; }
 
-    public LinkAddress Mac { get; init; }
+    public MacAddress Mac { get; init; }
 
     /// <summary>The number of its last request.</summary>
     public uint Request { get; init; }
@@ -66,13 +66,13 @@ public readonly record struct AddressStatus
     public static AddressStatus Read(ReadOnlySpan<byte> b) => new()
     {
         Role = (AddressRole)(b[0] & 3),
-        Answers = (b[1] & 1) != 0,
+        AnswersArp = (b[1] & 1) != 0,
         IsStarted = (b[1] & 2) != 0,
         IsStopped = (b[1] & 4) != 0,
         Drains = (b[1] & 8) != 0,
-        HearsActive = (b[1] & 16) != 0,
+        ReachesActive = (b[1] & 16) != 0,
         IsUnannounced = (b[1] & 32) != 0,
-        Mac = LinkAddress.From(b.Slice(2, LinkAddress.Bytes)),
+        Mac = MacAddress.From(b.Slice(2, MacAddress.Bytes)),
         Epoch = BinaryPrimitives.ReadUInt64BigEndian(b[8..]),
         Request = BinaryPrimitives.ReadUInt32BigEndian(b[16..]),
         Released = (BinaryPrimitives.ReadUInt32BigEndian(b[20..]), BinaryPrimitives.ReadUInt32BigEndian(b[24..])),
@@ -82,8 +82,8 @@ public readonly record struct AddressStatus
     {
         BinaryPrimitives.WriteUInt64BigEndian(b, Mac.Value);
         b[0] = (byte)Role;
-        b[1] = (byte)((Answers ? 1 : 0) | (IsStarted ? 2 : 0) | (IsStopped ? 4 : 0) | (Drains ? 8 : 0)
-            | (HearsActive ? 16 : 0) | (IsUnannounced ? 32 : 0));
+        b[1] = (byte)((AnswersArp ? 1 : 0) | (IsStarted ? 2 : 0) | (IsStopped ? 4 : 0) | (Drains ? 8 : 0)
+            | (ReachesActive ? 16 : 0) | (IsUnannounced ? 32 : 0));
         BinaryPrimitives.WriteUInt64BigEndian(b[8..], Epoch);
         BinaryPrimitives.WriteUInt32BigEndian(b[16..], Request);
         BinaryPrimitives.WriteUInt32BigEndian(b[20..], Released.Node);
@@ -108,7 +108,7 @@ public sealed record AddressDetails
     public IReadOnlyList<FlowKey> Clients { get; init; } = [];
 
     /// <summary>How fast this node could take over.</summary>
-    public TakeoverOutlook Outlook { get; init; }
+    public TakeoverEstimate Outlook { get; init; }
 
     /// <summary>A few other hosts on the segment. A node without an address there knows none by itself.</summary>
     public IReadOnlyList<IPAddress> Neighbours { get; init; } = [];
@@ -117,7 +117,7 @@ public sealed record AddressDetails
 /// <summary>How soon a standby would take over from an active node that dies.</summary>
 /// <param name="Ms">0: it is no standby.</param>
 /// <param name="Obstacle">Why not sooner; null: nothing delays it.</param>
-public readonly record struct TakeoverOutlook(int Ms, string? Obstacle);
+public readonly record struct TakeoverEstimate(int Ms, string? Obstacle);
 
 /// <summary>A status with its details, as a message of the ring. Bytes after the known ones are ignored.</summary>
 public sealed record StatusMessage(string Resource, ulong Number, AddressStatus Status, AddressDetails Details)

@@ -33,7 +33,9 @@ public static class AddressTimes
     /// <summary>The same with a witness. The active node's lease ends <see cref="MarginMs"/> earlier.</summary>
     public const int WitnessTakeMs = 700;
 
-    /// <summary>Without consent for so long, the active node asks the witness. 2 AskWitness &lt; WitnessTake.</summary>
+    /// <summary>
+    /// Without consent for so long, the active node asks the witness. 2 QueryWitness &lt; WitnessTake.
+    /// </summary>
     public const int AskWitnessMs = 150;
 
     /// <summary>The kernel answers so long after a renewal. 4 Renew ≤ Lease, so two renewals can fail.</summary>
@@ -56,10 +58,10 @@ public static class AddressTimes
     public const int TicketMs = 2500;
 
     /// <summary>A member that responds to no request for so long is treated as lost.</summary>
-    public const int AnswerMs = 10_000;
+    public const int ResponseMs = 10_000;
 
     /// <summary>When nothing starts and no port opens for so long, the missing ports will not open.</summary>
-    public const int PatienceMs = 3000;
+    public const int PortWaitMs = 3000;
 
     /// <summary>How long the cluster may need to start a floating IP where it is served already.</summary>
     public const int DecideMs = 30_000;

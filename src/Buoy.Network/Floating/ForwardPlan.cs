@@ -10,11 +10,11 @@ namespace Buoy.Network.Floating;
 /// <param name="Hops">The nodes in the circle.</param>
 /// <param name="IsActive">New connections begin here, so closed ones must leave the kernel's set.</param>
 /// <param name="Probed">The nodes that must show that their rule still gets and returns packets.</param>
-public sealed record ForwardPlan(LinkAddress? Next, int Hops, bool IsActive, IReadOnlyList<LinkAddress> Probed)
+public sealed record ForwardPlan(MacAddress? Next, int Hops, bool IsActive, IReadOnlyList<MacAddress> Probed)
 {
     /// <summary>Between probes, and how many may be lost in a row: with a fifth of the packets lost that is rare.
     /// </summary>
-    internal const int ProbeMs = 40, MostMisses = 12;
+    internal const int ProbeMs = 40, MaxMisses = 12;
 
     /// <summary>
     /// When a dead node is outbid, the router's hash changes for the others' connections too. By then their packets
@@ -48,7 +48,7 @@ public sealed record ForwardPlan(LinkAddress? Next, int Hops, bool IsActive, IRe
         }
 
         AddressPeer? next = null;
-        List<LinkAddress>? probed = null;
+        List<MacAddress>? probed = null;
         int hops = 1;
         for (int i = 0; i < peers.Count; i++)
         {
@@ -86,12 +86,12 @@ public sealed record ForwardPlan(LinkAddress? Next, int Hops, bool IsActive, IRe
     /// <summary>One of several active nodes is silent, but is not given up yet. Its clients must get no reset.
     /// </summary>
     internal static bool IsInDoubt(AddressMachine machine, AddressPeer peer, long now) =>
-        Serves(machine, peer) && peer.IsSuspect(now) && peer.Misses is > 0 and < MostMisses;
+        Serves(machine, peer) && peer.IsSuspect(now) && peer.Misses is > 0 and < MaxMisses;
 
     internal static bool IsInCircle(AddressMachine machine, AddressPeer peer, long now) =>
-        Drains(peer, now) || Serves(machine, peer) ? peer.Misses < MostMisses
+        Drains(peer, now) || Serves(machine, peer) ? peer.Misses < MaxMisses
         : (machine.Role == AddressRole.Requesting && peer == machine.Giver) || now < peer.ForwardUntil
-            || (machine.Drains && !peer.IsLegacy && peer.IsHeard(now)
+            || (machine.Drains && !peer.IsLegacy && peer.IsInContact(now)
                 && peer.Status.Role != AddressRole.Passive);
 
     /// <summary>

@@ -20,7 +20,7 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
     /// <param name="isLocal">A local route keeps the address.</param>
     public void Route(AddressMachine m, IAddressKernel kernel, bool isLocal)
     {
-        var plan = host.IsOpen && kernel.CanBeSilent
+        var plan = host.IsOpen && kernel.CanBeMuted
             ? ForwardPlan.Of(m, node.Node, host.Peers, isLocal, Now)?.After(node.Handovers, Now) : null;
         bool holdsResets = plan is { IsShared: true } && IsAnyInDoubt();
         if (holdsResets != _holdsResets)
@@ -42,8 +42,9 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
         try
         {
             // A node that requests has its own rule, so unknown packets can go round the circle already.
-            var taker = m is { Role: AddressRole.Active, IsStarted: false } ? new Survey(host.Peers, Now).Taker : null;
-            LinkAddress? next = taker is { IsLegacy: false, Status.Role: AddressRole.Requesting }
+            var taker = m is { Role: AddressRole.Active, IsStarted: false }
+                ? new PeerSummary(host.Peers, Now).Taker : null;
+            MacAddress? next = taker is { IsLegacy: false, Status.Role: AddressRole.Requesting }
                 ? taker.Status.Mac : null;
             return !kernel.PrepareForwarding(taker is null ? null : new(next, 2, false, []) { Node = node.Node });
         }
@@ -54,7 +55,7 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
         }
     }
 
-    public void Look(IAddressKernel kernel)
+    public void Poll(IAddressKernel kernel)
     {
         // Probes that this node's own link loses say nothing about the other node.
         if (Plan is not null && Now >= _probeAt && kernel.IsUsable)
@@ -68,16 +69,16 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
 
     private void Probe(AddressMachine m, IAddressKernel kernel)
     {
-        _tunnel.Look(m, kernel);
+        _tunnel.Poll(m, kernel);
         foreach (var peer in host.Peers.Where(peer => ForwardPlan.IsProbed(m, peer, Now)))
         {
             FlowKey? sample = peer.Details.Clients is [var first, ..] ? first : null;
 
             // Where probes are rare, fewer decide about a node that sends no heartbeats either.
-            int before = peer.Misses, weight = peer.IsHeard(Now) ? 1 : Math.Min(ProbeMs / ForwardPlan.ProbeMs, 4);
+            int before = peer.Misses, weight = peer.IsInContact(Now) ? 1 : Math.Min(ProbeMs / ForwardPlan.ProbeMs, 4);
             bool isOldResult = _tunnel.HandOver(peer);
             peer.Misses = kernel.ProbeForwarding(peer.Status.Mac, sample) && !isOldResult ? 0 : before + weight;
-            if (before < ForwardPlan.MostMisses && peer.Misses >= ForwardPlan.MostMisses
+            if (before < ForwardPlan.MaxMisses && peer.Misses >= ForwardPlan.MaxMisses
                 && m.Role == AddressRole.Active)
             {
                 host.Log(AddressNotice.ForwardingLost, $"packets forwarded to {peer.Status.Mac} do not come back: "

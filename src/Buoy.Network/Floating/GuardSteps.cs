@@ -11,7 +11,8 @@ internal static class GuardSteps
         effect switch
         {
             SendProbe probe =>
-                kernel.Send(probe.Claiming ? SightingKind.Probe : SightingKind.Watch, epoch, probe.To) is { } error
+                kernel.Send(
+                    probe.Claiming ? AddressPacketKind.Probe : AddressPacketKind.Watch, epoch, probe.To) is { } error
                     ? new ProbeFailed(error) : null,
             PlaceTicket ticket => Place(kernel, ticket) is var placed && ticket.Confirm ? placed : null,
             Activate a => Activate(kernel, Math.Clamp(a.Until - now, 1, leaseMs)),

@@ -4,8 +4,8 @@ using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
 
-/// <summary>The kinds of <see cref="HandoverWord"/>. Only the lists of clients pass between current nodes.</summary>
-public enum HandoverWordKind : byte
+/// <summary>The kinds of <see cref="HandoverMessage"/>. Only the lists of clients pass between current nodes.</summary>
+public enum HandoverMessageKind : byte
 {
     /// <summary>The sender serves until another node is ready.</summary>
     Offer = 1,
@@ -45,10 +45,10 @@ public enum HandoverWordKind : byte
 }
 
 /// <summary>A message about one floating IP, in the format of the releases up to 0.1.0.</summary>
-public sealed record HandoverWord(HandoverWordKind Kind)
+public sealed record HandoverMessage(HandoverMessageKind Kind)
 {
     /// <summary>The sender's MAC address.</summary>
-    public LinkAddress Station { get; init; }
+    public MacAddress Mac { get; init; }
 
     /// <summary>The node that a request is for.</summary>
     public uint To { get; init; }
@@ -57,10 +57,10 @@ public sealed record HandoverWord(HandoverWordKind Kind)
     public bool Last { get; init; } = true;
 
     /// <summary>The sender's lease had lapsed before it released the address.</summary>
-    public bool WasSilent { get; init; }
+    public bool WasMuted { get; init; }
 
     /// <summary>This list of clients replaces the earlier ones.</summary>
-    public bool Anew { get; init; }
+    public bool IsFullList { get; init; }
 
     /// <summary>Open connections.</summary>
     public int Alive { get; init; }
@@ -74,8 +74,9 @@ public sealed record HandoverWord(HandoverWordKind Kind)
 }
 
 /// <summary>
-/// <see cref="HandoverWord"/> on the ring, in network order: kind, flags (1 = IPv4 flows, 2 = last, 4 = was silent, 8 =
-/// anew), station (8 bytes), to (4), alive (4), left (8), length and name of the resource (2, UTF-8), number of ports
+/// <see cref="HandoverMessage"/> on the ring, in network order: kind, flags (1 = IPv4 flows, 2 = last, 4 = was silent,
+/// 8 = anew), station (8 bytes), to (4), alive (4), left (8), length and name of the resource (2, UTF-8), number of
+/// ports
 /// (2) and ports, number of flows (4) and flows. Pure.
 /// </summary>
 public static class HandoverCodec
@@ -83,14 +84,14 @@ public static class HandoverCodec
     private const int FixedBytes = 28;
 
     /// <summary>To the wire.</summary>
-    public static byte[] Encode(string resource, HandoverWord word, bool v4)
+    public static byte[] Encode(string resource, HandoverMessage word, bool v4)
     {
         byte[] name = Encoding.UTF8.GetBytes(resource);
         int key = FlowKey.Bytes(v4);
         byte[] b = new byte[FixedBytes + name.Length + 2 + (word.Ports.Count * 2) + 4 + (word.Flows.Count * key)];
         b[0] = (byte)word.Kind;
-        b[1] = (byte)((v4 ? 1 : 0) | (word.Last ? 2 : 0) | (word.WasSilent ? 4 : 0) | (word.Anew ? 8 : 0));
-        BinaryPrimitives.WriteUInt64BigEndian(b.AsSpan(2), word.Station.Value);
+        b[1] = (byte)((v4 ? 1 : 0) | (word.Last ? 2 : 0) | (word.WasMuted ? 4 : 0) | (word.IsFullList ? 8 : 0));
+        BinaryPrimitives.WriteUInt64BigEndian(b.AsSpan(2), word.Mac.Value);
         BinaryPrimitives.WriteUInt32BigEndian(b.AsSpan(10), word.To);
         BinaryPrimitives.WriteInt32BigEndian(b.AsSpan(14), word.Alive);
         BinaryPrimitives.WriteInt64BigEndian(b.AsSpan(18), word.LeftMs);
@@ -117,9 +118,9 @@ public static class HandoverCodec
     }
 
     /// <summary>From the wire; null: it is none.</summary>
-    public static (string Resource, HandoverWord Word)? Decode(ReadOnlySpan<byte> b)
+    public static (string Resource, HandoverMessage Word)? Decode(ReadOnlySpan<byte> b)
     {
-        if (b.Length < FixedBytes || !Enum.IsDefined((HandoverWordKind)b[0]))
+        if (b.Length < FixedBytes || !Enum.IsDefined((HandoverMessageKind)b[0]))
         {
             return null;
         }
@@ -158,12 +159,12 @@ public static class HandoverCodec
             list[i] = FlowKey.Read(rest.Slice(i * key, key));
         }
 
-        return (resource, new HandoverWord((HandoverWordKind)b[0])
+        return (resource, new HandoverMessage((HandoverMessageKind)b[0])
         {
             Last = (b[1] & 2) != 0,
-            WasSilent = (b[1] & 4) != 0,
-            Anew = (b[1] & 8) != 0,
-            Station = new LinkAddress(BinaryPrimitives.ReadUInt64BigEndian(b[2..])),
+            WasMuted = (b[1] & 4) != 0,
+            IsFullList = (b[1] & 8) != 0,
+            Mac = new MacAddress(BinaryPrimitives.ReadUInt64BigEndian(b[2..])),
             To = BinaryPrimitives.ReadUInt32BigEndian(b[10..]),
             Alive = BinaryPrimitives.ReadInt32BigEndian(b[14..]),
             LeftMs = BinaryPrimitives.ReadInt64BigEndian(b[18..]),

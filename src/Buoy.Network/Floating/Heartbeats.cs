@@ -10,7 +10,7 @@ public sealed class PeerContact
     internal const long Never = long.MinValue / 2;
 
     /// <summary>When its last heartbeat arrived.</summary>
-    public long HeardAt { get; internal set; } = Never;
+    public long ReceivedAt { get; internal set; } = Never;
 
     /// <summary>When it last showed that it hears this node. Time in which this node stalled is left out.</summary>
     public long ContactAt { get; internal set; } = Never;
@@ -53,12 +53,12 @@ public sealed class PeerContact
 public sealed class Heartbeats(byte[] key)
 {
     /// <summary>The statuses that fit one packet.</summary>
-    public const int MostAddresses = 32;
+    public const int MaxAddresses = 32;
 
     public const int KeyBytes = 32, SumBytes = 16;
-    public const int MostBytes = HeadBytes + (MostPeers * EchoBytes) + (MostAddresses * EntryBytes) + 1 + SumBytes;
+    public const int MaxBytes = HeaderBytes + (MaxPeers * EchoBytes) + (MaxAddresses * EntryBytes) + 1 + SumBytes;
 
-    private const int MostPeers = 32, HeadBytes = 27, EchoBytes = 13;
+    private const int MaxPeers = 32, HeaderBytes = 27, EchoBytes = 13;
     private const int EntryBytes = 4 + AddressStatus.Bytes;
     private readonly Dictionary<uint, PeerContact> _peers = [];
 
@@ -75,9 +75,9 @@ public sealed class Heartbeats(byte[] key)
     /// <inheritdoc cref="PeerContact.Rests"/>
     public bool Rests { get; set; }
 
-    private static ReadOnlySpan<byte> Mark => "BUOYS"u8;
+    private static ReadOnlySpan<byte> Magic => "BUOYS"u8;
 
-    public static bool Is(ReadOnlySpan<byte> datagram) => datagram.StartsWith(Mark);
+    public static bool Is(ReadOnlySpan<byte> datagram) => datagram.StartsWith(Magic);
 
     public PeerContact Of(uint node) => _peers.TryGetValue(node, out var peer) ? peer : _peers[node] = new();
 
@@ -97,7 +97,7 @@ public sealed class Heartbeats(byte[] key)
     }
 
     /// <summary>The interval has passed. What this node was late is not the others' silence.</summary>
-    public void Beat(long now, long late)
+    public void Tick(long now, long late)
     {
         _isBeating = true;
         if (late > HeartbeatMs)
@@ -123,19 +123,19 @@ public sealed class Heartbeats(byte[] key)
     public int Write(
         Span<byte> to, uint node, ulong number, bool promises, ReadOnlySpan<(uint, AddressStatus)> statuses, long now)
     {
-        Mark.CopyTo(to);
+        Magic.CopyTo(to);
         BinaryPrimitives.WriteUInt32BigEndian(to[5..], node);
         BinaryPrimitives.WriteUInt64BigEndian(to[9..], number);
         BinaryPrimitives.WriteInt64BigEndian(to[17..], now);
         (to[25], to[26]) = (promises ? (byte)1 : (byte)0, 0);
-        int at = HeadBytes;
+        int at = HeaderBytes;
         foreach (var (id, peer) in _peers)
         {
-            if (peer.Key is not null && to[26] < MostPeers)
+            if (peer.Key is not null && to[26] < MaxPeers)
             {
                 // A node that may be about to take over must not prolong the other's right.
                 bool consents = now - peer.ContactAt < SuspectMs;
-                peer.ConsentedAt = consents ? peer.HeardAt : peer.ConsentedAt;
+                peer.ConsentedAt = consents ? peer.ReceivedAt : peer.ConsentedAt;
                 BinaryPrimitives.WriteUInt32BigEndian(to[at..], id);
                 BinaryPrimitives.WriteInt64BigEndian(to[(at + 4)..], peer.Echo.Theirs);
                 to[at + 12] = consents ? (byte)1 : (byte)0;
@@ -159,7 +159,7 @@ public sealed class Heartbeats(byte[] key)
     /// <summary>Takes a datagram. False: it is no member's, or has come before by another path.</summary>
     public bool Read(ReadOnlySpan<byte> datagram, uint own, long now, Receiver receiver)
     {
-        if (datagram.Length < HeadBytes + SumBytes || !Is(datagram))
+        if (datagram.Length < HeaderBytes + SumBytes || !Is(datagram))
         {
             return false;
         }
@@ -167,7 +167,7 @@ public sealed class Heartbeats(byte[] key)
         uint node = BinaryPrimitives.ReadUInt32BigEndian(datagram[5..]);
         ulong number = BinaryPrimitives.ReadUInt64BigEndian(datagram[9..]);
         var text = datagram[..^SumBytes];
-        int statuses = HeadBytes + (text[26] * EchoBytes);
+        int statuses = HeaderBytes + (text[26] * EchoBytes);
         if (!_peers.TryGetValue(node, out var peer) || peer.Key is null || number <= peer.Number
             || statuses > text.Length)
         {
@@ -179,10 +179,10 @@ public sealed class Heartbeats(byte[] key)
             return false;
         }
 
-        (peer.Number, peer.HeardAt, peer.Promises) = (number, now, text[25] == 1);
+        (peer.Number, peer.ReceivedAt, peer.Promises) = (number, now, text[25] == 1);
         peer.Rests = (text.Length - statuses) % EntryBytes > 0;
         peer.Echo = (BinaryPrimitives.ReadInt64BigEndian(text[17..]), peer.Echo.Ours);
-        for (var echo = text[HeadBytes..statuses]; !echo.IsEmpty; echo = echo[EchoBytes..])
+        for (var echo = text[HeaderBytes..statuses]; !echo.IsEmpty; echo = echo[EchoBytes..])
         {
             // Two nodes that tick at the same moment can miss each other, and repeat an echo.
             long ours = BinaryPrimitives.ReadInt64BigEndian(echo[4..]);

@@ -12,10 +12,10 @@ public interface IAddressKernel : IDisposable
 {
     IPAddress Address { get; }
 
-    LinkAddress Mac { get; }
+    MacAddress Mac { get; }
 
     /// <summary>The address can be on the interface and silent.</summary>
-    bool CanBeSilent { get; }
+    bool CanBeMuted { get; }
 
     /// <summary>The interface is up and has a carrier.</summary>
     bool IsUsable { get; }
@@ -47,7 +47,7 @@ public interface IAddressKernel : IDisposable
     void Read();
 
     /// <summary>Sends a probe or one announcement. Null, or why it failed.</summary>
-    string? Send(SightingKind kind, ulong epoch, LinkAddress? to);
+    string? Send(AddressPacketKind kind, ulong epoch, MacAddress? to);
 
     /// <summary>Announces the address several times, while <paramref name="may"/> says so.</summary>
     void Announce(ulong epoch, Func<bool> may);
@@ -80,7 +80,7 @@ public interface IAddressKernel : IDisposable
 
     /// <summary>Sends a probe through another node's rule. True: an earlier one has come back.</summary>
     /// <param name="sample">A connection of that node: the network shall treat the probe like its packets.</param>
-    bool ProbeForwarding(LinkAddress to, FlowKey? sample);
+    bool ProbeForwarding(MacAddress to, FlowKey? sample);
 
     /// <summary>Responses go to <see cref="AddressHost.OnNeighbour"/>.</summary>
     void AskNeighbours();
@@ -191,7 +191,7 @@ public readonly record struct AddressPlan(string? Balancer, bool Drains, string?
     public bool? IsShared { get; init; }
 
     /// <summary>It may leave a node that cannot serve.</summary>
-    public bool MovesToFittest { get; init; }
+    public bool MovesToHealthiest { get; init; }
 
     /// <summary>An early takeover is left out only because the ring decides at least as soon.</summary>
     public bool IsRingFaster { get; init; }

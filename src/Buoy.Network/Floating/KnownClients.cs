@@ -12,7 +12,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     /// <summary>The lists are compared with the stored ones for no more than this part of the time.</summary>
     private const int CostPart = 100;
 
-    private const int LookMs = ClientLedger.LookMs - AddressTimes.HeartbeatMs, LostLookMs = 10_000;
+    private const int PollMs = ClientLedger.PollMs - AddressTimes.HeartbeatMs, LostPollMs = 10_000;
 
     /// <summary>So much quiet time makes up for pauses between datagrams with new clients.</summary>
     private const int BurstMs = 100;
@@ -76,7 +76,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     }
 
     /// <summary>Reads, tells and stores the connections when that is due.</summary>
-    public void Look(AddressMachine m, IAddressKernel kernel, ISplicedDrain? spliced)
+    public void Poll(AddressMachine m, IAddressKernel kernel, ISplicedDrain? spliced)
     {
         // Another node may have reset clients of this one. Their sockets would keep the drain until its limit,
         // or stay until they time out where the address comes back before the first check.
@@ -99,10 +99,10 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         _leaving = (m.IsOffering, m.Drains);
         if (now >= _ledgerAt || begins)
         {
-            _ledgerAt = now + LookMs;
+            _ledgerAt = now + PollMs;
             if (m.Role == AddressRole.Active || m.Drains)
             {
-                host.Try("connections", () => Tell(m, kernel, youngToo: begins || m.Drains || _isSlow));
+                host.Try("connections", () => Publish(m, kernel, youngToo: begins || m.Drains || _isSlow));
             }
         }
 
@@ -118,7 +118,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         if (Now >= node.NewClientsAt && host.Kernel == kernel && host.Machine!.Role == AddressRole.Active
             && node.SendsClients)
         {
-            host.Try("new clients", () => kernel.AwaitNewClients(flows => TellNew(kernel, flows)));
+            host.Try("new clients", () => kernel.AwaitNewClients(flows => PublishNew(kernel, flows)));
         }
     }
 
@@ -145,7 +145,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         {
             var peer = host.Peers[i];
             peer.NewClients.Listed = peer.Contact.Clients;
-            peer.NewClients.Forget(peer.Contact.HeardAt);
+            peer.NewClients.Forget(peer.Contact.ReceivedAt);
             if (server is not { } s || !IsLost(m, peer, s))
             {
                 continue;
@@ -160,10 +160,10 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
             }
         }
 
-        if (_reconnections != node.Fitness.Reconnections)
+        if (_reconnections != node.Health.Reconnections)
         {
             // The rounds so far may have reached nobody.
-            _reconnections = node.Fitness.Reconnections;
+            _reconnections = node.Health.Reconnections;
             _lost.Restart();
         }
 
@@ -183,35 +183,36 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         host is { Machine: { IsUnproven: false } m, Kernel: { } kernel } && peer.Status.Mac != default
         && Server(m, kernel) is { } server && server.Node == node.Node && IsLost(m, peer, server);
 
-    private void Tell(AddressMachine m, IAddressKernel kernel, bool youngToo)
+    private void Publish(AddressMachine m, IAddressKernel kernel, bool youngToo)
     {
         long asked = Now;
         var compare = _ledger.Begin(youngToo);
-        _ledgerAt = asked + LostLookMs;
+        _ledgerAt = asked + LostPollMs;
         kernel.ReadEstablished(open =>
         {
             var look = compare(open);
             return () =>
             {
-                (_ledgerAt, _isSlow) = (asked + LookMs, Now - asked > LookMs / 2);
+                (_ledgerAt, _isSlow) = (asked + PollMs, Now - asked > PollMs / 2);
                 if (host.Kernel == kernel && (m.Role == AddressRole.Active || m.Drains))
                 {
-                    Tell(look);
+                    Publish(look);
                 }
             };
         });
     }
 
-    private void Tell(ClientLedger.Look look)
+    private void Publish(ClientLedger.ClientScan look)
     {
         foreach (var word in _ledger.End(look).Where(_ => node.SendsClients))
         {
-            host.Say(word);
+            host.SendHandover(word);
         }
 
-        if (_wasFull != (look.Told.Length == ClientLedger.Most) && (_wasFull = !_wasFull))
+        if (_wasFull != (look.Sent.Length == ClientLedger.MaxCount) && (_wasFull = !_wasFull))
         {
-            host.Log(AddressNotice.TooManyClients, $"more than {ClientLedger.Most} connections: all are served, but "
+            host.Log(AddressNotice.TooManyClients,
+                $"more than {ClientLedger.MaxCount} connections: all are served, but "
                 + "after a crash the other idle clients get no reset");
         }
     }
@@ -236,10 +237,10 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
             node.Clients?.Save(host.Resource, kernel.Address, _stored = [.. _known]);
         }
 
-        _storeAt = began + Math.Max(LookMs, _known.Count > ClientLedger.AtOnce ? CostPart * (Now - began) : 0);
+        _storeAt = began + Math.Max(PollMs, _known.Count > ClientLedger.AtOnce ? CostPart * (Now - began) : 0);
     }
 
-    private void TellNew(IAddressKernel kernel, IReadOnlyList<FlowKey> flows)
+    private void PublishNew(IAddressKernel kernel, IReadOnlyList<FlowKey> flows)
     {
         node.Link?.Send(NewClients.Write(node.Heartbeats, node.Node, host.Name, flows, kernel.Address.IsIPv4()));
         node.NewClientsAt = Math.Max(node.NewClientsAt, Now - BurstMs) + NewClients.GapMs;
@@ -256,8 +257,8 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
 
     /// <summary>The node that clients reach, as far as this one can tell.</summary>
     private (uint Node, ulong Epoch)? Server(AddressMachine m, IAddressKernel kernel) =>
-        m.Role == AddressRole.Active ? host.Answers && kernel.IsUsable ? (node.Node, m.Epoch) : null
-        : IsInTouch(m) && m.Watch.Owner is { Status.Answers: true } owner ? (owner.Node, owner.Status.Epoch) : null;
+        m.Role == AddressRole.Active ? host.AnswersArp && kernel.IsUsable ? (node.Node, m.Epoch) : null
+        : IsInTouch(m) && m.Watch.Owner is { Status.AnswersArp: true } owner ? (owner.Node, owner.Status.Epoch) : null;
 
     /// <summary>The ring is enough: a firewall may have begun to drop the heartbeats.</summary>
     private bool IsInTouch(AddressMachine m) => !node.Suspicious && m.Watch.Owner?.IsInTouch(Now) != false;
@@ -268,7 +269,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     private bool IsLost(AddressMachine m, AddressPeer peer, (uint Node, ulong Epoch) server) => server.Node == node.Node
         ? !ForwardPlan.IsInCircle(m, peer, Now) && peer.Status.Epoch <= server.Epoch && !IsSpared(peer)
         : peer.Node != server.Node && !peer.Status.Drains && !peer.IsLegacy
-            && (peer.Status.Epoch < server.Epoch || !peer.IsHeard(Now))
+            && (peer.Status.Epoch < server.Epoch || !peer.IsInContact(Now))
 
             // A client responds to one such ACK in half a second, and the active node's must be that one.
             && !(peer.IsSuspect(Now) && Now - peer.Contact.ContactAt < ResetDelayMs);

@@ -7,59 +7,60 @@ namespace Buoy.Network.Floating;
 /// node by node. Those releases forward old connections by lists, so they get lists. Pure.
 /// </summary>
 /// <param name="flows">Lists this node's connections.</param>
-/// <param name="say">Sends to all members.</param>
-internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flows, Action<HandoverWord> say)
+/// <param name="report">Sends to all members.</param>
+internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flows, Action<HandoverMessage> report)
 {
     /// <summary>Keeps a message well below a megabyte.</summary>
-    private const int MostFlows = 20_000;
+    private const int MaxFlows = 20_000;
 
     private readonly HashSet<FlowKey> _listed = [];
-    private AddressStatus _told;
-    private (HandoverWordKind Kind, int Connections)? _announced;
+    private AddressStatus _sent;
+    private (HandoverMessageKind Kind, int Connections)? _announced;
     private uint _theirRequests, _responded;
     private long? _lastListAt;
 
-    /// <summary>The next <see cref="Tell"/> repeats what new members must know.</summary>
+    /// <summary>The next <see cref="SendStatus"/> repeats what new members must know.</summary>
     public void Restart() => _announced = _announced is var (kind, _) ? (kind, -1) : null;
 
-    public void Hear(AddressPeer peer, HandoverWord w, long now)
+    public void Receive(AddressPeer peer, HandoverMessage w, long now)
     {
         var was = peer.Status;
-        var idle = new AddressStatus { Mac = w.Station == default ? was.Mac : w.Station };
+        var idle = new AddressStatus { Mac = w.Mac == default ? was.Mac : w.Mac };
         switch (w.Kind)
         {
-            case HandoverWordKind.Offer or HandoverWordKind.Drains:
-                Set(w.Kind == HandoverWordKind.Offer ? idle with { Role = AddressRole.Active, Answers = true }
+            case HandoverMessageKind.Offer or HandoverMessageKind.Drains:
+                Set(w.Kind == HandoverMessageKind.Offer ? idle with { Role = AddressRole.Active, AnswersArp = true }
                     : idle with { Drains = true, Released = was.Released });
                 peer.Set(new AddressDetails
                 {
                     LeftMs = Math.Max(1, w.LeftMs), Connections = w.Alive, Ports = w.Ports, Clients = w.Flows,
                 }, now);
                 break;
-            case HandoverWordKind.Done:
+            case HandoverMessageKind.Done:
                 _lastListAt = was.Role == AddressRole.Requesting ? now + AddressTimes.LearnMs : _lastListAt;
                 Set(idle with { IsStarted = was.IsStarted });
                 break;
-            case HandoverWordKind.Ask when _announced is not null:
+            case HandoverMessageKind.Ask when _announced is not null:
                 _listed.Clear();
-                List(new HandoverWord(HandoverWordKind.Flows));
+                List(new HandoverMessage(HandoverMessageKind.Flows));
                 break;
-            case HandoverWordKind.Mute:
+            case HandoverMessageKind.Mute:
                 peer.ForwardUntil = was.Drains ? now + AddressTimes.TicketMs + AddressTimes.LearnMs : peer.ForwardUntil;
                 Set(w.To != node ? was with { IsStarted = true }
                     : idle with { IsStarted = true, Role = AddressRole.Requesting, Request = ++_theirRequests });
                 break;
-            case HandoverWordKind.Muted when w.Last:
+            case HandoverMessageKind.Muted when w.Last:
                 long until = peer.DrainsUntil;
-                Set(idle with { Drains = true, Released = (node, w.WasSilent ? 0 : _told.Request) });
+                Set(idle with { Drains = true, Released = (node, w.WasMuted ? 0 : _sent.Request) });
                 peer.Set(peer.Details with { LeftMs = Math.Max(1, until - now), Connections = w.Alive }, now);
-                ClientLedger.Hear(peer.Clients, w);
+                ClientLedger.Receive(peer.Clients, w);
                 break;
-            case HandoverWordKind.Muted or HandoverWordKind.More:
-                ClientLedger.Hear(peer.Clients, w);
+            case HandoverMessageKind.Muted or HandoverMessageKind.More:
+                ClientLedger.Receive(peer.Clients, w);
                 break;
-            case HandoverWordKind.Stopped or HandoverWordKind.Declined:
-                Set(idle with { IsStopped = w.Kind == HandoverWordKind.Stopped && was.IsStarted, Epoch = _told.Epoch });
+            case HandoverMessageKind.Stopped or HandoverMessageKind.Declined:
+                Set(idle with { IsStopped = w.Kind == HandoverMessageKind.Stopped && was.IsStarted,
+                    Epoch = _sent.Epoch });
                 break;
         }
 
@@ -67,57 +68,59 @@ internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flo
     }
 
     /// <summary>Sends the messages that this node's status amounts to.</summary>
-    public void Tell(
+    public void SendStatus(
         AddressMachine machine, AddressStatus s, AddressDetails d, IEnumerable<AddressPeer> peers, long now)
     {
-        var before = _told;
-        _told = s;
+        var before = _sent;
+        _sent = s;
         if (s.Role == AddressRole.Requesting && s.Request != before.Request
             && machine.Giver is { IsLegacy: true } giver)
         {
-            say(new HandoverWord(HandoverWordKind.Mute) { To = giver.Node });
+            report(new HandoverMessage(HandoverMessageKind.Mute) { To = giver.Node });
         }
 
         if (s.Role != AddressRole.Active && peers.FirstOrDefault(p => p.IsLegacy
             && p.Status.Role == AddressRole.Requesting && p.Status.Request != _responded) is { } taker)
         {
             _responded = taker.Status.Request;
-            List(new HandoverWord(HandoverWordKind.Muted)
+            List(new HandoverMessage(HandoverMessageKind.Muted)
             {
-                Alive = d.Connections, WasSilent = s.Released != (taker.Node, _responded),
+                Alive = d.Connections, WasMuted = s.Released != (taker.Node, _responded),
             });
         }
 
         if (now >= _lastListAt)
         {
             _lastListAt = null;
-            List(new HandoverWord(HandoverWordKind.More));
+            List(new HandoverMessage(HandoverMessageKind.More));
         }
 
-        (HandoverWordKind Kind, int Connections)? leaving = machine.IsOffering ? (HandoverWordKind.Offer, d.Connections)
-            : s.Drains ? (HandoverWordKind.Drains, d.Connections) : null;
+        (HandoverMessageKind Kind, int Connections)? leaving = machine.IsOffering
+            ? (HandoverMessageKind.Offer, d.Connections)
+            : s.Drains ? (HandoverMessageKind.Drains, d.Connections) : null;
         if (leaving is var (kind, connections) && leaving != _announced)
         {
-            say(new HandoverWord(kind) { Alive = connections, LeftMs = d.LeftMs, Ports = d.Ports, Flows = d.Clients });
+            report(new HandoverMessage(
+                kind) { Alive = connections, LeftMs = d.LeftMs, Ports = d.Ports, Flows = d.Clients });
         }
         else if (leaving is null && (_announced is not null || (s.Role == AddressRole.Active && before.Role != s.Role)))
         {
-            say(new HandoverWord(HandoverWordKind.Done));
+            report(new HandoverMessage(HandoverMessageKind.Done));
         }
 
         _announced = leaving;
         if (before.IsStarted && !s.IsStarted && !machine.IsOffering)
         {
-            say(new HandoverWord(s.IsStopped ? HandoverWordKind.Stopped : HandoverWordKind.Declined));
+            report(new HandoverMessage(s.IsStopped ? HandoverMessageKind.Stopped : HandoverMessageKind.Declined));
         }
     }
 
-    private void List(HandoverWord word)
+    private void List(HandoverMessage word)
     {
-        FlowKey[][] parts = [.. flows().Where(_listed.Add).Chunk(MostFlows).DefaultIfEmpty([])];
+        FlowKey[][] parts = [.. flows().Where(_listed.Add).Chunk(MaxFlows).DefaultIfEmpty([])];
         for (int i = 0; i < parts.Length; i++)
         {
-            say(word with { Flows = parts[i], Last = i == parts.Length - 1 });
+            report(word with { Flows = parts[i], Last = i == parts.Length - 1 });
         }
     }
 }

@@ -12,7 +12,7 @@ namespace Buoy.Network.Floating;
 public sealed class LostClients
 {
     /// <summary>Of all nodes, with and without sockets.</summary>
-    private const int Most = 4 * ClientLedger.Most;
+    private const int MaxCount = 4 * ClientLedger.MaxCount;
 
     /// <summary>
     /// After the first announcement, for those who have missed it, and then ever more seldom: a node cannot tell
@@ -36,8 +36,8 @@ public sealed class LostClients
     /// </param>
     public void Add(IReadOnlyCollection<FlowKey> flows, bool areCertain)
     {
-        _ = _all.EnsureCapacity(Math.Min(Most, _all.Count + flows.Count));
-        foreach (var flow in flows.Take(Most - _all.Count))
+        _ = _all.EnsureCapacity(Math.Min(MaxCount, _all.Count + flows.Count));
+        foreach (var flow in flows.Take(MaxCount - _all.Count))
         {
             CollectionsMarshal.GetValueRefOrAddDefault(_all, flow, out _) |= areCertain;
             _server = null;

@@ -23,7 +23,7 @@ internal sealed class NeighbourCheck
 {
     private const int UrgentMs = 40, CalmMs = 2000, SteadyMs = 160, GapMs = (2 * UrgentMs) + HeartbeatMs;
     private const int KnownMs = 10_000, LingerMs = 2000, SearchMs = 200, RecentMs = 500;
-    private long _askedAt = PeerContact.Never, _answeredAt = PeerContact.Never, _urgentUntil = PeerContact.Never;
+    private long _requestedAt = PeerContact.Never, _respondedAt = PeerContact.Never, _urgentUntil = PeerContact.Never;
     private long _since, _unansweredSince = long.MaxValue;
     private bool _expected;
 
@@ -32,39 +32,39 @@ internal sealed class NeighbourCheck
 
     /// <param name="isProbing">Its result counts only if they responded throughout. Later probes need no wait.</param>
     public NeighbourVerdict Verdict(long now, bool isProbing) => !_expected ? NeighbourVerdict.Unknown
-        : IsUrgent(now) && (!isProbing || _answeredAt - _since >= SteadyMs - UrgentMs) && now - _answeredAt <= GapMs
+        : IsUrgent(now) && (!isProbing || _respondedAt - _since >= SteadyMs - UrgentMs) && now - _respondedAt <= GapMs
             ? NeighbourVerdict.Respond : NeighbourVerdict.Silent;
 
     /// <summary>True: the neighbours are to be asked now.</summary>
     /// <param name="isInTouch">The active node is heard, so silent neighbours are gone, and not cut off.</param>
     /// <param name="isUrgent">A takeover may follow.</param>
-    public bool Look(bool isInTouch, bool isUrgent, long now)
+    public bool Poll(bool isInTouch, bool isUrgent, long now)
     {
         _expected &= !isInTouch || now - _unansweredSince < KnownMs;
         _urgentUntil = isUrgent ? now + LingerMs : _urgentUntil;
         return IsDue(IsUrgent(now) ? UrgentMs : CalmMs, now);
     }
 
-    /// <summary>As <see cref="Look"/>, for an active node that has heard nobody yet.</summary>
+    /// <summary>As <see cref="Poll"/>, for an active node that has heard nobody yet.</summary>
     public bool Search(long now) => IsDue(SearchMs, now);
 
-    public bool IsRecent(long now) => now - _answeredAt < RecentMs;
+    public bool IsRecent(long now) => now - _respondedAt < RecentMs;
 
     private bool IsDue(int everyMs, long now)
     {
-        if (now - _askedAt < everyMs)
+        if (now - _requestedAt < everyMs)
         {
             return false;
         }
 
-        (_askedAt, _unansweredSince) = (now, Math.Min(_unansweredSince, now));
+        (_requestedAt, _unansweredSince) = (now, Math.Min(_unansweredSince, now));
         return true;
     }
 
-    public void OnAnswer(long now)
+    public void OnResponse(long now)
     {
         // A late question is this node's delay, and no gap.
-        _since = now - _unansweredSince > GapMs || now - _answeredAt > CalmMs / 4 ? now : _since;
-        (_answeredAt, _unansweredSince, _expected) = (now, long.MaxValue, true);
+        _since = now - _unansweredSince > GapMs || now - _respondedAt > CalmMs / 4 ? now : _since;
+        (_respondedAt, _unansweredSince, _expected) = (now, long.MaxValue, true);
     }
 }

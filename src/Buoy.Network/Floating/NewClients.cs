@@ -20,7 +20,8 @@ public sealed class NewClients
     /// <summary>The pause after a datagram, on average. It bounds what a SYN flood costs both nodes.</summary>
     public const int GapMs = 5;
 
-    private const int KeepMs = 4 * ClientLedger.LookMs, Most = 200_000, HeadBytes = 14, SumBytes = Heartbeats.SumBytes;
+    private const int KeepMs = 4 * ClientLedger.PollMs, MaxCount = 200_000, HeaderBytes = 14,
+        SumBytes = Heartbeats.SumBytes;
     /// <summary>A node with many connections looks at them less often.</summary>
     private const int ListedPerMs = 15;
     private readonly Queue<(long At, FlowKey Flow)> _flows = new();
@@ -30,21 +31,21 @@ public sealed class NewClients
     /// <summary>How many connections the node's ledgers have.</summary>
     public int Listed { get; set; }
 
-    internal static ReadOnlySpan<byte> Mark => "BUOYC"u8;
+    internal static ReadOnlySpan<byte> Magic => "BUOYC"u8;
 
-    public static bool Is(ReadOnlySpan<byte> datagram) => datagram.StartsWith(Mark);
+    public static bool Is(ReadOnlySpan<byte> datagram) => datagram.StartsWith(Magic);
 
     public static byte[] Write(Heartbeats keys, uint node, uint resource, IReadOnlyList<FlowKey> flows, bool v4)
     {
         int size = FlowKey.Bytes(v4);
-        byte[] datagram = new byte[HeadBytes + (flows.Count * size) + SumBytes];
-        Mark.CopyTo(datagram);
+        byte[] datagram = new byte[HeaderBytes + (flows.Count * size) + SumBytes];
+        Magic.CopyTo(datagram);
         BinaryPrimitives.WriteUInt32BigEndian(datagram.AsSpan(5), node);
         BinaryPrimitives.WriteUInt32BigEndian(datagram.AsSpan(9), resource);
-        datagram[HeadBytes - 1] = (byte)size;
+        datagram[HeaderBytes - 1] = (byte)size;
         for (int i = 0; i < flows.Count; i++)
         {
-            flows[i].Write(datagram.AsSpan(HeadBytes + (i * size), size));
+            flows[i].Write(datagram.AsSpan(HeaderBytes + (i * size), size));
         }
 
         _ = keys.Sign(datagram, datagram.Length - SumBytes);
@@ -54,25 +55,25 @@ public sealed class NewClients
     /// <summary>Null: it is no member's.</summary>
     public static (uint Node, uint Resource, FlowKey[] Flows)? Read(ReadOnlySpan<byte> datagram, Heartbeats keys)
     {
-        if (datagram.Length < HeadBytes + SumBytes)
+        if (datagram.Length < HeaderBytes + SumBytes)
         {
             return null;
         }
 
         var text = datagram[..^SumBytes];
         uint node = BinaryPrimitives.ReadUInt32BigEndian(text[5..]);
-        int size = text[HeadBytes - 1];
+        int size = text[HeaderBytes - 1];
         bool hasWholeFlows = (size == FlowKey.Bytes(true) || size == FlowKey.Bytes(false))
-            && (text.Length - HeadBytes) % size == 0;
+            && (text.Length - HeaderBytes) % size == 0;
         if (!hasWholeFlows || !keys.IsSignedBy(node, datagram))
         {
             return null;
         }
 
-        var flows = new FlowKey[(text.Length - HeadBytes) / size];
+        var flows = new FlowKey[(text.Length - HeaderBytes) / size];
         for (int i = 0; i < flows.Length; i++)
         {
-            flows[i] = FlowKey.Read(text.Slice(HeadBytes + (i * size), size));
+            flows[i] = FlowKey.Read(text.Slice(HeaderBytes + (i * size), size));
         }
 
         return (node, BinaryPrimitives.ReadUInt32BigEndian(text[9..]), flows);
@@ -93,7 +94,7 @@ public sealed class NewClients
     public void Forget(long aliveAt)
     {
         while (_flows.TryPeek(out var oldest)
-            && (aliveAt - oldest.At > KeepMs + (Listed / ListedPerMs) || _flows.Count > Most))
+            && (aliveAt - oldest.At > KeepMs + (Listed / ListedPerMs) || _flows.Count > MaxCount))
         {
             _ = _flows.Dequeue();
         }

@@ -5,7 +5,7 @@ namespace Buoy.Network.Floating;
 internal sealed class OutageWatch
 {
     /// <summary>A shorter gap is a planned move's: the status that ends it is still on its way.</summary>
-    private const int ShortestMs = AddressTimes.SuspectMs;
+    private const int MinMs = AddressTimes.SuspectMs;
 
     private AddressPeer? _server;
     private long? _servedAt;
@@ -15,13 +15,13 @@ internal sealed class OutageWatch
     public bool WasServed => _servedAt is not null;
 
     /// <summary>Returns when the outage began that this node has ended just now, or null.</summary>
-    /// <param name="answers">This node does.</param>
-    /// <param name="beats">Heartbeats are exchanged. Without them an overdue token is the first sign.</param>
-    public long? Look(IReadOnlyList<AddressPeer> peers, bool answers, bool beats, bool isRingSilent, long now)
+    /// <param name="answersArp">This node does.</param>
+    /// <param name="hasHeartbeat">Heartbeats are exchanged. Without them an overdue token is the first sign.</param>
+    public long? Poll(IReadOnlyList<AddressPeer> peers, bool answersArp, bool hasHeartbeat, bool isRingSilent, long now)
     {
         if (_answered || _server is not null)
         {
-            long seen = _answered ? now : beats && _server!.Contact.HadContact ? _server.Contact.ContactAt
+            long seen = _answered ? now : hasHeartbeat && _server!.Contact.HadContact ? _server.Contact.ContactAt
                 : _server!.IsInView && !_wasRingSilent ? now : 0;
             _servedAt = Math.Max(_servedAt ?? seen, seen);
         }
@@ -29,14 +29,15 @@ internal sealed class OutageWatch
         _server = null;
         for (int i = 0; i < peers.Count; i++)
         {
-            _server = peers[i].Status.Answers && !(_server?.Status.Epoch > peers[i].Status.Epoch) ? peers[i] : _server;
+            _server = peers[i].Status.AnswersArp && !(_server?.Status.Epoch > peers[i].Status.Epoch)
+                ? peers[i] : _server;
 
             // An address that the operator has stopped is not missed.
             _servedAt = peers[i].Status.IsStopped ? null : _servedAt;
         }
 
-        bool ends = answers && !_answered && now - _servedAt >= ShortestMs && _servedAt > 0;
-        (_answered, _wasRingSilent) = (answers, isRingSilent);
+        bool ends = answersArp && !_answered && now - _servedAt >= MinMs && _servedAt > 0;
+        (_answered, _wasRingSilent) = (answersArp, isRingSilent);
         return ends ? _servedAt : null;
     }
 

@@ -18,6 +18,6 @@ internal sealed class ServiceWait
             (_since, _portsOpen) = (now, portsOpen);
         }
 
-        return now - _since >= AddressTimes.PatienceMs;
+        return now - _since >= AddressTimes.PortWaitMs;
     }
 }

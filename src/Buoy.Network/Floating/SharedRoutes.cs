@@ -9,7 +9,7 @@ internal sealed class SharedRoutes
     /// <summary>
     /// A node that hears nothing raises its epoch too, so the others need a second bid. More could go on for ever.
     /// </summary>
-    private const int MostBids = 2;
+    private const int MaxBids = 2;
 
     /// <summary>A node that leaves has withdrawn its route after this, so its silence needs no bid.</summary>
     private const int WithdrawnMs = 1200;
@@ -21,7 +21,7 @@ internal sealed class SharedRoutes
         peers.Any(p => p.Node < node && p.Status.Role == AddressRole.Active && !IsLost(p, now));
 
     /// <summary>Why this node must raise its epoch above the peer's now; null: it need not.</summary>
-    public string? Look(AddressPeer peer, ulong epoch, long now)
+    public string? Check(AddressPeer peer, ulong epoch, long now)
     {
         bool isLost = IsLost(peer, now);
         if (!isLost && peer.Status.Role == AddressRole.Active)
@@ -36,8 +36,8 @@ internal sealed class SharedRoutes
         }
 
         // Release 0.5.0 matches each bid while it lives, so one is kept for its silence.
-        int mostBids = peer.Beats(now) ? MostBids : MostBids + 1;
-        if (isLost && route.Bids < mostBids && epoch <= peer.Status.Epoch)
+        int maxBids = peer.HasHeartbeat(now) ? MaxBids : MaxBids + 1;
+        if (isLost && route.Bids < maxBids && epoch <= peer.Status.Epoch)
         {
             _routes[peer] = route with { Bids = route.Bids + 1 };
             return "is out of contact";
@@ -60,7 +60,7 @@ internal sealed class SharedRoutes
 
     private static bool IsLost(AddressPeer peer, long now)
     {
-        bool isOutvoted = peer is { IsInView: false, Status: { Role: AddressRole.Active, Answers: false } };
+        bool isOutvoted = peer is { IsInView: false, Status: { Role: AddressRole.Active, AnswersArp: false } };
         return isOutvoted
             || (peer.Contact.HadContact ? now - peer.Contact.ContactAt >= AddressTimes.TakeMs : !peer.IsInView);
     }

@@ -19,10 +19,10 @@ public sealed class TakeoverWatch
     /// <summary>Nothing shows that the owner is gone, or that this node is cut off.</summary>
     public bool IsInTouch { get; private set; }
 
-    internal void Look(in Survey seen, bool isActive, bool isEligible, in AddressFacts facts, long now)
+    internal void Poll(in PeerSummary seen, bool isActive, bool isEligible, in AddressFacts facts, long now)
     {
         Owner = isActive ? null : seen.Server ?? seen.Active ?? seen.Taker ?? Owner;
-        if (Owner is { Status: { IsStarted: false, Role: AddressRole.Passive } } && Owner.IsHeard(now))
+        if (Owner is { Status: { IsStarted: false, Role: AddressRole.Passive } } && Owner.IsInContact(now))
         {
             Owner = null;
         }
@@ -41,7 +41,7 @@ public sealed class TakeoverWatch
 
     internal long SilentMs(long now) => now - (Owner?.Contact.ContactAt ?? now);
 
-    internal bool HearsOwner(long now) => Owner is { Contact.HadContact: true } && SilentMs(now) < SuspectMs;
+    internal bool ReachesOwner(long now) => Owner is { Contact.HadContact: true } && SilentMs(now) < SuspectMs;
 
     internal bool IsDue(in AddressFacts facts, long now) => Suspects && facts.MayRenew
         && facts.Neighbours == NeighbourVerdict.Respond && SilentMs(now) >= WaitMs(facts, now)
@@ -53,7 +53,7 @@ public sealed class TakeoverWatch
 
     /// <summary>How soon this node would take over.</summary>
     /// <param name="obstacle">What the configuration or this node's balancer has against an early takeover.</param>
-    public TakeoverOutlook Outlook(string? obstacle, in AddressFacts facts, long now)
+    public TakeoverEstimate Outlook(string? obstacle, in AddressFacts facts, long now)
     {
         if (Owner is null)
         {
@@ -71,9 +71,9 @@ public sealed class TakeoverWatch
     }
 
     /// <summary>The wait that the configuration alone implies.</summary>
-    public static int WaitMs(bool hasWitness, int leastMs) => Math.Max(leastMs, hasWitness ? WitnessTakeMs : TakeMs);
+    public static int WaitMs(bool hasWitness, int minMs) => Math.Max(minMs, hasWitness ? WitnessTakeMs : TakeMs);
 
-    private bool IsShort(in AddressFacts facts) => facts.HasShortRight && Owner!.Contact.Promises;
+    private bool IsShort(in AddressFacts facts) => facts.HasShortLease && Owner!.Contact.Promises;
 
     private int WaitMs(in AddressFacts facts, long now)
     {
@@ -82,6 +82,6 @@ public sealed class TakeoverWatch
             _needless.Dequeue();
         }
 
-        return Math.Max(WaitMs(facts.HasWitness, facts.LeastWaitMs), TakeMs << Math.Min(_needless.Count, 16));
+        return Math.Max(WaitMs(facts.HasWitness, facts.MinWaitMs), TakeMs << Math.Min(_needless.Count, 16));
     }
 }

@@ -1,4 +1,4 @@
-using Buoy.Network.Fitness;
+using Buoy.Network.NodeHealth;
 
 namespace Buoy.Network.Floating;
 
@@ -9,11 +9,11 @@ namespace Buoy.Network.Floating;
 internal sealed class TunnelWatch(AddressHost host, AddressNode node)
 {
     /// <summary>Between probes, as a rule and after a lost one; and how many may be lost in a row.</summary>
-    private const int CalmMs = 2000, UrgentMs = 200, MostMisses = 8;
+    private const int CalmMs = 2000, UrgentMs = 200, MaxMisses = 8;
 
     private readonly Dictionary<AddressPeer, (int Misses, long DueAt)> _probes = [];
 
-    public void Look(AddressMachine machine, IAddressKernel kernel)
+    public void Poll(AddressMachine machine, IAddressKernel kernel)
     {
         long now = node.Clock.Now;
         foreach (var peer in host.Peers)
@@ -26,12 +26,12 @@ internal sealed class TunnelWatch(AddressHost host, AddressNode node)
                 continue;
             }
 
-            misses = kernel.ProbeForwarding(peer.Status.Mac, null) ? 0 : Math.Min(misses + 1, MostMisses);
-            _probes[peer] = (misses, now + (misses is 0 or MostMisses ? CalmMs : UrgentMs));
+            misses = kernel.ProbeForwarding(peer.Status.Mac, null) ? 0 : Math.Min(misses + 1, MaxMisses);
+            _probes[peer] = (misses, now + (misses is 0 or MaxMisses ? CalmMs : UrgentMs));
 
             // No other node has this need, so none can prove to be healthier.
-            node.Fitness.Note(new("", Need.Tunnel, $"{host.Resource} {node.Node} {peer.Node}"),
-                misses < MostMisses ? null : $"packets of {host.Resource} that are forwarded to node {peer.Node} do "
+            node.Health.Note(new("", HealthRequirement.Tunnel, $"{host.Resource} {node.Node} {peer.Node}"),
+                misses < MaxMisses ? null : $"packets of {host.Resource} that are forwarded to node {peer.Node} do "
                     + "not come back, so a standby would end connections: open UDP port 5416 between the nodes");
         }
     }

@@ -7,15 +7,15 @@ public sealed partial class AddressGuard
     /// A holder still looks around so long after a member is back: the cluster stops a second owner only when the
     /// operations that run have ended.
     /// </summary>
-    private const int LookOnMs = 60_000;
+    private const int KeepProbingMs = 60_000;
 
     private const int SeldomFactor = 4;
 
     private long _leaseUntil;
     private long _nextRenewal;
     private long _renewedUntil;
-    private long _nextLook, _looksSince;
-    private long _looksUntil = long.MinValue;
+    private long _nextCheck, _checksSince;
+    private long _checksUntil = long.MinValue;
     private long? _defended;
     private bool _retakeable;
 
@@ -25,7 +25,7 @@ public sealed partial class AddressGuard
         _servesUntil = null;
         // Counted from before the call: the kernel's lease never ends before this node thinks it does by more than
         // the call took, and never is thought to last longer than it does.
-        _leaseUntil = Math.Min(since + parameters.LeaseMs, _rightGiven);
+        _leaseUntil = Math.Min(since + parameters.LeaseMs, _permissionGiven);
         _nextRenewal = RenewalAfter(since);
         Do(new BeginAnnouncing());
     }
@@ -36,12 +36,12 @@ public sealed partial class AddressGuard
     /// </summary>
     private long RenewalAfter(long now)
     {
-        const int renewals = 5, least = 20, last = 3;
-        long every = Math.Clamp((RightUntil - now) / renewals, least, parameters.RenewMs);
+        const int renewals = 5, min = 20, last = 3;
+        long every = Math.Clamp((PermittedUntil - now) / renewals, min, parameters.RenewMs);
         long next = ((now / every) + 1) * every;
 
         // Nobody tells when the ring has made a right longer: there is one more look just before it ends.
-        return RightUntil - last > now ? Math.Min(next, RightUntil - last) : next;
+        return PermittedUntil - last > now ? Math.Min(next, PermittedUntil - last) : next;
     }
 
     private void EnterMuted(bool retakeable)
@@ -58,24 +58,25 @@ public sealed partial class AddressGuard
         }
 
         _nextRenewal = RenewalAfter(now);
-        if (_denied is null && RightUntil > now)
+        if (_denied is null && PermittedUntil > now)
         {
-            _renewedUntil = Math.Min(now + parameters.LeaseMs, RightUntil);
-            Do(new RenewLease(RightUntil));
+            _renewedUntil = Math.Min(now + parameters.LeaseMs, PermittedUntil);
+            Do(new RenewLease(PermittedUntil));
         }
 
         if (_members.Values.Any(static m => !m.InView))
         {
-            _looksSince = now < _looksUntil ? _looksSince : now;
-            _looksUntil = now + LookOnMs;
+            _checksSince = now < _checksUntil ? _checksSince : now;
+            _checksUntil = now + KeepProbingMs;
         }
 
-        if (now >= _nextLook && now < _looksUntil)
+        if (now >= _nextCheck && now < _checksUntil)
         {
             // Where the segment was cut too, who is missing took the address as well, and nobody would say so.
             // Most cuts heal soon. A node that is away for days must not cost its segment so many broadcasts.
-            long every = (long)parameters.LookAroundMs * (Yields || now - _looksSince < LookOnMs ? 1 : SeldomFactor);
-            _nextLook = SpacingMs > every ? now + SpacingMs : ((now / every) + 1) * every;
+            long every =
+                (long)parameters.OwnerProbeMs * (Yields || now - _checksSince < KeepProbingMs ? 1 : SeldomFactor);
+            _nextCheck = SpacingMs > every ? now + SpacingMs : ((now / every) + 1) * every;
             Do(new SendProbe(Claiming: false));
         }
     }
@@ -109,7 +110,7 @@ public sealed partial class AddressGuard
             return;
         }
 
-        if (RightUntil <= now)
+        if (PermittedUntil <= now)
         {
             Report(GuardNotice.LeaseLost,
                 $"this node stops answering for {address}: neither a majority nor a witness has responded in time");
@@ -122,14 +123,14 @@ public sealed partial class AddressGuard
         BeginTake(Purpose.Retake, now);
     }
 
-    private void OnRightChanged(string? denied, long now)
+    private void OnPermissionChanged(string? denied, long now)
     {
         bool back = _denied is not null && denied is null;
         _denied = denied;
         if (!back)
         {
-            if (State == GuardState.Held && denied is null && (RightUntil < _leaseUntil
-                || (RightUntil > _leaseUntil && _leaseUntil - now < parameters.LeaseMs / 10)))
+            if (State == GuardState.Held && denied is null && (PermittedUntil < _leaseUntil
+                || (PermittedUntil > _leaseUntil && _leaseUntil - now < parameters.LeaseMs / 10)))
             {
                 // The right now ends before the kernel's lease; or it was about to end, and has been given anew.
                 _nextRenewal = now;
@@ -151,7 +152,7 @@ public sealed partial class AddressGuard
     }
 
     /// <summary>7. Somebody else speaks as the owner of what this node holds.</summary>
-    private void OnClaimWhileHolding(Sighting s, long now)
+    private void OnClaimWhileHolding(AddressPacket s, long now)
     {
         // Only nodes announce an epoch. This one may be a missing node whose MAC address has not been told yet.
         bool mayBeNode = s.Term > 0 && (_members.Count == 0 || _members.Values.Any(static m => !m.InView));

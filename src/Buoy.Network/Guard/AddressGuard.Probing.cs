@@ -32,29 +32,29 @@ public sealed partial class AddressGuard
     private long? _watchUntil;
     private long? _rivalAt;
     private bool _yielded;
-    private LinkAddress _confirming;
+    private MacAddress _confirming;
     private int _unicastSent;
     private int _unconfirmedWindows;
-    private LinkAddress? _cache;
-    private LinkAddress? _holder;
-    private long _holderSince;
-    private long? _nextQuestion;
-    private int _questions;
+    private MacAddress? _cache;
+    private MacAddress? _owner;
+    private long _ownerSince;
+    private long? _nextQuery;
+    private int _queries;
     private bool _disowned;
 
     /// <summary>All probes of this window said that this node is taking the address.</summary>
     private bool _hasClaimed;
 
     /// <summary>The segment had no reason against this take, but the node had no right then.</summary>
-    private bool _waitedForRight;
+    private bool _waitedForPermission;
     private long _decidedAt;
     private int _decideWithin;
 
     /// <summary>Windows in a row that came to nothing because this daemon was late.</summary>
     private int _lates;
 
-    /// <summary><see cref="RightUntil"/> when the address was activated.</summary>
-    private long _rightGiven;
+    /// <summary><see cref="PermittedUntil"/> when the address was activated.</summary>
+    private long _permissionGiven;
 
     private enum Purpose
     {
@@ -86,7 +86,7 @@ public sealed partial class AddressGuard
     private int RetryMs => Math.Max(parameters.FrozenRetryMs, SpacingMs / 3);
 
     private long? NextProbing => _phase == Phase.Deciding ? null
-        : _nextQuestion is { } question ? Math.Min(question, _next) : _next;
+        : _nextQuery is { } query ? Math.Min(query, _next) : _next;
 
     private void OnSuspicion(bool suspicious, long now)
     {
@@ -104,12 +104,12 @@ public sealed partial class AddressGuard
         }
     }
 
-    private void OnTakeAsked(TakeAsked t, long now)
+    private void OnTakeAsked(AcquireRequested t, long now)
     {
         _term = t.Term;
         if (State == GuardState.Held)
         {
-            Do(new TakeAnswered(null));
+            Do(new AcquireCompleted(null));
             return;
         }
 
@@ -120,7 +120,7 @@ public sealed partial class AddressGuard
             return;
         }
 
-        ForgetAnswers();
+        ForgetResponses();
         State = GuardState.Probing;
         _purpose = Purpose.Take;
         _phase = Phase.Deciding;
@@ -137,11 +137,11 @@ public sealed partial class AddressGuard
         _term = h.Term;
         if (State == GuardState.Held)
         {
-            Do(new TakeAnswered(null));
+            Do(new AcquireCompleted(null));
             return;
         }
 
-        ForgetAnswers();
+        ForgetResponses();
         _former = h.From;
         State = GuardState.Probing;
         _purpose = Purpose.Take;
@@ -165,16 +165,16 @@ public sealed partial class AddressGuard
     {
         State = GuardState.Probing;
         _purpose = purpose;
-        ForgetAnswers();
+        ForgetResponses();
         BeginWindow(now);
     }
 
-    private void ForgetAnswers()
+    private void ForgetResponses()
     {
-        _cache = _holder = _former = null;
-        _nextQuestion = null;
+        _cache = _owner = _former = null;
+        _nextQuery = null;
         _unconfirmedWindows = _lates = 0;
-        _yielded = _disowned = _waitedForRight = false;
+        _yielded = _disowned = _waitedForPermission = false;
         _rivalAt = null;
     }
 
@@ -205,7 +205,7 @@ public sealed partial class AddressGuard
         _lastProbe = now;
 
         // A node without a right claims nothing: if it also receives nothing, it would hold up the other for ever.
-        _hasClaimed = (_sent == 1 || _hasClaimed) && _purpose != Purpose.Watch && RightUntil > now;
+        _hasClaimed = (_sent == 1 || _hasClaimed) && _purpose != Purpose.Watch && PermittedUntil > now;
         Do(new SendProbe(_hasClaimed));
         bool last = _purpose != Purpose.Watch && _sent == parameters.Probes;
         _next = now + (last ? parameters.ProbeWaitMs : parameters.ProbeIntervalMs);
@@ -217,9 +217,9 @@ public sealed partial class AddressGuard
 
     private void OnProbingTick(long now)
     {
-        if (_nextQuestion is { } question && now >= question)
+        if (_nextQuery is { } query && now >= query)
         {
-            AskHolderAgain(now);
+            QueryOwnerAgain(now);
         }
 
         if (_phase == Phase.Deciding || now < _next)
@@ -268,9 +268,9 @@ public sealed partial class AddressGuard
             return;
         }
 
-        if (!_hasClaimed && RightUntil > now)
+        if (!_hasClaimed && PermittedUntil > now)
         {
-            _waitedForRight = true;
+            _waitedForPermission = true;
             BeginWindow(now);
             return;
         }
@@ -296,22 +296,22 @@ public sealed partial class AddressGuard
             return;
         }
 
-        if (RightUntil <= now)
+        if (PermittedUntil <= now)
         {
-            _waitedForRight = true;
+            _waitedForPermission = true;
             Pause(now, parameters.ProbeIntervalMs);
             return;
         }
 
-        if (_waitedForRight && IsAnothers)
+        if (_waitedForPermission && IsAnothers)
         {
             // The right has come with the other node, which went on meanwhile.
             Refuse(GuardNotice.Refused, $"the cluster has {address} on another node by now");
             return;
         }
 
-        _rightGiven = RightUntil;
-        Do(new Activate(RightUntil));
+        _permissionGiven = PermittedUntil;
+        Do(new Activate(PermittedUntil));
     }
 
     private void OnTicketPlaced(string? error, long now)
@@ -349,7 +349,7 @@ public sealed partial class AddressGuard
                 EnterHeld(_decidedAt);
                 if (_purpose == Purpose.Take)
                 {
-                    Do(new TakeAnswered(null));
+                    Do(new AcquireCompleted(null));
                 }
 
                 break;
@@ -390,25 +390,25 @@ public sealed partial class AddressGuard
         }
     }
 
-    private void OnHeardWhileProbing(Sighting s, long now)
+    private void OnPacketWhileProbing(AddressPacket s, long now)
     {
         bool member = _members.TryGetValue(s.Mac, out var who);
         switch (s.Kind)
         {
-            case SightingKind.Claim:
-                OnAnswer(s, member, now);
+            case AddressPacketKind.Claim:
+                OnResponse(s, member, now);
                 break;
-            case SightingKind.Watch when member && !who.InView:
+            case AddressPacketKind.Watch when member && !who.InView:
                 _rivalAt = now;
                 break;
-            case SightingKind.Probe when member:
+            case AddressPacketKind.Probe when member:
                 OnRival(s, now);
                 break;
         }
     }
 
     /// <summary>5. A member asks as well: the one that goes before starts over, the other waits.</summary>
-    private void OnRival(Sighting s, long now)
+    private void OnRival(AddressPacket s, long now)
     {
         _rivalAt = now;
         if (_purpose == Purpose.Watch || _phase == Phase.Pausing)
@@ -432,7 +432,7 @@ public sealed partial class AddressGuard
     }
 
     /// <summary>4. Somebody has it.</summary>
-    private void OnAnswer(Sighting s, bool member, long now)
+    private void OnResponse(AddressPacket s, bool member, long now)
     {
         if (_purpose == Purpose.Watch)
         {
@@ -453,11 +453,11 @@ public sealed partial class AddressGuard
             return;
         }
 
-        if (s.Mac == _holder)
+        if (s.Mac == _owner)
         {
             if (_phase is Phase.Asking or Phase.Deciding)
             {
-                OnHolderStillAnswers(now);
+                OnOwnerStillAnswers(now);
             }
         }
         else if (_phase == Phase.Confirming && s.Mac == _confirming)
@@ -467,10 +467,10 @@ public sealed partial class AddressGuard
                 return;
             }
 
-            _holder = s.Mac;
-            _holderSince = now;
-            _questions = 0;
-            AskHolderAgain(now);
+            _owner = s.Mac;
+            _ownerSince = now;
+            _queries = 0;
+            QueryOwnerAgain(now);
             Pause(now, Math.Max(1, (int)(_windowStart + RetryMs - now)));
         }
         else if (s.Mac != _cache && _phase != Phase.Pausing)
@@ -504,43 +504,43 @@ public sealed partial class AddressGuard
         BeginWindow(now);
     }
 
-    private void OnHolderStillAnswers(long now)
+    private void OnOwnerStillAnswers(long now)
     {
-        if (now - _holderSince < (long)parameters.FrozenLeases * parameters.LeaseMs)
+        if (now - _ownerSince < (long)parameters.FrozenLeases * parameters.LeaseMs)
         {
             Pause(now, Math.Max(1, (int)(_windowStart + RetryMs - now)));
             return;
         }
 
         Refuse(GuardNotice.Refused, _disowned
-            ? $"{NameOf(_holder!.Value)} answers for {address}, though its daemon does not hold it"
-            : $"{NameOf(_holder!.Value)} answers for {address} without a lease that ends, and its daemon does not "
+            ? $"{NameOf(_owner!.Value)} answers for {address}, though its daemon does not hold it"
+            : $"{NameOf(_owner!.Value)} answers for {address} without a lease that ends, and its daemon does not "
                 + "answer on UDP port 5415");
     }
 
-    private void AskHolderAgain(long now)
+    private void QueryOwnerAgain(long now)
     {
-        if (_questions < parameters.Questions)
+        if (_queries < parameters.Queries)
         {
-            _questions++;
-            _nextQuestion = now + parameters.QuestionMs;
-            Do(new AskHolder(_holder!.Value));
+            _queries++;
+            _nextQuery = now + parameters.QueryMs;
+            Do(new QueryOwner(_owner!.Value));
             return;
         }
 
-        _nextQuestion = null;
+        _nextQuery = null;
         Report(GuardNotice.HolderFrozen,
-            $"{NameOf(_holder!.Value)} answers for {address}, its daemon does not: waiting for its lease to end");
+            $"{NameOf(_owner!.Value)} answers for {address}, its daemon does not: waiting for its lease to end");
     }
 
-    private void OnHolderAnswered(HolderAnswered a)
+    private void OnOwnerResponded(OwnerResponded a)
     {
-        if (State != GuardState.Probing || _holder != a.Mac)
+        if (State != GuardState.Probing || _owner != a.Mac)
         {
             return;
         }
 
-        _nextQuestion = null;
+        _nextQuery = null;
         if (a.Holds)
         {
             Refuse(GuardNotice.Refused,
@@ -565,7 +565,7 @@ public sealed partial class AddressGuard
         else
         {
             EnterRest();
-            Do(new TakeAnswered(reason));
+            Do(new AcquireCompleted(reason));
         }
     }
 }

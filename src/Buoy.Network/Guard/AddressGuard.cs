@@ -4,14 +4,15 @@ namespace Buoy.Network.Guard;
 /// The guard of one address on one node: (event, now) in, effects out. It asks the segment before the node takes the
 /// address, and keeps a lease in the kernel while the node has it, so that a daemon that hangs loses it by itself.
 /// <code>
-///            TakeAsked, suspicion                window over, nobody heard
+///            AcquireRequested, suspicion                window over, nobody heard
 ///   Free -------------------------> Probing -----------------------------------> Held
 ///    ^                               |   ^                                        |
 ///    |  refused, suspicion over      |   |  slept longer than the lease,          |  contested by a higher right,
 ///    +-------------------------------+   |  or the right to renew is back         |  or the lease ran out
 ///                                        +--------------- Muted &lt;---------------+
-///   any --ReleaseAsked--> Gone --TakeAsked, suspicion--> Probing
-///   Held --DrainAsked--> Draining --TakeAsked, suspicion--> Probing, and back to Draining where it is refused
+///   any --ReleaseRequested--> Gone --AcquireRequested, suspicion--> Probing
+///   Held --DrainRequested--> Draining --AcquireRequested, suspicion--> Probing, and back to Draining where it is
+/// refused
 /// </code>
 /// The rules, with what carries them here: <see cref="MembersChanged"/> (1); the lease (2) and what it is worth after a
 /// sleep (8) in AddressGuard.Holding.cs; probes (3), answers (4), rivals (5) and activation (6) in
@@ -23,10 +24,10 @@ namespace Buoy.Network.Guard;
 /// an address live are therefore conditions in the kernel: a lease is only granted while the ticket lasts that
 /// was placed with the last probe, and only renewed while it is not over.
 /// </remarks>
-public sealed partial class AddressGuard(GuardParameters parameters, string address, LinkAddress own)
+public sealed partial class AddressGuard(GuardParameters parameters, string address, MacAddress own)
 {
     private readonly List<GuardEffect> _effects = [];
-    private IReadOnlyDictionary<LinkAddress, GuardMember> _members = new Dictionary<LinkAddress, GuardMember>();
+    private IReadOnlyDictionary<MacAddress, GuardMember> _members = new Dictionary<MacAddress, GuardMember>();
     private string? _denied;
     private ulong _term;
 
@@ -35,13 +36,13 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     private long _now;
 
     /// <summary>Who handed the address over, while it is held since.</summary>
-    private LinkAddress? _former;
+    private MacAddress? _former;
 
     /// <summary>
     /// Until when this node may speak for the address, whatever becomes of its daemon; the host says so before each
     /// event.
     /// </summary>
-    public long RightUntil { get; set; } = long.MaxValue;
+    public long PermittedUntil { get; set; } = long.MaxValue;
 
     /// <summary>
     /// The cluster has it on another member: what this node has lost it does not take back. The host says so before
@@ -69,7 +70,7 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     public void Use(GuardParameters changed) => parameters = changed;
 
     /// <summary>This node may speak for the address now.</summary>
-    public bool IsHolder(long now) => State == GuardState.Held && now < _leaseUntil;
+    public bool IsOwner(long now) => State == GuardState.Held && now < _leaseUntil;
 
     /// <summary>
     /// The address is this node's, though it may be silent for a moment: the daemon came too late to renew its lease,
@@ -87,7 +88,7 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     {
         _effects.Clear();
         _now = now;
-        if (State == GuardState.Held && now >= _leaseUntil && e is not ReleaseAsked)
+        if (State == GuardState.Held && now >= _leaseUntil && e is not ReleaseRequested)
         {
             // 8. Slept, or not allowed to renew: whatever the event is, it does not meet a holder.
             OnLeaseOver(now);
@@ -95,20 +96,21 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
 
         switch (e)
         {
-            case TakeAsked t:
+            case AcquireRequested t:
                 OnTakeAsked(t, now);
                 break;
-            case TakeWithdrawn when State == GuardState.Probing && _purpose == Purpose.Take && _phase != Phase.Deciding:
+            case AcquireCancelled
+                when State == GuardState.Probing && _purpose == Purpose.Take && _phase != Phase.Deciding:
                 EnterRest();
                 break;
             case EpochRaised raised:
                 _term = raised.Term;
                 Do(new BeginAnnouncing());
                 break;
-            case ReleaseAsked:
+            case ReleaseRequested:
                 EnterGone();
                 break;
-            case DrainAsked d:
+            case DrainRequested d:
                 EnterDraining(d.Ms);
                 break;
             case HandoverExpected x:
@@ -120,15 +122,15 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
             case SuspicionChanged s:
                 OnSuspicion(s.Suspicious, now);
                 break;
-            case Heard h when h.Sighting.Mac != own:
-                OnHeard(h.Sighting, now);
+            case AddressPacketReceived h when h.AddressPacket.Mac != own:
+                OnPacket(h.AddressPacket, now);
                 break;
-            case HolderAnswered a:
-                OnHolderAnswered(a);
+            case OwnerResponded a:
+                OnOwnerResponded(a);
                 break;
-            case RightChanged r:
+            case PermissionChanged r:
                 _leaseUntil = r is { Denied: not null, AtOnce: true } ? Math.Min(_leaseUntil, now) : _leaseUntil;
-                OnRightChanged(r.Denied, now);
+                OnPermissionChanged(r.Denied, now);
                 break;
             case MembersChanged m:
                 _members = m.Members;
@@ -145,7 +147,7 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
             case ProbeFailed p:
                 OnProbeFailed(p.Error, now);
                 break;
-            case StationChanged s:
+            case MacChanged s:
                 own = s.Own;
                 if (State == GuardState.Held)
                 {
@@ -168,9 +170,9 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
         return _effects.ToArray();
     }
 
-    private void OnHeard(Sighting s, long now)
+    private void OnPacket(AddressPacket s, long now)
     {
-        if (s.Kind == SightingKind.Claim && s.Mac == _former && s.Term <= _term
+        if (s.Kind == AddressPacketKind.Claim && s.Mac == _former && s.Term <= _term
             && (State == GuardState.Held || _phase == Phase.Deciding))
         {
             // Said before it handed the address over, read after that. Neighbours may have believed it.
@@ -184,9 +186,9 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
 
         if (State == GuardState.Probing)
         {
-            OnHeardWhileProbing(s, now);
+            OnPacketWhileProbing(s, now);
         }
-        else if (State == GuardState.Held && s.Kind == SightingKind.Claim)
+        else if (State == GuardState.Held && s.Kind == AddressPacketKind.Claim)
         {
             OnClaimWhileHolding(s, now);
         }
@@ -195,10 +197,10 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     /// <summary>
     /// Whether another station's right goes before this node's: the term decides, then the link address.
     /// </summary>
-    private bool GoesBefore(Sighting other) =>
+    private bool GoesBefore(AddressPacket other) =>
         other.Term != _term ? other.Term > _term : other.Mac.CompareTo(own) > 0;
 
-    private string NameOf(LinkAddress mac) => _members.TryGetValue(mac, out var m) ? $"{m.Name} ({mac})" : $"{mac}";
+    private string NameOf(MacAddress mac) => _members.TryGetValue(mac, out var m) ? $"{m.Name} ({mac})" : $"{mac}";
 
     private void Do(GuardEffect effect) => _effects.Add(effect);
 

@@ -24,7 +24,7 @@ public enum GuardState
 }
 
 /// <summary>What a packet said about the address.</summary>
-public enum SightingKind
+public enum AddressPacketKind
 {
     /// <summary>Somebody asks whether it is in use, to take it.</summary>
     Probe,
@@ -38,7 +38,7 @@ public enum SightingKind
 
 /// <summary>A packet about the address.</summary>
 /// <param name="Term">The sender's right to it; 0: not said.</param>
-public readonly record struct Sighting(SightingKind Kind, LinkAddress Mac, ulong Term = 0)
+public readonly record struct AddressPacket(AddressPacketKind Kind, MacAddress Mac, ulong Term = 0)
 {
     /// <summary>Another station has sent it in that one's name, as a cache does.</summary>
     public bool IsRelayed { get; init; }
@@ -54,23 +54,25 @@ public readonly record struct GuardMember(string Name, bool InView);
 /// <summary>Something that happened.</summary>
 public abstract record GuardEvent;
 
-/// <summary>Take it. <see cref="TakeAnswered"/> follows, unless <see cref="ReleaseAsked"/> comes first.</summary>
+/// <summary>
+/// Take it. <see cref="AcquireCompleted"/> follows, unless <see cref="ReleaseRequested"/> comes first.
+/// </summary>
 /// <param name="Term">This node's right to it: grows with every take in the cluster.</param>
 /// <param name="Released">The former holder has just told that it gave the address up: nothing is asked.</param>
-public sealed record TakeAsked(ulong Term, bool Released) : GuardEvent;
+public sealed record AcquireRequested(ulong Term, bool Released) : GuardEvent;
 
-/// <summary>A <see cref="TakeAsked"/> that still asks the segment ends, without an answer.</summary>
-public sealed record TakeWithdrawn : GuardEvent;
+/// <summary>A <see cref="AcquireRequested"/> that still asks the segment ends, without an answer.</summary>
+public sealed record AcquireCancelled : GuardEvent;
 
 /// <summary>The address that is held here has a later epoch from now on.</summary>
 public sealed record EpochRaised(ulong Term) : GuardEvent;
 
 /// <summary>Give it up.</summary>
-public sealed record ReleaseAsked : GuardEvent;
+public sealed record ReleaseRequested : GuardEvent;
 
 /// <summary>Be silent from now on, so that another may hold it; connections that are here go on.</summary>
 /// <param name="Ms">How long at most.</param>
-public sealed record DrainAsked(long Ms) : GuardEvent;
+public sealed record DrainRequested(long Ms) : GuardEvent;
 
 /// <summary>
 /// The holder is being asked for the address. It will say when it is silent, and not speak again before the ticket that
@@ -78,26 +80,26 @@ public sealed record DrainAsked(long Ms) : GuardEvent;
 /// </summary>
 public sealed record HandoverExpected(int Ms) : GuardEvent;
 
-/// <summary>The holder has said that it is silent: take it. <see cref="TakeAnswered"/> follows.</summary>
-/// <param name="Term">As in <see cref="TakeAsked"/>.</param>
+/// <summary>The holder has said that it is silent: take it. <see cref="AcquireCompleted"/> follows.</summary>
+/// <param name="Term">As in <see cref="AcquireRequested"/>.</param>
 /// <param name="From">Who did; what it said before may still arrive.</param>
-public sealed record HandedOver(ulong Term, LinkAddress From) : GuardEvent;
+public sealed record HandedOver(ulong Term, MacAddress From) : GuardEvent;
 
 /// <summary>The ring became silent (true) or is whole again.</summary>
 public sealed record SuspicionChanged(bool Suspicious) : GuardEvent;
 
 /// <summary>A packet about the address was heard.</summary>
-public sealed record Heard(Sighting Sighting) : GuardEvent;
+public sealed record AddressPacketReceived(AddressPacket AddressPacket) : GuardEvent;
 
 /// <summary>The daemon of the station that answers has answered as well.</summary>
-public sealed record HolderAnswered(LinkAddress Mac, bool Holds) : GuardEvent;
+public sealed record OwnerResponded(MacAddress Mac, bool Holds) : GuardEvent;
 
 /// <summary>Whether the lease may be renewed; a reason: it may not.</summary>
 /// <param name="AtOnce">A lease that may not be renewed does not run out, but ends now.</param>
-public sealed record RightChanged(string? Denied, bool AtOnce = false) : GuardEvent;
+public sealed record PermissionChanged(string? Denied, bool AtOnce = false) : GuardEvent;
 
 /// <summary>Stations of the cluster's nodes, also of those that are away.</summary>
-public sealed record MembersChanged(IReadOnlyDictionary<LinkAddress, GuardMember> Members) : GuardEvent;
+public sealed record MembersChanged(IReadOnlyDictionary<MacAddress, GuardMember> Members) : GuardEvent;
 
 /// <summary>How <see cref="PlaceTicket"/> with <c>Confirm</c> ended; an error: it did not.</summary>
 public sealed record TicketPlaced(string? Error) : GuardEvent;
@@ -111,7 +113,7 @@ public sealed record LeaseRenewed(bool Renewed) : GuardEvent;
 /// <summary>
 /// The interface of the address has another link address: a bond with another active port, or somebody set it.
 /// </summary>
-public sealed record StationChanged(LinkAddress Own) : GuardEvent;
+public sealed record MacChanged(MacAddress Own) : GuardEvent;
 
 /// <summary>Another program had removed the lease's rules, and they are back.</summary>
 public sealed record RulesRestored : GuardEvent;
@@ -137,7 +139,7 @@ public abstract record GuardEffect;
 
 /// <summary>Ask the segment, or one station only.</summary>
 /// <param name="Claiming">To take it; else only to know.</param>
-public sealed record SendProbe(bool Claiming, LinkAddress? To = null) : GuardEffect;
+public sealed record SendProbe(bool Claiming, MacAddress? To = null) : GuardEffect;
 
 /// <summary>
 /// Put a ticket into the kernel that runs out by itself: <see cref="Activate"/> only works while it is there.
@@ -167,10 +169,10 @@ public sealed record BeginAnnouncing : GuardEffect;
 public sealed record Defend : GuardEffect;
 
 /// <summary>Ask the daemon of that station whether it holds the address.</summary>
-public sealed record AskHolder(LinkAddress Mac) : GuardEffect;
+public sealed record QueryOwner(MacAddress Mac) : GuardEffect;
 
 /// <summary>The take ended; a reason: it was refused.</summary>
-public sealed record TakeAnswered(string? Refused) : GuardEffect;
+public sealed record AcquireCompleted(string? Refused) : GuardEffect;
 
 /// <summary>A held address was lost: a monitor must say so.</summary>
 public sealed record AddressLost(string Reason) : GuardEffect;

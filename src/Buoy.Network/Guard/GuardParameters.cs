@@ -23,7 +23,7 @@ public sealed record GuardParameters
     public int RenewMs { get; init; } = AddressTimes.RenewMs;
 
     /// <summary>How often a holder asks the segment in the first minute that a node is missing.</summary>
-    public int LookAroundMs { get; init; } = 250;
+    public int OwnerProbeMs { get; init; } = 250;
 
     /// <summary>How long the one that yields stays silent: longer than a window of the other.</summary>
     public int BackOffMs { get; init; } = 200;
@@ -56,10 +56,10 @@ public sealed record GuardParameters
     public int CacheWindows { get; init; } = 3;
 
     /// <summary>Questions to the holder's daemon, and the wait for each.</summary>
-    public int Questions { get; init; } = 3;
+    public int Queries { get; init; } = 3;
 
-    /// <inheritdoc cref="Questions"/>
-    public int QuestionMs { get; init; } = 100;
+    /// <inheritdoc cref="Queries"/>
+    public int QueryMs { get; init; } = 100;
 
     /// <summary>At most one defence against a stranger in this time (RFC 5227 section 2.4, DEFEND_INTERVAL).</summary>
     public int DefendEveryMs { get; init; } = 10_000;

@@ -13,20 +13,20 @@ public sealed class AddressInquiry : IDisposable
     private const int Probes = 3, IntervalMs = 40, WaitMs = 80;
     private readonly EventLoop _loop;
     private readonly GuardWire _wire;
-    private readonly LinkAddress _own;
+    private readonly MacAddress _own;
     private readonly PacketSocket _socket;
-    private readonly Action<LinkAddress?, bool> _done;
+    private readonly Action<MacAddress?, bool> _done;
     private readonly byte[] _buffer = new byte[512];
     private EventLoop.LoopTimer? _timer;
     private int _sent;
 
     /// <summary>Asks. Throws <see cref="LinuxException"/> where no socket can be had.</summary>
     /// <param name="done">Gets the station that answered, or null, and whether the question could be sent.</param>
-    public AddressInquiry(EventLoop loop, LinkInfo link, IPAddress address, Action<LinkAddress?, bool> done)
+    public AddressInquiry(EventLoop loop, LinkInfo link, IPAddress address, Action<MacAddress?, bool> done)
     {
         _loop = loop;
         _done = done;
-        _own = LinkAddress.From(link.Mac);
+        _own = MacAddress.From(link.Mac);
         _wire = GuardWire.For(address, link);
         _socket = PacketSocket.Open(link.Index, _wire.Protocol, receive: true);
         if (_wire.Protocol == PacketSocket.ProtocolIPv6)
@@ -34,11 +34,11 @@ public sealed class AddressInquiry : IDisposable
             _socket.OnlyNeighbourDiscovery();
         }
 
-        _loop.Add(_socket.Fd, PollEvents.Readable, _ => Hear());
+        _loop.Add(_socket.Fd, PollEvents.Readable, _ => Receive());
         _timer = _loop.Schedule(0, Ask);
     }
 
-    /// <inheritdoc cref="Sighting.CannotServe"/>
+    /// <inheritdoc cref="AddressPacket.CannotServe"/>
     public bool CannotServe { get; init; }
 
     /// <inheritdoc/>
@@ -58,7 +58,7 @@ public sealed class AddressInquiry : IDisposable
         {
             End(null, asked: true);
         }
-        else if (_socket.Send(_wire.Say(SightingKind.Watch, 0, CannotServe), _wire.Everybody) != 0)
+        else if (_socket.Send(_wire.Encode(AddressPacketKind.Watch, 0, CannotServe), _wire.Everybody) != 0)
         {
             End(null, asked: false);
         }
@@ -69,21 +69,21 @@ public sealed class AddressInquiry : IDisposable
         }
     }
 
-    private void Hear()
+    private void Receive()
     {
         int n;
         while (_socket.Fd >= 0 && (n = _socket.Receive(_buffer)) >= 0)
         {
-            if (_wire.Hear(_buffer.AsSpan(0, n)) is { Kind: SightingKind.Claim } claim && claim.Mac != _own)
+            if (_wire.Decode(_buffer.AsSpan(0, n)) is { Kind: AddressPacketKind.Claim } claim && claim.Mac != _own)
             {
                 End(claim.Mac, asked: true);
             }
         }
     }
 
-    private void End(LinkAddress? holder, bool asked)
+    private void End(MacAddress? owner, bool asked)
     {
         Dispose();
-        _done(holder, asked);
+        _done(owner, asked);
     }
 }

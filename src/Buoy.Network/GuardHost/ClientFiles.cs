@@ -17,7 +17,7 @@ namespace Buoy.Network.GuardHost;
 /// from the daemon's loop.
 /// </summary>
 /// <param name="problem">Called on any thread.</param>
-public sealed class ClientFiles(string folder, Action<string> problem) : IClientStore, IDisposable
+public sealed class ClientFiles(string directory, Action<string> problem) : IClientStore, IDisposable
 {
     private const int HeaderBytes = 32, PageBytes = 4096, TryAgainMs = 5000, HangMs = 10_000;
     private readonly ConcurrentDictionary<string, Contents> _waiting = [];
@@ -27,12 +27,12 @@ public sealed class ClientFiles(string folder, Action<string> problem) : IClient
 
     private sealed record Contents(IPAddress? Address, IReadOnlyCollection<FlowKey> Flows);
 
-    private static ReadOnlySpan<byte> Mark => "buoy clients 1\n\0"u8;
+    private static ReadOnlySpan<byte> Magic => "buoy clients 1\n\0"u8;
 
     /// <inheritdoc/>
     public IReadOnlyCollection<FlowKey> Load(string resource, IPAddress address)
     {
-        string path = Path.Combine(folder, resource);
+        string path = Path.Combine(directory, resource);
         try
         {
             byte[] bytes = File.Exists(path) ? File.ReadAllBytes(path) : [];
@@ -79,7 +79,7 @@ public sealed class ClientFiles(string folder, Action<string> problem) : IClient
 
     private static int RecordBytes(bool v4) => v4 ? 8 : 32;
 
-    private static byte[] Header(IPAddress address) => [.. Mark, .. address.MapToIPv6().GetAddressBytes()];
+    private static byte[] Header(IPAddress address) => [.. Magic, .. address.MapToIPv6().GetAddressBytes()];
 
     private void Work()
     {
@@ -90,7 +90,7 @@ public sealed class ClientFiles(string folder, Action<string> problem) : IClient
             isLast = _isEnding;
             foreach (var file in _waiting)
             {
-                string path = Path.Combine(folder, file.Key);
+                string path = Path.Combine(directory, file.Key);
                 try
                 {
                     Write(path, file.Value);
@@ -126,7 +126,7 @@ public sealed class ClientFiles(string folder, Action<string> problem) : IClient
 
         bool v4 = address.AddressFamily == AddressFamily.InterNetwork;
         const UnixFileMode own = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        _ = Directory.CreateDirectory(folder, own | UnixFileMode.UserExecute);
+        _ = Directory.CreateDirectory(directory, own | UnixFileMode.UserExecute);
         using var file = new FileStream(path, new FileStreamOptions
         {
             Mode = FileMode.OpenOrCreate, Access = FileAccess.Write, UnixCreateMode = own, BufferSize = 1 << 16,

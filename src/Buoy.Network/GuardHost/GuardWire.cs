@@ -17,7 +17,7 @@ namespace Buoy.Network.GuardHost;
 /// </remarks>
 internal abstract class GuardWire
 {
-    private const int MarkBytes = 13;
+    private const int TagBytes = 13;
 
     /// <summary>The Ethernet protocol.</summary>
     public abstract ushort Protocol { get; }
@@ -35,18 +35,18 @@ internal abstract class GuardWire
 
     /// <summary>The packet that says it.</summary>
     /// <param name="cannotServe">A byte after the mark, or before it in the option. Release 0.3.0 has 0 there.</param>
-    public abstract byte[] Say(SightingKind kind, ulong term, bool cannotServe = false);
+    public abstract byte[] Encode(AddressPacketKind kind, ulong term, bool cannotServe = false);
 
     /// <summary>A request for a neighbour's MAC address, with the floating IP as its sender.</summary>
     public abstract byte[] Request(IPAddress neighbour, ulong term);
 
     /// <summary>What a packet says of the address; null: nothing.</summary>
-    public abstract Sighting? Hear(ReadOnlySpan<byte> packet);
+    public abstract AddressPacket? Decode(ReadOnlySpan<byte> packet);
 
     /// <summary>The members' own words.</summary>
-    protected static byte[] Mark(SightingKind kind, ulong term)
+    protected static byte[] EncodeTag(AddressPacketKind kind, ulong term)
     {
-        byte[] mark = new byte[MarkBytes];
+        byte[] mark = new byte[TagBytes];
         "BUOY"u8.CopyTo(mark);
         mark[4] = (byte)(kind + 1);
         BinaryPrimitives.WriteUInt64BigEndian(mark.AsSpan(5), term);
@@ -54,9 +54,9 @@ internal abstract class GuardWire
     }
 
     /// <summary>Reads them; a packet of somebody else has none.</summary>
-    protected static (SightingKind Kind, ulong Term)? ReadMark(ReadOnlySpan<byte> mark) =>
-        mark.Length >= MarkBytes && mark.StartsWith("BUOY"u8) && mark[4] is >= 1 and <= 3
-            ? ((SightingKind)(mark[4] - 1), BinaryPrimitives.ReadUInt64BigEndian(mark[5..])) : null;
+    protected static (AddressPacketKind Kind, ulong Term)? ReadTag(ReadOnlySpan<byte> mark) =>
+        mark.Length >= TagBytes && mark.StartsWith("BUOY"u8) && mark[4] is >= 1 and <= 3
+            ? ((AddressPacketKind)(mark[4] - 1), BinaryPrimitives.ReadUInt64BigEndian(mark[5..])) : null;
 
     private sealed class ArpWire(IPAddress address, byte[] mac) : GuardWire
     {
@@ -64,38 +64,39 @@ internal abstract class GuardWire
 
         public override byte[] Everybody => ArpPacket.BroadcastMac.ToArray();
 
-        public override byte[] Say(SightingKind kind, ulong term, bool cannotServe = false)
+        public override byte[] Encode(AddressPacketKind kind, ulong term, bool cannotServe = false)
         {
-            var packet = kind == SightingKind.Claim ? ArpPacket.AnnounceRequest(mac, address)
+            var packet = kind == AddressPacketKind.Claim ? ArpPacket.AnnounceRequest(mac, address)
                 : ArpPacket.Probe(mac, address);
-            return [.. packet.ToBytes(), .. Mark(kind, term), Convert.ToByte(cannotServe)];
+            return [.. packet.ToBytes(), .. EncodeTag(kind, term), Convert.ToByte(cannotServe)];
         }
 
         public override byte[] Request(IPAddress neighbour, ulong term) =>
         [
             .. (ArpPacket.Probe(mac, neighbour) with { SenderAddress = address }).ToBytes(),
-            .. Mark(SightingKind.Claim, term),
+            .. EncodeTag(AddressPacketKind.Claim, term),
         ];
 
-        public override Sighting? Hear(ReadOnlySpan<byte> packet)
+        public override AddressPacket? Decode(ReadOnlySpan<byte> packet)
         {
             if (ArpPacket.Read(packet) is not { } p)
             {
                 return null;
             }
 
-            var mark = ReadMark(packet[ArpPacket.Bytes..]);
-            var from = LinkAddress.From(p.SenderMac);
+            var mark = ReadTag(packet[ArpPacket.Bytes..]);
+            var from = MacAddress.From(p.SenderMac);
             if (p.SenderAddress.Equals(address))
             {
-                return new Sighting(SightingKind.Claim, from, mark?.Term ?? 0);
+                return new AddressPacket(AddressPacketKind.Claim, from, mark?.Term ?? 0);
             }
 
             return !p.IsReply && p.SenderAddress.Equals(IPAddress.Any) && p.TargetAddress.Equals(address)
-                ? new Sighting(mark?.Kind == SightingKind.Watch ? SightingKind.Watch : SightingKind.Probe, from,
+                ? new AddressPacket(
+                    mark?.Kind == AddressPacketKind.Watch ? AddressPacketKind.Watch : AddressPacketKind.Probe, from,
                     mark?.Term ?? 0)
                 {
-                    CannotServe = mark is not null && packet[(ArpPacket.Bytes + MarkBytes)..] is [1, ..],
+                    CannotServe = mark is not null && packet[(ArpPacket.Bytes + TagBytes)..] is [1, ..],
                 }
                 : null;
         }
@@ -114,10 +115,10 @@ internal abstract class GuardWire
 
         public override byte[] Group => [0xFF, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xFF, .. _address.AsSpan(13)];
 
-        public override byte[] Say(SightingKind kind, ulong term, bool cannotServe = false)
+        public override byte[] Encode(AddressPacketKind kind, ulong term, bool cannotServe = false)
         {
-            byte[] option = [Experiment, 2, Convert.ToByte(cannotServe), .. Mark(kind, term)];
-            if (kind == SightingKind.Claim)
+            byte[] option = [Experiment, 2, Convert.ToByte(cannotServe), .. EncodeTag(kind, term)];
+            if (kind == AddressPacketKind.Claim)
             {
                 return NeighbourAdvertisement.ToBytes(link.Mac, address, NeighbourAdvertisement.IsRouter(link), option);
             }
@@ -138,7 +139,7 @@ internal abstract class GuardWire
         public override byte[] Request(IPAddress neighbour, ulong term) =>
             NeighbourSolicitation.ToBytes(link.Mac, address, neighbour);
 
-        public override Sighting? Hear(ReadOnlySpan<byte> p)
+        public override AddressPacket? Decode(ReadOnlySpan<byte> p)
         {
             if (p.Length < HeaderBytes + FixedBytes || p[0] >> 4 != 6 || p[6] != 58 || p[7] != 255
                 || p[40] is not (Solicitation or Advertisement) || !p.Slice(48, 16).SequenceEqual(_address))
@@ -146,41 +147,41 @@ internal abstract class GuardWire
                 return null;
             }
 
-            ReadOnlySpan<byte> station = default;
-            (SightingKind Kind, ulong Term)? mark = null;
+            ReadOnlySpan<byte> mac = default;
+            (AddressPacketKind Kind, ulong Term)? mark = null;
             bool cannotServe = false;
             for (var rest = p[(HeaderBytes + FixedBytes)..]; rest.Length >= 8 && rest[1] > 0;)
             {
                 int length = Math.Min(rest[1] * 8, rest.Length);
                 if (rest[0] is 1 or 2)
                 {
-                    station = rest.Slice(2, LinkAddress.Bytes);
+                    mac = rest.Slice(2, MacAddress.Bytes);
                 }
                 else if (rest[0] == Experiment && length >= 16)
                 {
-                    (mark, cannotServe) = (ReadMark(rest[3..length]), rest[2] == 1);
+                    (mark, cannotServe) = (ReadTag(rest[3..length]), rest[2] == 1);
                 }
 
                 rest = rest[length..];
             }
 
-            return Tell(p, station, mark) is { } seen ? seen with { CannotServe = cannotServe } : null;
+            return Classify(p, mac, mark) is { } seen ? seen with { CannotServe = cannotServe } : null;
         }
 
         /// <summary>
         /// A probe has no option with its sender's address: a member's is in its words, of strangers' nothing follows.
         /// </summary>
-        private static Sighting? Tell(
-            ReadOnlySpan<byte> p, ReadOnlySpan<byte> station, (SightingKind Kind, ulong Term)? mark)
+        private static AddressPacket? Classify(
+            ReadOnlySpan<byte> p, ReadOnlySpan<byte> mac, (AddressPacketKind Kind, ulong Term)? mark)
         {
             bool probe = p[40] == Solicitation && p.Slice(8, 16).IndexOfAnyExcept((byte)0) < 0;
-            if (station.Length == LinkAddress.Bytes && p[40] == Advertisement)
+            if (mac.Length == MacAddress.Bytes && p[40] == Advertisement)
             {
-                return new Sighting(SightingKind.Claim, LinkAddress.From(station), mark?.Term ?? 0);
+                return new AddressPacket(AddressPacketKind.Claim, MacAddress.From(mac), mark?.Term ?? 0);
             }
 
-            return probe && mark is { Kind: not SightingKind.Claim } m
-                ? new Sighting(m.Kind, default, m.Term) : null;
+            return probe && mark is { Kind: not AddressPacketKind.Claim } m
+                ? new AddressPacket(m.Kind, default, m.Term) : null;
         }
     }
 }

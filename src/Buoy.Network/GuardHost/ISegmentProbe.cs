@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Buoy.Network.GuardHost;
 
-/// <summary>The I/O of a <see cref="Fitness.SegmentWatch"/>: a <see cref="NeighbourProbe"/>, or the simulator's.
+/// <summary>The I/O of a <see cref="NodeHealth.SegmentWatch"/>: a <see cref="NeighbourProbe"/>, or the simulator's.
 /// </summary>
 internal interface ISegmentProbe : IDisposable
 {
@@ -25,7 +25,7 @@ internal interface ISegmentProbe : IDisposable
     void Send(ushort protocol, byte[] packet, byte[] to);
 }
 
-/// <summary>What a <see cref="Fitness.SegmentWatch"/> needs of a floating IP's kernel.</summary>
+/// <summary>What a <see cref="NodeHealth.SegmentWatch"/> needs of a floating IP's kernel.</summary>
 internal interface ISegmentAddress
 {
     LinkInfo Link { get; }
@@ -36,5 +36,5 @@ internal interface ISegmentAddress
     bool HasOwnAddress { set; }
 
     /// <inheritdoc cref="LinuxAddressKernel.Reminders"/>
-    Reminders? Reminders { get; }
+    PeriodicAnnouncer? Reminders { get; }
 }

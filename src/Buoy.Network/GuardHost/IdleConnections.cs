@@ -42,7 +42,7 @@ public sealed class IdleConnections(EventLoop loop, SocketTable sockets)
             {
                 if ((all ?? table!.Idle(address, QuietMs)) is { Count: > 0 } idle)
                 {
-                    var done = SocketOfProcess.ShutDown(idle.Select(static i => i.Inode).ToHashSet(), onlyIdle);
+                    var done = ForeignSocket.ShutDown(idle.Select(static i => i.Inode).ToHashSet(), onlyIdle);
                     left = [.. idle.Where(i => !done.Contains(i.Inode))];
                 }
 

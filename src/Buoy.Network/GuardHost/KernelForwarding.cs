@@ -26,7 +26,7 @@ internal interface IForwardingOwner
     bool SeesOwnSyns => false;
 
     /// <summary>All other nodes: any of them may send a probe.</summary>
-    IEnumerable<LinkAddress> Peers { get; }
+    IEnumerable<MacAddress> Peers { get; }
 
     /// <summary>Calls back, now or later, with the address's connections.</summary>
     void ReadFlows(Action<IReadOnlyList<FlowKey>> read);
@@ -45,7 +45,7 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
     private static readonly IPAddress Nobody4 = IPAddress.Parse("192.0.2.1"), Nobody6 = IPAddress.Parse("2001:db8::1");
 
     private static int _sets;
-    private readonly Dictionary<LinkAddress, long> _askedAt = [];
+    private readonly Dictionary<MacAddress, long> _askedAt = [];
     private ForwardPlan? _plan, _drain;
     private string? _here, _next;
     private bool _isWritten = true, _hasFailed;
@@ -98,7 +98,7 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
     }
 
     /// <summary>Whether a probe has come back from a node since the last call. Without a rule none is missed.</summary>
-    public bool HasReturned(LinkAddress from)
+    public bool HasReturned(MacAddress from)
     {
         const int grainMs = 10;
         long now = EventLoop.Now, since = _askedAt.GetValueOrDefault(from, now);
@@ -144,7 +144,7 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
 
         int[] entrances = [.. owner.Entrances.Prepend(owner.Link.Index)];
         var forward = new ForwardRules(address.IsIPv4(), _here,
-            plan with { Probed = [], Filling = 0, HasNoConnections = false }, LinkAddress.From(owner.Link.Mac),
+            plan with { Probed = [], Filling = 0, HasNoConnections = false }, MacAddress.From(owner.Link.Mac),
             owner.Exit, entrances.Contains(LocalRules.LoopbackIndex));
         ruleset.Drains.AddRange(Rules is null ? [this] : []);
         _isWritten &= forward == Rules?.Forward;

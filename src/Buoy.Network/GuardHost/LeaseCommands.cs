@@ -11,7 +11,7 @@ namespace Buoy.Network.GuardHost;
 /// </summary>
 internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDisposable
 {
-    private const int PatienceMs = 300, RepeatMs = 20;
+    private const int TimeoutMs = 300, RepeatMs = 20;
     private readonly PacketSocket _socket = PacketSocket.OpenSender(0);
     private readonly LoopbackDetour _detour = new(stack);
     private int _tickets = Random.Shared.Next();
@@ -29,7 +29,7 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
     /// <summary>The ms until a lease or a ticket expires; null: a table lacks it.</summary>
     public long? Left(byte[] key, string set = LeaseRules.Lease) => AddressRules.LeaseTables(key.Length == 4)
         .Aggregate((long?)long.MaxValue,
-            (least, table) => least is { } a && reader.Find(table, set, key) is { } b ? Math.Min(a, b) : null);
+            (min, table) => min is { } a && reader.Find(table, set, key) is { } b ? Math.Min(a, b) : null);
 
     /// <summary>False: the tables have not confirmed it.</summary>
     public bool SetState(IPAddress address, LeaseState state)
@@ -88,7 +88,7 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
     private bool Await(byte[] key, Action send, Func<bool> isDone)
     {
         // A second long wait would cost heartbeats at each retry, and the standby would try to take over.
-        int patienceMs = IsDeaf ? RepeatMs : PatienceMs;
+        int patienceMs = IsDeaf ? RepeatMs : TimeoutMs;
         for (int waited = 0; !(IsDeaf = waited == patienceMs); waited++)
         {
             if (waited % RepeatMs == 0)

@@ -49,9 +49,9 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
 
     public IPAddress Address => Info.Address;
 
-    public LinkAddress Mac => LinkAddress.From(Link.Mac);
+    public MacAddress Mac => MacAddress.From(Link.Mac);
 
-    public bool CanBeSilent => Lease is { HasFailed: false };
+    public bool CanBeMuted => Lease is { HasFailed: false };
 
     public bool IsUsable => Link is { IsUp: true, HasCarrier: true };
 
@@ -76,9 +76,9 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     public bool HasOwnAddress { get; set; } = true;
 
     /// <summary>Null: the address is not announced by this node.</summary>
-    internal Reminders? Reminders { get; private set; }
+    internal PeriodicAnnouncer? Reminders { get; private set; }
 
-    Reminders? ISegmentAddress.Reminders => Reminders;
+    PeriodicAnnouncer? ISegmentAddress.Reminders => Reminders;
 
     internal bool HasTunnel => _options.Tunnel is not null;
 
@@ -99,7 +99,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         _options.Kind == AnnounceKind.Arp && (_options.Agent.IsSource(Address) || Lease!.Rules.Own is null) ? null
         : _options.Agent.OwnPorts ?? (0, ushort.MaxValue);
 
-    public IEnumerable<LinkAddress> Peers => _host?.Peers.Select(static p => p.Status.Mac) ?? [];
+    public IEnumerable<MacAddress> Peers => _host?.Peers.Select(static p => p.Status.Mac) ?? [];
 
     public void Attach(AddressHost host)
     {
@@ -117,7 +117,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         OnOwnAddress();
         if (Mac != before)
         {
-            _host?.OnGuardEvent(new StationChanged(Mac));
+            _host?.OnGuardEvent(new MacChanged(Mac));
         }
     }
 
@@ -144,14 +144,14 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     {
         const int notSupported = 95;
         _listener ??= _options.Kind == AnnounceKind.Arp
-            ? _shared.Segment(Link.Index, _wire.Protocol).Listen(Address, _wire, Hear) : null;
+            ? _shared.Segment(Link.Index, _wire.Protocol).Listen(Address, _wire, Receive) : null;
         var trials = _options.Rules?.Trials;
-        if (HasTunnel && !Info.IsIPv4 && trials!.Lacks(RuleFeatures.Mss))
+        if (HasTunnel && !Info.IsIPv4 && trials!.IsMissing(RuleFeatures.Mss))
         {
             throw new LinuxException("nf_tables: the tunnel's MSS", notSupported);
         }
 
-        if (PortMaps.Count > 0 && trials?.Lacks(RuleFeatures.Tproxy) == true)
+        if (PortMaps.Count > 0 && trials?.IsMissing(RuleFeatures.Tproxy) == true)
         {
             _host?.Report("local traffic", $"nf_tables: {PortMap.Parameter} needs the kernel module nft_tproxy");
         }
@@ -194,31 +194,31 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     public void Read()
     {
         _listener?.Socket.Read();
-        Hear();
+        Receive();
     }
 
-    private void Hear()
+    private void Receive()
     {
         for (int left = _listener?.Packets.Count ?? 0; left > 0 && _listener?.Packets.Count > 0; left--)
         {
             // A member is never ignored: this node's "own" address may be another floating IP that has moved there.
             var (packet, sender) = _listener.Packets.Dequeue();
-            if (_wire.Hear(packet) is { } s && (s.Mac != _listener.Socket.Proxy || _options.Node.IsMember(s.Mac)))
+            if (_wire.Decode(packet) is { } s && (s.Mac != _listener.Socket.Proxy || _options.Node.IsMember(s.Mac)))
             {
-                _host?.OnGuardEvent(new Heard(s.Mac == default ? s with { Mac = sender }
+                _host?.OnGuardEvent(new AddressPacketReceived(s.Mac == default ? s with { Mac = sender }
                     : s with { IsRelayed = sender != s.Mac && !_options.Node.IsMember(sender) }));
             }
         }
     }
 
-    public string? Send(SightingKind kind, ulong epoch, LinkAddress? to)
+    public string? Send(AddressPacketKind kind, ulong epoch, MacAddress? to)
     {
-        if (kind == SightingKind.Probe && to is null && _control is { } control)
+        if (kind == AddressPacketKind.Probe && to is null && _control is { } control)
         {
             _listener?.Socket.SendControl(control);
         }
 
-        byte[] packet = _wire.Say(kind, epoch, _host?.CannotServe == true);
+        byte[] packet = _wire.Encode(kind, epoch, _host?.CannotServe == true);
         return _listener?.Socket.Send(packet, to?.ToBytes() ?? _wire.Everybody) is { } errno and not 0
             ? new LinuxException("probe", errno).Message : null;
     }
@@ -227,11 +227,11 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     {
         _announcer?.Dispose();
         _announcer = _options.Kind == AnnounceKind.Route && !IsInOwnSubnet() ? null
-            : _options.Agent.Announce(_options.Resource, Link, may, _wire.Say(SightingKind.Claim, epoch));
+            : _options.Agent.Announce(_options.Resource, Link, may, _wire.Encode(AddressPacketKind.Claim, epoch));
 
         // With epoch 0 the address may be another node's, and a cloud's network learns nothing from ARP.
         Reminders = _announcer is { Sent: > 0 } && epoch > 0 && _options.Kind is AnnounceKind.Arp or AnnounceKind.Route
-            ? new Reminders(_wire, epoch, may, EventLoop.Now) : null;
+            ? new PeriodicAnnouncer(_wire, epoch, may, EventLoop.Now) : null;
     }
 
     public void PlaceTicket(int ms) => _lease.PlaceTicket(ms);
@@ -329,7 +329,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         FollowForwarding();
     }
 
-    public bool ProbeForwarding(LinkAddress to, FlowKey? sample)
+    public bool ProbeForwarding(MacAddress to, FlowKey? sample)
     {
         if (_forwarding is null)
         {

@@ -10,11 +10,11 @@ namespace Buoy.Network.GuardHost;
 /// response to this node counts: it shows that packets pass both ways.
 /// </summary>
 public sealed class NeighbourProbe(
-    EventLoop loop, NetworkStack stack, Func<LinkAddress, bool> isMember, Action<IPAddress, LinkAddress> responded)
+    EventLoop loop, NetworkStack stack, Func<MacAddress, bool> isMember, Action<IPAddress, MacAddress> responded)
     : ISegmentProbe
 {
     /// <summary>Hosts that are asked at a time, remembered, and named to other nodes.</summary>
-    private const int MostAsked = 12, MostHeard = 16, MostNamed = 4;
+    private const int MaxQueried = 12, MaxSeen = 16, MaxNamed = 4;
 
     /// <summary>The kernel's tables are read no more often, ms.</summary>
     private const int RefreshMs = 200;
@@ -27,14 +27,14 @@ public sealed class NeighbourProbe(
 
     private const byte Solicitation = 135, Advertisement = 136, Solicited = 0x40;
     private readonly Dictionary<ushort, PacketSocket> _sockets = [];
-    private readonly Queue<(IPAddress Address, LinkAddress? Mac)> _heard = new();
+    private readonly Queue<(IPAddress Address, MacAddress? Mac)> _seen = new();
     private readonly byte[] _buffer = new byte[128];
-    private List<(IPAddress Address, LinkAddress? Mac)> _known = [];
+    private List<(IPAddress Address, MacAddress? Mac)> _known = [];
     private List<AddressInfo> _own = [];
     private RouteInfo[] _routes = [];
     private LinkInfo? _link;
     private IPAddress? _ownV6;
-    private LinkAddress? _first;
+    private MacAddress? _first;
     private IPAddress? _responder;
     private long _refreshAt, _watchAt;
     private bool _wasDropped;
@@ -140,21 +140,21 @@ public sealed class NeighbourProbe(
 
         _table = _first is null || began >= _table.LookAt ? (stack.Neighbours(link.Index), began + TableMs) : _table;
         var table = _table.All.OrderByDescending(static n => n.IsFresh)
-            .Select(static n => (n.Address, Mac: (LinkAddress?)n.Station)).ToList();
+            .Select(static n => (n.Address, Mac: (MacAddress?)n.Station)).ToList();
         var routers = stack.Gateways(link.Index).OrderBy(g => g.AddressFamily != WatchesGateways).Select(WithMac)
             .Where(IsOther).Take(2).ToList();
         Gateways = [.. routers.Select(static r => r.Address).Where(a => a.AddressFamily == WatchesGateways)];
-        _known = [.. routers.Concat(_heard.Reverse().Take(2)).Concat(Hints().Distinct().Take(MostNamed).Select(WithMac))
-            .Concat(table).Concat(_heard).Where(IsOther).DistinctBy(static n => n.Address).Take(MostAsked)];
-        var seen = table.Concat(_heard).Where(IsOther).Select(static n => n.Address).ToList();
+        _known = [.. routers.Concat(_seen.Reverse().Take(2)).Concat(Hints().Distinct().Take(MaxNamed).Select(WithMac))
+            .Concat(table).Concat(_seen).Where(IsOther).DistinctBy(static n => n.Address).Take(MaxQueried)];
+        var seen = table.Concat(_seen).Where(IsOther).Select(static n => n.Address).ToList();
         List<IPAddress> first = _responder is null || Neighbours.Contains(_responder) ? [] : [_responder];
-        Neighbours = [.. first.Union(Neighbours.Intersect(seen)).Union(seen).Take(MostNamed)];
+        Neighbours = [.. first.Union(Neighbours.Intersect(seen)).Union(seen).Take(MaxNamed)];
         _watchAt = began + Math.Max(WatchMs, CostPart * (EventLoop.Now - began));
 
-        (IPAddress Address, LinkAddress? Mac) WithMac(IPAddress address) =>
-            (address, _heard.Reverse().Concat(table).FirstOrDefault(n => n.Address.Equals(address)).Mac);
+        (IPAddress Address, MacAddress? Mac) WithMac(IPAddress address) =>
+            (address, _seen.Reverse().Concat(table).FirstOrDefault(n => n.Address.Equals(address)).Mac);
 
-        bool IsOther((IPAddress Address, LinkAddress? Mac) n) => n.Mac is not { } mac || !isMember(mac);
+        bool IsOther((IPAddress Address, MacAddress? Mac) n) => n.Mac is not { } mac || !isMember(mac);
     }
 
     private PacketSocket SocketOf(ushort protocol)
@@ -162,7 +162,7 @@ public sealed class NeighbourProbe(
         if (!_sockets.TryGetValue(protocol, out var socket))
         {
             _sockets[protocol] = socket = PacketSocket.Open(_link!.Index, protocol, receive: true);
-            loop.Add(socket.Fd, PollEvents.Readable, _ => Hear(socket, protocol));
+            loop.Add(socket.Fd, PollEvents.Readable, _ => Receive(socket, protocol));
             if (protocol == PacketSocket.ProtocolIPv6)
             {
                 socket.OnlyNeighbourDiscovery();
@@ -172,24 +172,24 @@ public sealed class NeighbourProbe(
         return socket;
     }
 
-    private void Hear(PacketSocket socket, ushort protocol)
+    private void Receive(PacketSocket socket, ushort protocol)
     {
         // A response can cause the next request, so a busy daemon would never get back to its loop.
         const int atOnce = 32;
         int n;
         for (int i = 0; i < atOnce && socket.Fd >= 0 && (n = socket.Receive(_buffer, out ulong from)) >= 0; i++)
         {
-            var mac = new LinkAddress(from);
+            var mac = new MacAddress(from);
             var (sender, isResponse) = protocol == PacketSocket.ProtocolArp ? ReadArp(n) : ReadDiscovery(n);
-            if (sender is null || mac == LinkAddress.From(_link!.Mac) || isMember(mac))
+            if (sender is null || mac == MacAddress.From(_link!.Mac) || isMember(mac))
             {
                 continue;
             }
 
-            if (!_heard.Contains((sender, mac)))
+            if (!_seen.Contains((sender, mac)))
             {
-                _heard.Enqueue((sender, mac));
-                _ = _heard.Count > MostHeard && _heard.TryDequeue(out _);
+                _seen.Enqueue((sender, mac));
+                _ = _seen.Count > MaxSeen && _seen.TryDequeue(out _);
             }
 
             if (isResponse)

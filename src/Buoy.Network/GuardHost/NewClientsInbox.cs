@@ -16,7 +16,7 @@ public sealed class NewClientsInbox : IDisposable
     private readonly EventLoop _loop;
     private readonly AddressNode _node;
     private readonly UdpSocket _socket;
-    private readonly byte[] _buffer = new byte[Heartbeats.MostBytes];
+    private readonly byte[] _buffer = new byte[Heartbeats.MaxBytes];
     private EventLoop.LoopTimer? _timer;
 
     private NewClientsInbox(EventLoop loop, AddressNode node, UdpSocket socket)
@@ -30,7 +30,7 @@ public sealed class NewClientsInbox : IDisposable
     {
         try
         {
-            return new NewClientsInbox(loop, node, heartbeats.Divert(bound, NewClients.Mark, BufferBytes));
+            return new NewClientsInbox(loop, node, heartbeats.Divert(bound, NewClients.Magic, BufferBytes));
         }
         catch (LinuxException)
         {
@@ -79,7 +79,7 @@ public sealed class NewClientsInbox : IDisposable
         bool hasRead = false;
         for (int length; (length = _socket.Receive(_buffer, out _)) >= 0; hasRead = true)
         {
-            _node.HearHeartbeat(_buffer.AsSpan(0, length));
+            _node.ReceiveHeartbeat(_buffer.AsSpan(0, length));
         }
 
         return hasRead;

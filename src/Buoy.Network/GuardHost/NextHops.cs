@@ -13,7 +13,7 @@ namespace Buoy.Network.GuardHost;
 internal static class NextHops
 {
     /// <param name="floating">Up to 0.3.0 each floating IP had entries of its own.</param>
-    public static IPAddress AddressOf(bool v4, LinkAddress node, IPAddress? floating = null)
+    public static IPAddress AddressOf(bool v4, MacAddress node, IPAddress? floating = null)
     {
         byte[] hash = SHA256.HashData([.. floating?.GetAddressBytes() ?? [], .. node.ToBytes()]);
         byte[] bytes = v4 ? [(byte)(240 | (hash[0] & 7)), .. hash[1..4]] : [1, 0, 0, 0, 0, 0, 0, 0, .. hash[..8]];

@@ -24,7 +24,7 @@ internal readonly record struct RuleResult(bool IsWritten = false, bool WasRemov
 /// same. It waits for other programs, so it never runs in the daemon's loop.
 /// </summary>
 /// <param name="adopts">Tables that a daemon has written stay as they are.</param>
-internal sealed class RuleWriter(NftSession session, RuleTrials trials, NetworkStack stack, bool adopts)
+internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials, NetworkStack stack, bool adopts)
 {
     /// <summary>Up to 0.3.0 each resource had the tables buoy-ID, buoy-ID/tunnel and buoy-ID-from-N.</summary>
     public const string OldPrefix = "buoy-", OldDrain = "-from-";
@@ -42,7 +42,7 @@ internal sealed class RuleWriter(NftSession session, RuleTrials trials, NetworkS
     /// <summary>What was read can be out of date when the transaction gets the lock.</summary>
     private RuleResult Persist(Func<RuleResult> write)
     {
-        const int mostTries = 5;
+        const int maxTries = 5;
         for (int tries = 1; ; tries++)
         {
             try
@@ -51,7 +51,7 @@ internal sealed class RuleWriter(NftSession session, RuleTrials trials, NetworkS
             }
             catch (Exception e) when (e is LinuxException or IOException)
             {
-                if (tries == mostTries)
+                if (tries == maxTries)
                 {
                     return new(Error: e.Message);
                 }

@@ -17,7 +17,7 @@ namespace Buoy.Network.GuardHost;
 public sealed class Ruleset : IDisposable
 {
     /// <summary>Where a firewall can remove a drain's table, its connections get resets until it is back.</summary>
-    private const int DrainLookMs = 10;
+    private const int DrainPollMs = 10;
 
     private const int RetryMs = 10_000;
     private readonly EventLoop _loop;
@@ -30,7 +30,7 @@ public sealed class Ruleset : IDisposable
     private readonly Dictionary<string, IPAddress> _replaced = [];
     private readonly List<(string, IPAddress, IReadOnlyList<FlowKey>)> _flows = [];
     private readonly List<Action> _waiting = [];
-    private EventLoop.LoopTimer? _look;
+    private EventLoop.LoopTimer? _pollTimer;
     private uint _generation;
     private long _retryAt = long.MaxValue;
     private bool _isDirty, _isBusy, _restarts, _isDisposed;
@@ -67,7 +67,7 @@ public sealed class Ruleset : IDisposable
 
     internal LeaseCommands Commands { get; }
 
-    internal RuleTrials Trials { get; }
+    internal RuleFeatureDetector Trials { get; }
 
     internal AcceptLocal AcceptLocal { get; }
 
@@ -127,11 +127,11 @@ public sealed class Ruleset : IDisposable
     /// <summary>Writes the last changes. The rules of floating IPs that are still guarded stay.</summary>
     public void Dispose()
     {
-        if (_look is not null)
+        if (_pollTimer is not null)
         {
             var job = TakeJob();
             _jobs.Add(() => _writer.Write(job));
-            _look.Cancel();
+            _pollTimer.Cancel();
         }
 
         _isDisposed = true;
@@ -164,7 +164,7 @@ public sealed class Ruleset : IDisposable
         }
 
         _isDirty = true;
-        _look ??= _loop.Schedule(0, Look);
+        _pollTimer ??= _loop.Schedule(0, Poll);
     }
 
     /// <param name="isDeaf">The tables are whole, but take no commands. Empty ones at least block nothing.</param>
@@ -188,12 +188,12 @@ public sealed class Ruleset : IDisposable
         }
     }
 
-    private void Look()
+    private void Poll()
     {
         long now = EventLoop.Now;
-        _look = _loop.Schedule(Drains.Count > 0 && Trials.Lacks(RuleFeatures.Owner) ? DrainLookMs
+        _pollTimer = _loop.Schedule(Drains.Count > 0 && Trials.IsMissing(RuleFeatures.Owner) ? DrainPollMs
             : Leases.Exists(static l => l.IsOpen) ? AddressTimes.UntilTick(now)
-            : AddressTimes.RenewMs - (now % AddressTimes.RenewMs), Look);
+            : AddressTimes.RenewMs - (now % AddressTimes.RenewMs), Poll);
         uint seen = _generation;
         Try(() => ChangeIf((_generation = Reader.Generation) != seen || now >= _retryAt));
     }

@@ -19,7 +19,7 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
     private bool _isTelling;
 
     /// <summary>Who answers probes for this node's own address too. That is the network, and no owner.</summary>
-    public LinkAddress? Proxy { get; private set; }
+    public MacAddress? Proxy { get; private set; }
 
     /// <param name="heard">Packets about the address wait in <see cref="Listener.Packets"/>.</param>
     public Listener Listen(IPAddress address, GuardWire wire, Action heard)
@@ -40,7 +40,7 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
         if (_control.AskedAt != EventLoop.Now)
         {
             _control = (own, EventLoop.Now);
-            _ = Send(own.Say(SightingKind.Watch, 0), own.Everybody);
+            _ = Send(own.Encode(AddressPacketKind.Watch, 0), own.Everybody);
         }
     }
 
@@ -51,12 +51,12 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
         for (int i = 0; i < AtOnce && _socket is not null && (n = _socket.Receive(_buffer, out ulong from)) >= 0; i++)
         {
             var packet = _buffer.AsSpan(0, n);
-            Proxy = _control.Wire?.Hear(packet) is { Kind: SightingKind.Claim } proxy ? proxy.Mac : Proxy;
+            Proxy = _control.Wire?.Decode(packet) is { Kind: AddressPacketKind.Claim } proxy ? proxy.Mac : Proxy;
             if (SubjectOf(packet) is { } address && _listeners.TryGetValue(address, out var listeners))
             {
                 foreach (var listener in listeners)
                 {
-                    listener.Packets.Enqueue((packet.ToArray(), new LinkAddress(from)));
+                    listener.Packets.Enqueue((packet.ToArray(), new MacAddress(from)));
                     _informed.Enqueue(listener);
                 }
             }
@@ -65,17 +65,17 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
         if (_informed.Count > 0 && !_isTelling)
         {
             _isTelling = true;
-            _ = loop.Schedule(0, Tell);
+            _ = loop.Schedule(0, NotifyListeners);
         }
     }
 
-    private void Tell()
+    private void NotifyListeners()
     {
         // A response can cause the next packet, so those that arrive meanwhile wait for the next turn.
         _isTelling = false;
         for (int left = _informed.Count; left > 0; left--)
         {
-            _informed.Dequeue().Heard();
+            _informed.Dequeue().Received();
         }
     }
 
@@ -120,11 +120,11 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
     public sealed class Listener(SegmentSocket socket, IPAddress address, Action heard, IDisposable? group)
         : IDisposable
     {
-        public Queue<(byte[] Packet, LinkAddress From)> Packets { get; } = new();
+        public Queue<(byte[] Packet, MacAddress From)> Packets { get; } = new();
 
         public SegmentSocket Socket => socket;
 
-        public Action Heard => heard;
+        public Action Received => heard;
 
         public void Dispose()
         {

@@ -8,7 +8,7 @@ namespace Buoy.Network.GuardHost;
 /// One <see cref="NeighbourProbe"/> for all floating IPs of an interface. Each hears every response, so requests of
 /// their own would cost the square of their number, just when a takeover needs the time.
 /// </summary>
-public sealed class SharedNeighbours(EventLoop loop, NetworkStack stack, Func<LinkAddress, bool> isMember)
+public sealed class SharedNeighbours(EventLoop loop, NetworkStack stack, Func<MacAddress, bool> isMember)
 {
     private readonly Dictionary<int, (NeighbourProbe Probe, HashSet<AddressHost> Hosts, long AskAt)> _links = [];
 

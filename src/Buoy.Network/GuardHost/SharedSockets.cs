@@ -5,7 +5,7 @@ namespace Buoy.Network.GuardHost;
 
 /// <summary>The sockets that all floating IPs of a node use together.</summary>
 public sealed class SharedSockets(
-    EventLoop loop, NetworkStack stack, SocketTable sockets, Func<LinkAddress, bool> isMember) : IDisposable
+    EventLoop loop, NetworkStack stack, SocketTable sockets, Func<MacAddress, bool> isMember) : IDisposable
 {
     private readonly Dictionary<(int, ushort), SegmentSocket> _segments = [];
     private readonly Dictionary<ushort, PacketSocket> _senders = [];

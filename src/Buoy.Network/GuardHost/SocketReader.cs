@@ -13,7 +13,7 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
     private const int FewAddresses = 4, FewSockets = 2000, SlowMs = 15;
 
     /// <summary>Unless a move waits, the thread pauses for nine times as long as it has worked, within these.</summary>
-    private const int PauseFactor = 9, LeastPauseMs = 300, MostPauseMs = 5000;
+    private const int PauseFactor = 9, MinPauseMs = 300, MaxPauseMs = 5000;
 
     /// <summary>The counters miss a connection that this node opens just when another one ends.</summary>
     private const int KeepMs = 30_000;
@@ -170,7 +170,7 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
             {
                 Note(found, ms);
                 (_isReading, _urgentAt) = (false, EventLoop.Now + (_counts.Count / FewAddresses));
-                _restedAt = EventLoop.Now + Math.Clamp(PauseFactor * ms, LeastPauseMs, MostPauseMs);
+                _restedAt = EventLoop.Now + Math.Clamp(PauseFactor * ms, MinPauseMs, MaxPauseMs);
                 batch.Zip(results).ToList().ForEach(static r => r.First.Run(r.Second));
                 Plan();
             }

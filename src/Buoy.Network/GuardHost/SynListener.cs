@@ -23,7 +23,7 @@ internal sealed class SynListener(EventLoop loop)
     private const int BufferBytes = 2 << 20;
 
     private const int IPv6HeaderBytes = 40;
-    private readonly Dictionary<IPAddress, Receiver> _heard = [];
+    private readonly Dictionary<IPAddress, Receiver> _receivers = [];
     private readonly Queue<Receiver> _due = new();
     private readonly byte[] _packet = new byte[PacketBytes];
 
@@ -42,13 +42,13 @@ internal sealed class SynListener(EventLoop loop)
     /// <inheritdoc cref="IAddressKernel.AwaitNewClients"/>
     public void Await(IPAddress address, Action<IReadOnlyList<FlowKey>> heard)
     {
-        if (!_heard.TryGetValue(address, out var receiver))
+        if (!_receivers.TryGetValue(address, out var receiver))
         {
             Include(address.GetAddressBytes());
-            _heard[address] = receiver = new Receiver();
+            _receivers[address] = receiver = new Receiver();
         }
 
-        receiver.Heard = heard;
+        receiver.Received = heard;
         _isAwaited = true;
         if (!_isPolled && !_isReporting)
         {
@@ -58,7 +58,7 @@ internal sealed class SynListener(EventLoop loop)
 
     public void Remove(IPAddress address)
     {
-        if (_heard.Remove(address) && _heard.Count == 0)
+        if (_receivers.Remove(address) && _receivers.Count == 0)
         {
             Replace(null);
         }
@@ -89,7 +89,7 @@ internal sealed class SynListener(EventLoop loop)
         int count = 0;
         for (; count < NewClients.AtOnce && _socket!.Receive(_packet) >= 0; count++)
         {
-            if (_heard.TryGetValue(new IPAddress(v4 ? _packet.AsSpan(16, 4) : _packet.AsSpan(24, 16)), out var to))
+            if (_receivers.TryGetValue(new IPAddress(v4 ? _packet.AsSpan(16, 4) : _packet.AsSpan(24, 16)), out var to))
             {
                 if (to.Flows is null)
                 {
@@ -115,7 +115,7 @@ internal sealed class SynListener(EventLoop loop)
             {
                 var flows = receiver.Flows!;
                 receiver.Flows = null;
-                receiver.Heard!(flows);
+                receiver.Received!(flows);
             }
         }
         finally
@@ -145,7 +145,7 @@ internal sealed class SynListener(EventLoop loop)
 
     private sealed class Receiver
     {
-        public Action<IReadOnlyList<FlowKey>>? Heard { get; set; }
+        public Action<IReadOnlyList<FlowKey>>? Received { get; set; }
 
         /// <summary>Those that are read and not yet reported.</summary>
         public List<FlowKey>? Flows { get; set; }

@@ -10,7 +10,7 @@ namespace Buoy.Network.GuardHost;
 /// </summary>
 public sealed class SynSample : IDisposable
 {
-    private const int Most = 256, PacketBytes = 80, FlagsAt = 13, Syn = 2, Rst = 4, Ack = 16;
+    private const int MaxCount = 256, PacketBytes = 80, FlagsAt = 13, Syn = 2, Rst = 4, Ack = 16;
     private readonly PacketSocket _socket;
     private readonly byte[] _packet = new byte[PacketBytes];
     private readonly bool _v4;
@@ -24,13 +24,13 @@ public sealed class SynSample : IDisposable
             [.. all[0].Select((b, i) => (byte)~all.Aggregate(0, (bits, a) => bits | (a[i] ^ b)))], withResets: true);
 
         // The kernel doubles this, and charges a packet more than 512 bytes.
-        _socket.SetReceiveBuffer(Most * 256);
+        _socket.SetReceiveBuffer(MaxCount * 256);
     }
 
     /// <summary>Those since the last call. Addresses between the given ones can be among them.</summary>
     public IEnumerable<(IPAddress To, FlowKey Flow, bool IsReset)> Read()
     {
-        for (int i = 0; i < Most && _socket.Receive(_packet) >= 0; i++)
+        for (int i = 0; i < MaxCount && _socket.Receive(_packet) >= 0; i++)
         {
             int flags = _packet[(_v4 ? (_packet[0] & 15) * 4 : 40) + FlagsAt];
             if ((flags & (Syn | Ack)) != (Syn | Ack))

@@ -20,8 +20,8 @@ public sealed class Tunnel(NetworkStack stack, string resource, IPAddress addres
     /// <summary>Not VXLAN's usual port, which a container network may have for itself.</summary>
     public const ushort Port = 5416;
 
-    private readonly Dictionary<LinkAddress, IPAddress> _ends = [];
-    private (int Index, int Link, LinkAddress Mac, AddressFamily Family)? _made;
+    private readonly Dictionary<MacAddress, IPAddress> _ends = [];
+    private (int Index, int Link, MacAddress Mac, AddressFamily Family)? _made;
 
     /// <summary>The device; null: there is none.</summary>
     public int? Index => _made?.Index;
@@ -43,7 +43,7 @@ public sealed class Tunnel(NetworkStack stack, string resource, IPAddress addres
     /// <summary>Makes or repairs it, so that it leads to these nodes. It needs one whose address is known.</summary>
     /// <param name="paths">Each node's addresses, the best first.</param>
     internal void Connect(
-        LinkInfo link, List<(LinkAddress Mac, IReadOnlyList<IPAddress> Paths)> paths, Ruleset rules, KernelLease lease)
+        LinkInfo link, List<(MacAddress Mac, IReadOnlyList<IPAddress> Paths)> paths, Ruleset rules, KernelLease lease)
     {
         paths.RemoveAll(static n => n.Paths.Count == 0);
         if (paths.Count == 0)
@@ -52,7 +52,7 @@ public sealed class Tunnel(NetworkStack stack, string resource, IPAddress addres
         }
 
         var family = paths[0].Paths[0].AddressFamily;
-        var wanted = (Find(stack, resource)?.Index ?? 0, link.Index, LinkAddress.From(link.Mac), family);
+        var wanted = (Find(stack, resource)?.Index ?? 0, link.Index, MacAddress.From(link.Mac), family);
         HashSet<IPAddress> senders = [.. paths.SelectMany(static n => n.Paths).Where(a => a.AddressFamily == family)];
         bool isNew = _made != wanted;
         if (isNew)

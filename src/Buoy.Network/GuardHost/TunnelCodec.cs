@@ -41,7 +41,7 @@ internal static class TunnelCodec
         new NetlinkWriter(DeleteLink, Ack, sequence, Words(0, (uint)device, 0, 0)).Finish();
 
     /// <summary>Frames for a MAC address go to this IP address.</summary>
-    public static byte[] SetEnd(uint sequence, int device, LinkAddress mac, IPAddress end)
+    public static byte[] SetEnd(uint sequence, int device, MacAddress mac, IPAddress end)
     {
         const uint bridge = 7, permanent = 0x80, self = 2 << 16;
         const ushort destination = 1, linkAddress = 2;

@@ -10,16 +10,17 @@ namespace Buoy.Network.Local;
 /// <param name="tables">Those that a previous daemon has left.</param>
 internal sealed class AcceptLocal(NetworkStack stack, HashSet<string> tables)
 {
-    public const string Mark = RuleWriter.OldPrefix + "accept_local/";
+    public const string TablePrefix = RuleWriter.OldPrefix + "accept_local/";
 
     /// <summary>Where Buoy has turned it on.</summary>
     private readonly HashSet<int> _on = [.. stack.View.Links()
-        .Where(l => tables.Contains(Mark + l.Index) && !IsOff(l.Name)).Select(static l => l.Index)];
+        .Where(l => tables.Contains(TablePrefix + l.Index) && !IsOff(l.Name)).Select(static l => l.Index)];
 
     /// <summary>Where it will. The tables are made ahead, because a takeover makes no transaction.</summary>
     private readonly HashSet<int> _free = [];
 
-    public string[] Marks(bool isNeeded) => [.. _on.Union(isNeeded ? _free : []).Select(static link => Mark + link)];
+    public string[] Marks(bool isNeeded) =>
+        [.. _on.Union(isNeeded ? _free : []).Select(static link => TablePrefix + link)];
 
     /// <summary>False: the administrator has turned it on.</summary>
     public bool Claim(int link, string name, bool turnsOn)

@@ -49,7 +49,7 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
             Local = !IsPossible ? null : new(own, link.Index, link.Name, link.Mtu)
             {
                 Router = isNeighbour ? null : router,
-                SilentRouter = router,
+                MutedRouter = router,
                 DropsSpoofed = _address.IsIPv4 && ruleset.AcceptLocal.Claim(link.Index, link.Name, lease.IsOpen),
                 Masquerades = options.IsInContainer && isNeighbour,
             },

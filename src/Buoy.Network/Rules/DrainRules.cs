@@ -20,7 +20,7 @@ namespace Buoy.Network.Rules;
 /// <param name="Sets">The sets that learn its connections. A new one is filled beside the one in use.</param>
 /// <param name="Nodes">All nodes that may send a probe.</param>
 internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First, int Last)? OwnPorts, string[] Sets,
-    LinkAddress[] Nodes, ForwardRules Forward)
+    MacAddress[] Nodes, ForwardRules Forward)
 {
     public const string Prefix = "buoy/drain-";
 
@@ -80,7 +80,7 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
             AddLearning(t, g.Key.set, g.Key.IsV4, t.SetOf(g), g.Key.OwnPorts, g.Key.AtEgress);
         }
 
-        LinkAddress[] nodes = [.. all.SelectMany(static d => d.Nodes).Distinct().Order()];
+        MacAddress[] nodes = [.. all.SelectMany(static d => d.Nodes).Distinct().Order()];
         foreach (var (i, g) in all.GroupBy(static d => d.Forward, static d => d.Address).Index())
         {
             t.Rule(Learn).IsIp(g.Key.IsV4).In(t.SetOf(g), Destination(g.Key.IsV4)).Goto($"circle-{i}");
@@ -151,7 +151,7 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
 
         NftField At(NftField f) => isOld ? Ip((v4 ? 20 : 40) + f.Offset, f.Length) : f;
 
-        void Enter(NftRule rule) => rule.In(group, Destination(v4)).IsNot(Priority, LocalRules.Silent)
+        void Enter(NftRule rule) => rule.In(group, Destination(v4)).IsNot(Priority, LocalRules.Muted)
             .IsNot(Priority, LocalRules.Draining).Update(here, OpenMs, Key(v4));
     }
 }

@@ -22,7 +22,7 @@ namespace Buoy.Network.Rules;
 /// <param name="Here">The set of this node's connections. Null: it is not filled yet, so all packets stay.</param>
 /// <param name="Exit">The interface through which the other nodes are reached.</param>
 /// <param name="IsLocal">The node's own packets take part.</param>
-internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, LinkAddress Mac, int Exit, bool IsLocal)
+internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, MacAddress Mac, int Exit, bool IsLocal)
 {
     /// <summary>Sequence and acknowledgement number of a probe.</summary>
     public static readonly byte[] ProbeNumbers = "BuoyPing"u8.ToArray();
@@ -35,7 +35,7 @@ internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, L
     /// <summary>Priorities that mark a packet. Queues read only the last four bits.</summary>
     private const uint OthersQuic = 0x62750010, ForAll = 0x62750020;
 
-    private const int MostHops = 8, IcmpBytes = 8, Ethernet = 1;
+    private const int MaxHops = 8, IcmpBytes = 8, Ethernet = 1;
 
     private NftField Ttl => Ip(IsV4 ? 8 : 7, 1);
 
@@ -43,7 +43,7 @@ internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, L
     public static string Returned(bool v4) => v4 ? "returned4" : "returned6";
 
     /// <summary>Where rules may not change a packet, it goes to a neighbour entry, and the kernel does it.</summary>
-    public void Add(NftTable t, string chain, LinkAddress[] nodes, RuleFeatures features)
+    public void Add(NftTable t, string chain, MacAddress[] nodes, RuleFeatures features)
     {
         bool rewrites = features.HasFlag(RuleFeatures.Rewrites);
         AcceptKnown(Rule);
@@ -74,7 +74,7 @@ internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, L
         foreach (var node in Plan.IsActive ? nodes : [])
         {
             var rule = Rule().Is(FromMac, node.ToBytes());
-            (Plan.Hops > 2 || node != next ? rule.IsWithin(Ttl, MostHops + 1, MostHops + Plan.Hops) : rule).Accept();
+            (Plan.Hops > 2 || node != next ? rule.IsWithin(Ttl, MaxHops + 1, MaxHops + Plan.Hops) : rule).Accept();
         }
 
         Rule().Forward(Exit, IsV4, NextHops.AddressOf(IsV4, next));
@@ -93,7 +93,7 @@ internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, L
         var drains = rule().Is(Priority, LocalRules.Draining).Is(Protocol, Tcp);
         (Here is null ? drains.Bits(TcpFlags, Syn | Ack, Syn, equal: false) : drains.In(Here, DrainRules.Key(IsV4)))
             .Set(Priority, 0).Accept();
-        Array.ForEach([LocalRules.Silent, LocalRules.Foreign, LocalRules.Draining],
+        Array.ForEach([LocalRules.Muted, LocalRules.Foreign, LocalRules.Draining],
             mark => rule().Is(Priority, mark).Accept());
         if (Here is not null)
         {
@@ -143,8 +143,8 @@ internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, L
     /// <summary>Rules cannot subtract, so there is one for each TTL.</summary>
     private List<NftRule> ToNext(Func<NftRule> rule, int lowest) =>
     [
-        .. Enumerable.Range(lowest, MostHops + 2 - lowest).Select(ttl => (ttl <= MostHops
-            ? Stamp(rule().Is(Ttl, ttl), ttl - 1) : Stamp(rule(), Math.Min(Plan.Hops, MostHops)))
+        .. Enumerable.Range(lowest, MaxHops + 2 - lowest).Select(ttl => (ttl <= MaxHops
+            ? Stamp(rule().Is(Ttl, ttl), ttl - 1) : Stamp(rule(), Math.Min(Plan.Hops, MaxHops)))
             .Set(ToMac, Plan.Next!.Value.ToBytes())),
     ];
 

@@ -21,7 +21,7 @@ internal sealed record LocalRules(IPAddress Own, int Exit, string Name, int Mtu)
     /// The forwarding rule clears Draining for this node's own connections. splice.bpf.c turns it into Foreign for
     /// protected ones, which that rule may still know.
     /// </summary>
-    public const uint Silent = 0x62750001, Draining = 0x62750002, Foreign = 0x62750003;
+    public const uint Muted = 0x62750001, Draining = 0x62750002, Foreign = 0x62750003;
 
     /// <summary>The copy of another host's SYN, which this node has accepted.</summary>
     public const uint Stays = 0x62750004;
@@ -36,7 +36,7 @@ internal sealed record LocalRules(IPAddress Own, int Exit, string Name, int Mtu)
     public IPAddress? Router { get; init; }
 
     /// <summary>The same while the address is on the interface: IPv6 then ignores its owner's advertisements.</summary>
-    public IPAddress? SilentRouter { get; init; }
+    public IPAddress? MutedRouter { get; init; }
 
     /// <summary>Buoy sets accept_local, so these rules must drop what the kernel no longer does.</summary>
     public bool DropsSpoofed { get; init; }
@@ -97,12 +97,12 @@ internal sealed record LocalRules(IPAddress Own, int Exit, string Name, int Mtu)
         }
 
         // No response to a floating IP would find its way back from another node.
-        t.Rule(Local).In(set, t.To).NotIn(set, t.From).LacksLease(t.To).Set(Priority, Silent)
+        t.Rule(Local).In(set, t.To).NotIn(set, t.From).LacksLease(t.To).Set(Priority, Muted)
             .In(LeaseRules.Draining, t.To).Set(Priority, Draining);
-        foreach (uint mark in (uint[])[Silent, Draining, Foreign])
+        foreach (uint mark in (uint[])[Muted, Draining, Foreign])
         {
             loopback.Rule(Local).Is(Priority, mark).IsIp(t.IsV4).In(atLoopback, t.To).Set(Priority, 0)
-                .Forward(Exit, t.IsV4, mark == Silent ? SilentRouter : Router);
+                .Forward(Exit, t.IsV4, mark == Muted ? MutedRouter : Router);
         }
     }
 

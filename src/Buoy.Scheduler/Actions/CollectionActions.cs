@@ -1,7 +1,8 @@
 namespace Buoy.Scheduler;
 
 /// <summary>Actions of groups and clones: their parts', then their own events (scheduler.md, "Collections").</summary>
-internal sealed class CollectionActions(Cluster cluster, ActionFactory actions, OrderBook orders, Unfencing unfencing)
+internal sealed class CollectionActions(
+    Cluster cluster, ActionFactory actions, OrderingTable orders, Unfencing unfencing)
 {
     private readonly Notifications _notifications = new(cluster, actions, orders);
     private readonly LeafActions _leafs = new(cluster, actions, orders, unfencing);

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Buoy.Scheduler;
 
 /// <summary>Compares recorded definitions with the configuration (scheduler.md, "Changed definitions").</summary>
-internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderBook orders, Fencing fencing)
+internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderingTable orders, Fencing fencing)
 {
     public void Check() => Check(late: false);
 
@@ -12,7 +12,7 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderBook 
 
     private void Check(bool late)
     {
-        foreach (History history in cluster.Histories.Where(h => NeedsLook(h, late)).OrderBy(h => h.Node.Index))
+        foreach (History history in cluster.Histories.Where(h => NeedsCheck(h, late)).OrderBy(h => h.Node.Index))
         {
             Node node = history.Node;
             Resource leaf = history.Resource;
@@ -64,7 +64,7 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderBook 
     private readonly FailCounts _failCounts = new(cluster);
 
     /// <summary>Most histories of a large cluster only say that something does not run on a node.</summary>
-    private static bool NeedsLook(History history, bool late) => late == history.Resource.Parameters.DependsOnHost
+    private static bool NeedsCheck(History history, bool late) => late == history.Resource.Parameters.DependsOnHost
         && (history.Resource.Removed || history.Resource.ActiveOn.Contains(history.Node)
             || AgentChanged(history, history.Resource));
 

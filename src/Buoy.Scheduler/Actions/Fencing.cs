@@ -103,20 +103,20 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
     }
 
     /// <summary>Remote nodes hear when their maintenance begins or ends.</summary>
-    private void TellOfMaintenance()
+    private void NotifyOfMaintenance()
     {
         Node[] changed = [.. cluster.Nodes.Where(
             n => n is { IsRemote: true, HasState: true, ReadAs: > 0 } && n.Maintenance != n.WasInMaintenance)];
         if (changed.Length > 0)
         {
-            PlannedAction tell = actions.Single("maintenance_nodes", "maintenance_nodes", null, optional: false);
-            tell.Pseudo = true;
-            tell.Maintenance = changed;
+            PlannedAction report = actions.Single("maintenance_nodes", "maintenance_nodes", null, optional: false);
+            report.Pseudo = true;
+            report.Maintenance = changed;
         }
     }
 
     /// <summary>Step 11: fencing and shutdown actions, with their orderings.</summary>
-    public void PlanForNodes(OrderBook orders)
+    public void PlanForNodes(OrderingTable orders)
     {
         // A managed clone counts as that, whatever is inside.
         bool anyManaged = cluster.Resources.Any(r => r.Managed);
@@ -179,7 +179,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
             }
         }
 
-        TellOfMaintenance();
+        NotifyOfMaintenance();
         if (dcDown is null)
         {
             return;
@@ -207,7 +207,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
     /// <summary>
     /// Nothing to be done for itself: a guest is reset when its machine has stopped, or that one's host is fenced.
     /// </summary>
-    private void PlanGuestReset(Node guest, OrderBook orders)
+    private void PlanGuestReset(Node guest, OrderingTable orders)
     {
         Resource container = guest.Container!;
         PlannedAction? stop = container.Actions.Find(a => a is { Task: "stop", Optional: false });
@@ -230,7 +230,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
         OrderAfterFencing(guest, reset, orders);
     }
 
-    private PlannedAction PlanShutdown(Node node, OrderBook orders)
+    private PlannedAction PlanShutdown(Node node, OrderingTable orders)
     {
         PlannedAction down = actions.Single("do_shutdown", $"do_shutdown-{node.Name}", node, optional: false);
         down.Meta["op_no_wait"] = "true";
@@ -269,7 +269,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
             sum,
             leaf.ConfiguredPriority + (leaf.Role == ResourceRole.Promoted && leaf.ConfiguredPriority > 0 ? 1 : 0)));
 
-    private void OrderAfterFencing(Node node, PlannedAction fence, OrderBook orders)
+    private void OrderAfterFencing(Node node, PlannedAction fence, OrderingTable orders)
     {
         foreach (Resource leaf in cluster.AllLeafs().ToArray())
         {
@@ -283,7 +283,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
         }
     }
 
-    private static void OrderStarts(Node node, Resource leaf, PlannedAction fence, OrderBook orders)
+    private static void OrderStarts(Node node, Resource leaf, PlannedAction fence, OrderingTable orders)
     {
         foreach (PlannedAction action in leaf.Actions.ToArray())
         {
@@ -308,7 +308,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
     private static bool IsKnown(Resource leaf, Node node) => leaf.KnownOn.Contains(node)
         || (leaf.IsInstance && !leaf.IsLeafOfUnique && leaf.Top.KnownOn.Contains(node));
 
-    private void OrderStops(Node node, Resource leaf, PlannedAction fence, OrderBook orders)
+    private void OrderStops(Node node, Resource leaf, PlannedAction fence, OrderingTable orders)
     {
         foreach (PlannedAction action in leaf.Actions.Where(a => a.Node == node).ToArray())
         {
@@ -319,7 +319,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
                 if (node.Kind != NodeKind.Guest && !leaf.IsInClone
                     && CibBoolean.Parse(leaf.Meta.GetValueOrDefault("notify")) == true)
                 {
-                    TellOfFencing(leaf, fence, orders);
+                    NotifyOfFencing(leaf, fence, orders);
                 }
 
                 if (leaf.Requires >= Requirement.Fencing || node.Kind == NodeKind.Guest)
@@ -353,7 +353,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
     /// What asks for notifications without being one of several: there is nobody to be told, the events come all the
     /// same.
     /// </summary>
-    private void TellOfFencing(Resource leaf, PlannedAction fence, OrderBook orders)
+    private void NotifyOfFencing(Resource leaf, PlannedAction fence, OrderingTable orders)
     {
         PlannedAction Event(string task, string when)
         {

@@ -1,7 +1,7 @@
 namespace Buoy.Scheduler;
 
 /// <summary>Turns a leaf's placement into start, stop, promote, demote (scheduler.md, "Role ladder").</summary>
-internal sealed class LeafActions(Cluster cluster, ActionFactory actions, OrderBook orders, Unfencing unfencing)
+internal sealed class LeafActions(Cluster cluster, ActionFactory actions, OrderingTable orders, Unfencing unfencing)
 {
     private readonly RecurringActions _recurring = new(cluster, actions, orders);
     private readonly Migration _migration = new(actions, orders);

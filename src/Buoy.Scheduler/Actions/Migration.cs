@@ -1,7 +1,7 @@
 namespace Buoy.Scheduler;
 
 /// <summary>Live migration of a leaf (scheduler.md, "Migration").</summary>
-internal sealed class Migration(ActionFactory actions, OrderBook orders)
+internal sealed class Migration(ActionFactory actions, OrderingTable orders)
 {
     /// <summary>The connection to a guest is made anew wherever its machine goes.</summary>
     public bool IsPossible(Resource leaf, Node current, Node target) =>

@@ -10,7 +10,7 @@ internal sealed record NotifyEvents(
 /// <summary>
 /// Notifications of clones: the events when actions are made, the leafs' operations once all is decided.
 /// </summary>
-internal sealed class Notifications(Cluster cluster, ActionFactory actions, OrderBook orders)
+internal sealed class Notifications(Cluster cluster, ActionFactory actions, OrderingTable orders)
 {
     private static readonly string[] Tasks = ["start", "stop", "promote", "demote"];
 

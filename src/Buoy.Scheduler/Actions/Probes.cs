@@ -4,7 +4,7 @@ namespace Buoy.Scheduler;
 
 /// <summary>Probes: asks each node once about each resource (scheduler.md, "Probes").</summary>
 internal sealed class Probes(
-    Cluster cluster, ActionFactory actions, OrderBook orders, Unfencing unfencing, Fencing fencing)
+    Cluster cluster, ActionFactory actions, OrderingTable orders, Unfencing unfencing, Fencing fencing)
 {
     public void Create()
     {

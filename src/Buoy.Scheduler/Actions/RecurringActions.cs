@@ -3,7 +3,7 @@ namespace Buoy.Scheduler;
 /// <summary>
 /// Recurring operations: what runs, what starts, what is cancelled (scheduler.md, "Recurring operations").
 /// </summary>
-internal sealed class RecurringActions(Cluster cluster, ActionFactory actions, OrderBook orders)
+internal sealed class RecurringActions(Cluster cluster, ActionFactory actions, OrderingTable orders)
 {
     public void Create(Resource leaf)
     {

@@ -3,7 +3,7 @@ namespace Buoy.Scheduler;
 /// <summary>
 /// What happens on a remote or guest node happens while its connection is up (scheduler.md, "Fencing").
 /// </summary>
-internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderBook orders)
+internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderingTable orders)
 {
     private enum Connection
     {

@@ -6,7 +6,7 @@ namespace Buoy.Scheduler;
 /// Nodes that must be let in by a fence device (meta attribute <c>provides=unfencing</c>) before anything that requires
 /// it is asked for or started there (scheduler.md, "Fencing").
 /// </summary>
-internal sealed class Unfencing(Cluster cluster, Fencing fencing, OrderBook orders)
+internal sealed class Unfencing(Cluster cluster, Fencing fencing, OrderingTable orders)
 {
     public void BeforeProbe(PlannedAction probe)
     {

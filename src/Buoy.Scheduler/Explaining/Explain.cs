@@ -7,7 +7,7 @@ public static class Explain
 {
     /// <summary>The attribute of a location constraint that is printed in place of its id. No stored one has it.
     /// </summary>
-    public const string Words = "explanation";
+    public const string ExplanationAttribute = "explanation";
 
     public static string? Text(IReadOnlyList<Explanation>? all) =>
         all is null ? null : string.Join('\n', all.Select(e => e.ToText())).TrimEnd('\n');

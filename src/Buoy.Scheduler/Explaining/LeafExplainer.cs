@@ -176,7 +176,7 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
 
         if (BlockedStart is { Reason: { } reason })
         {
-            yield return Words(reason) ?? reason;
+            yield return DescribeReason(reason) ?? reason;
         }
     }
 
@@ -253,12 +253,12 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
         : node.Pending ? "the node is still joining the cluster"
         : null;
 
-    private static string? Reason(PlannedAction action) => Words(action.Reason!);
+    private static string? Reason(PlannedAction action) => DescribeReason(action.Reason!);
 
     /// <summary>
     /// The reasons of the transition summary in whole words; null for those that the placement tells better.
     /// </summary>
-    private static string? Words(string reason)
+    private static string? DescribeReason(string reason)
     {
         string[] words = reason.Split(' ');
         return words switch

@@ -1,7 +1,7 @@
 namespace Buoy.Scheduler;
 
 /// <summary>Orderings that come with each kind of resource (scheduler.md, "Internal orders").</summary>
-internal sealed class InternalOrders(Cluster cluster, ActionFactory actions, OrderBook orders, Fencing fencing)
+internal sealed class InternalOrders(Cluster cluster, ActionFactory actions, OrderingTable orders, Fencing fencing)
 {
     public void AddAll()
     {

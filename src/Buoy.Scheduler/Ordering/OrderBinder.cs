@@ -4,7 +4,7 @@ namespace Buoy.Scheduler;
 /// Binds orderings between keys to the actions that exist, in the order they were made (scheduler.md, "Applying
 /// relations").
 /// </summary>
-internal sealed class OrderBinder(Cluster cluster, ActionFactory actions, OrderBook orders)
+internal sealed class OrderBinder(Cluster cluster, ActionFactory actions, OrderingTable orders)
 {
     public void BindAll()
     {

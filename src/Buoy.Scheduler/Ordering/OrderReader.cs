@@ -4,7 +4,7 @@ using Buoy.Cib;
 namespace Buoy.Scheduler;
 
 /// <summary>Ordering constraints of the configuration (scheduler.md, "Order constraints").</summary>
-internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFactory actions, OrderBook orders)
+internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFactory actions, OrderingTable orders)
 {
     private enum Kind
     {

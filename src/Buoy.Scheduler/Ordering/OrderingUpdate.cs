@@ -5,7 +5,7 @@ using static Buoy.Scheduler.ActionStates;
 namespace Buoy.Scheduler;
 
 /// <summary>Applies all relations until no flag changes (scheduler.md, "Applying relations").</summary>
-internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
+internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
 {
     /// <summary>
     /// Events of collections whose parts hear of a change just now, one from the other: meanwhile nobody else tells

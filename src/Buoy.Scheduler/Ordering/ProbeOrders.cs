@@ -5,7 +5,7 @@ namespace Buoy.Scheduler;
 /// <summary>
 /// Probes come before what stops as a consequence of what they may find (scheduler.md, "Probe orders").
 /// </summary>
-internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
+internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
 {
     private readonly List<PlannedAction> _stops = [];
     private readonly HashSet<PlannedAction> _seen = [];

@@ -243,7 +243,7 @@ public static class StatusText
         }
         else
         {
-            text.Append(' ').Append(PendingWord(leaf) ?? role.ToString());
+            text.Append(' ').Append(PendingLabel(leaf) ?? role.ToString());
         }
 
         if (at.ActiveOn.Count <= 1 && node is not null)
@@ -267,7 +267,7 @@ public static class StatusText
     }
 
     /// <summary>What an operation under way is about to make of the leaf.</summary>
-    private static string? PendingWord(Resource leaf) => leaf.PendingTask switch
+    private static string? PendingLabel(Resource leaf) => leaf.PendingTask switch
     {
         "start" => "Starting",
         "stop" => "Stopping",

@@ -34,7 +34,7 @@ internal sealed partial class CloneAssigner(
 
         LogAll(clone);
         List<Resource> instances = Sort(clone, clone.Children);
-        PlaceSwaps? swaps = clone.Clone.NodeMax > 1 ? new PlaceSwaps(instances) : null;
+        InstanceSwapGuard? swaps = clone.Clone.NodeMax > 1 ? new InstanceSwapGuard(instances) : null;
         AssignInstances(clone, instances);
         swaps?.Undo();
         clone.IsAssigning = false;
@@ -125,7 +125,7 @@ internal sealed partial class CloneAssigner(
             return failedA ? 1 : -1;
         }
 
-        return merger.WishesFor(cluster, clone, b, nodeB).CompareTo(merger.WishesFor(cluster, clone, a, nodeA));
+        return merger.PreferenceFor(cluster, clone, b, nodeB).CompareTo(merger.PreferenceFor(cluster, clone, a, nodeA));
     }
 
     private static bool MayStay(Resource instance) => instance.CurrentNode is not { } node

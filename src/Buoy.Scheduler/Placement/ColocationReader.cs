@@ -6,7 +6,7 @@ namespace Buoy.Scheduler;
 /// <summary>
 /// Colocation constraints of the configuration, sets, tags and templates included (scheduler.md, "Colocation").
 /// </summary>
-internal sealed class ColocationReader(Cluster cluster, ConfigReader reader, OrderBook orders)
+internal sealed class ColocationReader(Cluster cluster, ConfigReader reader, OrderingTable orders)
 {
     public void Read(XElement e)
     {

@@ -33,7 +33,7 @@ internal sealed class DependentMerger
     /// How much what the clone goes with, and what goes with the clone, like an instance to be where it is. Its own
     /// score there does not count, a node that is gone or going does (scheduler case clone-recover-no-shuffle-8).
     /// </summary>
-    public int WishesFor(Cluster cluster, Resource clone, Resource instance, Node current)
+    public int PreferenceFor(Cluster cluster, Resource clone, Resource instance, Node current)
     {
         bool leaves = current is { IsRemote: false } and ({ ShuttingDown: true } or { Online: false });
         var table = new ScoreTable(cluster.Nodes) { [current] = leaves ? -Score.Infinity : current.BaseScore };
@@ -132,7 +132,7 @@ internal sealed class DependentMerger
     private static void AddBest(
         ScoreTable work, Resource dependent, Colocation c, Resource primary, float factor, bool onlyNonNegative)
     {
-        ScoreTable table = WishesOf(dependent, c);
+        ScoreTable table = PreferencesOf(dependent, c);
         foreach ((Node node, int old) in work.Entries.ToArray())
         {
             if (old == Frozen)
@@ -175,7 +175,7 @@ internal sealed class DependentMerger
     /// <summary>
     /// The dependent's scores; a later member with a constraint of its own adds its group's locations.
     /// </summary>
-    private static ScoreTable WishesOf(Resource dependent, Colocation c)
+    private static ScoreTable PreferencesOf(Resource dependent, Colocation c)
     {
         if (!dependent.InGroup || c.Dependent != dependent || c.Primary.Parent == dependent.Parent
             || dependent.Parent!.Children[0] == dependent)

@@ -224,7 +224,7 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
         string size = Math.Abs(score) < Score.Infinity ? $" (score {score})" : "";
         string? remedy = id.StartsWith("cli-", StringComparison.Ordinal)
             ? $"made by 'crm resource move' or 'ban'; crm resource clear {resource.Top.XmlId} takes it away" : null;
-        string text = (string?)e.Attribute(Explain.Words) ?? $"constraint {id} {word} {node.Name}";
+        string text = (string?)e.Attribute(Explain.ExplanationAttribute) ?? $"constraint {id} {word} {node.Name}";
         notes.Add(resource, node, score, text + size, remedy);
     }
 

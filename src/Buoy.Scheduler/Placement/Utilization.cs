@@ -62,11 +62,11 @@ internal static class Utilization
         }
 
         (Node Node, int Score)[] nodes = [.. leaf.Scores.Entries];
-        bool anyForAll = nodes.Any(n => n.Node.Available && n.Score >= 0 && Lack(n.Node, needed) is null);
+        bool anyForAll = nodes.Any(n => n.Node.Available && n.Score >= 0 && Shortfall(n.Node, needed) is null);
         Node? best = null;
         foreach ((Node node, int score) in nodes.Where(n => n.Node.Available))
         {
-            if (Lack(node, anyForAll ? needed : leaf.Utilization) is var (name, wanted, free))
+            if (Shortfall(node, anyForAll ? needed : leaf.Utilization) is var (name, wanted, free))
             {
                 leaf.Scores[node] = -Score.Infinity;
                 notes?.Add(leaf, node, -Score.Infinity, string.Create(
@@ -83,7 +83,7 @@ internal static class Utilization
     }
 
     /// <summary>What the node has too little of; null: it has room.</summary>
-    private static (string Name, int Wanted, int Free)? Lack(Node node, Dictionary<string, int> needed)
+    private static (string Name, int Wanted, int Free)? Shortfall(Node node, Dictionary<string, int> needed)
     {
         foreach ((string name, int wanted) in needed)
         {

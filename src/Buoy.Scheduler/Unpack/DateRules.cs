@@ -15,8 +15,8 @@ internal static class DateRules
         Cluster cluster = context.Cluster;
         DateTimeOffset now = cluster.Now;
         DateTimeOffset local = now.ToLocalTime();
-        DateTimeOffset? start = IsoMoment.Parse((string?)e.Attribute("start"), local);
-        DateTimeOffset? end = IsoMoment.Parse((string?)e.Attribute("end"), local);
+        DateTimeOffset? start = IsoDateTime.Parse((string?)e.Attribute("start"), local);
+        DateTimeOffset? end = IsoDateTime.Parse((string?)e.Attribute("end"), local);
         switch (((string?)e.Attribute("operation") ?? "in_range").ToLowerInvariant())
         {
             case "gt":

@@ -102,6 +102,6 @@ internal static class ImplicitNodes
         // A guest is what its machine is; a remote node is unclean until its connection tells.
         node.Unclean = kind == NodeKind.Remote && cluster.FencingOn && cluster.Options.StartupFencing;
         node.InBundle |= inBundle;
-        node.Attributes["#kind"] = NodeReader.KindWord(kind);
+        node.Attributes["#kind"] = NodeReader.KindName(kind);
     }
 }

@@ -54,7 +54,7 @@ internal sealed class MigrationHistory(
             leaf.Failed = true;
             leaf.AllowMigrate = false;
         }
-        else if (there.Any(e => Tells(e) && IsNewer(e, to)))
+        else if (there.Any(e => ShowsState(e) && IsNewer(e, to)))
         {
             if (!newerHere)
             {
@@ -89,7 +89,7 @@ internal sealed class MigrationHistory(
             return;
         }
 
-        if (!there.Any(e => Tells(e) && IsNewer(e, to)))
+        if (!there.Any(e => ShowsState(e) && IsNewer(e, to)))
         {
             activate(history.Resource, target);
         }
@@ -110,7 +110,7 @@ internal sealed class MigrationHistory(
         IReadOnlyList<HistoryEntry> there = recorded(history.Id, source);
         HistoryEntry? to = there.LastOrDefault(e => e.Task == "migrate_to" && e.MigrateTarget == history.Node.Name);
         bool newer = to is null
-            ? there.Any(e => Tells(e) && IsNewer(e, from))
+            ? there.Any(e => ShowsState(e) && IsNewer(e, from))
             : there.SkipWhile(e => e != to).Skip(1).Any(IsState);
         // While the source has not answered, its own history tells how it stands.
         if (there.Count > 0 && !newer && to is not { Status: OpStatus.Pending })
@@ -136,7 +136,7 @@ internal sealed class MigrationHistory(
     private static bool IsState(HistoryEntry e) => e.Task is "start" or "stop" or "migrate_from" or "migrate_to";
 
     /// <summary>Does it tell whether the leaf is active there?</summary>
-    private static bool Tells(HistoryEntry e) => IsState(e) || e.Task == "monitor";
+    private static bool ShowsState(HistoryEntry e) => IsState(e) || e.Task == "monitor";
 
     /// <summary>
     /// Of entries of different nodes: by the time of their last change; one without is of this moment.

@@ -208,7 +208,7 @@ internal static class NodeReader
         return CibBoolean.Parse(text) ?? false;
     }
 
-    public static string KindWord(NodeKind kind) => kind switch
+    public static string KindName(NodeKind kind) => kind switch
     {
         NodeKind.Remote => "remote",
         NodeKind.Guest => "container",
@@ -223,7 +223,7 @@ internal static class NodeReader
     {
         node.Attributes["#uname"] = node.Name;
         node.Attributes["#id"] = node.Id;
-        node.Attributes["#kind"] = KindWord(node.Kind);
+        node.Attributes["#kind"] = KindName(node.Kind);
         node.Attributes["#is_dc"] = node.IsDc ? "true" : "false";
         if (cluster.Options.ClusterName is { } name)
         {

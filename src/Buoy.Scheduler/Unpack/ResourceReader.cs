@@ -92,7 +92,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
         return instance;
     }
 
-    private const int MostInstances = 1000, UsualMetaCount = 7;
+    private const int MaxInstances = 1000, UsualMetaCount = 7;
     private readonly Dictionary<Resource, XElement> _childElement = [];
     private readonly Dictionary<Resource, IReadOnlyList<XElement>> _parents = [];
 
@@ -437,13 +437,13 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
 
     /// <summary>
     /// The number that a text begins with, as the original reads clone-max; none where it does not (INFINITY is a
-    /// score). Instances beyond <see cref="MostInstances"/> would only take time: the daemon waits for the scheduler.
+    /// score). Instances beyond <see cref="MaxInstances"/> would only take time: the daemon waits for the scheduler.
     /// </summary>
     private static int InstancesIn(string text)
     {
         string digits = string.Concat(text.Trim().TakeWhile(char.IsAsciiDigit));
-        return digits.Length == 0 ? 0 : digits.Length > 9 ? MostInstances
-            : Math.Min(int.Parse(digits, CultureInfo.InvariantCulture), MostInstances);
+        return digits.Length == 0 ? 0 : digits.Length > 9 ? MaxInstances
+            : Math.Min(int.Parse(digits, CultureInfo.InvariantCulture), MaxInstances);
     }
 
     private static int Int(Dictionary<string, string> meta, int otherwise, params ReadOnlySpan<string> names)

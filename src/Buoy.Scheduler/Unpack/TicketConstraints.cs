@@ -5,7 +5,7 @@ namespace Buoy.Scheduler;
 /// <summary>Ticket constraints (scheduler.md, "Tickets").</summary>
 internal sealed class TicketConstraints(Cluster cluster, Fencing fencing)
 {
-    private enum Loss
+    private enum TicketLossPolicy
     {
         Stop,
         Demote,
@@ -46,13 +46,13 @@ internal sealed class TicketConstraints(Cluster cluster, Fencing fencing)
         }
 
         ResourceRole role = Roles.Parse(roleText) ?? ResourceRole.Unknown;
-        Loss loss = policy switch
+        TicketLossPolicy loss = policy switch
         {
-            "demote" => Loss.Demote,
-            "fence" when cluster.FencingOn => Loss.Fence,
-            "freeze" => Loss.Freeze,
-            null when role == ResourceRole.Promoted => Loss.Demote,
-            _ => Loss.Stop,
+            "demote" => TicketLossPolicy.Demote,
+            "fence" when cluster.FencingOn => TicketLossPolicy.Fence,
+            "freeze" => TicketLossPolicy.Freeze,
+            null when role == ResourceRole.Promoted => TicketLossPolicy.Demote,
+            _ => TicketLossPolicy.Stop,
         };
         IEnumerable<Resource> resources = cluster.FindForConstraint(id) is { } one
             ? [one]
@@ -74,7 +74,7 @@ internal sealed class TicketConstraints(Cluster cluster, Fencing fencing)
 
     private static IEnumerable<Resource> Parts(Resource r) => r.Children.SelectMany(Parts).Prepend(r);
 
-    private void ApplyTo(Ticket ticket, Resource resource, ResourceRole role, Loss loss)
+    private void ApplyTo(Ticket ticket, Resource resource, ResourceRole role, TicketLossPolicy loss)
     {
         if (!resource.IsLeaf)
         {
@@ -95,25 +95,25 @@ internal sealed class TicketConstraints(Cluster cluster, Fencing fencing)
         }
         else if (!ticket.Granted || ticket.Standby)
         {
-            if (role != ResourceRole.Promoted || loss == Loss.Stop)
+            if (role != ResourceRole.Promoted || loss == TicketLossPolicy.Stop)
             {
                 BanEverywhere(resource);
             }
         }
     }
 
-    private void ApplyLoss(Resource leaf, ResourceRole role, Loss loss)
+    private void ApplyLoss(Resource leaf, ResourceRole role, TicketLossPolicy loss)
     {
         bool roleFits = role is ResourceRole.Unknown or ResourceRole.Started || role == leaf.Role;
         switch (loss)
         {
-            case Loss.Stop:
+            case TicketLossPolicy.Stop:
                 BanEverywhere(leaf);
                 break;
-            case Loss.Demote when role != ResourceRole.Promoted:
+            case TicketLossPolicy.Demote when role != ResourceRole.Promoted:
                 BanEverywhere(leaf);
                 break;
-            case Loss.Fence when roleFits:
+            case TicketLossPolicy.Fence when roleFits:
                 BanEverywhere(leaf);
                 foreach (Node node in leaf.ActiveOn)
                 {
@@ -121,7 +121,7 @@ internal sealed class TicketConstraints(Cluster cluster, Fencing fencing)
                 }
 
                 break;
-            case Loss.Freeze when roleFits:
+            case TicketLossPolicy.Freeze when roleFits:
                 leaf.Managed = false;
                 leaf.Blocked = true;
                 break;

@@ -17,8 +17,8 @@ internal enum ScoreReason
 internal sealed record Plan(Transition Transition, XElement Cib, List<AddedScore> Scores);
 
 /// <summary>
-/// Runs the scheduler with the scores of <see cref="FittestNode"/>, the bans of <see cref="Withdrawals"/>, and the
-/// results of <see cref="CheckAssumptions"/>. It also breaks a tie in favour of the node that serves a floating IP
+/// Runs the scheduler with the scores of <see cref="HealthScores"/>, the bans of <see cref="RouteWithdrawals"/>, and
+/// the results of <see cref="CheckAssumptions"/>. It also breaks a tie in favour of the node that serves a floating IP
 /// already: after a crash or a split brain, the first node by name would get it in a needless move.
 /// </summary>
 internal sealed class AddressPlacer(PlacementFacts facts)
@@ -61,7 +61,8 @@ internal sealed class AddressPlacer(PlacementFacts facts)
         copy.Element("configuration")?.Element("constraints")?.Add(scores.Select(s => new XElement("rsc_location",
             new XAttribute("id", $"{s.Reason}-{s.Address}-{(string?)s.Node.Attribute("id")}"),
             new XAttribute("rsc", s.Address), new XAttribute("node", (string?)s.Node.Attribute("uname") ?? ""),
-            new XAttribute("score", s.Score), words is null ? null : new XAttribute(Explain.Words, words(s)))));
+            new XAttribute("score", s.Score),
+            words is null ? null : new XAttribute(Explain.ExplanationAttribute, words(s)))));
         return copy;
     }
 
@@ -84,10 +85,10 @@ internal sealed class AddressPlacer(PlacementFacts facts)
     /// <param name="input">The CIB, or a copy with assumed results of checks.</param>
     private Plan PlaceWith(XElement input)
     {
-        var scores = FittestNode.Scores(_cib, _resources, facts.ServerOf)
-            .ToLookup(static s => s.Score == FittestNode.Ban);
+        var scores = HealthScores.Scores(_cib, _resources, facts.ServerOf)
+            .ToLookup(static s => s.Score == HealthScores.Ban);
         var plan = Schedule(input, [.. TieBreaks(), .. scores[false]]);
-        plan = WithBans(plan, Withdrawals.Of(_cib, _resources, (address, node) => RunsAfter(plan, address, node)));
+        plan = WithBans(plan, RouteWithdrawals.Of(_cib, _resources, (address, node) => RunsAfter(plan, address, node)));
 
         // A score of INFINITY would keep a floating IP on a node that serves nobody.
         return scores[true].Any(ban => RunsAfter(plan, ban.Address, ban.Node)) ? WithBans(plan, [.. scores[true]])
@@ -114,7 +115,7 @@ internal sealed class AddressPlacer(PlacementFacts facts)
         from address in _resources.Primitives
         where address.IsBuiltInFloatingIp
         let server = $"{facts.ServerOf(address.Id)}"
-        where server != "" && (LrmHistory.HoldersOf(_cib, address.Id).Count() != 1 || MayPullAway(address.Id, server))
+        where server != "" && (LrmHistory.OwnersOf(_cib, address.Id).Count() != 1 || MayPullAway(address.Id, server))
         from state in States
         where (string?)state.Attribute("id") == server
         select new AddedScore(address.Id, state, 1, ScoreReason.AnswersAlready);
@@ -127,9 +128,9 @@ internal sealed class AddressPlacer(PlacementFacts facts)
             return false;
         }
 
-        var holders = LrmHistory.HoldersOf(_cib, balancer).Attributes("id").Select(static id => id.Value).ToList();
+        var owners = LrmHistory.OwnersOf(_cib, balancer).Attributes("id").Select(static id => id.Value).ToList();
         bool isCloned = _resources.Find(balancer)?.Element.Ancestors("clone").Any() == true;
-        return !holders.Contains(server) || (holders.Count > 1 && !isCloned);
+        return !owners.Contains(server) || (owners.Count > 1 && !isCloned);
     }
 
     private bool RunsAnywhere(Plan plan, string resource) => States.Any(node => RunsAfter(plan, resource, node));
@@ -140,6 +141,6 @@ internal sealed class AddressPlacer(PlacementFacts facts)
             .Where(a => a.Resource?.Id == resource && a.Node == (string?)node.Attribute("uname"))
             .Select(static a => a.Task).ToList();
         return tasks.Contains("start")
-            || (!tasks.Contains("stop") && LrmHistory.HoldersOf(_cib, resource).Contains(node));
+            || (!tasks.Contains("stop") && LrmHistory.OwnersOf(_cib, resource).Contains(node));
     }
 }

@@ -23,9 +23,9 @@ public sealed record AssumedEvent
         var cib = new XElement(facts.Cib);
         foreach (var state in States(cib))
         {
-            var attributes = NodeLack.AttributesOf(state).Keys.ToList();
+            var attributes = NodeImpairment.AttributesOf(state).Keys.ToList();
             attributes.FindAll(Passing.Contains).ForEach(name => NodeState.Set(state, name, ServiceChecks.Passed));
-            attributes.FindAll(name => Ready.Contains(NameOf(state)) && NodeLack.IsWait(name))
+            attributes.FindAll(name => Ready.Contains(NameOf(state)) && NodeImpairment.IsWait(name))
                 .ForEach(name => NodeState.Set(state, name, null));
         }
 
@@ -72,13 +72,16 @@ public sealed record AssumedEvent
     /// </summary>
     private static void AssumeProofs(XElement cib)
     {
-        var lacks = NodeLack.Certain(cib).Where(static l => l is { ServesNobody: true, Check: null }).ToList();
-        foreach (var lack in lacks.Where(static l => l.Fitter.Count > 0))
+        var impairments = NodeImpairment.Certain(cib).Where(static l => l is { ServesNobody: true, Check: null })
+            .ToList();
+        foreach (var impairment in impairments.Where(static l => l.Fitter.Count > 0))
         {
             bool SharesIt(XElement state) =>
-                lacks.Exists(l => (l.Node, l.Resource, l.Kind) == (NameOf(state), lack.Resource, lack.Kind));
+                impairments.Exists(
+                    l => (l.Node, l.Resource, l.Kind) == (NameOf(state), impairment.Resource, impairment.Kind));
             var ids = States(cib).Where(state => !SharesIt(state)).Attributes("id").Select(static id => id.Value);
-            NodeState.Set(States(cib).First(state => NameOf(state) == lack.Node), NodeLack.FitterName(lack.Resource),
+            NodeState.Set(States(cib).First(state => NameOf(state) == impairment.Node),
+                NodeImpairment.HealthierName(impairment.Resource),
                 string.Join(' ', ids));
         }
     }

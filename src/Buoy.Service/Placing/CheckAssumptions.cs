@@ -21,21 +21,21 @@ internal static class CheckAssumptions
            where resources.Find(check) is { IsCheck: true }
            from placed in resources.Primitives
            where placed.IsWithin((string?)location.Attribute("rsc"))
-           from node in LrmHistory.HoldersOf(cib, placed.Id)
-           where !NodeLack.AttributesOf(node).ContainsKey(check)
+           from node in LrmHistory.OwnersOf(cib, placed.Id)
+           where !NodeImpairment.AttributesOf(node).ContainsKey(check)
            select new CheckedResource(placed.Id, node, check),
     ];
 
     /// <summary>The floating IPs that run on a node where a marked check of their service has failed.</summary>
     public static List<CheckedResource> WithoutService(XElement cib, CibResources resources) =>
     [
-        .. from lack in NodeLack.Certain(cib)
-           where lack.Check is not null
-               && resources.Find(lack.Resource) is { IsSharedFloatingIp: false }
-               && !resources.Primitives.Any(p => HandlesFault(p, lack.Check))
-           from node in LrmHistory.HoldersOf(cib, lack.Resource)
-           where (string?)node.Attribute("uname") == lack.Node
-           select new CheckedResource(lack.Resource, node, lack.Check!),
+        .. from impairment in NodeImpairment.Certain(cib)
+           where impairment.Check is not null
+               && resources.Find(impairment.Resource) is { IsSharedFloatingIp: false }
+               && !resources.Primitives.Any(p => HandlesFault(p, impairment.Check))
+           from node in LrmHistory.OwnersOf(cib, impairment.Resource)
+           where (string?)node.Attribute("uname") == impairment.Node
+           select new CheckedResource(impairment.Resource, node, impairment.Check!),
     ];
 
     /// <summary>A copy of the CIB in which these checks have this result; the CIB itself if there are none.</summary>

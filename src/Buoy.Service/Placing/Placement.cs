@@ -20,7 +20,7 @@ public sealed record PlacementFacts(
     public MembershipReport? Ring { get; init; }
 
     /// <summary>Null: those that the CIB proves.</summary>
-    public IReadOnlyList<NodeLack>? Lacks { get; init; }
+    public IReadOnlyList<NodeImpairment>? Impairments { get; init; }
 
     /// <summary>The facts as a tool gets them.</summary>
     public static PlacementFacts Of(
@@ -71,13 +71,14 @@ public sealed class Placement
 
     internal Plan Plan { get; }
 
-    internal IReadOnlyList<NodeLack> Lacks => field ??= _present.Lacks ?? [.. NodeLack.Certain(_present.Cib)];
+    internal IReadOnlyList<NodeImpairment> Impairments =>
+        field ??= _present.Impairments ?? [.. NodeImpairment.Certain(_present.Cib)];
 
     private ClusterStatus Status => field ??= ClusterStatus.Unpack(_facts.Cib, _facts.Now);
 
-    private ResourceTies Ties => field ??= new(_facts.Cib);
+    private ResourceDependencies Ties => field ??= new(_facts.Cib);
 
-    private ResourceTies Colocations => field ??= new(_facts.Cib, onOneNode: true);
+    private ResourceDependencies Colocations => field ??= new(_facts.Cib, onOneNode: true);
 
     private ILookup<string, string> Places => field ??= Status.Running.Except(Actions["stop"]).Union(Actions["start"])
         .ToLookup(static place => place.Id, static place => place.Node);
@@ -93,25 +94,27 @@ public sealed class Placement
         null or { Online: false } => NodeReason.Offline,
         { Standby: true } => NodeReason.Standby,
         { Maintenance: true } => NodeReason.Maintenance,
-        _ when LackOf(address, node) is not null => NodeReason.Impaired,
+        _ when ImpairmentOf(address, node) is not null => NodeReason.Impaired,
         _ when NodesOf(address).Contains(node) => NodeReason.Serves,
         _ when !MayServe => NodeReason.NoQuorum,
-        { Attributes: var attributes } when NodeLack.Waits(attributes).Any() => NodeReason.Waiting,
+        { Attributes: var attributes } when NodeImpairment.Waits(attributes).Any() => NodeReason.Waiting,
         _ => NodeReason.Constraints,
     };
 
     /// <summary>What would keep the clients of a floating IP from being served on a node. Null: nothing shows that.
     /// </summary>
-    public NodeLack? LackOf(string address, string node)
+    public NodeImpairment? ImpairmentOf(string address, string node)
     {
-        return Lacks.FirstOrDefault(lack => lack.Node == node && lack.PreventsTakeover && Concerns(lack));
+        return Impairments.FirstOrDefault(
+            impairment => impairment.Node == node && impairment.PreventsTakeover && Concerns(impairment));
 
         // A cloned balancer ties all floating IPs together, but another one's start or check does not matter here.
-        bool Concerns(NodeLack lack) => lack.Resource.Split(':')[0] switch
+        bool Concerns(NodeImpairment impairment) => impairment.Resource.Split(':')[0] switch
         {
             "" => true,
             var id when Colocations.Of(address).Contains(id) => true,
-            var id when lack.Kind is not (NodeLack.Start or NodeLack.Service) && Ties.Of(address).Contains(id) => true,
+            var id when impairment.Kind is not (NodeImpairment.Start or NodeImpairment.Service)
+                && Ties.Of(address).Contains(id) => true,
             var id => Actions["start"].Contains((id, node)),
         };
     }

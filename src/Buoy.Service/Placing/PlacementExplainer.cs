@@ -20,9 +20,11 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
     /// <summary>Only what the scheduler has weighed.</summary>
     internal static IReadOnlyList<Explanation>? Scores(
         Placement placement, string id, DateTimeOffset now, PatternMatcher patterns) =>
-        Explain.Of(AddressPlacer.WithScores(placement.Plan.Cib, placement.Plan.Scores, Words), now, patterns, id);
+        Explain.Of(AddressPlacer.WithScores(placement.Plan.Cib, placement.Plan.Scores, DescribeScore), now, patterns,
+            id);
 
-    private static string Words(AddedScore score) => $"{(string?)score.Node.Attribute("uname")} " + score.Reason switch
+    private static string DescribeScore(AddedScore score) =>
+        $"{(string?)score.Node.Attribute("uname")} " + score.Reason switch
     {
         ScoreReason.AnswersAlready => $"answers for {score.Address} already",
         ScoreReason.Active => $"is active, and only a healthier node takes {score.Address} from it",
@@ -35,7 +37,7 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
     private Explanation Complete(Explanation e)
     {
         string id = e.Resource.Split(':')[0];
-        var together = new ResourceTies(facts.Cib, onOneNode: true).Of(id);
+        var together = new ResourceDependencies(facts.Cib, onOneNode: true).Of(id);
         var address = _resources.Primitives.FirstOrDefault(p => p.IsBuiltInFloatingIp && together.Contains(p.Id));
         List<string> Health(string node) => address is null ? [] : HealthOf(address, node);
         var described = e with
@@ -48,10 +50,11 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
 
     private List<string> HealthOf(CibPrimitive address, string node)
     {
-        List<string> lacks = [.. _now.Lacks.Where(l => l.Node == node && !l.IsMinor).Select(LackText.Sentence)];
+        List<string> impairments =
+            [.. _now.Impairments.Where(l => l.Node == node && !l.IsMinor).Select(ImpairmentText.Sentence)];
         return _now.ReasonFor(address.Id, node) switch
         {
-            _ when lacks.Count > 0 => lacks,
+            _ when impairments.Count > 0 => impairments,
             NodeReason.Waiting or NodeReason.Constraints when Preemption.IsNever(address, node) =>
                 [$"{node} takes it from no healthy node ({Preemption.Attribute})"],
             NodeReason.Waiting => [$"{node} has returned or recovered, so a failback to it waits for its checks, "
@@ -89,8 +92,8 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
 
         string Fate(Placement p) => Successor(p) switch
         {
-            { } to when address is not null && p.LackOf(address.Id, to) is { } lack =>
-                $"it goes to {to}, but {LackText.Sentence(lack)}",
+            { } to when address is not null && p.ImpairmentOf(address.Id, to) is { } impairment =>
+                $"it goes to {to}, but {ImpairmentText.Sentence(impairment)}",
             { } to => $"it goes to {to}",
             null when !p.MayServe => "the others have no quorum, and it stops",
             null when e.IsInClone => "the other instances go on without it",
@@ -102,7 +105,7 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
     private IEnumerable<string> Advice(CibPrimitive address, string from, string to)
     {
         var pinned = AddressPlacer.WithScores(facts.Cib, [new(address.Id,
-            new XElement("node_state", new XAttribute("uname", to)), -FittestNode.Ban, ScoreReason.Healthy)]);
+            new XElement("node_state", new XAttribute("uname", to)), -HealthScores.Ban, ScoreReason.Healthy)]);
         var moved = Placement.Of(facts with { Cib = pinned });
         if (moved.ReasonFor(address.Id, to) != NodeReason.Serves)
         {

@@ -72,11 +72,11 @@ public sealed class ActiveNodes
     /// <summary>Null: it serves.</summary>
     private (string Why, string? Advice)? WhyIdle(NodeView node)
     {
-        var lacks = _model.Lacks.Where(l => l.Node == node.Name && !l.IsMinor).ToList();
+        var impairments = _model.Impairments.Where(l => l.Node == node.Name && !l.IsMinor).ToList();
         if (_held[node.Name].Intersect(Fronts).Any())
         {
             bool isUnannounced = _held[node.Name].Intersect(Fronts)
-                .All(id => lacks.Exists(l => l.Kind == NodeLack.Start && l.Resource.Split(':')[0] == id));
+                .All(id => impairments.Exists(l => l.Kind == NodeImpairment.Start && l.Resource.Split(':')[0] == id));
             return isUnannounced ? ("cannot announce its route", null) : null;
         }
 
@@ -85,7 +85,7 @@ public sealed class ActiveNodes
             return ($"is {absence}", null);
         }
 
-        if (lacks.Count > 0)
+        if (impairments.Count > 0)
         {
             return ("gets no new clients while it is impaired", null);
         }

@@ -63,24 +63,24 @@ internal sealed class AddressFindings(ClusterOverview o)
     /// <summary>Clients can still arrive by a static route, or by what a cloud provider was told before.</summary>
     private IEnumerable<Finding> Unannounced()
     {
-        var obstacles = o.Model.Lacks.Where(static l => l.Kind == NodeLack.Start)
+        var obstacles = o.Model.Impairments.Where(static l => l.Kind == NodeImpairment.Start)
             .ToLookup(static l => l.Resource.Split(':')[0]);
         foreach (var ip in o.Model.FloatingIps.Values.Where(ip => !o.Model.IsReturnAddress(ip)))
         {
-            var lacks = obstacles[ip.Id].Where(l => o.Owners[ip.Id].Contains(l.Node)).ToList();
-            bool isAnnounced = o.Owners[ip.Id].Except(lacks.Select(static l => l.Node)).Any();
-            if (lacks.Count == 0 || isAnnounced)
+            var impairments = obstacles[ip.Id].Where(l => o.Owners[ip.Id].Contains(l.Node)).ToList();
+            bool isAnnounced = o.Owners[ip.Id].Except(impairments.Select(static l => l.Node)).Any();
+            if (impairments.Count == 0 || isAnnounced)
             {
                 continue;
             }
 
-            bool isUnknown = lacks.Exists(static l => l.IsUnconfirmed);
-            string title = $"No node announces {ip.Address}", advice = LackText.Advice(lacks[0]);
+            bool isUnknown = impairments.Exists(static l => l.IsUnconfirmed);
+            string title = $"No node announces {ip.Address}", advice = ImpairmentText.Advice(impairments[0]);
             var finding = ip.IsRouted && !isUnknown && !o.Clients.AreServedAt(ip.Id)
                 ? Outage(Reason.NotAnnounced, title, "", advice) : Doubt(Reason.NotAnnounced, title, "", advice);
             if (ip.IsRouted || !o.Clients.AreServedAt(ip.Id))
             {
-                yield return finding with { Quote = lacks[0].Reason, IsCause = true };
+                yield return finding with { Quote = impairments[0].Reason, IsCause = true };
             }
         }
     }

@@ -40,10 +40,10 @@ internal sealed class BalancerFindings(ClusterOverview o)
     private static bool Covers(IPAddress bound, IPAddress address) => bound.Equals(address)
         || bound.Equals(IPAddress.IPv6Any) || (bound.Equals(IPAddress.Any) && !$"{address}".Contains(':'));
 
-    private string? StandbyError(BalancerEvidence balancer) =>
+    private string? StandbyError(BalancerDiagnostics balancer) =>
         balancer.StandbyError is { } error && !IsExpected(error) ? error : null;
 
-    private IEnumerable<BindEvidence> Missing(BalancerEvidence balancer) =>
+    private IEnumerable<BindDiagnostics> Missing(BalancerDiagnostics balancer) =>
         (balancer.Binds ?? []).Where(b => b.IsMissing && !Managed.Contains(IPAddress.Parse(b.Address)));
 
     /// <summary>In maintenance no monitor runs, so the CIB goes on calling a dead balancer started.</summary>
@@ -80,7 +80,8 @@ internal sealed class BalancerFindings(ClusterOverview o)
         from b in o.Balancers
         let error = StandbyError(b.Balancer)
         where error is not null && o.Takeover.All(t => t.Quote != error)
-        where !o.Model.Lacks.Any(l => l.Node == b.Node && l.Kind == NodeLack.Start && l.Resource == b.Balancer.Resource)
+        where !o.Model.Impairments.Any(
+            l => l.Node == b.Node && l.Kind == NodeImpairment.Start && l.Resource == b.Balancer.Resource)
         select Warning(Reason.StandbyFails, $"{b.Balancer.Resource} does not start on {b.Node} with its files", "",
             TakeoverForecast.CorrectFiles) with { Quote = error };
 

@@ -41,17 +41,17 @@ internal static class CertificateFindings
                select Describe(c, now);
     }
 
-    private static bool VerifiesClients(CertificateEvidence c) =>
-        c.Part is CertificateEvidence.ClientAuthority or CertificateEvidence.RevocationList;
+    private static bool VerifiesClients(CertificateDiagnostics c) =>
+        c.Part is CertificateDiagnostics.ClientAuthority or CertificateDiagnostics.RevocationList;
 
-    private static Finding Describe(CertificateEvidence c, long now)
+    private static Finding Describe(CertificateDiagnostics c, long now)
     {
         const string Renew = "Renew it, or remove it if no site needs it. Then: buoy apply";
         string title = c.Part switch
         {
-            CertificateEvidence.Intermediate when now >= c.NotBefore => $"The intermediate certificate in {c.File}",
-            CertificateEvidence.ClientAuthority => $"The last CA certificate in {c.File}",
-            CertificateEvidence.RevocationList => $"The revocation list {c.File}",
+            CertificateDiagnostics.Intermediate when now >= c.NotBefore => $"The intermediate certificate in {c.File}",
+            CertificateDiagnostics.ClientAuthority => $"The last CA certificate in {c.File}",
+            CertificateDiagnostics.RevocationList => $"The revocation list {c.File}",
             _ => $"The certificate {c.File}",
         };
         if (c.IsValid(now))

@@ -2,7 +2,7 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>Checks that prove neither the service nor its failure. A proved failure is a <see cref="NodeLack"/>.
+/// <summary>Checks that prove neither the service nor its failure. A proved failure is a <see cref="NodeImpairment"/>.
 /// </summary>
 internal static class CheckFindings
 {
@@ -29,7 +29,7 @@ internal static class CheckFindings
 
     private static IEnumerable<Finding> Failures(ClusterOverview o, HealthCheck check) =>
         from node in check.FailsOn.Intersect(o.ActiveNames)
-        where check.Kind != CheckKind.Role && !o.Model.Lacks.Any(l => l.Node == node && l.Check == check.Id)
+        where check.Kind != CheckKind.Role && !o.Model.Impairments.Any(l => l.Node == node && l.Check == check.Id)
         let title = $"The check {check.Id} fails on the active node {node}"
         select check.Kind is null && IsActive(o, check, node)
             ? Doubt(Reason.CheckFails, title, "", AskForKind(check.Id))

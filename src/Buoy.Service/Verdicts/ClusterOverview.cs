@@ -48,7 +48,8 @@ public sealed class ClusterOverview
     public ClusterFacts Facts { get; }
 
     public PlacementFacts PlacementFacts => field ??=
-        PlacementFacts.Of(Facts.Cib.Root, Now, Facts.Readers.Patterns, Facts.Membership) with { Lacks = Model.Lacks };
+        PlacementFacts.Of(
+            Facts.Cib.Root, Now, Facts.Readers.Patterns, Facts.Membership) with { Impairments = Model.Impairments };
 
     public DateTimeOffset Now { get; }
 
@@ -74,7 +75,7 @@ public sealed class ClusterOverview
     public ProbeFindings Probes => field ??= new(this);
 
     /// <summary>What each node reports of each built-in balancer that is configured.</summary>
-    public IReadOnlyList<(string Node, BalancerEvidence Balancer)> Balancers { get; }
+    public IReadOnlyList<(string Node, BalancerDiagnostics Balancer)> Balancers { get; }
 
     /// <summary>The primitives by their id in the configuration.</summary>
     internal ILookup<string, ResourceView> Instances { get; }
@@ -89,8 +90,10 @@ public sealed class ClusterOverview
     public IReadOnlyDictionary<string, Finding> Forecasts { get; }
 
     /// <summary>The checks by which an active node serves nobody. It may be active for another service only.</summary>
-    internal IEnumerable<NodeLack> ActiveLacks => Model.Lacks.Where(l => NodesThatNeed(l.Resource).Contains(l.Node)
-        && l is { ServesNobody: true, Kind: not (NodeLack.Start or NodeLack.Restarts or NodeLack.Stalls) });
+    internal IEnumerable<NodeImpairment> ActiveImpairments =>
+        Model.Impairments.Where(l => NodesThatNeed(l.Resource).Contains(l.Node)
+        && l is { ServesNobody: true,
+            Kind: not (NodeImpairment.Start or NodeImpairment.Restarts or NodeImpairment.Stalls) });
 
     public Finding LastEvent => Facts.Failovers is [.., var last]
         ? new(Health.Neutral, $"{Span(Now - last.At)} ago",
@@ -129,7 +132,7 @@ public sealed class ClusterOverview
             NodeReason.Offline => $"{node} is offline",
             NodeReason.Standby => $"{node} is in standby",
             NodeReason.Maintenance => $"{node} is in maintenance",
-            NodeReason.Impaired => LackText.Sentence(placement.LackOf(address, node)!),
+            NodeReason.Impaired => ImpairmentText.Sentence(placement.ImpairmentOf(address, node)!),
             NodeReason.NoQuorum => "the cluster has no quorum",
             _ => (from b in Balancers
                   let error = b.Node == node ? new BalancerFindings(this).Obstacle(node, b.Balancer.Resource) : null

@@ -85,10 +85,10 @@ internal sealed class FencingForecast(ClusterOverview overview)
         return $"A device needs {node} in its pcmk_host_list or pcmk_host_map, and must be allowed on another node.";
     }
 
-    private FencingOutlook? OutlookFor(string node) =>
+    private FencingPreview? OutlookFor(string node) =>
         overview.Facts.Membership.Fencing?.FirstOrDefault(outlook => outlook.Node == node);
 
-    private List<IReadOnlyList<FencingDevice>> WorkingLevels(FencingOutlook outlook) =>
+    private List<IReadOnlyList<FencingDevice>> WorkingLevels(FencingPreview outlook) =>
         [.. outlook.Levels.Where(level => !level.Any(HasFailed))];
 
     private bool HasFailed(FencingDevice device) => device.Nodes.All(node => HasFailedOn(device.Id, node));

@@ -23,7 +23,7 @@ public static class MachineFindings
     public static IEnumerable<Finding> StoppedServices(ClusterOverview o, string node)
     {
         // The built-in balancer may have replaced the unit, and a failed check has a finding of its own.
-        bool isExplained = o.Balancers.Count > 0 || o.Model.Lacks.Any(l => l.Node == node && l.Check is not null);
+        bool isExplained = o.Balancers.Count > 0 || o.Model.Impairments.Any(l => l.Node == node && l.Check is not null);
         var machine = o.Facts.Membership.Evidence?.FirstOrDefault(e => e.Node == node)?.Machine;
         if (isExplained || machine?.StoppedServices is not { } units || !ShouldRunService(o, node))
         {
@@ -79,14 +79,14 @@ public static class MachineFindings
         && check.Results.GetValueOrDefault(node));
 
     /// <summary>systemd neither starts nor enables a masked unit.</summary>
-    private static string Systemctl(MachineEvidence machine, string verb, string unit)
+    private static string Systemctl(MachineDiagnostics machine, string verb, string unit)
     {
         string command = $"systemctl {verb} {unit}";
         bool isMasked = machine.MaskedUnits?.Any(masked => masked == unit || masked == $"{unit}.service") == true;
         return isMasked ? $"systemctl unmask {unit} && {command}" : command;
     }
 
-    private static IEnumerable<Finding> OfNode(ClusterOverview o, string node, MachineEvidence machine)
+    private static IEnumerable<Finding> OfNode(ClusterOverview o, string node, MachineDiagnostics machine)
     {
         if (machine.RingError is { } error)
         {
@@ -117,7 +117,7 @@ public static class MachineFindings
         }
     }
 
-    private static IEnumerable<Finding> DifferentKeys(List<(string Node, MachineEvidence Machine)> machines)
+    private static IEnumerable<Finding> DifferentKeys(List<(string Node, MachineDiagnostics Machine)> machines)
     {
         var known = machines.FindAll(static m => m.Machine.RingDigest is not null);
         if (known.DistinctBy(static m => m.Machine.RingDigest).Count() > 1)

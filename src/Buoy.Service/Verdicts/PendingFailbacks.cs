@@ -8,7 +8,7 @@ public static class PendingFailbacks
     /// <summary>One sentence for each such node.</summary>
     public static List<string> Of(PlacementFacts facts, ServiceModel model)
     {
-        var waiting = model.Recovering.Where(node => model.Lacks.All(l => l.Node != node || l.IsMinor)).ToList();
+        var waiting = model.Recovering.Where(node => model.Impairments.All(l => l.Node != node || l.IsMinor)).ToList();
         if (waiting.Count == 0)
         {
             return [];

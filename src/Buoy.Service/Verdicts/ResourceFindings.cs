@@ -11,17 +11,17 @@ internal sealed class ResourceFindings(ClusterOverview o)
     public IEnumerable<Finding> Outages(IReadOnlyList<ServerRow> rows)
     {
         // Real clients outweigh a check, but for that of the servers: the balancer itself goes by it.
-        var lacks = o.ActiveLacks.Where(l => l.Kind == "servers" || !o.Clients.AreServed).ToList();
+        var impairments = o.ActiveImpairments.Where(l => l.Kind == "servers" || !o.Clients.AreServed).ToList();
         return
         [
             .. o.Instances.Where(r => IsDown(r.Key)).Select(StoppedService).OfType<Finding>(),
-            .. from lack in lacks
-               let advice = lack.Kind == "servers" ? ClientFindings.CheckServers
-                   : MoveAdvice(lack) + LackText.Advice(lack)
-               let passesNowhere = lack is { Check: not null, Fitter.Count: 0 }
-               select Outage(ReasonOf(lack), LackText.Title(lack), "", advice)
-                   with { Quote = lack.Reason, DeniesFailover = passesNowhere },
-            .. from row in lacks.Count == 0 ? rows : []
+            .. from impairment in impairments
+               let advice = impairment.Kind == "servers" ? ClientFindings.CheckServers
+                   : MoveAdvice(impairment) + ImpairmentText.Advice(impairment)
+               let passesNowhere = impairment is { Check: not null, Fitter.Count: 0 }
+               select Outage(ReasonOf(impairment), ImpairmentText.Title(impairment), "", advice)
+                   with { Quote = impairment.Reason, DeniesFailover = passesNowhere },
+            .. from row in impairments.Count == 0 ? rows : []
                where row.Name == "BACKEND" && row.State.StartsWith("DOWN", StringComparison.Ordinal)
                select Outage(
                    Reason.BackendDown, $"Backend {row.Proxy} has no server up", "", ClientFindings.CheckServers),
@@ -42,17 +42,19 @@ internal sealed class ResourceFindings(ClusterOverview o)
         .. from l in o.Model.ForeignListeners
            select Warning(Reason.ForeignListener, $"{l.Resource} shares its ports on {l.Node}", "",
                ForeignListener.Advice) with { Quote = l.Text },
-        .. from same in LackText.Grouped(o.Model)
-           let lack = same.First
-           where o.Takeover.All(t => t.Quote != lack.Reason)
-           let isStart = lack.Kind == NodeLack.Start
-           let advice = o.ActiveNames.Contains(lack.Node) ? LackText.Advice(lack)
-               : LackText.StandbyAdvice(lack, o.Model)
-           select Warning(ReasonOf(lack), isStart ? $"{lack.Node} could not start {lack.Resource} now" : same.Title, "",
-               advice) with { Quote = lack.Reason, IsCause = isStart && IsDown(lack.Resource) },
+        .. from same in ImpairmentText.Grouped(o.Model)
+           let impairment = same.First
+           where o.Takeover.All(t => t.Quote != impairment.Reason)
+           let isStart = impairment.Kind == NodeImpairment.Start
+           let advice = o.ActiveNames.Contains(impairment.Node) ? ImpairmentText.Advice(impairment)
+               : ImpairmentText.StandbyAdvice(impairment, o.Model)
+           select Warning(ReasonOf(impairment),
+               isStart ? $"{impairment.Node} could not start {impairment.Resource} now" : same.Title, "",
+               advice) with { Quote = impairment.Reason, IsCause = isStart && IsDown(impairment.Resource) },
     ];
 
-    private static Reason ReasonOf(NodeLack lack) => lack.Check is null ? Reason.NodeImpaired : Reason.CheckFails;
+    private static Reason ReasonOf(NodeImpairment impairment) =>
+        impairment.Check is null ? Reason.NodeImpaired : Reason.CheckFails;
 
     private static Finding Stopped(string id) =>
         Outage(Reason.ResourceStopped, $"{id} is stopped", $"For the reason: buoy explain {id}");
@@ -97,10 +99,10 @@ internal sealed class ResourceFindings(ClusterOverview o)
         && !o.Model.Checks.Any(c => c.Kind != CheckKind.Preference && c.Addresses.Contains(ip.Id));
 
     /// <summary>Without a mark, no weight of a check outweighs a move by hand.</summary>
-    private string? MoveAdvice(NodeLack lack) => (
+    private string? MoveAdvice(NodeImpairment impairment) => (
         from move in o.Model.Locations
-        where lack.IsPresumed && move.Id == $"cli-prefer-{move.Resource}" && move.Node == lack.Node
-            && o.Model.Resources.Find(lack.Resource)?.IsWithin(move.Resource) == true
+        where impairment.IsPresumed && move.Id == $"cli-prefer-{move.Resource}" && move.Node == impairment.Node
+            && o.Model.Resources.Find(impairment.Resource)?.IsWithin(move.Resource) == true
         select $"A move by hand keeps the floating IP there; crm resource clear {move.Resource} ends that. ")
         .FirstOrDefault();
 }

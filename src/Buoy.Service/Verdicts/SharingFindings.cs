@@ -16,7 +16,7 @@ public static class SharingFindings
         + $"{CibTime.FromUnix(c.At).ToLocalTime():yyyy-MM-dd HH:mm:ss} is not in effect");
 
     /// <summary>The nodes that keep the cluster from protecting connections, where that is a fault.</summary>
-    public static IReadOnlyList<ProtectionLackReport> ProtectionLacks(MembershipReport? ring) =>
+    public static IReadOnlyList<ProtectionGapReport> ProtectionGaps(MembershipReport? ring) =>
         ring?.ProtectionDetails is { IsQuiet: false } details ? details.Lacks : [];
 
     /// <summary>Each node whose file is not that of the node where the resource runs, or else of the first.</summary>
@@ -39,7 +39,7 @@ public static class SharingFindings
     {
         bool filesDiffer = o.Facts.Membership.Sharing is { } sharing
             && (sharing.Differences.Count > 0 || sharing.Problems.Any(static p => p.Kind is "unloaded" or "apply"));
-        bool lacksServers = o.ActiveLacks.Any(static lack => lack.Kind == "servers")
+        bool lacksServers = o.ActiveImpairments.Any(static impairment => impairment.Kind == "servers")
             || o.Clients.Problems.Any(static p => p is { Reason: Reason.BackendDown, Impact: Impact.Outage });
         bool hasStandby =
             o.View.Nodes.Any(n => n is { Online: true, Standby: false } && !o.ActiveNames.Contains(n.Name));
@@ -56,9 +56,9 @@ public static class SharingFindings
         .. from conflict in facts.Membership.Conflicts ?? []
            select Warning(Reason.ConfigurationConflict, "A configuration change lost in a conflict",
                facts.Spelled(ConflictAdvice)) with { Quote = Conflict(conflict) },
-        .. from lack in ProtectionLacks(facts.Membership)
-           select Warning(Reason.NoProtection, $"{lack.Node} cannot continue connections",
-               "New connections are not protected.") with { Quote = lack.Lack },
+        .. from impairment in ProtectionGaps(facts.Membership)
+           select Warning(Reason.NoProtection, $"{impairment.Node} cannot continue connections",
+               "New connections are not protected.") with { Quote = impairment.Lack },
         .. from file in Files(facts.Membership, view)
            group file.File by file.Node into files
            select Warning(Reason.FilesDiffer, $"Files differ on {files.Key}", "buoy diff shows how.",

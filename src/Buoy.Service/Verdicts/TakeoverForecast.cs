@@ -10,30 +10,30 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
     public const string CorrectFiles = "Correct that, so that the files fit all nodes. Then: buoy apply";
 
     /// <summary>Each reason costs a run of the scheduler, and a card has room for few.</summary>
-    private const int MostReasons = 3;
+    private const int MaxReasons = 3;
 
     private readonly ClusterFacts _facts = overview.Facts;
     private readonly StatusView _view = overview.View;
     private readonly ServiceModel _model = overview.Model;
 
-    /// <param name="holder">The node that fails.</param>
-    public Finding Without(string holder)
+    /// <param name="owner">The node that fails.</param>
+    public Finding Without(string owner)
     {
-        if (Obstacle(holder) is { } obstacle)
+        if (Obstacle(owner) is { } obstacle)
         {
             return obstacle;
         }
 
         // Of the clones, only a floating IP that all nodes have is needed elsewhere.
-        var after = Placement.Of(overview.PlacementFacts, new() { Lost = holder });
+        var after = Placement.Of(overview.PlacementFacts, new() { Lost = owner });
         var needed = _view.Resources.SelectMany(static top => top.Primitives(), static (top, r) => (top.Kind, r))
             .Where(p => p.Kind is "primitive" or "group" || overview.Shared.Contains(p.r.Name)).Select(static p => p.r)
-            .Where(r => r.On.Any(at => at.Node.Name == holder) && !FencingForecast.IsDevice(r)).ToList();
+            .Where(r => r.On.Any(at => at.Node.Name == owner) && !FencingForecast.IsDevice(r)).ToList();
         var stuck = needed.FindAll(r => !after.NodesOf(r.Name).Any());
         if (stuck.Exists(ClusterOverview.IsAddress))
         {
-            return WithoutQuorum(after, holder) ?? AfterPromotion(stuck, holder)
-                ?? No(Why(after, stuck, holder), Release(stuck, holder));
+            return WithoutQuorum(after, owner) ?? AfterPromotion(stuck, owner)
+                ?? No(Why(after, stuck, owner), Release(stuck, owner));
         }
 
         // Beside a shared address, the others are only for the servers' responses.
@@ -41,40 +41,41 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         var fronts = shared.Count > 0 ? shared : needed;
         bool Serves(ResourceView r, string node) => after.ReasonFor(r.Name, node) == NodeReason.Serves;
         if (fronts.Find(r => ClusterOverview.IsAddress(r) && after.NodesOf(r.Name).All(node => !Serves(r, node)))
-            is { } unserved && after.LackOf(unserved.Name, after.NodesOf(unserved.Name).First()) is { } lack)
+            is { } unserved
+                && after.ImpairmentOf(unserved.Name, after.NodesOf(unserved.Name).First()) is { } impairment)
         {
-            return No($"{LackText.Title(lack)}.", LackText.StandbyAdvice(lack, _model))
-                with { Quote = lack.Reason };
+            return No($"{ImpairmentText.Title(impairment)}.", ImpairmentText.StandbyAdvice(impairment, _model))
+                with { Quote = impairment.Reason };
         }
 
         if (stuck.Count > 0)
         {
-            return Finding.Warning(Reason.NoFailover, "Partly ready", Why(after, stuck, holder),
-                Release(stuck, holder));
+            return Finding.Warning(Reason.NoFailover, "Partly ready", Why(after, stuck, owner),
+                Release(stuck, owner));
         }
 
-        List<string> heirs = shared.Count == 0 ? [.. needed.SelectMany(r => after.NodesOf(r.Name)).Distinct()]
+        List<string> successors = shared.Count == 0 ? [.. needed.SelectMany(r => after.NodesOf(r.Name)).Distinct()]
             : [.. shared.SelectMany(r => after.NodesOf(r.Name).Where(node => Serves(r, node))).Distinct()
                 .Order(StringComparer.Ordinal)];
-        if (heirs.Count == 0)
+        if (successors.Count == 0)
         {
-            return new(Health.Neutral, "Nothing would move", $"{holder} runs only clones.");
+            return new(Health.Neutral, "Nothing would move", $"{owner} runs only clones.");
         }
 
         // A preference with a weight bans no node.
-        string failing = string.Concat(_model.FailedChecks.Where(c => heirs.Contains(c.Node)).Take(1)
+        string failing = string.Concat(_model.FailedChecks.Where(c => successors.Contains(c.Node)).Take(1)
             .Select(static c => $", but the check {c.Check} fails on {c.Node}"));
         List<(string Id, string Node)> starts = [.. after.Actions["start"]];
-        return WithoutBalancer(starts, heirs) ?? WithStoppedUnit(heirs) ?? WithUnknownCheck(starts)
-            ?? new(Health.Good, $"{Finding.And(heirs)} {(heirs.Count == 1 ? "is" : "are")} ready",
-                $"to take over if {holder} fails{failing}");
+        return WithoutBalancer(starts, successors) ?? WithStoppedUnit(successors) ?? WithUnknownCheck(starts)
+            ?? new(Health.Good, $"{Finding.And(successors)} {(successors.Count == 1 ? "is" : "are")} ready",
+                $"to take over if {owner} fails{failing}");
     }
 
     private static Finding No(string why, string? advice) =>
         Finding.Warning(Reason.NoFailover, "No node can take over", why, advice)
             with { Forecast = Forecast.Impossible };
 
-    private Finding? WithoutQuorum(Placement after, string holder)
+    private Finding? WithoutQuorum(Placement after, string owner)
     {
         if (after.MayServe)
         {
@@ -84,22 +85,22 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         var ring = _facts.Membership;
         if (ring.Witness is { State: "together" or "absent" } witness)
         {
-            return No($"{_view.Nodes.First(n => n.Name != holder).Name} does not reach the witness {witness.Host}.",
+            return No($"{_view.Nodes.First(n => n.Name != owner).Name} does not reach the witness {witness.Host}.",
                 _facts.ReachWitness());
         }
 
-        string why = $"Without {holder} the others would have no quorum";
+        string why = $"Without {owner} the others would have no quorum";
         return _facts.AbsentVoters.FirstOrDefault() is { } absent
             ? No($"{why}, because the vote of {absent} is missing.", _facts.BringBack(absent))
             : No($"{why}.", $"They need a witness or another node. {_facts.AddNode()}");
     }
 
     /// <summary>The real start of a waiting balancer knows more than any check of its files.</summary>
-    private Finding? WithoutBalancer(List<(string Id, string Node)> starts, List<string> heirs)
+    private Finding? WithoutBalancer(List<(string Id, string Node)> starts, List<string> successors)
     {
         var balancers = new BalancerFindings(overview);
         var failed = from start in starts
-                     let error = heirs.Contains(start.Node) ? balancers.Obstacle(start.Node, start.Id) : null
+                     let error = successors.Contains(start.Node) ? balancers.Obstacle(start.Node, start.Id) : null
                      where error is not null
                      select No($"{start.Node} cannot run {start.Id}.", CorrectFiles) with { Quote = error };
         var missing = from t in _facts.Membership.Takeovers ?? []
@@ -109,7 +110,7 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         return failed.Concat(missing).FirstOrDefault();
     }
 
-    private Finding? WithStoppedUnit(List<string> heirs) => heirs.Except(overview.ActiveNames)
+    private Finding? WithStoppedUnit(List<string> successors) => successors.Except(overview.ActiveNames)
         .SelectMany(node => MachineFindings.StoppedServices(overview, node))
         .Select(static stopped => No(stopped.Sentence, stopped.Advice)).FirstOrDefault();
 
@@ -123,31 +124,32 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
             with { Forecast = Forecast.Unproved }).FirstOrDefault();
 
     /// <summary>Null: more than a check of the role keeps these resources off the other nodes.</summary>
-    private Finding? AfterPromotion(List<ResourceView> stuck, string holder)
+    private Finding? AfterPromotion(List<ResourceView> stuck, string owner)
     {
         var roles = _model.Checks.Where(c => c is { Kind: CheckKind.Role, Resource.IsDisabled: false }
-            && c.Results.GetValueOrDefault(holder) && c.FailsOn.Any()).Select(static c => c.Id).ToList();
+            && c.Results.GetValueOrDefault(owner) && c.FailsOn.Any()).Select(static c => c.Id).ToList();
         if (roles.Count == 0)
         {
             return null;
         }
 
-        var after = Placement.Of(overview.PlacementFacts, new() { Lost = holder, Passing = roles });
-        return !stuck.TrueForAll(r => after.NodesOf(r.Name).Any(node => after.LackOf(r.Name, node) is null)) ? null
+        var after = Placement.Of(overview.PlacementFacts, new() { Lost = owner, Passing = roles });
+        return !stuck.TrueForAll(r => after.NodesOf(r.Name).Any(node => after.ImpairmentOf(r.Name, node) is null))
+            ? null
             : new(Health.Neutral, "It follows the primary",
                 $"A node takes over once {Finding.And(roles)} passes there.") { Forecast = Forecast.FollowsRole };
     }
 
     /// <summary>The operator's settings that rule a failover out, and for which the scheduler has no plain words.
     /// </summary>
-    private Finding? Obstacle(string holder)
+    private Finding? Obstacle(string owner)
     {
         if (_view.Status.MaintenanceMode)
         {
             return No("The cluster is in maintenance mode.", EndMaintenance);
         }
 
-        var others = _view.Nodes.Where(n => n.Name != holder && n.Kind == "cluster").ToList();
+        var others = _view.Nodes.Where(n => n.Name != owner && n.Kind == "cluster").ToList();
         if (others.Count == 0)
         {
             return _facts.UnknownVoters.FirstOrDefault() is { } voter
@@ -161,18 +163,18 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
                 _facts.BringBack(others[0]));
         }
 
-        if (_view.Nodes.Any(n => n.Name == holder && n.Maintenance))
+        if (_view.Nodes.Any(n => n.Name == owner && n.Maintenance))
         {
-            return No($"{holder} is in maintenance.", $"crm node ready {holder}");
+            return No($"{owner} is in maintenance.", $"crm node ready {owner}");
         }
 
-        return new FencingForecast(overview).Obstacle(holder) is var (why, advice) ? No(why, advice) : null;
+        return new FencingForecast(overview).Obstacle(owner) is var (why, advice) ? No(why, advice) : null;
     }
 
     /// <summary>The command that removes one obstacle of resources that would not start on another node.</summary>
-    private string Release(List<ResourceView> stuck, string holder)
+    private string Release(List<ResourceView> stuck, string owner)
     {
-        if (_model.FailedChecks.FirstOrDefault(c => c.Node != holder) is ({ } node, var check))
+        if (_model.FailedChecks.FirstOrDefault(c => c.Node != owner) is ({ } node, var check))
         {
             return $"The check {check} fails on {node}. {CheckFindings.Advice(check)}";
         }
@@ -182,11 +184,11 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
                         where r.Maintenance || !r.Managed
                         select r.Maintenance ? $"crm resource maintenance {r.Id} off" : $"crm resource manage {r.Id}";
         var banned = from ban in _model.Locations
-                     where all.Exists(r => r.Id == ban.Resource) && ban.Node != holder
+                     where all.Exists(r => r.Id == ban.Resource) && ban.Node != owner
                          && (ban.Id.StartsWith("cli-ban", StringComparison.Ordinal) || ban.Score == "-INFINITY")
                      select $"If the ban is not intended: crm configure delete {ban.Id}";
         var failed = from failure in _model.FailCounts
-                     where failure.Node != holder && stuck.Exists(r => r.Id == failure.Resource)
+                     where failure.Node != owner && stuck.Exists(r => r.Id == failure.Resource)
                      select $"Once the cause is gone: crm resource cleanup {failure.Resource}";
         return unmanaged.Concat(failed).Concat(banned).FirstOrDefault($"For the reason: buoy explain {stuck[0].Id}");
     }
@@ -210,12 +212,12 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
     }
 
     /// <summary>Each resource's reason: one is often stuck only because another is.</summary>
-    private string Why(Placement after, List<ResourceView> stuck, string holder) =>
-        string.Join(' ', stuck.Take(MostReasons).Select(r =>
+    private string Why(Placement after, List<ResourceView> stuck, string owner) =>
+        string.Join(' ', stuck.Take(MaxReasons).Select(r =>
         {
             var explained = PlacementExplainer.Scores(after, r.Id, overview.Now, _facts.Readers.Patterns) ?? [];
             var reasons = explained.SelectMany(static e => e.Nodes)
-                .Where(n => n.Node != holder && n is { Verdict: "impossible", Reasons.Count: > 0 })
+                .Where(n => n.Node != owner && n is { Verdict: "impossible", Reasons.Count: > 0 })
                 .Select(n => $"on {n.Node}: {LastingFailure(r.Name, n.Node) ?? string.Join(", ", n.Reasons)}")
                 .DefaultIfEmpty(string.Join(": ", explained.SelectMany(static e => e.Blocks).Prepend("elsewhere")));
             return $"{r.Id} would not start {string.Join("; ", reasons)}.";

@@ -60,7 +60,7 @@ public sealed class Verdict
         {
             // A node that is cut off cannot tell that from the death of the others, so it still raises the alarm.
             string absent = Finding.And(_o.View.Nodes.Where(static n => !n.Online).Select(static n => n.Name));
-            bool hasClients = _o.ActiveNames.Count > 0 && _o.Clients.AreServed && !_o.ActiveLacks.Any();
+            bool hasClients = _o.ActiveNames.Count > 0 && _o.Clients.AreServed && !_o.ActiveImpairments.Any();
             bool mayBeCutOff = absent != "" && !hasClients && (Served == false || !_o.Facts.Membership.Quorate);
             return !HasAddresses ? "no floating IP is configured" : ServiceClaim(mayBeCutOff)
                 + CheckFindings.Undeclared(_o) + (mayBeCutOff ? $"; unknown here: whether they reach {absent}" : "")
@@ -77,7 +77,7 @@ public sealed class Verdict
     {
         bool isAvailable = node is { Online: true, Standby: false, Maintenance: false, Pending: false }
             && !_o.View.Status.MaintenanceMode;
-        bool isImpaired = _o.Model.Lacks.Any(l => l.Node == node.Name && l.PreventsTakeover)
+        bool isImpaired = _o.Model.Impairments.Any(l => l.Node == node.Name && l.PreventsTakeover)
             || _o.Model.FailCounts.Any(f => f.Node == node.Name && double.IsPositiveInfinity(f.Count));
         bool leavesNodeAlone = _o.Forecasts.Any(f => f.Key != node.Name && f.Value.Forecast == Forecast.Impossible);
         return isAvailable && !isImpaired && !leavesNodeAlone;
@@ -137,7 +137,7 @@ public sealed class Verdict
         }
 
         // A probe cannot tell whether its fault would follow the floating IP.
-        bool lacksEvidence = StandbysLack()
+        bool lacksEvidence = AreStandbysImpaired()
             || found.Exists(static f => f.DeniesFailover || f.Reason is Reason.ProbeFails or Reason.ProbeUnusable)
             || _o.Takeover.Any(static t => t.Forecast is Forecast.Unproved or Forecast.FollowsRole);
         return lacksEvidence ? null : true;
@@ -170,7 +170,7 @@ public sealed class Verdict
             return $"some or all clients are not served; active: {Finding.And(_o.ActiveNames)}";
         }
 
-        if (Served is null || _o.ActiveLacks.Any() || (mayBeCutOff && _o.Clients.Problems.Any()))
+        if (Served is null || _o.ActiveImpairments.Any() || (mayBeCutOff && _o.Clients.Problems.Any()))
         {
             return $"some clients may not be served; active: {Finding.And(_o.ActiveNames)}";
         }
@@ -185,18 +185,19 @@ public sealed class Verdict
     private string FailoverClaim() => FailoverReady switch
     {
         false => "but a failover would not work now",
-        _ when _o.Files?.Health == Health.Warning || StandbysLack() => "but a failover would change the service",
+        _ when _o.Files?.Health == Health.Warning || AreStandbysImpaired() => "but a failover would change the service",
         null when _o.Takeover.All(static t => t.Health <= Health.Good) => "and the floating IP follows the primary",
         null => "but a failover is in doubt",
         _ => "and a failover would work",
     };
 
     /// <summary>Each standby lacks something that another node has.</summary>
-    private bool StandbysLack()
+    private bool AreStandbysImpaired()
     {
         var standbys = _o.View.Nodes.Where(n => n.Online && !_o.ActiveNames.Contains(n.Name)).ToList();
         bool backEachOther = _o.Active.Count(static n => n.Serves) > 1;
         return !backEachOther && standbys.Count > 0
-            && standbys.TrueForAll(n => _o.Model.Lacks.Any(l => l.Node == n.Name && !l.IsMinor && l.Fitter.Count > 0));
+            && standbys.TrueForAll(
+                n => _o.Model.Impairments.Any(l => l.Node == n.Name && !l.IsMinor && l.Fitter.Count > 0));
     }
 }

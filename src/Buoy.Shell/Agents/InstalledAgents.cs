@@ -23,7 +23,7 @@ public sealed class InstalledAgents : IAgentMetadata
 
     /// <inheritdoc/>
     public IReadOnlyList<string> Providers =>
-        [.. Folders().Union(BuiltInAgents.All.Select(static a => a.Provider)).Order(StringComparer.Ordinal)];
+        [.. Directories().Union(BuiltInAgents.All.Select(static a => a.Provider)).Order(StringComparer.Ordinal)];
 
     /// <inheritdoc/>
     public string? MetaData(string name) => _known.GetOrAdd(
@@ -63,13 +63,13 @@ public sealed class InstalledAgents : IAgentMetadata
             return split;
         }
 
-        string? other = Folders().Order(StringComparer.Ordinal).FirstOrDefault(p => File.Exists(Script(p, type)));
+        string? other = Directories().Order(StringComparer.Ordinal).FirstOrDefault(p => File.Exists(Script(p, type)));
         return ("ocf", other ?? BuiltInAgents.All.FirstOrDefault(a => a.Type == type)?.Provider ?? "heartbeat", type);
     }
 
     private string Script(string provider, string type) => Path.Combine(_root, "resource.d", provider, type);
 
-    private IEnumerable<string> Folders() => Directory.Exists(Path.Combine(_root, "resource.d"))
+    private IEnumerable<string> Directories() => Directory.Exists(Path.Combine(_root, "resource.d"))
         ? Directory.EnumerateDirectories(Path.Combine(_root, "resource.d")).Select(d => Path.GetFileName(d)!)
         : [];
 
@@ -82,7 +82,7 @@ public sealed class InstalledAgents : IAgentMetadata
     /// <summary>Runs an agent's action here and now, past the cluster.</summary>
     /// <param name="agent">CLASS:[PROVIDER:]TYPE.</param>
     /// <param name="rsc">The resource's name; null where none is meant.</param>
-    public AgentAnswer Run(
+    public AgentRunResult Run(
         string agent, string action, string? rsc, IReadOnlyDictionary<string, string> parameters, TimeSpan limit)
     {
         string[] parts = agent.Split(':');
@@ -90,7 +90,7 @@ public sealed class InstalledAgents : IAgentMetadata
             : SystemAgents.Program(parts[0], parts[^1]);
         if (program is null || !File.Exists(program))
         {
-            return new AgentAnswer(5, "", $"{agent} is not installed");
+            return new AgentRunResult(5, "", $"{agent} is not installed");
         }
 
         var start = new ProcessStartInfo(program, action);
@@ -106,7 +106,8 @@ public sealed class InstalledAgents : IAgentMetadata
             start.Environment[name == "OCF_CHECK_LEVEL" ? name : "OCF_RESKEY_" + name] = value;
         }
 
-        return Execute(start, limit) ?? new AgentAnswer(1, "", $"{program} cannot be started or did not end in time");
+        return Execute(start, limit)
+            ?? new AgentRunResult(1, "", $"{program} cannot be started or did not end in time");
     }
 
     private string? Ask(string name)
@@ -131,7 +132,7 @@ public sealed class InstalledAgents : IAgentMetadata
     }
 
     /// <summary>Runs a program; null where it cannot be started or does not end in time.</summary>
-    internal static AgentAnswer? Execute(ProcessStartInfo start, TimeSpan limit)
+    internal static AgentRunResult? Execute(ProcessStartInfo start, TimeSpan limit)
     {
         start.RedirectStandardOutput = start.RedirectStandardError = true;
         try
@@ -145,7 +146,7 @@ public sealed class InstalledAgents : IAgentMetadata
                 return null;
             }
 
-            return new AgentAnswer(p.ExitCode, output.Result, errors.Result);
+            return new AgentRunResult(p.ExitCode, output.Result, errors.Result);
         }
         catch (Win32Exception)
         {
@@ -157,7 +158,7 @@ public sealed class InstalledAgents : IAgentMetadata
 
 /// <summary>What an agent answered.</summary>
 /// <param name="Status">Its exit status, as OCF numbers them.</param>
-public sealed record AgentAnswer(int Status, string Output, string Errors)
+public sealed record AgentRunResult(int Status, string Output, string Errors)
 {
     /// <summary>The reason it gave (ocf-exit-reason); null where it gave none.</summary>
     public string? Reason => Errors.Split('\n').LastOrDefault(l => l.StartsWith("ocf-exit-reason:",

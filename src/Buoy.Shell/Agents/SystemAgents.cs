@@ -5,13 +5,13 @@ namespace Buoy.Shell.Agents;
 /// <summary>What of the system itself can be a resource: init scripts, units of systemd, fence agents.</summary>
 internal static class SystemAgents
 {
-    private static readonly string[] UnitFolders =
+    private static readonly string[] UnitDirectories =
         ["/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
 
     /// <summary>Runs the fence devices of cluster-glue.</summary>
     private const string PluginHost = "stonith";
 
-    private static readonly string[] ProgramFolders = ["/usr/sbin", "/sbin", "/usr/local/sbin"];
+    private static readonly string[] ProgramDirectories = ["/usr/sbin", "/sbin", "/usr/local/sbin"];
 
     /// <summary>Whether systemd runs this machine.</summary>
     public static bool HasSystemd { get; } = Directory.Exists("/run/systemd/system");
@@ -22,7 +22,8 @@ internal static class SystemAgents
         "lsb" => Scripts(),
         "systemd" => HasSystemd ? Units() : [],
         "service" => [.. Scripts().Concat(HasSystemd ? Units() : []).Distinct().Order(StringComparer.Ordinal)],
-        "stonith" => [.. ProgramFolders.Where(Directory.Exists).SelectMany(d => Directory.EnumerateFiles(d, "fence_*"))
+        "stonith" =>
+            [.. ProgramDirectories.Where(Directory.Exists).SelectMany(d => Directory.EnumerateFiles(d, "fence_*"))
             .Select(f => Path.GetFileName(f)!).Concat(Plugins()).Distinct().Order(StringComparer.Ordinal)],
         _ => [],
     };
@@ -31,7 +32,7 @@ internal static class SystemAgents
     public static string? Program(string cls, string type) => cls switch
     {
         "lsb" or "service" => Path.Combine("/etc/init.d", type),
-        "stonith" => ProgramFolders.Select(d => Path.Combine(d, type)).FirstOrDefault(File.Exists),
+        "stonith" => ProgramDirectories.Select(d => Path.Combine(d, type)).FirstOrDefault(File.Exists),
         _ => null,
     };
 
@@ -83,7 +84,7 @@ internal static class SystemAgents
         : [];
 
     private static List<string> Units() =>
-        [.. UnitFolders.Where(Directory.Exists).SelectMany(d => Directory.EnumerateFiles(d, "*.service"))
+        [.. UnitDirectories.Where(Directory.Exists).SelectMany(d => Directory.EnumerateFiles(d, "*.service"))
             .Select(f => Path.GetFileNameWithoutExtension(f)).Where(f => !f.EndsWith('@')).Distinct()
             .Order(StringComparer.Ordinal)];
 

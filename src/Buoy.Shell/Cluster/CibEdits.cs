@@ -273,7 +273,7 @@ public sealed class CibEdits(ICibSource source, string client)
         || l.Descendants("expression").Any(x => (string?)x.Attribute("value") == node);
 
     private static bool HasEnded(XElement l, DateTimeOffset at) => l.Descendants("date_expression").Any(d =>
-        IsoMoment.Parse((string?)d.Attribute("end"), at.ToLocalTime()) <= at);
+        IsoDateTime.Parse((string?)d.Attribute("end"), at.ToLocalTime()) <= at);
 
     private static CibOperation Place(
         string id, (string Rsc, string Node, string Score, bool Promoted) what, DateTimeOffset? until,

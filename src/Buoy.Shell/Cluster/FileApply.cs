@@ -22,7 +22,7 @@ public sealed class FileApply(ControlConnection daemon, TextWriter output, TextW
 
     public bool IsDryRun { get; init; }
 
-    public IApplyTrial? Trial { get; init; }
+    public IApplyTrial? Validator { get; init; }
 
     public void Run(string? resource)
     {
@@ -129,7 +129,7 @@ public sealed class FileApply(ControlConnection daemon, TextWriter output, TextW
             Version = served.Current ?? before.InEffect ?? served.Snapshot, Previous = before.Version ?? "",
         };
         bool isIdle = staged.TrueForAll(static r => r.IsCurrent);
-        var trial = isIdle ? null : Trial;
+        var trial = isIdle ? null : Validator;
         trial?.Before(request.Resource!);
         string? undone = served.Latest ?? (isRepeated ? before.Version ?? "" : null);
         var loaded = Commit(request with { Previous = undone ?? (isIdle ? null : served.Snapshot) })

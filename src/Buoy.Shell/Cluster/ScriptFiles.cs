@@ -6,7 +6,7 @@ namespace Buoy.Shell.Cluster;
 /// <summary>Reads the scripts that a command runs. A disk can stall, so the daemon's loop must not call it.</summary>
 public static partial class ScriptFiles
 {
-    private const int LongestScript = 1 << 20;
+    private const int MaxScript = 1 << 20;
 
     /// <summary>A command with the scripts that it names, without their comment lines.</summary>
     public static string Text(string command, string? directory) =>
@@ -46,7 +46,7 @@ public static partial class ScriptFiles
     {
         var file = File.ResolveLinkTarget(path, returnFinalTarget: true) as FileInfo ?? new FileInfo(path);
         bool isNamedSo = Path.GetExtension(path) is ".sh" or ".py";
-        if (file is not { Exists: true, Length: > 0 and < LongestScript }
+        if (file is not { Exists: true, Length: > 0 and < MaxScript }
             || !(isProgram || isNamedSo || file.UnixFileMode.HasFlag(UnixFileMode.UserExecute))
             || (!isProgram && !isNamedSo && Path.GetDirectoryName(path) is "/bin" or "/usr/bin" or "/usr/sbin"))
         {

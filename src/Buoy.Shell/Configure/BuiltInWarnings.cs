@@ -34,7 +34,7 @@ public static class BuiltInWarnings
             return null;
         }
 
-        return $"{Nearest.Question(name, names)} crm ra info {agent.Name} lists the parameters".TrimStart();
+        return $"{NameSuggestions.DidYouMean(name, names)} crm ra info {agent.Name} lists the parameters".TrimStart();
     }
 
     /// <summary>A check's script that is missing, or a mark that names no floating IP.</summary>
@@ -52,10 +52,10 @@ public static class BuiltInWarnings
             yield return $"{check.Id}: script {path} does not exist on this node, so the check fails here";
         }
 
-        foreach (string id in ServiceChecks.NamesIn(check.Meta(ServiceChecks.Mark))
+        foreach (string id in ServiceChecks.NamesIn(check.Meta(ServiceChecks.MetaAttribute))
             .Where(id => !ServiceChecks.AddressesIn(resources, id).Any()))
         {
-            yield return $"{check.Id}: {ServiceChecks.Mark} has \"{id}\", expected a floating IP, a group with one, "
+            yield return $"{check.Id}: {ServiceChecks.MetaAttribute} has \"{id}\", expected a floating IP, a group with one, "
                 + $"or {ServiceChecks.None}";
         }
 
@@ -71,7 +71,7 @@ public static class BuiltInWarnings
         else if (kind != CheckKinds.Declared(resources, check))
         {
             yield return $"{check.Id}: {CheckKinds.Attribute}={text} has no effect beside "
-                + $"{ServiceChecks.Mark}={check.Meta(ServiceChecks.Mark)}";
+                + $"{ServiceChecks.MetaAttribute}={check.Meta(ServiceChecks.MetaAttribute)}";
         }
     }
 

@@ -211,11 +211,11 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             }
         }
 
-        if (r.Name.LocalName is "clone" or "master" && long.TryParse(Meta(r, "clone-node-max"), out long most)
-            && most > 1
+        if (r.Name.LocalName is "clone" or "master" && long.TryParse(Meta(r, "clone-node-max"), out long max)
+            && max > 1
             && !CibBoolean.IsTrue(Meta(r, "globally-unique")))
         {
-            Error("resources", $"Ignoring clone-node-max of {most} for {id} because anonymous clones support only one "
+            Error("resources", $"Ignoring clone-node-max of {max} for {id} because anonymous clones support only one "
                 + "instance per node");
         }
 

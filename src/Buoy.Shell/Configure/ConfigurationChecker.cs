@@ -19,7 +19,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
         "local-variables", "maintenance",
         "migration-threshold", "multiple-active", "priority", "requires", "resource-stickiness", "restart-type",
         "target-role", "remote-node", "remote-addr", "remote-port", "remote-connect-timeout", "remote-allow-migrate",
-        "description", "provides", ServiceChecks.Mark, CheckKinds.Attribute, Preemption.Attribute,
+        "description", "provides", ServiceChecks.MetaAttribute, CheckKinds.Attribute, Preemption.Attribute,
     ];
 
     private static readonly HashSet<string> CloneAttributes =
@@ -270,8 +270,8 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
     private void Timeout(string id, string op, string? given, string? standard, string? advised)
     {
         // What is no time is no time-out either.
-        if (CibTime.Milliseconds(advised) is not { } least || (given ?? standard) is not { } text
-            || (CibTime.Milliseconds(text) ?? -1) >= least)
+        if (CibTime.Milliseconds(advised) is not { } min || (given ?? standard) is not { } text
+            || (CibTime.Milliseconds(text) ?? -1) >= min)
         {
             return;
         }

@@ -80,7 +80,7 @@ public sealed partial class ConfigureSession
     {
         try
         {
-            IReadOnlyList<string> both = CibHandover.Apply(_source, _base, _cib, "cibadmin");
+            IReadOnlyList<string> both = CibCommit.Apply(_source, _base, _cib, "cibadmin");
             if (both.Count > 0)
             {
                 return Again is not null ? Repeat() : Refused(both);

@@ -120,7 +120,7 @@ public sealed partial class ConfigureSession
             else if (refs.Count > 0)
             {
                 Simplify(c);
-                _messages.Info($"constraint {Word(c)}:{IdOf(c)} updated");
+                _messages.Info($"constraint {KeywordOf(c)}:{IdOf(c)} updated");
             }
         }
 
@@ -136,7 +136,7 @@ public sealed partial class ConfigureSession
 
     private void Hanging(XElement e)
     {
-        _messages.Info($"hanging {Word(e)}:{IdOf(e)} deleted");
+        _messages.Info($"hanging {KeywordOf(e)}:{IdOf(e)} deleted");
         DeleteObject(e);
     }
 
@@ -234,7 +234,7 @@ public sealed partial class ConfigureSession
     private void Renamed(string old, string name)
     {
         foreach (XAttribute mark in SectionOf("resources").Descendants("meta_attributes").Elements("nvpair")
-            .Where(static p => (string?)p.Attribute("name") == ServiceChecks.Mark).Attributes("value"))
+            .Where(static p => (string?)p.Attribute("name") == ServiceChecks.MetaAttribute).Attributes("value"))
         {
             if (ServiceChecks.NamesIn(mark.Value).Contains(old))
             {
@@ -260,7 +260,7 @@ public sealed partial class ConfigureSession
 
             if (changed)
             {
-                _messages.Info($"modified {Word(c)}:{(string?)c.Attribute("id")} from {old} to {name}");
+                _messages.Info($"modified {KeywordOf(c)}:{(string?)c.Attribute("id")} from {old} to {name}");
             }
         }
     }
@@ -323,8 +323,8 @@ public sealed partial class ConfigureSession
         if (primitive.Name != "primitive" || primitive.Parent?.Name != "resources")
         {
             _messages.Error(primitive.Parent?.Name == "resources"
-                ? $"a group may contain only primitives; {a[2]} is {Word(primitive)}"
-                : $"Cannot create group:{a[0]}: Child {Word(primitive)}:{a[2]} already in {Word(primitive.Parent!)}:"
+                ? $"a group may contain only primitives; {a[2]} is {KeywordOf(primitive)}"
+                : $"Cannot create group:{a[0]}: Child {KeywordOf(primitive)}:{a[2]} already in {KeywordOf(primitive.Parent!)}:"
                     + IdOf(primitive.Parent!));
             return false;
         }
@@ -573,7 +573,7 @@ public sealed partial class ConfigureSession
                 return true;
             }
 
-            return section == "crm_config" ? Merge(SectionOf(section), e) : Put(e, Word(e), update: false);
+            return section == "crm_config" ? Merge(SectionOf(section), e) : Put(e, KeywordOf(e), update: false);
         }
         catch (CibException)
         {

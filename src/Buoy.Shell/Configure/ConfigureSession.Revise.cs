@@ -62,7 +62,7 @@ public sealed partial class ConfigureSession
         var start = new ProcessStartInfo("/bin/sh", ["-c", program]) { RedirectStandardInput = true };
         start.RedirectStandardOutput = true;
         using Process p = Process.Start(start)!;
-        Task<string> answer = p.StandardOutput.ReadToEndAsync();
+        Task<string> reply = p.StandardOutput.ReadToEndAsync();
         try
         {
             p.StandardInput.Write(text.ToString());
@@ -80,7 +80,7 @@ public sealed partial class ConfigureSession
             return false;
         }
 
-        return Take(answer.Result, arguments);
+        return Take(reply.Result, arguments);
     }
 
     /// <summary>Puts a changed text in place of what was shown: what it lacks is deleted.</summary>
@@ -112,7 +112,8 @@ public sealed partial class ConfigureSession
 
         // A container that is gone lets go of its members first, for a new one may name them.
         List<string> lines = [.. CrmTokenizer.Lines(new StringReader(text)).Select(l => l.Item2)];
-        foreach (XElement container in shown.Where(o => Members(o).Any() && !lines.Exists(l => Tells(l, IdOf(o)))))
+        foreach (XElement container in shown.Where(
+            o => Members(o).Any() && !lines.Exists(l => DefinesContainer(l, IdOf(o)))))
         {
             DeleteObject(container);
         }
@@ -200,7 +201,7 @@ public sealed partial class ConfigureSession
     }
 
     /// <summary>Whether a line, of words or of XML, is that of the container with this id.</summary>
-    private static bool Tells(string line, string id) =>
+    private static bool DefinesContainer(string line, string id) =>
         line.Split([' ', '\t'], 3, StringSplitOptions.RemoveEmptyEntries) is [var word, var name, ..]
         && (word == "xml" ? line.Contains($"id=\"{id}\"", StringComparison.Ordinal) : name.Trim('"', '\'') == id);
 

@@ -67,7 +67,7 @@ public sealed partial class ConfigureSession
             List<XElement> found = (colon < 0 ? f : f[..colon], colon < 0 ? "" : f[(colon + 1)..]) switch
             {
                 ("changed", "") => Named(all, [.. Changed().Select(IdOf)]),
-                ("type", var type) => [.. all.Where(o => Word(o) == type)],
+                ("type", var type) => [.. all.Where(o => KeywordOf(o) == type)],
                 ("tag", var tag) => Named(all, [.. (_cib.Section("tags")?.Elements("tag") ?? [])
                     .Where(t => IdOf(t) == tag).Elements("obj_ref").Select(IdOf)]),
                 ("related", var id) => [.. all.Where(o => IsRelated(o, id))],
@@ -208,12 +208,12 @@ public sealed partial class ConfigureSession
 
     private bool LoadText(string text)
     {
-        const int MostErrors = 100;
+        const int MaxErrors = 100;
         int errors = CrmTokenizer.Lines(new StringReader(text), _messages.Warning)
-            .Where(l => !LoadLine(l.Number, l.Line)).Take(MostErrors).Count();
-        if (errors == MostErrors)
+            .Where(l => !LoadLine(l.Number, l.Line)).Take(MaxErrors).Count();
+        if (errors == MaxErrors)
         {
-            _messages.Error($"stopped after {MostErrors} wrong lines; expected the lines of crm configure");
+            _messages.Error($"stopped after {MaxErrors} wrong lines; expected the lines of crm configure");
         }
 
         return errors == 0;

@@ -155,7 +155,7 @@ public sealed partial class ConfigureSession
         XElement? existing = Named(id);
         if (existing is not null)
         {
-            return update ? Replace(existing, e) : Exists(word, id, Word(existing));
+            return update ? Replace(existing, e) : Exists(word, id, KeywordOf(existing));
         }
 
         if (!Adopt(e, word))
@@ -249,7 +249,7 @@ public sealed partial class ConfigureSession
             if (parent is not null && parent.Name != "resources" && parent != current)
             {
                 _messages.Error($"Cannot create {word}:{id}: Child {found.Name}:{child} already in "
-                    + $"{Word(parent)}:{(string?)parent.Attribute("id")}");
+                    + $"{KeywordOf(parent)}:{(string?)parent.Attribute("id")}");
                 return false;
             }
 
@@ -269,7 +269,7 @@ public sealed partial class ConfigureSession
     {
         List<XElement> before = [.. Members(existing)];
         XElement parent = existing.Parent!;
-        if (!Adopt(e, Word(e), existing))
+        if (!Adopt(e, KeywordOf(e), existing))
         {
             return false;
         }
@@ -436,7 +436,7 @@ public sealed partial class ConfigureSession
     };
 
     /// <summary>crm's word for an element.</summary>
-    internal static string Word(XElement e) => e.Name.LocalName switch
+    internal static string KeywordOf(XElement e) => e.Name.LocalName switch
     {
         "template" => "rsc_template",
         "master" => "ms",

@@ -172,7 +172,7 @@ public sealed partial class CrmParser
     }
 
     /// <summary>Parts of a date, and other names that may stand between them, as far as they go.</summary>
-    private Dictionary<string, string> Fields(string[] others, int least, string expected)
+    private Dictionary<string, string> Fields(string[] others, int min, string expected)
     {
         var fields = new Dictionary<string, string>();
         while (_words.TryPair(out string name, out string value))
@@ -186,6 +186,6 @@ public sealed partial class CrmParser
             fields[name] = value;
         }
 
-        return fields.Count >= least ? fields : throw _words.Error(expected);
+        return fields.Count >= min ? fields : throw _words.Error(expected);
     }
 }

@@ -14,7 +14,7 @@ public static class CrmPrinter
     /// <param name="nodes">Nodes of the cluster: fencing levels for all of them print without targets.</param>
     public static string Print(XElement e, IReadOnlyList<(string Id, string Uname)> nodes)
     {
-        if (Text(e, nodes) is { } text && SaysAll(text, e, nodes))
+        if (Text(e, nodes) is { } text && RoundTrips(text, e, nodes))
         {
             return text;
         }
@@ -554,7 +554,7 @@ public static class CrmPrinter
     private static string? Get(XElement e, string name) => (string?)e.Attribute(name);
 
     /// <summary>Whether the text, read again, gives the element (generated ids aside).</summary>
-    private static bool SaysAll(string text, XElement e, IReadOnlyList<(string Id, string Uname)> nodes)
+    private static bool RoundTrips(string text, XElement e, IReadOnlyList<(string Id, string Uname)> nodes)
     {
         try
         {

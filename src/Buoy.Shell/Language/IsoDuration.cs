@@ -73,11 +73,11 @@ public sealed record IsoDuration(int Years, int Months, int Days, long Seconds)
 
         long h = Seconds / 3600, m = Seconds / 60 % 60, s = Seconds % 60;
         IEnumerable<string> parts = new[] { (h, "hour"), (m, "minute"), (s, "second") }
-            .Where(p => p.Item1 > 0).Select(p => Words(p.Item1, p.Item2));
-        return $"{text}{Words(Seconds, "second")}" + (Seconds >= 60 ? $" ({string.Join(' ', parts)})" : "");
+            .Where(p => p.Item1 > 0).Select(p => FormatUnit(p.Item1, p.Item2));
+        return $"{text}{FormatUnit(Seconds, "second")}" + (Seconds >= 60 ? $" ({string.Join(' ', parts)})" : "");
     }
 
-    private static string Words(long n, string unit) => $"{n} {unit}{(n == 1 ? "" : "s")}";
+    private static string FormatUnit(long n, string unit) => $"{n} {unit}{(n == 1 ? "" : "s")}";
 
     private static string Part(int n, string unit, int width) =>
         n == 0 ? "" : $"{n.ToString(CultureInfo.InvariantCulture).PadLeft(width)} {unit}{(n == 1 ? "" : "s")} ";

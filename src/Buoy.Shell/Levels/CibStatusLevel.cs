@@ -5,7 +5,7 @@ using Buoy.Shell.Cluster;
 namespace Buoy.Shell.Levels;
 
 /// <summary>A state of the cluster that is only supposed: see <see cref="StatusEdits"/>.</summary>
-internal sealed class SupposedStatus(CibDocument cib, string origin)
+internal sealed class SimulatedStatus(CibDocument cib, string origin)
 {
     /// <summary>A whole CIB; its status and quorum are what counts.</summary>
     public CibDocument Cib { get; } = cib;
@@ -33,7 +33,7 @@ internal sealed class CibStatusLevel(Crm crm) : Level(crm)
     public override IReadOnlyList<string> Commands { get; } =
         ["load", "save", "origin", "show", "node", "op", "quorum", "ticket", "run", "simulate"];
 
-    private SupposedStatus Now => Crm.Supposed ??= new SupposedStatus(Crm.Source.Query(), Crm.Copy is { } copy
+    private SimulatedStatus Now => Crm.Supposed ??= new SimulatedStatus(Crm.Source.Query(), Crm.Copy is { } copy
         ? "shadow:" + copy : "live");
 
     public override bool Run(string command, IReadOnlyList<string> a)
@@ -124,7 +124,7 @@ internal sealed class CibStatusLevel(Crm crm) : Level(crm)
             return false;
         }
 
-        Crm.Supposed = new SupposedStatus(CibDocument.Parse(CibFile.ReadText(file)), from);
+        Crm.Supposed = new SimulatedStatus(CibDocument.Parse(CibFile.ReadText(file)), from);
         return true;
     }
 

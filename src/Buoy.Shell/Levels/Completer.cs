@@ -150,7 +150,7 @@ internal sealed class Completer(Crm crm)
 
     private IEnumerable<Candidate> ConfigureObjects() => Buoy.Shell.Configure.ConfigureSession.Objects(Cib)
         .Select(e => new Candidate(Buoy.Shell.Configure.ConfigureSession.IdOf(e),
-            Buoy.Shell.Configure.ConfigureSession.Word(e)));
+            Buoy.Shell.Configure.ConfigureSession.KeywordOf(e)));
 
     private static IEnumerable<Candidate> Property(string word)
     {

@@ -11,7 +11,7 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
     private ConfigureSession Session =>
         field ??= new ConfigureSession(Crm.Source, Crm.Services, Crm.Messages) { Force = Crm.Force };
 
-    private AgentTrial Trial => new(Session, Crm.Services.Agents, Crm.Messages);
+    private ResourceTester Tester => new(Session, Crm.Services.Agents, Crm.Messages);
 
     public override string Name => "configure";
 
@@ -142,9 +142,9 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
             case "graph":
                 return ConfigurationGraph.Write(Session.Cib, a, Crm.Output);
             case "rsctest":
-                return Trial.Test(a);
+                return Tester.Test(a);
             case "validate-all" or "validate_all":
-                return a.Count == 1 ? Trial.ValidateAll(a[0]) : Arguments("validate-all", "rsc",
+                return a.Count == 1 ? Tester.ValidateAll(a[0]) : Arguments("validate-all", "rsc",
                     "takes exactly 1 arguments", a.Count);
             default:
                 return CrmParser.Commands.Contains(command) ? Session.Define([command, .. a]) : NotSupported(command);

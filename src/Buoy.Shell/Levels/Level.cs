@@ -97,11 +97,13 @@ internal abstract class Level(Crm crm)
     /// <summary>A question for the commands nearest to a word that names none; null where none is near.</summary>
     public string? DidYouMean(string word)
     {
-        List<string> near = [.. Commands.Concat(Aliases.Keys).Select(c => (Name: c, Far: Nearest.Slips(word, c)))
-            .Where(c => c.Far <= Nearest.Forgiven(word)).OrderBy(c => c.Far).ThenBy(c => c.Name, StringComparer.Ordinal)
+        List<string> near =
+            [.. Commands.Concat(Aliases.Keys).Select(c => (Name: c, Far: NameSuggestions.Slips(word, c)))
+            .Where(c => c.Far <= NameSuggestions.Forgiven(word)).OrderBy(c => c.Far)
+            .ThenBy(c => c.Name, StringComparer.Ordinal)
             .DistinctBy(c => Aliases.GetValueOrDefault(c.Name, c.Name)).Take(3)
             .Select(c => c.Name)];
-        return Nearest.Ask(near);
+        return NameSuggestions.Ask(near);
     }
 
     /// <summary>Says that there is no such resource, and which may have been meant.</summary>
@@ -122,9 +124,9 @@ internal abstract class Level(Crm crm)
 
     private bool Hint(string word, IEnumerable<string> names)
     {
-        if (Nearest.Question(word, names) is { } question)
+        if (NameSuggestions.DidYouMean(word, names) is { } query)
         {
-            Crm.Messages.Info(question);
+            Crm.Messages.Info(query);
         }
 
         return false;

@@ -8,7 +8,7 @@ namespace Buoy.Shell.Levels;
 /// <summary>crm corosync link: the networks that the ring runs over, in this node's corosync.conf.</summary>
 internal sealed class LinkLevel(Crm crm) : Level(crm)
 {
-    private const int MostLinks = 8;
+    private const int MaxLinks = 8;
 
     private static readonly string[] Options =
     [
@@ -24,7 +24,7 @@ internal sealed class LinkLevel(Crm crm) : Level(crm)
     {
         var file = new CorosyncFile(Crm);
         CorosyncText text = file.Read();
-        int[] links = [.. Enumerable.Range(0, MostLinks).Where(l => text.Nodes.Any(n => n[Address(l)] is not null))];
+        int[] links = [.. Enumerable.Range(0, MaxLinks).Where(l => text.Nodes.Any(n => n[Address(l)] is not null))];
         if (links.Length == 0 || text.Sections("totem").Count == 0)
         {
             return Refuse(command, $"{file.Path} names no links: expected totem, and a nodelist with addresses");
@@ -80,12 +80,12 @@ internal sealed class LinkLevel(Crm crm) : Level(crm)
 
     private static string? Add(CorosyncText text, int[] links, IReadOnlyList<string> words)
     {
-        if (links.Length == MostLinks)
+        if (links.Length == MaxLinks)
         {
-            return $"there are {MostLinks} links already, which is the limit";
+            return $"there are {MaxLinks} links already, which is the limit";
         }
 
-        int link = Enumerable.Range(0, MostLinks).Except(links).First();
+        int link = Enumerable.Range(0, MaxLinks).Except(links).First();
         return Change(text, link, words) ?? text.Nodes.Where(n => n[Address(link)] is null)
             .Select(n => $"every node needs an address: expected {CorosyncText.NameOf(n)}=ADDRESS").FirstOrDefault();
     }

@@ -104,7 +104,7 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
             return false;
         }
 
-        AgentAnswer? a = InstalledAgents.Execute(
+        AgentRunResult? a = InstalledAgents.Execute(
             new System.Diagnostics.ProcessStartInfo("systemctl", [command, "buoy"]), TimeSpan.FromMinutes(2));
         if (a is not { Status: 0 })
         {
@@ -140,10 +140,11 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
             Crm.Output.Write($"failed: {Status.StatusPrinter.Failure(f)}\n");
         }
 
-        foreach (var lack in SharingFindings.ProtectionLacks(Status.ProtectionSection.Ask(Crm.Source, Crm.Connection)))
+        foreach (var impairment in SharingFindings.ProtectionGaps(
+            Status.ProtectionSection.Ask(Crm.Source, Crm.Connection)))
         {
             good = false;
-            Crm.Output.Write($"{Status.ProtectionSection.Line(lack)}\n");
+            Crm.Output.Write($"{Status.ProtectionSection.Line(impairment)}\n");
         }
 
         return good;
@@ -248,14 +249,15 @@ internal sealed class RaLevel(Crm crm) : Level(crm)
     {
         (string cls, string? provider, string type) = agents.Resolve(a[0]);
         var parameters = a.Skip(1).Select(p => p.Split('=', 2)).ToDictionary(p => p[0], p => p.Length > 1 ? p[1] : "");
-        AgentAnswer answer = agents.Run(provider is null ? $"{cls}:{type}" : $"{cls}:{provider}:{type}", "validate-all",
+        AgentRunResult reply =
+            agents.Run(provider is null ? $"{cls}:{type}" : $"{cls}:{provider}:{type}", "validate-all",
             null, parameters, TimeSpan.FromSeconds(20));
-        if (answer.Status != 0)
+        if (reply.Status != 0)
         {
-            Crm.Messages.Error($"ra.validate: {answer.Reason ?? Status.StatusPrinter.ReturnCode(answer.Status)}");
+            Crm.Messages.Error($"ra.validate: {reply.Reason ?? Status.StatusPrinter.ReturnCode(reply.Status)}");
         }
 
-        return answer.Status == 0;
+        return reply.Status == 0;
     }
 
     private bool Info(InstalledAgents agents, string name)

@@ -211,7 +211,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
         catch (CibException e)
         {
             Crm.Output.Write("\n");
-            Crm.Tell(e);
+            Crm.ReportError(e);
             return false;
         }
     }
@@ -408,7 +408,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
             warnings.AddRange(Configure.BuiltInWarnings.OfParameter(primitive, name));
         }
 
-        if (name is "script" or ServiceChecks.Mark or CheckKinds.Attribute)
+        if (name is "script" or ServiceChecks.MetaAttribute or CheckKinds.Attribute)
         {
             warnings.AddRange(resources.Primitives.Where(p => p.IsWithin(rsc))
                 .SelectMany(p => Configure.BuiltInWarnings.OfCheck(resources, p)));

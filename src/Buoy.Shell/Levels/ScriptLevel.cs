@@ -136,7 +136,7 @@ internal sealed class ScriptLevel(Crm crm) : Level(crm)
             Dictionary<string, string> values = (call!.ElementAtOrDefault(2) as JsonObject)?
                 .ToDictionary(v => v.Key, v => Text(v.Value) ?? "") ?? [];
             good &= command is "list" or "show" || Fits(r, values);
-            JsonObject answer = command switch
+            JsonObject reply = command switch
             {
                 "list" => new() { ["name"] = r.Name, ["shortdesc"] = r.About, ["category"] = r.Category },
                 "show" => new()
@@ -150,7 +150,7 @@ internal sealed class ScriptLevel(Crm crm) : Level(crm)
                 "verify" => new() { ["shortdesc"] = r.About, ["text"] = good ? r.Fill(values) : null },
                 _ => new() { ["shortdesc"] = r.About, ["rc"] = (good = good && Carry(r, values)) ? 0 : 1 },
             };
-            Crm.Output.Write(answer.ToJsonString() + "\n");
+            Crm.Output.Write(reply.ToJsonString() + "\n");
         }
 
         Crm.Output.Write("\"end\"\n");

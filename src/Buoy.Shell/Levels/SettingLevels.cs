@@ -148,8 +148,9 @@ internal sealed class CibLevel(Crm crm) : Level(crm)
         switch (command)
         {
             case "list":
-                string folder = Path.GetDirectoryName(Crm.Services.ShadowFile("x"))!;
-                foreach (string file in Directory.Exists(folder) ? Directory.EnumerateFiles(folder, "shadow.*") : [])
+                string directory = Path.GetDirectoryName(Crm.Services.ShadowFile("x"))!;
+                foreach (string file in Directory.Exists(directory)
+                    ? Directory.EnumerateFiles(directory, "shadow.*") : [])
                 {
                     Crm.Output.Write(Path.GetFileName(file)["shadow.".Length..] + "\n");
                 }

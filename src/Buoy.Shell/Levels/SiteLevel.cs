@@ -32,13 +32,13 @@ internal sealed class SiteLevel(Crm crm) : Level(crm)
             return false;
         }
 
-        var answer = new StringWriter();
+        var reply = new StringWriter();
         var error = new StringWriter();
         string[] force = Crm.Force ? ["--force"] : [];
-        int status = new CrmTicket(Crm.Services).Run(["-t", a[1], .. options, .. force], Crm.Input, answer, error);
+        int status = new CrmTicket(Crm.Services).Run(["-t", a[1], .. options, .. force], Crm.Input, reply, error);
         if (a[0] is "show" or "time")
         {
-            string value = answer.ToString().Trim();
+            string value = reply.ToString().Trim();
             if (status != 0 || value.Length == 0)
             {
                 Crm.Messages.Error($"site.ticket: apparently nothing to show for ticket {a[1]}");
@@ -51,7 +51,7 @@ internal sealed class SiteLevel(Crm crm) : Level(crm)
             return true;
         }
 
-        Crm.Output.Write(answer.ToString());
+        Crm.Output.Write(reply.ToString());
         Crm.Messages.ErrorOutput.Write(error.ToString());
         return status == 0;
     }

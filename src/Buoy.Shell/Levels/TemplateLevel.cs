@@ -25,10 +25,10 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
     public override IReadOnlyList<string> Commands { get; } =
         ["list", "new", "load", "edit", "show", "apply", "delete"];
 
-    private string Folder => RecipeBook.Folder(Crm, "templates");
+    private string DirectoryPath => RecipeBook.DirectoryPath(Crm, "templates");
 
-    private IEnumerable<string> Configurations => Directory.Exists(Folder)
-        ? Directory.EnumerateFiles(Folder).Select(f => Path.GetFileName(f)!).Order(StringComparer.Ordinal) : [];
+    private IEnumerable<string> Configurations => Directory.Exists(DirectoryPath)
+        ? Directory.EnumerateFiles(DirectoryPath).Select(f => Path.GetFileName(f)!).Order(StringComparer.Ordinal) : [];
 
     public override bool End() => outer is not null || Session.Commit(force: false, implied: true);
 
@@ -80,7 +80,7 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
                     return false;
                 }
 
-                File.Delete(Path.Combine(Folder, config));
+                File.Delete(Path.Combine(DirectoryPath, config));
                 return true;
             default:
                 if (!Crm.Services.IsTerminal())
@@ -90,7 +90,7 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
                 }
 
                 using (var p = System.Diagnostics.Process.Start("/bin/sh",
-                    ["-c", $"{Crm.Editor} \"$0\"", Path.Combine(Folder, config)]))
+                    ["-c", $"{Crm.Editor} \"$0\"", Path.Combine(DirectoryPath, config)]))
                 {
                     p.WaitForExit();
                     return p.ExitCode == 0;
@@ -159,8 +159,8 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
             }
         }
 
-        Directory.CreateDirectory(Folder);
-        File.WriteAllText(Path.Combine(Folder, config), text.ToString());
+        Directory.CreateDirectory(DirectoryPath);
+        File.WriteAllText(Path.Combine(DirectoryPath, config), text.ToString());
         _loaded = config;
         return true;
     }
@@ -174,7 +174,7 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
         var parts = new List<(Recipe Recipe, Dictionary<string, string> Values)>();
         bool good = true;
         int number = 0;
-        foreach (string line in File.ReadLines(Path.Combine(Folder, config)))
+        foreach (string line in File.ReadLines(Path.Combine(DirectoryPath, config)))
         {
             number++;
             string[] words = line.Split(' ', 3, StringSplitOptions.RemoveEmptyEntries);

@@ -78,7 +78,7 @@ internal sealed class WitnessCommand(Crm crm)
         try
         {
             lease = crm.Services.ReserveLease(
-                new LeaseWish(secret, servers, $"{Name(cib)} ({string.Join(' ', nodes)})", [.. floating]));
+                new LeaseOptions(secret, servers, $"{Name(cib)} ({string.Join(' ', nodes)})", [.. floating]));
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {

@@ -227,7 +227,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
 
     private void Nodes(MetricText to, ClusterOverview overview, Verdict verdict)
     {
-        var (view, lacks) = (overview.View, overview.Model.Lacks);
+        var (view, impairments) = (overview.View, overview.Model.Impairments);
         foreach (var (node, balancer) in overview.Balancers)
         {
             foreach (var certificate in balancer.Certificates ?? [])
@@ -264,7 +264,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         }
 
         to.Add(Conflicts, facts.Membership.Conflicts?.Count ?? 0);
-        foreach (var (node, resource, kind) in lacks.Select(static l => (l.Node, l.Resource, l.Kind)).Distinct())
+        foreach (var (node, resource, kind) in impairments.Select(static l => (l.Node, l.Resource, l.Kind)).Distinct())
         {
             to.Add(NodeLacks, 1, node, resource, kind);
         }
@@ -348,9 +348,9 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             to.Add(Unprotected, same.Sum(static r => r.Connections), same.Key.Address, same.Key.Reason);
         }
 
-        foreach (var lack in details?.Lacks ?? [])
+        foreach (var impairment in details?.Lacks ?? [])
         {
-            to.Add(CannotContinue, 1, lack.Node, lack.Lack);
+            to.Add(CannotContinue, 1, impairment.Node, impairment.Lack);
         }
 
         foreach (var f in facts.Fencings.GroupBy(static f => (f.Target, f.Action, f.State)))

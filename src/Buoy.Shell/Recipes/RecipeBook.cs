@@ -86,9 +86,9 @@ internal static class RecipeBook
     /// <summary>All recipes; a user's own come before others of the same name.</summary>
     public static IReadOnlyList<Recipe> All(Crm crm)
     {
-        string folder = Folder(crm, "recipes");
+        string directory = DirectoryPath(crm, "recipes");
         var own = new List<Recipe>();
-        string[] files = Directory.Exists(folder) ? Directory.GetFiles(folder) : [];
+        string[] files = Directory.Exists(directory) ? Directory.GetFiles(directory) : [];
         foreach (string file in files.Order(StringComparer.Ordinal))
         {
             try
@@ -105,6 +105,6 @@ internal static class RecipeBook
     }
 
     /// <summary>A folder of the user's settings.</summary>
-    public static string Folder(Crm crm, string name) => Path.Combine(crm.Services.Variable("XDG_CONFIG_HOME")
+    public static string DirectoryPath(Crm crm, string name) => Path.Combine(crm.Services.Variable("XDG_CONFIG_HOME")
         ?? Path.Combine(crm.Services.Variable("HOME") ?? "/root", ".config"), "buoy", name);
 }

@@ -7,7 +7,7 @@ namespace Buoy.Shell.Status;
 /// <summary>Changes that lost when the nodes met again. Printed until they are dismissed.</summary>
 public static class ConflictSection
 {
-    private const int MostLines = 10;
+    private const int MaxLines = 10;
 
     public static void Print(TextWriter o, ICibSource source, ControlConnection connection) =>
         Print(o, ProtectionSection.Ask(source, connection));
@@ -20,8 +20,8 @@ public static class ConflictSection
         }
 
         o.Write("\nConfiguration Conflicts:\n");
-        conflicts.Take(MostLines).ToList().ForEach(c => o.Write($"  * {SharingFindings.Conflict(c)}\n"));
-        o.Write((conflicts.Count > MostLines ? $"  * and {conflicts.Count - MostLines} more\n" : "")
+        conflicts.Take(MaxLines).ToList().ForEach(c => o.Write($"  * {SharingFindings.Conflict(c)}\n"));
+        o.Write((conflicts.Count > MaxLines ? $"  * and {conflicts.Count - MaxLines} more\n" : "")
             + $"  {SharingFindings.ConflictAdvice}\n");
     }
 }

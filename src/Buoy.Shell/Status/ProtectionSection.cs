@@ -15,7 +15,7 @@ public static class ProtectionSection
     public static void Print(TextWriter o, ICibSource source, ControlConnection connection)
     {
         if (Ask(source, connection) is not { } ring
-            || (ring.Protection is not { Count: > 0 } && SharingFindings.ProtectionLacks(ring).Count == 0))
+            || (ring.Protection is not { Count: > 0 } && SharingFindings.ProtectionGaps(ring).Count == 0))
         {
             return;
         }
@@ -30,9 +30,9 @@ public static class ProtectionSection
             }
         }
 
-        foreach (var lack in SharingFindings.ProtectionLacks(ring))
+        foreach (var impairment in SharingFindings.ProtectionGaps(ring))
         {
-            o.Write($"  * {Line(lack)}\n");
+            o.Write($"  * {Line(impairment)}\n");
         }
     }
 
@@ -52,5 +52,5 @@ public static class ProtectionSection
     public static string Line(UnprotectedReport r) => $"{r.Connections} unprotected: {r.Text}";
 
     /// <summary>One node.</summary>
-    public static string Line(ProtectionLackReport l) => $"{l.Node} cannot continue connections: {l.Lack}";
+    public static string Line(ProtectionGapReport l) => $"{l.Node} cannot continue connections: {l.Lack}";
 }

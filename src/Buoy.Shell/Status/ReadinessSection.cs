@@ -24,9 +24,9 @@ public static class ReadinessSection
 
     /// <summary>NODE cannot run RESOURCE: the reason. Floating IPs that lack the same share a line.</summary>
     public static IEnumerable<string> Lines(CibDocument cib, IStatusView? view = null, string? node = null) =>
-        LackText.Grouped(LocalFacts.ModelOf(cib)).Where(g => node is null || g.First.Node == node)
+        ImpairmentText.Grouped(LocalFacts.ModelOf(cib)).Where(g => node is null || g.First.Node == node)
             .Select(g => $"{g.Title}: {g.First.Reason}"
-            + (view is not null && g.First is { Kind: NodeLack.Start } n
+            + (view is not null && g.First is { Kind: NodeImpairment.Start } n
                 && ResourceQueries.NodesOf(view, n.Resource).Contains(n.Node)
                 && new CibResources(cib.Root).Find(n.Resource)?.IsFloatingIp != true
                 ? "; the one that runs there has its previous configuration" : ""));

@@ -50,7 +50,7 @@ public static class StatusPrinter
     public static string Line(ResourceView r)
     {
         string role = r.Failed ? r.Role == "Promoted" ? "FAILED Promoted" : "FAILED"
-            : r.PendingTask is { } task and not "monitor" ? PendingWord(task) ?? r.Role : r.Role;
+            : r.PendingTask is { } task and not "monitor" ? PendingLabel(task) ?? r.Role : r.Role;
         var flags = new List<string>();
         Flag(r.PendingTask == "monitor", "Monitoring");
         Flag(r.Disabled, "disabled");
@@ -72,7 +72,7 @@ public static class StatusPrinter
     }
 
     /// <summary>What an operation under way does to its resource; null for an operation that has no word.</summary>
-    public static string? PendingWord(string task) => task switch
+    public static string? PendingLabel(string task) => task switch
     {
         "start" => "Starting",
         "stop" => "Stopping",

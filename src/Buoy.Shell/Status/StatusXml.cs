@@ -124,13 +124,13 @@ public static class StatusXml
 
             StatusOptions? inner = named ? options is null ? null : options with { Resource = null } : options;
             whole.Add(r.Children.Select(c => named && options?.Resource is not null
-                ? Resources(new Single(view, c), inner).Elements().FirstOrDefault() : Below(c)));
+                ? Resources(new SingleResourceView(view, c), inner).Elements().FirstOrDefault() : Below(c)));
             return whole.HasElements || r.Children.Count == 0 ? whole : null;
         }
     }
 
     /// <summary>A view of one resource alone.</summary>
-    private sealed class Single(IStatusView whole, ResourceView resource) : IStatusView
+    private sealed class SingleResourceView(IStatusView whole, ResourceView resource) : IStatusView
     {
         public Scheduler.ClusterStatus Status => whole.Status;
 
@@ -204,7 +204,7 @@ public static class StatusXml
             ("target_role", r.TargetRole), ("active", B(r.On.Count > 0)), ("orphaned", B(r.Removed)),
             ("blocked", B(r.Blocked)), ("managed", B(r.Managed)),
             ("failed", B(r.Failed)), ("failure_ignored", B(r.FailureIgnored)), ("nodes_running_on", N(r.On.Count)),
-            ("pending", r.PendingTask is { } task ? StatusPrinter.PendingWord(task) : null));
+            ("pending", r.PendingTask is { } task ? StatusPrinter.PendingLabel(task) : null));
         p.Add(r.On.Select(o => E("node", ("name", o.Node.Name), ("id", o.Node.Id), ("cached", B(o.Node.Online)))));
         p.AddAnnotation(r);
         return p;

@@ -82,7 +82,7 @@ public sealed class LineEditor(
         bool control = key.Modifiers.HasFlag(ConsoleModifiers.Control);
         if (key.Modifiers.HasFlag(ConsoleModifiers.Alt))
         {
-            Word(key.Key);
+            HandleWordKey(key.Key);
             return Outcome.More;
         }
 
@@ -165,7 +165,7 @@ public sealed class LineEditor(
         return true;
     }
 
-    private void Word(ConsoleKey key)
+    private void HandleWordKey(ConsoleKey key)
     {
         switch (key)
         {

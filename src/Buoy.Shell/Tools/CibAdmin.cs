@@ -107,7 +107,7 @@ internal sealed class CibAdmin(ShellServices services)
         }
         catch (CibException e)
         {
-            return Tell(e, o, output, error);
+            return ReportError(e, o, output, error);
         }
     }
 
@@ -140,7 +140,7 @@ internal sealed class CibAdmin(ShellServices services)
     }
 
     /// <summary>A failure in the tool's words; gives the exit status.</summary>
-    private static int Tell(CibException e, GivenOptions o, TextWriter output, TextWriter error)
+    private static int ReportError(CibException e, GivenOptions o, TextWriter output, TextWriter error)
     {
         switch (e.Status)
         {
@@ -314,7 +314,7 @@ internal sealed class CibAdmin(ShellServices services)
     /// <summary>The patch is for the present CIB, whatever others change at the same time.</summary>
     private static int Patch(ICibSource source, XElement patch, string? user)
     {
-        const int Most = 100;
+        const int MaxCount = 100;
         for (int attempt = 1; ; attempt++)
         {
             CibDocument before = source.Query(user);
@@ -331,7 +331,7 @@ internal sealed class CibAdmin(ShellServices services)
 
                 return ExitCode.Ok;
             }
-            catch (CibException e) when (attempt < Most && e.Status is ControlStatus.OldData
+            catch (CibException e) when (attempt < MaxCount && e.Status is ControlStatus.OldData
                 or ControlStatus.NoSuchObject or ControlStatus.Exists)
             {
                 // Somebody changed the same objects since they were read.

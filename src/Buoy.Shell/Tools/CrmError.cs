@@ -78,7 +78,7 @@ internal sealed class CrmError(ShellServices services)
                 int width = all.Max(e => e.Name.Length) + 1;
                 foreach ((int code, string name, string text) in all)
                 {
-                    Tell(c, code, $"{code,5}: {(names ? name.PadRight(width) + " " : "")}{text}", name, text);
+                    PrintCode(c, code, $"{code,5}: {(names ? name.PadRight(width) + " " : "")}{text}", name, text);
                 }
 
                 return ExitCode.Ok;
@@ -92,13 +92,13 @@ internal sealed class CrmError(ShellServices services)
                 }
 
                 (string name, string text) = exit ? Exit(n) : Code(n, library);
-                Tell(c, n, names ? $"{name} - {text}" : text, name, text);
+                PrintCode(c, n, names ? $"{name} - {text}" : text, name, text);
             }
 
             return ExitCode.Ok;
         });
 
-    private static void Tell(ToolCall c, int code, string line, string name, string text)
+    private static void PrintCode(ToolCall c, int code, string line, string name, string text)
     {
         c.Out.Line(line);
         c.Out.Add(new XElement("result-code", new XAttribute("code", code),

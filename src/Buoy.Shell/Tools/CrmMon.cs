@@ -145,7 +145,7 @@ internal sealed class CrmMon(ShellServices services)
         return repeat ? new StatusWatch(services, o, Interval(o)).Run(args, Once, output, error)
             : Write(output);
 
-        int Once(TextWriter to) => Tell(o, form, shown, request, to, error);
+        int Once(TextWriter to) => PrintStatus(o, form, shown, request, to, error);
 
         int Write(TextWriter to)
         {
@@ -196,7 +196,7 @@ internal sealed class CrmMon(ShellServices services)
         return parts;
     }
 
-    private int Tell(
+    private int PrintStatus(
         GivenOptions o, string form, StatusOptions shown, string request, TextWriter output, TextWriter error) =>
         ToolFrame.Run("crm_mon", services, error, (source, connection) =>
         {

@@ -39,7 +39,7 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
 
         """);
 
-    private static readonly (string File, string Tool, string Arguments)[] Answers =
+    private static readonly (string File, string Tool, string Arguments)[] ToolOutputs =
     [
         ("cib.xml", "cibadmin", "-Q"), ("crm_mon.txt", "crm_mon", "-1 -r -A -f -o -t"), ("crm_verify.txt", "crm_verify",
             "-L -V"), ("configuration.txt", "crm", "configure show"), ("members.txt", "crm_node", "-l"),
@@ -58,7 +58,7 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
         ToolCall.Run("crm_report", Options, services, args, (input, output, error), c =>
         {
             DateTimeOffset now = services.Now();
-            if (c.Options.Value("from") is not { } text || IsoMoment.Parse(text, now) is not { } from)
+            if (c.Options.Value("from") is not { } text || IsoDateTime.Parse(text, now) is not { } from)
             {
                 return c.Misused(c.Options.Has("from") ? $"Invalid date specified: '{c.Options.Value("from")}'"
                     : "Please specify a starting time with -f");
@@ -69,13 +69,13 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
                 return c.Misused(problem);
             }
 
-            DateTimeOffset to = c.Options.Value("to") is { } end && IsoMoment.Parse(end, now) is { } t ? t : now;
+            DateTimeOffset to = c.Options.Value("to") is { } end && IsoDateTime.Parse(end, now) is { } t ? t : now;
             string name = c.Options.Value("dest") ?? c.Options.Rest.FirstOrDefault()
                 ?? "pcmk-" + now.ToString("ddd-dd-MMM-yyyy", CultureInfo.InvariantCulture);
-            string folder = Directory.CreateTempSubdirectory("crm_report").FullName;
+            string directory = Directory.CreateTempSubdirectory("crm_report").FullName;
             try
             {
-                string node = Path.Combine(folder, Path.GetFileName(name), HostName.Full);
+                string node = Path.Combine(directory, Path.GetFileName(name), HostName.Full);
                 Directory.CreateDirectory(node);
                 Gather(c, node, from, to);
                 string result = Finish(Path.GetDirectoryName(node)!, name, c.Options.Has("as-directory"));
@@ -84,19 +84,19 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
             }
             finally
             {
-                Directory.Delete(folder, recursive: true);
+                Directory.Delete(directory, recursive: true);
             }
         });
 
-    private static string Finish(string folder, string name, bool plain)
+    private static string Finish(string directory, string name, bool plain)
     {
         string full = Path.GetFullPath(name);
         if (plain)
         {
             Directory.CreateDirectory(full);
-            foreach (string file in Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories))
+            foreach (string file in Directory.EnumerateFiles(directory, "*", SearchOption.AllDirectories))
             {
-                string to = Path.Combine(full, Path.GetRelativePath(folder, file));
+                string to = Path.Combine(full, Path.GetRelativePath(directory, file));
                 Directory.CreateDirectory(Path.GetDirectoryName(to)!);
                 using FileStream copy = CreatePrivate(to);
                 copy.Write(File.ReadAllBytes(file));
@@ -107,7 +107,7 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
 
         using FileStream archive = CreatePrivate(full + ".tar.gz");
         using var zip = new GZipStream(archive, CompressionLevel.Optimal);
-        TarFile.CreateFromDirectory(folder, zip, includeBaseDirectory: true);
+        TarFile.CreateFromDirectory(directory, zip, includeBaseDirectory: true);
         return full + ".tar.gz";
     }
 
@@ -125,12 +125,12 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
     private static IEnumerable<string> Masks(ToolCall c) =>
         c.Options.All.Where(static o => o.Name == "mask").Select(static o => ReportSecrets.PatternOf(o.Value!));
 
-    private void Gather(ToolCall c, string folder, DateTimeOffset from, DateTimeOffset to)
+    private void Gather(ToolCall c, string directory, DateTimeOffset from, DateTimeOffset to)
     {
         IReadOnlyDictionary<string, ToolMain> tools = ToolTable.Create(services);
         void Write(string file, string text) =>
-            File.WriteAllText(Path.Combine(folder, Path.GetFileName(file)), ReportSecrets.Mask(text, Masks(c)));
-        foreach ((string file, string tool, string arguments) in Answers)
+            File.WriteAllText(Path.Combine(directory, Path.GetFileName(file)), ReportSecrets.Mask(text, Masks(c)));
+        foreach ((string file, string tool, string arguments) in ToolOutputs)
         {
             var said = new StringWriter();
             try
@@ -168,7 +168,7 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
         // It has the commit after a plus.
         string? version = typeof(CrmReport).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
             ?.InformationalVersion;
-        File.WriteAllText(Path.Combine(folder, "report.txt"), $"node {HostName.Full}\nfrom {from:u}\nto {to:u}\n"
+        File.WriteAllText(Path.Combine(directory, "report.txt"), $"node {HostName.Full}\nfrom {from:u}\nto {to:u}\n"
             + $"buoy {version}\nsystem {Environment.OSVersion}\nprocesses\n{Processes()}");
     }
 

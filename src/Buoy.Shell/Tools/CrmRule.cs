@@ -47,7 +47,7 @@ internal sealed class CrmRule(ShellServices services)
             DateTimeOffset now = services.Now();
             if (c.Options.Value("date") is { } date)
             {
-                if (IsoMoment.Parse(date, now) is not { } at)
+                if (IsoDateTime.Parse(date, now) is not { } at)
                 {
                     c.Misused($"Invalid date specified: '{date}'");
                     return ExitCode.BadData;
@@ -129,6 +129,6 @@ internal sealed class CrmRule(ShellServices services)
         }
 
         string? start = (string?)when.Attribute("start");
-        return start is null || IsoMoment.Parse(start, now) <= now;
+        return start is null || IsoDateTime.Parse(start, now) <= now;
     }
 }

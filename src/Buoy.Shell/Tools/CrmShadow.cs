@@ -134,7 +134,7 @@ internal sealed class CrmShadow(ShellServices services)
     private void Join(ICibSource cluster, CibDocument copy, string name)
     {
         string origin = services.ShadowOrigin(name);
-        IReadOnlyList<string> both = CibHandover.Apply(cluster, new FileCibSource(origin).Query(), copy, "crm_shadow");
+        IReadOnlyList<string> both = CibCommit.Apply(cluster, new FileCibSource(origin).Query(), copy, "crm_shadow");
         if (both.Count > 0)
         {
             throw new CibException(ExitCode.Old, $"the cluster's configuration was changed too since {name} was made "

@@ -62,7 +62,7 @@ internal sealed class CrmTicket(ShellServices services)
         switch (command)
         {
             case "info" or "details" or "raw":
-                return Tell(c, command, ticket, states);
+                return PrintTickets(c, command, ticket, states);
             case "query-xml":
                 return Xml(c, ticket, states);
             case "constraints":
@@ -94,7 +94,7 @@ internal sealed class CrmTicket(ShellServices services)
     private static IEnumerable<XElement> States(CibDocument cib) =>
         cib.Section("status")?.Elements("tickets").Elements("ticket_state") ?? [];
 
-    private static int Tell(ToolCall c, string command, string? ticket, List<XElement> states)
+    private static int PrintTickets(ToolCall c, string command, string? ticket, List<XElement> states)
     {
         if (ticket is not null && states.Count == 0)
         {

@@ -40,7 +40,7 @@ internal sealed class Iso8601(ShellServices services)
             string said = "";
             if (o.Value("date") is { } date)
             {
-                at = date == "now" ? now : IsoMoment.Parse(date, now);
+                at = date == "now" ? now : IsoDateTime.Parse(date, now);
                 if (at is null)
                 {
                     return Bad(c, "date/time", date);
@@ -95,7 +95,7 @@ internal sealed class Iso8601(ShellServices services)
             return null;
         }
 
-        DateTimeOffset? start = IsoMoment.Parse(parts[0], now), end = IsoMoment.Parse(parts[1], now);
+        DateTimeOffset? start = IsoDateTime.Parse(parts[0], now), end = IsoDateTime.Parse(parts[1], now);
         start ??= end is { } e ? IsoDuration.Parse(parts[0])?.From(e, -1) : null;
         end ??= start is { } s ? IsoDuration.Parse(parts[1])?.From(s) : null;
         return start is { } from && end is { } to ? (from, to) : null;

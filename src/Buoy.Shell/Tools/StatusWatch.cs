@@ -15,7 +15,7 @@ internal sealed class StatusWatch(ShellServices services, GivenOptions options, 
 {
     private const string ClearScreen = "\x1b[H\x1b[2J";
 
-    private readonly HashSet<string> _told = [];
+    private readonly HashSet<string> _reported = [];
 
     /// <param name="once">Tells the state to a writer.</param>
     public int Run(string[] args, Func<TextWriter, int> once, TextWriter output, TextWriter error)
@@ -112,7 +112,7 @@ internal sealed class StatusWatch(ShellServices services, GivenOptions options, 
 
         foreach (OperationView o in services.Status(cib, services.Now()).Operations)
         {
-            if (!_told.Add($"{o.Node} {o.Key} {o.CallId}") || first)
+            if (!_reported.Add($"{o.Node} {o.Key} {o.CallId}") || first)
             {
                 continue;
             }

@@ -38,7 +38,7 @@ internal sealed class StonithAdmin(ShellServices services)
         "tolerance", "output-as", "output-to",
     ];
 
-    private static readonly IReadOnlyList<string> Folders =
+    private static readonly IReadOnlyList<string> Directories =
     [
         .. (Environment.GetEnvironmentVariable("BUOY_FENCE_AGENTS") ?? "").Split(':',
             StringSplitOptions.RemoveEmptyEntries),
@@ -75,18 +75,18 @@ internal sealed class StonithAdmin(ShellServices services)
             return ToolFrame.Bad(Name, $"--output-as={format} is not supported, expected text or xml", error);
         }
 
-        var answer = new Answer(xml, $"{Name} {string.Join(' ', args)}");
-        int status = Agents(o, answer) ?? Cluster(o, answer);
-        answer.Write(status, output, error);
+        var reply = new StonithOutput(xml, $"{Name} {string.Join(' ', args)}");
+        int status = Agents(o, reply) ?? Cluster(o, reply);
+        reply.Write(status, output, error);
         return status;
     }
 
     /// <summary>What needs no cluster; null: it was something else.</summary>
-    private static int? Agents(OptionReader o, Answer answer)
+    private static int? Agents(OptionReader o, StonithOutput reply)
     {
         if (o.Has("list-installed"))
         {
-            answer.Items("installed fence devices", [.. Folders.Where(Directory.Exists)
+            reply.Items("installed fence devices", [.. Directories.Where(Directory.Exists)
                 .SelectMany(f => Directory.EnumerateFiles(f, "fence_*")).Select(f => Path.GetFileName(f)!).Distinct()
                 .Order(StringComparer.Ordinal)]);
             return 0;
@@ -100,7 +100,7 @@ internal sealed class StonithAdmin(ShellServices services)
         if (o.Value("agent") is not { } agent)
         {
             string what = o.Has("metadata") ? "query" : "validate";
-            answer.Error($"Please specify an agent to {what} using -a,--agent [value]");
+            reply.Error($"Please specify an agent to {what} using -a,--agent [value]");
             return ControlStatus.Usage;
         }
 
@@ -108,11 +108,11 @@ internal sealed class StonithAdmin(ShellServices services)
         {
             if (Call(agent, [("action", "metadata")]) is not { Status: 0 } meta)
             {
-                answer.Error("Can't get fence agent meta-data: No such device");
+                reply.Error("Can't get fence agent meta-data: No such device");
                 return ControlStatus.NoSuchObject;
             }
 
-            answer.Text(meta.Output);
+            reply.Text(meta.Output);
             return 0;
         }
 
@@ -124,13 +124,13 @@ internal sealed class StonithAdmin(ShellServices services)
         if (!o.Has("quiet"))
         {
             string how = run is { Status: 0 } ? "succeeded" : "failed";
-            answer.Text($"Validation of {agent} {how}\n{run?.Output}{run?.Errors}");
+            reply.Text($"Validation of {agent} {how}\n{run?.Output}{run?.Errors}");
         }
 
         return run is null ? ControlStatus.NoSuchObject : run.Value.Status == 0 ? 0 : 1;
     }
 
-    private int Cluster(OptionReader o, Answer answer)
+    private int Cluster(OptionReader o, StonithOutput reply)
     {
         using ControlConnection connection = services.Connect();
         ControlResponse Ask(string command, params (string Name, string Value)[] arguments)
@@ -149,17 +149,17 @@ internal sealed class StonithAdmin(ShellServices services)
         {
             if (o.Value("fence") is { } off)
             {
-                return Fence(o, answer, off, "off", "fence", Ask);
+                return Fence(o, reply, off, "off", "fence", Ask);
             }
 
             if (o.Value("reboot") is { } reboot)
             {
-                return Fence(o, answer, reboot, "reboot", "fence", Ask);
+                return Fence(o, reply, reboot, "reboot", "fence", Ask);
             }
 
             if (o.Value("unfence") is { } on)
             {
-                return Fence(o, answer, on, "on", "unfence", Ask);
+                return Fence(o, reply, on, "on", "unfence", Ask);
             }
 
             if (o.Value("confirm") is { } down)
@@ -172,20 +172,20 @@ internal sealed class StonithAdmin(ShellServices services)
             {
                 string text = Require(o.Value("list") is { } target ? Ask(FencingCommand.Devices, ("node", target))
                     : Ask(FencingCommand.Devices)).Output;
-                answer.Items("registered fence devices", text.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+                reply.Items("registered fence devices", text.Split('\n', StringSplitOptions.RemoveEmptyEntries));
                 return 0;
             }
 
             if (o.Value("history") is { } node)
             {
-                return History(o, answer, node, Ask);
+                return History(o, reply, node, Ask);
             }
 
             if (o.Value("last") is { } last)
             {
                 var newest = Reports(Ask).Where(r => r.Target == last && r.State == "success" && r.Action != "on")
                     .MaxBy(r => r.At);
-                answer.Text(newest is null ? $"Node {last} has never been fenced\n"
+                reply.Text(newest is null ? $"Node {last} has never been fenced\n"
                     : $"Node {last} last fenced at: {Cib.CibDocument.CTime(Local(newest.At))}\n");
                 return 0;
             }
@@ -200,22 +200,22 @@ internal sealed class StonithAdmin(ShellServices services)
             {
                 if (Device(lister, "list", connection) is not { Status: 0 } targets)
                 {
-                    answer.Error("Couldn't list targets: No data available");
+                    reply.Error("Couldn't list targets: No data available");
                     return 1;
                 }
 
-                answer.Items("fence targets", targets.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+                reply.Items("fence targets", targets.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
                 return 0;
             }
         }
         catch (CibException e)
         {
-            answer.Error(e.Status == ControlStatus.NotConnected
+            reply.Error(e.Status == ControlStatus.NotConnected
                 ? "Could not connect to fencer: Transport endpoint is not connected" : e.Message);
             return e.Status;
         }
 
-        answer.Error(Help);
+        reply.Error(Help);
         return ControlStatus.Usage;
     }
 
@@ -226,7 +226,7 @@ internal sealed class StonithAdmin(ShellServices services)
         r.Status == 0 ? r : throw new CibException(r.Status, r.Error ?? "");
 
     private static int Fence(
-        OptionReader o, Answer answer, string node, string action, string verb,
+        OptionReader o, StonithOutput reply, string node, string action, string verb,
         Func<string, (string, string)[], ControlResponse> ask)
     {
         // Bare numbers are seconds.
@@ -248,7 +248,7 @@ internal sealed class StonithAdmin(ShellServices services)
             : why.Contains("did not complete within", StringComparison.Ordinal) || why.Contains("no response in time")
                 ? (ControlStatus.Timeout, "Timer expired")
             : (1, "No data available");
-        answer.Error($"{Name}: Couldn't {verb} {node}: {text}"
+        reply.Error($"{Name}: Couldn't {verb} {node}: {text}"
             + (why.Length > 0 && r.Status != ControlStatus.NotConnected ? $" ({why})" : ""));
         return status;
     }
@@ -258,12 +258,12 @@ internal sealed class StonithAdmin(ShellServices services)
             FencingJson.Default.ListFencingReport) ?? [];
 
     private static int History(
-        OptionReader o, Answer answer, string node, Func<string, (string, string)[], ControlResponse> ask)
+        OptionReader o, StonithOutput reply, string node, Func<string, (string, string)[], ControlResponse> ask)
     {
         bool all = node is "*" or "";
         if (o.Has("cleanup"))
         {
-            answer.Text($"cleaning up fencing-history for node {(all ? "*" : node)}\n");
+            reply.Text($"cleaning up fencing-history for node {(all ? "*" : node)}\n");
             Require(all ? ask(FencingCommand.Forget, []) : ask(FencingCommand.Forget, [("node", node)]));
             return 0;
         }
@@ -277,12 +277,12 @@ internal sealed class StonithAdmin(ShellServices services)
 
         if (o.Has("quiet"))
         {
-            reports.ForEach(r => answer.Text($"{r.At}\n"));
-            answer.Text("0 events found\n");
+            reports.ForEach(r => reply.Text($"{r.At}\n"));
+            reply.Text("0 events found\n");
             return 0;
         }
 
-        answer.Events(reports, verbose);
+        reply.Events(reports, verbose);
         return 0;
     }
 
@@ -300,7 +300,7 @@ internal sealed class StonithAdmin(ShellServices services)
     private static (int Status, string Output, string Errors)? Call(string agent, (string Name,
         string Value)[] parameters)
     {
-        string? path = agent.Contains('/') ? null : Folders.Select(f =>
+        string? path = agent.Contains('/') ? null : Directories.Select(f =>
             Path.Combine(f, agent)).FirstOrDefault(File.Exists);
         if (path is null)
         {
@@ -330,7 +330,7 @@ internal sealed class StonithAdmin(ShellServices services)
     private static DateTimeOffset Local(long seconds) => DateTimeOffset.FromUnixTimeSeconds(seconds).ToLocalTime();
 
     /// <summary>The answer as text or as XML.</summary>
-    private sealed class Answer(bool xml, string request)
+    private sealed class StonithOutput(bool xml, string request)
     {
         private readonly StringBuilder _text = new();
         private readonly List<XElement> _elements = [];

@@ -66,7 +66,7 @@ public static class BalancerState
             }
 
             // The socket that the daemon gives each of its balancers is for root alone.
-            yield return Path.Combine(Control.ControlPaths.RunFolder, $"balancer-{(string?)p.Attribute("id")}.sock");
+            yield return Path.Combine(Control.ControlPaths.RunDirectory, $"balancer-{(string?)p.Attribute("id")}.sock");
         }
     }
 

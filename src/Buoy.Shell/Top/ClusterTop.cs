@@ -187,7 +187,7 @@ public sealed partial class ClusterTop(ShellServices services)
         Table("ADDRESS", all.Where(r => r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal)).Select(r =>
             (Address(cib, r.Id), r.Role, Colour(r), Places(r))));
         Table("RESOURCE", all.Where(r => !r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal)).Select(r =>
-            (r.Id, r.Failed ? "FAILED" : r.PendingTask is { } t ? StatusPrinter.PendingWord(t) ?? r.Role : r.Role,
+            (r.Id, r.Failed ? "FAILED" : r.PendingTask is { } t ? StatusPrinter.PendingLabel(t) ?? r.Role : r.Role,
                 Colour(r),
                 Places(r))));
         Table("PROBE", (reading.Summary?.Probes ?? []).Select(static probe =>

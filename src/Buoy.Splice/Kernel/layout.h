@@ -79,7 +79,7 @@ struct datagram {
 // The loader makes them and fills in their descriptors.
 SECTION("maps") int flows, connections, events, datagrams, floating;
 
-// Places beyond the first block, made when it is full (KernelPlaces.cs): an array of blocks, and one of a flow table.
+// Places beyond the first block, made when it is full (KernelSlots.cs): an array of blocks, and one of a flow table.
 SECTION("maps") int more_connections, more_flows;
 #define BLOCK 32768
 

@@ -48,16 +48,16 @@ public sealed unsafe class PacketCipher
         (_aead, _mask) = (EVP_CIPHER_fetch(0, aead, 0), EVP_CIPHER_fetch(0, mask, 0));
 
         // The lowest limits of the three suites (RFC 9001, 6.6).
-        Terms = new()
+        CryptoContext = new()
         {
             Aead = 1, Overhead = TagLength, Mask = mask == "ChaCha20" ? ChaChaMask : AesMask,
-            MostEncrypted = 1 << 23, MostFailed = 1UL << 36,
+            MaxEncrypted = 1 << 23, MaxFailed = 1UL << 36,
         };
     }
 
     internal static PacketCipher Initial => Suites[0];
 
-    internal Ngtcp2.CryptoTerms Terms { get; }
+    internal Ngtcp2.CryptoContext CryptoContext { get; }
 
     internal static PacketCipher? Of(int suite) => Suites.ElementAtOrDefault(suite - 0x1301);
 

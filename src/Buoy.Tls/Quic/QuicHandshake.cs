@@ -12,10 +12,11 @@ namespace Buoy.Tls;
 /// </summary>
 /// <param name="quic">The connection in ngtcp2.</param>
 /// <param name="keepsHello">For rules and logs.</param>
-public sealed unsafe class QuicHandshake(nint quic, TlsEntrance entrance, TlsShard trays, bool keepsHello) : IDisposable
+public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance, TlsShard trays, bool keepsHello)
+    : IDisposable
 {
     /// <summary>What a client can make us keep before its address is proved. It also fits one record.</summary>
-    private const int LongestHello = 16384;
+    private const int MaxHello = 16384;
 
     private const int InitialLevel = 0, HandshakeLevel = 1, ApplicationLevel = 2;
     private const byte AlertRecord = 21, HandshakeRecord = 22, EncryptedRecord = 23, RecordHead = 5;
@@ -63,7 +64,7 @@ public sealed unsafe class QuicHandshake(nint quic, TlsEntrance entrance, TlsSha
     public bool Begin(ReadOnlySpan<byte> id)
     {
         PacketKeys rx = InitialKeys(id, sending: false), tx = InitialKeys(id, sending: true);
-        var terms = Initial.Terms;
+        var terms = Initial.CryptoContext;
         ngtcp2_conn_set_initial_crypto_ctx(quic, &terms);
         if (ngtcp2_conn_install_initial_key(quic, &rx.Aead, rx.Iv, &rx.Mask, &tx.Aead, tx.Iv, &tx.Mask, IvLength) == 0)
         {
@@ -85,13 +86,13 @@ public sealed unsafe class QuicHandshake(nint quic, TlsEntrance entrance, TlsSha
         {
             // A client sends nothing after its Finished: QUIC has its own key update.
             if (IsDone || level != (_recordKeys.Aead == 0 ? InitialLevel : HandshakeLevel)
-                || _helloLength > LongestHello)
+                || _helloLength > MaxHello)
             {
                 Fail(UnexpectedMessage);
                 break;
             }
 
-            var piece = data[..Math.Min(data.Length, LongestHello)];
+            var piece = data[..Math.Min(data.Length, MaxHello)];
             data = data[piece.Length..];
             KeepHello(piece);
             trays.Fill(Wrap(piece, encrypts: level == HandshakeLevel));
@@ -191,7 +192,7 @@ public sealed unsafe class QuicHandshake(nint quic, TlsEntrance entrance, TlsSha
             _cipher = Of(SSL_CIPHER_get_protocol_id(SSL_get_pending_cipher(Tls!.Pointer)));
             Fail(!_hasParameters ? MissingExtension : Tls.Protocol is null ? NoProtocol
                 : _cipher is null ? HandshakeFailure : 0);
-            if (_cipher is { Terms: var terms })
+            if (_cipher is { CryptoContext: var terms })
             {
                 ngtcp2_conn_set_crypto_ctx(quic, &terms);
             }

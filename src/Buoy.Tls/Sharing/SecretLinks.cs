@@ -10,7 +10,7 @@ namespace Buoy.Tls.Sharing;
 /// <param name="came">Gets what the other side tells.</param>
 public sealed class SecretLinks(EventLoop loop, Action<SharedSecret> came) : IDisposable
 {
-    private const int LongestLine = 1 << 18;
+    private const int MaxLine = 1 << 18;
     private readonly Dictionary<int, (List<byte> In, List<byte> Out)> _links = [];
 
     /// <summary>Takes a connection over.</summary>
@@ -21,7 +21,7 @@ public sealed class SecretLinks(EventLoop loop, Action<SharedSecret> came) : IDi
     }
 
     /// <summary>Tells all.</summary>
-    public void Tell(SharedSecret secret)
+    public void Broadcast(SharedSecret secret)
     {
         foreach (var (fd, link) in _links)
         {
@@ -46,7 +46,7 @@ public sealed class SecretLinks(EventLoop loop, Action<SharedSecret> came) : IDi
         Send(fd, waiting);
         Span<byte> buffer = stackalloc byte[16384];
         int n = ControlSocket.Receive(fd, buffer);
-        if ((n <= 0 && n != -ControlSocket.EAgain) || text.Count > LongestLine)
+        if ((n <= 0 && n != -ControlSocket.EAgain) || text.Count > MaxLine)
         {
             Close(fd);
             return;

@@ -20,12 +20,12 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
     /// <summary>Null: a release up to 0.8.0 has made it.</summary>
     public BackupOrigin? Origin { get; init; }
 
-    public OwnFiles Own => field ??= new(this, Cib());
+    public NodeLocalFiles Own => field ??= new(this, Cib());
 
     /// <summary>An operator may keep an export with the same name elsewhere.</summary>
     public BackupItem CibFile => Find($"{Composition.ClusterCommand.StateDirectory}/cib/{CibStore.FileName}")
         ?? items.LastOrDefault(static i => Path.GetFileName(i.Path) == CibStore.FileName)
-        ?? throw Lacks(CibStore.FileName);
+        ?? throw MissingFile(CibStore.FileName);
 
     /// <summary>Follows the archive's links.</summary>
     public BackupItem? Find(string path) =>
@@ -35,7 +35,7 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
     {
         try
         {
-            byte[] text = Find(NodeFiles.Corosync)?.Content ?? throw Lacks("corosync.conf");
+            byte[] text = Find(NodeFiles.Corosync)?.Content ?? throw MissingFile("corosync.conf");
             return CorosyncConfig.Parse(Encoding.UTF8.GetString(text), NodeFiles.Corosync);
         }
         catch (CorosyncConfigException e)
@@ -52,7 +52,7 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
         }
 
         string path = ring.KeyFile ?? NodeFiles.Key;
-        return Find(path)?.Content is { Length: >= DatagramSeal.MinKeySize } key ? key
+        return Find(path)?.Content is { Length: >= DatagramCrypto.MinKeySize } key ? key
             : Membership.Host.Authkey.Read(ring, null);
     }
 
@@ -69,5 +69,5 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
                 + "load it. Leave that file as the daemon wrote it, and make changes with crm configure");
     }
 
-    private static FormatException Lacks(string name) => new($"this is no backup of Buoy: it has no {name}");
+    private static FormatException MissingFile(string name) => new($"this is no backup of Buoy: it has no {name}");
 }

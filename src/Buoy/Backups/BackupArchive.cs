@@ -19,7 +19,7 @@ internal sealed record BackupItem(string Path, FilePermissions Permissions, byte
 internal static class BackupArchive
 {
     private const string Manifest = "buoy-backup", Format = "1";
-    public const long MostBytes = 1L << 30;
+    public const long MaxBytes = 1L << 30;
 
     public static void Write(Stream file, Backup backup)
     {
@@ -129,7 +129,7 @@ internal static class BackupArchive
     private static List<BackupItem> Entries(Stream stream)
     {
         using var tar = new TarReader(stream, leaveOpen: true);
-        var (items, room) = (new List<BackupItem>(), MostBytes);
+        var (items, room) = (new List<BackupItem>(), MaxBytes);
         while (tar.GetNextEntry() is PosixTarEntry entry)
         {
             if (entry is PaxTarEntry pax && pax.ExtendedAttributes.Keys.Any(static k => k.Contains("GNU.sparse")))
@@ -139,7 +139,7 @@ internal static class BackupArchive
 
             if ((room -= entry.Length) < 0)
             {
-                throw new FormatException($"the backup has more than {MostBytes >> 20} MiB");
+                throw new FormatException($"the backup has more than {MaxBytes >> 20} MiB");
             }
 
             byte[] content = new byte[entry.Length];

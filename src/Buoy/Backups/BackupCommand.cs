@@ -128,6 +128,6 @@ internal static class BackupCommand
             using var written = File.Open(file.Name, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
             _ = BackupArchive.Read(written).Cib();
         });
-        FolderSync.Sync(Path.GetDirectoryName(path)!);
+        DirectorySync.Sync(Path.GetDirectoryName(path)!);
     }
 }

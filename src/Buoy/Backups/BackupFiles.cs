@@ -42,7 +42,7 @@ internal sealed class BackupFiles
         }
 
         string real = LinkPath.Resolve(path);
-        return (Directory.Exists(real) || FileIdentity.IsRegular(real)) && real != OwnProgram.Path
+        return (Directory.Exists(real) || FileIdentity.IsRegular(real)) && real != CurrentProgram.Path
             && !IsAmong(path, Volatile) && !IsAmong(real, Volatile);
     }
 
@@ -61,11 +61,11 @@ internal sealed class BackupFiles
             paths.AddRange(isNew ? Matching(paths[i], "*") : []);
         }
 
-        Add(paths, BackupArchive.MostBytes, tops);
+        Add(paths, BackupArchive.MaxBytes, tops);
     }
 
     /// <summary>With the directories and links on their way. A directory comes without its content.</summary>
-    public void Add(IEnumerable<string> paths, long mostBytes, IReadOnlyList<string>? wholeDirectories = null)
+    public void Add(IEnumerable<string> paths, long maxBytes, IReadOnlyList<string>? wholeDirectories = null)
     {
         bool IsInWhole(string path) => IsAmong(path, wholeDirectories ?? []);
         var ways = paths.Distinct().Where(static path => Path.IsPathRooted(path) && Path.Exists(path))
@@ -75,7 +75,7 @@ internal sealed class BackupFiles
         List<string> taken = [];
         foreach (var way in ways)
         {
-            if (IsLasting(way[^1]) && Accepts(way[^1], owners.GetValueOrDefault(way[^1]), mostBytes))
+            if (IsLasting(way[^1]) && Accepts(way[^1], owners.GetValueOrDefault(way[^1]), maxBytes))
             {
                 taken.AddRange(way.Where(IsKept));
                 continue;
@@ -87,23 +87,23 @@ internal sealed class BackupFiles
             taken.AddRange(way[..(link + 1)].Where(IsKept));
         }
 
-        RequireRoom(taken);
+        RequireSizeLimit(taken);
         taken.ForEach(Take);
     }
 
     /// <summary>It goes by the sizes, because the files are read into memory.</summary>
-    private void RequireRoom(List<string> paths)
+    private void RequireSizeLimit(List<string> paths)
     {
         var files = paths.Distinct().Where(path => !_items.ContainsKey(path) && FileIdentity.IsRegular(path))
             .Select(static path => new FileInfo(path)).Where(static file => file.LinkTarget is null).ToList();
         long total = files.Sum(static file => file.Length) + _items.Values.Sum(static i => i.Content?.LongLength ?? 0);
-        if (total <= BackupArchive.MostBytes)
+        if (total <= BackupArchive.MaxBytes)
         {
             return;
         }
 
         var largest = files.GroupBy(static file => file.DirectoryName).MaxBy(static same => same.Sum(f => f.Length))!;
-        throw new IOException($"the backup would have {total >> 20} MiB, expected {BackupArchive.MostBytes >> 20} at "
+        throw new IOException($"the backup would have {total >> 20} MiB, expected {BackupArchive.MaxBytes >> 20} at "
             + $"most. {largest.Key} has {largest.Sum(static file => file.Length) >> 20} MiB of them, such as "
             + largest.MaxBy(static file => file.Length)!.Name);
     }
@@ -130,7 +130,7 @@ internal sealed class BackupFiles
     }
 
     /// <summary>Notes the reason if it does not.</summary>
-    private bool Accepts(string path, PackageFile? owner, long mostBytes)
+    private bool Accepts(string path, PackageFile? owner, long maxBytes)
     {
         if (Directory.Exists(path) || _items.ContainsKey(path))
         {
@@ -160,9 +160,9 @@ internal sealed class BackupFiles
             return false;
         }
 
-        if (new FileInfo(path).Length > mostBytes)
+        if (new FileInfo(path).Length > maxBytes)
         {
-            LeftOut[path] = $"it has more than {mostBytes >> 20} MiB";
+            LeftOut[path] = $"it has more than {maxBytes >> 20} MiB";
             return false;
         }
 

@@ -11,7 +11,7 @@ internal sealed class BackupSurvey
     private const string Certbot = "/etc/letsencrypt";
 
     /// <summary>A resource may name a database or a disk image.</summary>
-    private const long LargestNamedFile = 128 << 20;
+    private const long MaxNamedFile = 128 << 20;
 
     private readonly List<string> _whole;
 
@@ -33,9 +33,9 @@ internal sealed class BackupSurvey
         [
             .. ofCib, .. NamedPaths.Balancers(cib).SelectMany(AddBalancer),
             .. NamedPaths.LuaLibraries(), .. NamedPaths.InLines(File.ReadLines(NodeFiles.Corosync)),
-            .. OwnService.Units.SelectMany(NamedPaths.OfUnit),
+            .. ExternalService.Units.SelectMany(NamedPaths.OfUnit),
         ];
-        Files.Add(named, LargestNamedFile);
+        Files.Add(named, MaxNamedFile);
         named.AddRange(AddCertbot());
         AddScripts(named);
         NameOnly(
@@ -113,7 +113,7 @@ internal sealed class BackupSurvey
             Warnings.Add($"{files[0]} has an error, which a restore brings back. haproxy -c -f {files[0]} names it");
         }
 
-        Files.Add(read.Paths, BackupArchive.MostBytes);
+        Files.Add(read.Paths, BackupArchive.MaxBytes);
         return [.. words.Except(read.Paths)];
     }
 
@@ -134,7 +134,7 @@ internal sealed class BackupSurvey
         Files.AddWhole([Certbot]);
         var settings = Matching($"{Certbot}/renewal", "*.conf").SelectMany(File.ReadLines);
         List<string> named = [.. NamedPaths.InLines(settings)];
-        Files.Add(named, LargestNamedFile);
+        Files.Add(named, MaxNamedFile);
         return named;
     }
 
@@ -143,7 +143,7 @@ internal sealed class BackupSurvey
     {
         var lines = named.Distinct().Where(path => IsLasting(path) && File.Exists(path) && Files.Has(path))
             .SelectMany(NamedPaths.ScriptLines).ToLookup(static l => l.File, static l => l.Text);
-        Files.Add(lines.Select(static script => script.Key), LargestNamedFile);
+        Files.Add(lines.Select(static script => script.Key), MaxNamedFile);
         var taken = lines.Where(script => Files.Has(script.Key)).ToList();
         NameOnly(
             from script in taken

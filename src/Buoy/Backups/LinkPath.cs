@@ -3,7 +3,7 @@ namespace Buoy.Backups;
 /// <summary>Follows the symbolic links in an absolute path, on the disk or in an archive.</summary>
 internal static class LinkPath
 {
-    private const int MostLinks = 40;
+    private const int MaxLinks = 40;
 
     public static string Resolve(string path) => Steps(path).LastOrDefault("/");
 
@@ -13,7 +13,7 @@ internal static class LinkPath
     {
         targetOf ??= static at => new FileInfo(at).LinkTarget;
         var (names, directory, links) = (new Stack<string>(NamesFromLast(path)), "/", 0);
-        while (links <= MostLinks && names.TryPop(out string? name))
+        while (links <= MaxLinks && names.TryPop(out string? name))
         {
             string at = Path.GetFullPath(name, directory);
             yield return at;

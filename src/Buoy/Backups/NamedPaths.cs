@@ -29,7 +29,7 @@ internal static partial class NamedPaths
         var read = new FileList();
         List<string> paths = [], programs = [], roots = [];
         var options = Balancer.Loading.LoadOptions.OfThisNode() with { OnLine = Note, OnLuaModule = NoteModule };
-        var loaded = NamedFiles.Record(read, null, () => ConfigurationLoader.Load(files, options));
+        var loaded = ReferencedFiles.Record(read, null, () => ConfigurationLoader.Load(files, options));
         paths.AddRange(from root in roots.Distinct() from program in programs select Path.Join(root, program));
         paths.AddRange(InLines(files.SelectMany(static f => BackupFiles.Matching(f, "*.cfg").Prepend(f))
             .Where(FileIdentity.IsRegular).SelectMany(ConditionalLines)));
@@ -89,7 +89,7 @@ internal static partial class NamedPaths
     /// <summary>The units that resources run or that a check watches.</summary>
     public static IEnumerable<string> Units(XElement cib) => new CibResources(cib).Primitives
         .Where(static resource => resource.Class is "systemd" or "service" or "lsb")
-        .Select(static resource => resource.Type).Union(OwnService.Units);
+        .Select(static resource => resource.Type).Union(ExternalService.Units);
 
     /// <summary>A unit's program, which is often in another package than the unit, and its variables' files.</summary>
     public static IEnumerable<string> UsedByUnit(string unit) => !MachineSetup.HasSystemd ? []

@@ -24,11 +24,11 @@ internal static class NodeDescription
         ["dc-version", "cluster-infrastructure", "cluster-name", "have-watchdog", "last-lrm-refresh"];
 
     public static XElement? StoredCib() => $"{ClusterCommand.StateDirectory}/cib" is var directory
-        && Directory.Exists(directory) ? new CibStore(directory, FolderSync.Sync).Load().Document?.Root : null;
+        && Directory.Exists(directory) ? new CibStore(directory, DirectorySync.Sync).Load().Document?.Root : null;
 
     /// <summary>What the newest process of each built-in balancer has loaded here.</summary>
     public static IEnumerable<(string Resource, FileList Files)> LoadedLists() =>
-        from path in BackupFiles.Matching(ControlPaths.RunFolder, "balancer-*.loaded")
+        from path in BackupFiles.Matching(ControlPaths.RunDirectory, "balancer-*.loaded")
         let files = FileList.Read(path)
         where files is not null
         select (Agents.BalancerContext.NameOf(Path.GetFileNameWithoutExtension(path)["balancer-".Length..]), files);

@@ -99,7 +99,7 @@ internal static class RestoreCommand
         }
 
         task.Finish(settles: MachineSetup.HasSystemd);
-        if (ControlClient.Absence() is null && ServiceFailure(task.Look()) is { } failure)
+        if (ControlClient.Absence() is null && ServiceFailure(task.ReadOverview()) is { } failure)
         {
             throw Refusal(failure);
         }
@@ -117,17 +117,17 @@ internal static class RestoreCommand
         }
 
         string node = o.Facts.Membership.NodeName;
-        var lacks = from lack in o.Model.Lacks
-                    where lack.Node == node && lack.Kind is NodeLack.Start or NodeLack.Service
-                    where !lack.IsPresumed || MachineFindings.ShouldRunService(o, node)
-                    select lack.Reason;
+        var impairments = from impairment in o.Model.Impairments
+                    where impairment.Node == node && impairment.Kind is NodeImpairment.Start or NodeImpairment.Service
+                    where !impairment.IsPresumed || MachineFindings.ShouldRunService(o, node)
+                    select impairment.Reason;
         var units = from finding in MachineFindings.StoppedServices(o, node)
                     where finding.Impact == Impact.Outage
                     select finding.Title;
         var failures = from failure in o.View.Failures
                        where failure.Node == node && failure.Task == "start"
                        select $"{failure.Resource} does not start. {failure.ExitReason}".TrimEnd();
-        string? reason = lacks.Concat(failures).Concat(units).FirstOrDefault()?.TrimEnd('.');
+        string? reason = impairments.Concat(failures).Concat(units).FirstOrDefault()?.TrimEnd('.');
         return reason is null ? null
             : $"the files are restored, but the service fails on {node}: {reason}. buoy status says what to do";
     }
@@ -217,9 +217,9 @@ internal static class RestoreCommand
             _ = BirdFile.Install("restore", bird);
         }
 
-        if (OwnService.Units is [_, ..] units)
+        if (ExternalService.Units is [_, ..] units)
         {
-            _ = OwnService.Install("restore", units);
+            _ = ExternalService.Install("restore", units);
         }
     }
 }

@@ -13,12 +13,12 @@ namespace Buoy.Backups;
 /// <summary>Why a restore would not bring its backup into effect. Nothing here changes the machine.</summary>
 internal sealed class RestoreGuards(Backup backup, string path, ControlConnection daemon)
 {
-    private const int MostNamed = 3;
+    private const int MaxNamed = 3;
 
     private readonly bool _daemonRuns = ControlClient.Absence() is null;
 
-    public static string Few(IReadOnlyList<string> parts) => string.Join(", ", parts.Take(MostNamed))
-        + (parts.Count > MostNamed ? $" and {parts.Count - MostNamed} more" : "");
+    public static string Few(IReadOnlyList<string> parts) => string.Join(", ", parts.Take(MaxNamed))
+        + (parts.Count > MaxNamed ? $" and {parts.Count - MaxNamed} more" : "");
 
     /// <summary>What <c>--force</c> overrides.</summary>
     public string? Doubt()

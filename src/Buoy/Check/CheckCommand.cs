@@ -21,7 +21,7 @@ internal static class CheckCommand
     /// <summary>0: nothing that fails; 1: a file is wrong, or a node cannot run a resource.</summary>
     public static Command Create()
     {
-        var folder = new Option<string?>("--files", "-d")
+        var directory = new Option<string?>("--files", "-d")
         {
             Description = "directory with haproxy.cfg, corosync.conf and cluster.crm (default: this machine's, and the "
                 + "running cluster's resources)",
@@ -35,7 +35,7 @@ internal static class CheckCommand
         var root = new Command("check",
             "Predicts the outage that each failure causes with these files, and warns of risky settings.")
         {
-            folder, upgrade, json,
+            directory, upgrade, json,
         };
         root.SetAction(p =>
         {
@@ -43,7 +43,7 @@ internal static class CheckCommand
             using var messages = new StringWriter();
             var (output, error) = p.GetValue(json) ? (TextWriter.Null, messages) : (io.Output, io.Error);
             int status =
-                p.GetValue(upgrade) ? UpgradeCheck.Run(error) : Check(p.GetValue(folder), output, error, report);
+                p.GetValue(upgrade) ? UpgradeCheck.Run(error) : Check(p.GetValue(directory), output, error, report);
             if (p.GetValue(json))
             {
                 report.Passed = status == 0;
@@ -56,15 +56,15 @@ internal static class CheckCommand
         return root;
     }
 
-    private static int Check(string? folder, TextWriter output, TextWriter error, CheckReport report)
+    private static int Check(string? directory, TextWriter output, TextWriter error, CheckReport report)
     {
-        string In(string name, string otherwise) => folder is null ? otherwise : Path.Combine(folder, name);
+        string In(string name, string otherwise) => directory is null ? otherwise : Path.Combine(directory, name);
         var ring = Ring(In("corosync.conf", CorosyncConfig.DefaultPath), error);
-        var cib = folder is null ? LiveCib(error) : CibOf(Path.Combine(folder, "cluster.crm"), error);
+        var cib = directory is null ? LiveCib(error) : CibOf(Path.Combine(directory, "cluster.crm"), error);
 
         // A pair may only move an address for another service, as many that come from keepalived do.
         var resources = cib is null ? null : new CibResources(cib.Root).Primitives;
-        var files = folder is null && resources?.FirstOrDefault(static p => p.IsBalancer) is { } configured
+        var files = directory is null && resources?.FirstOrDefault(static p => p.IsBalancer) is { } configured
             ? ServiceModel.FilesOf(configured) : [In("haproxy.cfg", Setup.NodeFiles.Balancer)];
         bool hasBalancer = File.Exists(files[0]) || resources?.Any(static p => p.Type == "haproxy") != false;
         var balancer = hasBalancer ? Balancer(files, error) : null;
@@ -73,7 +73,7 @@ internal static class CheckCommand
             return 1;
         }
 
-        var daemon = folder is null ? SpliceTraps.AskDaemon() : null;
+        var daemon = directory is null ? SpliceWarnings.AskDaemon() : null;
         if (cib is not null && FaultFindings.SchedulerFailure(
             daemon, () => Scheduler.Scheduler.Compute(cib.Root, DateTimeOffset.Now, Linux.PosixRegex.Match)) is { } why)
         {
@@ -84,13 +84,13 @@ internal static class CheckCommand
         var overview = daemon is null || cib is null ? null : new ClusterOverview(
             new(daemon, cib, [], [], [], LocalFacts.Readers) { IsPod = ControlPaths.IsPod }, DateTimeOffset.Now);
         var facts = new CheckedFiles(balancer, ring, cib);
-        if (folder is null)
+        if (directory is null)
         {
             facts = facts with { Published = PublishedPorts.OfThisNode(facts) };
         }
 
         output.WriteLine("What a client notices, at worst");
-        foreach (var (what, text) in Budget.Of(facts))
+        foreach (var (what, text) in DetectionTimes.Of(facts))
         {
             output.WriteLine($"  {what,-34} {text}");
             report.Outages.Add(new(what.Trim(), text));
@@ -102,13 +102,14 @@ internal static class CheckCommand
                 + $"{SlowTakeovers.Wait(takeover)}: {takeover.Obstacle}");
         }
 
-        List<Trap> traps = [.. Traps.Of(facts), .. ServiceTraps.Of(facts), .. SpliceTraps.Of(facts, daemon)];
+        List<ConfigWarning> warnings = [.. ConfigWarnings.Of(facts), .. ServiceWarnings.Of(facts),
+            .. SpliceWarnings.Of(facts, daemon)];
         if (cib is not null && AllActive.Of(cib.Root) is { } layout)
         {
             PrintActiveNodes(output, overview?.Active ?? []);
             var limits = balancer is null ? null : NodeLimits.Load(files);
             limits?.Print(output);
-            traps.AddRange(limits?.Traps(layout) ?? []);
+            warnings.AddRange(limits?.Warnings(layout) ?? []);
         }
 
         if (cib is not null && RouterRequirements.ApplyTo(cib))
@@ -117,14 +118,15 @@ internal static class CheckCommand
         }
 
         output.WriteLine();
-        output.WriteLine(traps.Count == 0 ? "No warnings." : "Warnings");
-        foreach (var trap in traps)
+        output.WriteLine(warnings.Count == 0 ? "No warnings." : "Warnings");
+        foreach (var warning in warnings)
         {
-            output.WriteLine($"  {trap.Place}: {trap.Text}");
-            output.WriteLine($"      {trap.Advice}");
+            output.WriteLine($"  {warning.Place}: {warning.Text}");
+            output.WriteLine($"      {warning.Advice}");
         }
 
-        var unready = folder is null && cib is not null ? Buoy.Shell.Status.ReadinessSection.Lines(cib).ToList() : [];
+        var unready = directory is null && cib is not null
+            ? Buoy.Shell.Status.ReadinessSection.Lines(cib).ToList() : [];
         if (unready.Count > 0)
         {
             output.WriteLine();
@@ -132,7 +134,7 @@ internal static class CheckCommand
             unready.ForEach(l => output.WriteLine($"  {l}"));
         }
 
-        var differing = folder is null && cib is not null
+        var differing = directory is null && cib is not null
             ? Buoy.Shell.Status.SharingSection.Lines(daemon, new StatusView(cib, DateTimeOffset.Now))
             : [];
         if (differing.Count > 0)
@@ -147,13 +149,13 @@ internal static class CheckCommand
             Buoy.Shell.Status.ListenerSection.Print(output, cib);
         }
 
-        Buoy.Shell.Status.ConflictSection.Print(output, folder is null ? daemon : null);
+        Buoy.Shell.Status.ConflictSection.Print(output, directory is null ? daemon : null);
         PrintVerdict(output, overview);
-        report.Warnings.AddRange(traps);
+        report.Warnings.AddRange(warnings);
         report.NotReady.AddRange(unready);
         report.Differences.AddRange(differing);
-        bool isUnready = unready.Count > 0 && LocalFacts.ModelOf(cib!).Lacks.Any(static l => l.PreventsTakeover);
-        return isUnready || (hasBalancer && balancer is null) || ring is null || (folder is not null && cib is null)
+        bool isUnready = unready.Count > 0 && LocalFacts.ModelOf(cib!).Impairments.Any(static l => l.PreventsTakeover);
+        return isUnready || (hasBalancer && balancer is null) || ring is null || (directory is not null && cib is null)
             ? 1 : 0;
     }
 

@@ -11,7 +11,7 @@ internal sealed class CheckReport
 
     public List<Prediction> Outages { get; } = [];
 
-    public List<Trap> Warnings { get; } = [];
+    public List<ConfigWarning> Warnings { get; } = [];
 
     public List<string> NotReady { get; } = [];
 

@@ -47,25 +47,25 @@ internal sealed record NodeLimits(BalancerConfig Config, bool SumsCounters)
     public ProxyConfig? ConnectingFrom(IEnumerable<CibPrimitive> floating) => Proxies.FirstOrDefault(p =>
         p.Servers.Select(static s => s.Source?.Address).Append(p.Source?.Address).Intersect(Parse(floating)).Any());
 
-    public IEnumerable<Trap> Traps(AllActive layout)
+    public IEnumerable<ConfigWarning> Warnings(AllActive layout)
     {
         foreach (var p in Proxies.Where(p => !SumsCounters && p.StickTable?.Stores.Any(IsSummed) == true))
         {
-            yield return new Trap($"{p.StickTable!.Place}",
+            yield return new ConfigWarning($"{p.StickTable!.Place}",
                 $"each active node counts for itself in the stick table of {p.Name}, so its limits multiply",
                 $"put '{SumLine}' into the global section");
         }
 
         foreach (var (place, table, peers) in TableSharing.Unshared(Config))
         {
-            yield return new Trap(place,
+            yield return new ConfigWarning(place,
                 $"the stick table {table} is not shared, because the peers section {peers} reaches no other node",
                 "declare the table without peers, so that the cluster shares it, or list all nodes in that section");
         }
 
         foreach (var p in Proxies.Where(TableSharing.Sticks))
         {
-            yield return new Trap($"{p.Place}",
+            yield return new ConfigWarning($"{p.Place}",
                 $"'stick on' or 'stick match' in {p.Name} can give a client another server on each active node",
                 "use a cookie, or 'balance source' with 'hash-type consistent'");
         }
@@ -84,7 +84,8 @@ internal sealed record NodeLimits(BalancerConfig Config, bool SumsCounters)
                 .Except(port.Select(static b => b.EndPoint!.Address)).ToList();
             if (unbound.Count > 0)
             {
-                yield return new Trap($"{port.First().Place}", $"'bind {port.First().Text}' names one floating IP, and "
+                yield return new ConfigWarning(
+                    $"{port.First().Place}", $"'bind {port.First().Text}' names one floating IP, and "
                     + $"no line has that port for {string.Join(" or ", unbound)}",
                     "if DNS is to send the same clients there, first add a bind line for each and run 'buoy apply'");
             }

@@ -6,12 +6,12 @@ namespace Buoy.Check;
 /// <summary>Parameters that a built-in agent lacks. <c>crm resource param</c> and the tools store any name.</summary>
 internal static class UnknownParameters
 {
-    public static IEnumerable<Trap> Of(CheckedFiles files) =>
+    public static IEnumerable<ConfigWarning> Of(CheckedFiles files) =>
         from resource in files.Resources?.Primitives ?? []
         from name in OwnNames(resource)
         let advice = BuiltInWarnings.AdviceIfUnknown(resource, name)
         where advice is not null
-        select new Trap(resource.Id, $"parameter \"{name}\" is not known, and has no effect", advice);
+        select new ConfigWarning(resource.Id, $"parameter \"{name}\" is not known, and has no effect", advice);
 
     /// <summary>A parameter that it inherits from its group may be meant for another member.</summary>
     private static IEnumerable<string> OwnNames(Cib.CibPrimitive resource) => resource.Element

@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using Buoy.Agents;
-using Buoy.Agents.OneBalancer;
+using Buoy.Agents.Balancer;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
@@ -40,7 +40,7 @@ internal static class UpgradeCheck
             yield return Balancer(Unit, balancer, [.. balancer.Arguments.SkipWhile(static a => !a.StartsWith('-'))]);
         }
 
-        string pidFile = Path.Combine(ControlPaths.RunFolder, "cluster.pid");
+        string pidFile = Path.Combine(ControlPaths.RunDirectory, "cluster.pid");
         if (!File.Exists(pidFile)
             || RunningService.Of(File.ReadAllText(pidFile)) is not { Arguments: ["cluster", ..] } daemon)
         {
@@ -83,7 +83,7 @@ internal static class UpgradeCheck
     {
         bool isOurs = Values(resource, "binpath").Any(path => path is null
             || (File.Exists(path) && (File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path) is var to
-                && (to == daemon.Program || to == OwnProgram.Path)));
+                && (to == daemon.Program || to == CurrentProgram.Path)));
         return !isOurs ? []
             : Values(resource, "conffile").Select(static f => f ?? Setup.NodeFiles.Balancer).Where(Path.Exists);
     }
@@ -100,7 +100,7 @@ internal static class UpgradeCheck
 
     private static ProcessStartInfo As(RunningService service, string[] arguments)
     {
-        var start = new ProcessStartInfo(OwnProgram.Path, arguments) { WorkingDirectory = service.Directory };
+        var start = new ProcessStartInfo(CurrentProgram.Path, arguments) { WorkingDirectory = service.Directory };
         start.Environment.Clear();
 
         // These name the service's own descriptors and sockets.
@@ -110,7 +110,7 @@ internal static class UpgradeCheck
             start.Environment[variable.Key] = variable.Value;
         }
 
-        start.Environment[DamagedPem.Variable] = DamagedPem.Accept;
+        start.Environment[DamagedPemSetting.Variable] = DamagedPemSetting.Accept;
         return start;
     }
 
@@ -120,8 +120,8 @@ internal static class UpgradeCheck
         "--quiet", "--wait", "--pipe", "--collect", $"--property=Environment={Property(Unit, "Environment")}",
         .. Property(Unit, "EnvironmentFiles").Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(static line => $"--property=EnvironmentFile=-{line.Split(" (ignore_errors=")[0]}"),
-        $"--setenv={DamagedPem.Variable}={DamagedPem.Accept}",
-        OwnProgram.Path, "balancer", "-c", "-f", "$CONFIG", "$EXTRAOPTS",
+        $"--setenv={DamagedPemSetting.Variable}={DamagedPemSetting.Accept}",
+        CurrentProgram.Path, "balancer", "-c", "-f", "$CONFIG", "$EXTRAOPTS",
     ]);
 
     /// <summary>Empty without systemd.</summary>

@@ -36,7 +36,8 @@ internal static class ApplyCommand
             using var trial = new ApplyTrial(daemon);
             new FileApply(daemon, Console.Out, Console.Error)
             {
-                IsUndo = p.GetValue(undo), IsForced = p.GetValue(force), IsDryRun = p.GetValue(dryRun), Trial = trial,
+                IsUndo = p.GetValue(undo), IsForced = p.GetValue(force), IsDryRun = p.GetValue(dryRun),
+                Validator = trial,
             }.Run(p.GetValue(resource));
             if (!p.GetValue(dryRun))
             {

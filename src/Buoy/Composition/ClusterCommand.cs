@@ -23,10 +23,10 @@ internal static class ClusterCommand
         : null;
 
     /// <summary>More folders of fence agents, parted by colons, before /usr/sbin.</summary>
-    private static readonly string FenceFolders = Environment.GetEnvironmentVariable("BUOY_FENCE_AGENTS") ?? "";
+    private static readonly string FenceDirectories = Environment.GetEnvironmentVariable("BUOY_FENCE_AGENTS") ?? "";
 
     /// <summary>Where <c>buoy apply</c> may write besides haproxy.cfg's directory, parted by colons.</summary>
-    private static readonly string ApplyFolders = Environment.GetEnvironmentVariable("BUOY_APPLY_DIRS") ?? "";
+    private static readonly string ApplyDirectories = Environment.GetEnvironmentVariable("BUOY_APPLY_DIRS") ?? "";
 
     public static string StateDirectory => State ?? "/var/lib/buoy";
 
@@ -98,7 +98,7 @@ internal static class ClusterCommand
             return 0;
         }
 
-        if (SystemNeeds.Missing() is { } missing)
+        if (SystemRequirements.Missing() is { } missing)
         {
             return Fail(missing);
         }
@@ -120,7 +120,7 @@ internal static class ClusterCommand
                 new ClusterDaemonOptions
                 {
                     Logger = logger,
-                    StateFolder = Path.Combine(StateDirectory, "cib"),
+                    StateDirectory = Path.Combine(StateDirectory, "cib"),
                     Reloaded = log.Open,
                     Ready = (() => Notify(logger)) + ready,
                     Starting = loop =>
@@ -132,10 +132,10 @@ internal static class ClusterCommand
                     Addresses = addresses,
                     Splice = splice,
                     Balancers = balancers,
-                    Writable = [Path.GetFullPath(path), .. ApplyFolders.Split(':').Where(Path.IsPathRooted)],
-                    RunFolderMade = () =>
+                    Writable = [Path.GetFullPath(path), .. ApplyDirectories.Split(':').Where(Path.IsPathRooted)],
+                    RunDirectoryMade = () =>
                     {
-                        _ = ToolLinks.Lay(logger);
+                        _ = ToolLinks.Install(logger);
                         overview?.Open();
                     },
                     Probe = Daily.NodeRequests.Serve,
@@ -153,11 +153,11 @@ internal static class ClusterCommand
                     ConfigPath = path,
                     Config = config,
                     AuthkeyPath = authkey,
-                    StateFolder = State ?? "/var/lib/corosync",
+                    StateDirectory = State ?? "/var/lib/corosync",
                     Device = (ring, device) => new Witness.QdeviceHost(loop, ring, device, (warning, text) =>
                         RingLog.Line(logger, warning ? LogLevel.Warning : LogLevel.Information, text)),
                     Describe = () => Encoding.UTF8.GetBytes(Backups.NodeDescription.OfThisNode(path)),
-                    HeartbeatCommand = [OwnProgram.Path, "heartbeat"],
+                    HeartbeatCommand = [CurrentProgram.Path, "heartbeat"],
                     Log = (warning, text) =>
                         RingLog.Line(logger, warning ? LogLevel.Warning : LogLevel.Information, text),
                     Fatal = why =>
@@ -168,12 +168,13 @@ internal static class ClusterCommand
                 }),
                 loop => new AgentExecutor(loop, new AgentExecutorOptions
                 {
-                    ToolFolder = ToolLinks.Lay(logger),
-                    StateDirectory = ControlPaths.RunFolder,
-                    FenceFolders = [.. FenceFolders.Split(':', StringSplitOptions.RemoveEmptyEntries), "/usr/sbin"],
-                    BalancerCommand = [OwnProgram.Path, "balancer"],
+                    ToolDirectory = ToolLinks.Install(logger),
+                    StateDirectory = ControlPaths.RunDirectory,
+                    FenceDirectories = [.. FenceDirectories.Split(':', StringSplitOptions.RemoveEmptyEntries),
+                        "/usr/sbin"],
+                    BalancerCommand = [CurrentProgram.Path, "balancer"],
                     BalancerName = "haproxy",
-                    KeeperCommand = [OwnProgram.Path, DrainCommand.KeeperWord],
+                    KeeperCommand = [CurrentProgram.Path, DrainCommand.KeeperSubcommand],
                     BalancerPidFile = "/run/haproxy.pid",
                     Addresses = addresses,
                     Splice = splice,
@@ -183,7 +184,7 @@ internal static class ClusterCommand
                         $"{lines.Prefix(LogLevel.Information, RingLog.AgentEvent)}{resource} balancer: ", texts),
                 }),
                 new ClusterScheduler());
-            FirstProcess.AwaitDrains(text => RingLog.Stopping(logger, text));
+            ContainerInit.AwaitDrains(text => RingLog.Stopping(logger, text));
             return fatal is null ? code : Fail(fatal);
         }
         catch (Exception e) when (e is CorosyncConfigException or IOException or UnauthorizedAccessException

@@ -163,7 +163,7 @@ internal static class CommandTree
     {
         string[] known = [.. parsed.CommandResult.Command.Subcommands.Where(static c => !c.Hidden).Select(c => c.Name)];
         return known is [] || parsed.UnmatchedTokens is not [not ['-', ..] and var word, ..] ? null
-            : $"unknown command '{word}'; {Nearest.Question(word, known) ?? $"expected {string.Join(", ", known)}"}";
+            : $"unknown command '{word}'; {NameSuggestions.DidYouMean(word, known) ?? $"expected {string.Join(", ", known)}"}";
     }
 
     /// <summary>The library takes an unknown option for an argument, if the command has room for one.</summary>

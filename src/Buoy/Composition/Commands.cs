@@ -58,7 +58,7 @@ internal static class Commands
             case "balancer" or "haproxy":
                 return BalancerHandle.Replaces(args) ? BalancerHandle.Start()
                     : BalancerProgram.Run(args, new BalancerParts(), prefix);
-            case Agents.OneBalancer.BalancerUnit.Command:
+            case Agents.Balancer.BalancerUnit.Command:
                 return BalancerHandle.Run(args);
             case "corosync-qnetd-tool":
                 return Witness.QnetdTools.Server(args);
@@ -66,13 +66,13 @@ internal static class Commands
                 return Witness.QnetdTools.Device(args);
             case "heartbeat":
                 return Membership.Heartbeat.HeartbeatProcess.Run(args);
-            case Web.OverviewPublisher.Word:
+            case Web.OverviewPublisher.Subcommand:
                 return Web.OverviewPublisher.Write();
-            case DrainCommand.KeeperWord:
+            case DrainCommand.KeeperSubcommand:
                 return Agents.DrainKeeper.Run(args);
-            case DrainScope.Word:
+            case DrainScope.Subcommand:
                 return DrainScope.Run();
-            case Drill.DrillConstraint.CleanerWord:
+            case Drill.DrillConstraint.CleanerSubcommand:
                 return Drill.DrillConstraint.Clean();
             case "complete":
                 return CompleteCommand.Run(args);
@@ -93,9 +93,10 @@ internal static class Commands
         {
             Console.Error.WriteLine($"buoy: did you mean {string.Join(" or ", meant)}?");
         }
-        else if (Nearest.Question(name, CommandTree.All.Select(static e => e.Name).Concat(Names)) is { } question)
+        else if (NameSuggestions.DidYouMean(
+            name, CommandTree.All.Select(static e => e.Name).Concat(Names)) is { } query)
         {
-            Console.Error.WriteLine($"buoy: {question}");
+            Console.Error.WriteLine($"buoy: {query}");
         }
 
         return Control.ControlStatus.Usage;

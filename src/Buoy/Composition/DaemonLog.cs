@@ -70,7 +70,7 @@ internal sealed class DaemonLog : IDisposable
         string lines = prefix + string.Join('\n' + prefix, texts);
 
         // A container's log file ends with it, and it has no syslog.
-        if (_settings.ToStderr || FirstProcess.IsThis)
+        if (_settings.ToStderr || ContainerInit.IsThis)
         {
             WriteError(lines);
         }

@@ -14,7 +14,7 @@ namespace Buoy.Composition;
 internal static class DrainCommand
 {
     /// <summary>The word under which a daemon that ends leaves <see cref="DrainKeeper"/> behind.</summary>
-    public const string KeeperWord = "drain-keeper";
+    public const string KeeperSubcommand = "drain-keeper";
 
     public static Command Create()
     {
@@ -51,7 +51,7 @@ internal static class DrainCommand
                 throw new CibException(ControlStatus.Usage, $"--limit is {seconds}, expected 0 or more seconds");
             }
 
-            var kept = KeptDrain.All(ControlPaths.RunFolder).Where(k => Meant(k.Resource)).ToList();
+            var kept = DetachedDrain.All(ControlPaths.RunDirectory).Where(k => Meant(k.Resource)).ToList();
             if (kept.Count == 0 && !connection.IsUp)
             {
                 throw new CibException(ControlStatus.NotConnected,
@@ -71,7 +71,7 @@ internal static class DrainCommand
                 kept.ForEach(k => Shorten(k, seconds, idle));
             }
 
-            var drains = KeptDrains.AddTo(known, node).FindAll(d => Meant(d.Resource));
+            var drains = InheritedDrains.AddTo(known, node).FindAll(d => Meant(d.Resource));
             if (json)
             {
                 Console.WriteLine(
@@ -84,7 +84,7 @@ internal static class DrainCommand
                 Console.WriteLine(DrainingSection.Line(d));
                 if (d.Clients is { Count: > 0 } clients)
                 {
-                    bool more = clients.Count >= Network.SocketTable.MostClients;
+                    bool more = clients.Count >= Network.SocketTable.MaxClients;
                     Console.WriteLine($"    from {string.Join(", ", clients)}{(more ? " and perhaps others" : "")}");
                 }
             }
@@ -126,7 +126,7 @@ internal static class DrainCommand
         return DrainingSection.Read(daemon.Call(ControlCommand.Drain, null, [.. arguments]));
     }
 
-    private static void Shorten(KeptDrain kept, int? seconds, bool idle)
+    private static void Shorten(DetachedDrain kept, int? seconds, bool idle)
     {
         if (!Environment.IsPrivilegedProcess)
         {

@@ -18,7 +18,7 @@ namespace Buoy.Composition;
 internal static class MetricsCommand
 {
     /// <summary>A daemon that answers no sooner counts as down.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DaemonTimeout = TimeSpan.FromSeconds(5);
 
     public static Command Create()
     {
@@ -54,7 +54,7 @@ internal static class MetricsCommand
             }
 
             using var server = new WebServer(at);
-            server.Run(new MetricsSite(Text).Answer);
+            server.Run(new MetricsSite(Text).Respond);
             return 0;
         }
         catch (CibException e)
@@ -78,7 +78,7 @@ internal static class MetricsCommand
     {
         // The service may only read. Members of haclient, and daemons up to 0.3.0, have the other socket.
         using var daemon = new ControlConnection(
-            ControlClient.Absence(ControlPaths.ReadSocket) is null ? ControlPaths.ReadSocket : null, Patience);
+            ControlClient.Absence(ControlPaths.ReadSocket) is null ? ControlPaths.ReadSocket : null, DaemonTimeout);
         try
         {
             var text = new MetricText();

@@ -11,15 +11,15 @@ namespace Buoy.Composition;
 internal static class ToolLinks
 {
     /// <summary>Lays them in the run folder; null, with a line in the log, where that cannot be written.</summary>
-    public static string? Lay(ILogger logger)
+    public static string? Install(ILogger logger)
     {
-        string folder = Path.Combine(ControlPaths.RunFolder, "tools");
+        string directory = Path.Combine(ControlPaths.RunDirectory, "tools");
         try
         {
-            Directory.CreateDirectory(folder);
+            Directory.CreateDirectory(directory);
             foreach (string name in Commands.Names.Where(static n => n != "haproxy"))
             {
-                var link = new FileInfo(Path.Combine(folder, name));
+                var link = new FileInfo(Path.Combine(directory, name));
                 if (link.LinkTarget != Environment.ProcessPath)
                 {
                     link.Delete();
@@ -27,7 +27,7 @@ internal static class ToolLinks
                 }
             }
 
-            return folder;
+            return directory;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -59,7 +59,8 @@ internal static class ViewCommands
     {
         var resource = new Argument<string>("resource") { Description = "the resource's id", HelpName = "resource" };
         resource.CompletionSources.Add(static _ =>
-            Daily.DailyTask.Offer(static task => task.Look().Model.Resources.Primitives.Select(static r => r.Id)));
+            Daily.DailyTask.Offer(
+                static task => task.ReadOverview().Model.Resources.Primitives.Select(static r => r.Id)));
         var node = new Option<string>("--node", "-n") { Description = "explain only this node", HelpName = "NODE" };
         var json = new Option<bool>("--json") { Description = "print the explanation as JSON" };
         var file = new Option<string>("--xml-file", "-x")
@@ -86,7 +87,7 @@ internal static class ViewCommands
                 return new PlacementExplainer(facts, PosixRegex.Match).Of(id);
             }
 
-            int status = ExplainCommand.Run(request, Of, Commands.OpenCib, t => text += t, Nearest.Question);
+            int status = ExplainCommand.Run(request, Of, Commands.OpenCib, t => text += t, NameSuggestions.DidYouMean);
             (status == 0 ? Console.Out : Console.Error).Write(text);
             return status;
         });

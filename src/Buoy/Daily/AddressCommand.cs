@@ -19,7 +19,7 @@ internal static class AddressCommand
         var json = Json();
         var list = Describe("list", "Lists the floating IPs and their nodes.", "address list");
         list.Add(json);
-        list.SetAction(p => Run("address list", task => Print([.. All(task.Look())],
+        list.SetAction(p => Run("address list", task => Print([.. All(task.ReadOverview())],
             p.GetValue(json) ? DailyJson.Default.ListFloatingIpSummary : null, ["ADDRESS", "RESOURCE", "NODE"],
             static ip => [ip.Address, ip.Resource, string.Join(',', ip.Nodes.DefaultIfEmpty("-"))])));
         var known = new Argument<string>("ip") { Description = "a floating IP or its resource", HelpName = "ip" };
@@ -36,7 +36,7 @@ internal static class AddressCommand
     }
 
     public static IEnumerable<string> Completions(CompletionContext _) =>
-        Offer(static task => All(task.Look()).Select(static ip => ip.Address));
+        Offer(static task => All(task.ReadOverview()).Select(static ip => ip.Address));
 
     /// <param name="name">An address or a resource. Null: the first.</param>
     public static FloatingIpSummary? Find(ClusterOverview o, string? name) => All(o).FirstOrDefault(ip =>
@@ -79,13 +79,13 @@ internal static class AddressCommand
     {
         var address = ScaleCommand.Problem([text]) is { } wrong ? throw Refusal(wrong)
             : IPAddress.Parse($"{InitCommand.AddressOf(text)}");
-        var o = task.LookAtRest();
+        var o = task.ReadWhenIdle();
         var (model, sharesSubnet) = new AddressPlan(o.Facts.Cib.Root).ModelFor(address);
         if (Find(o, text) is null)
         {
             var draft = Draft(o, address, text);
             string? nic = sharesSubnet ? model.Resource.Value("nic") : null;
-            if (!force && AddressTrial.Problem(text, model.IsRouted, ExistingCluster.Find(), nic) is { } mistake)
+            if (!force && FloatingIpValidator.Problem(text, model.IsRouted, ExistingCluster.Find(), nic) is { } mistake)
             {
                 throw Refusal($"{mistake}. Choose a free address, or take this one with --force");
             }
@@ -93,7 +93,7 @@ internal static class AddressCommand
             task.Commit(draft);
         }
 
-        var added = Find(task.Look(), text) ?? throw Refusal($"somebody else has removed {address} again");
+        var added = Find(task.ReadOverview(), text) ?? throw Refusal($"somebody else has removed {address} again");
         PrintPlace(added);
         if (added.Nodes.Count == 0)
         {
@@ -135,7 +135,7 @@ internal static class AddressCommand
 
     private static void Remove(DailyTask task, string text, bool force)
     {
-        var o = task.LookAtRest();
+        var o = task.ReadWhenIdle();
         if (Find(o, text) is not { } ip)
         {
             Console.WriteLine($"nothing to remove: {Unknown(o, text)}");
@@ -158,7 +158,7 @@ internal static class AddressCommand
         draft.Edit(cib => ProbeSettings.Remove(cib, probes.Contains));
         task.Commit(draft);
         probes.ForEach(static probe => Console.WriteLine($"the probe {probe.Url} of {probe.Address} is removed"));
-        draft = new CibDraft(task.Look());
+        draft = new CibDraft(task.ReadOverview());
         draft.Edit(cib => new CibResources(cib).Find(ip.Resource)?.Element.Remove());
         task.Commit(draft);
         Console.WriteLine($"{ip.Address} is removed");

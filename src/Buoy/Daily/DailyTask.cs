@@ -49,7 +49,7 @@ internal sealed class DailyTask : IDisposable
     }
 
     public static string Unknown(string kind, string name, IReadOnlyList<string> known) =>
-        $"there is no {kind} '{name}'; " + (Nearest.Question(name, known)
+        $"there is no {kind} '{name}'; " + (NameSuggestions.DidYouMean(name, known)
             ?? $"the cluster has {string.Join(", ", known.Take(10).DefaultIfEmpty("none"))}");
 
     public static int Run(string word, Action<DailyTask> work)
@@ -123,7 +123,7 @@ internal sealed class DailyTask : IDisposable
         }
     }
 
-    public ClusterOverview Look()
+    public ClusterOverview ReadOverview()
     {
         var overview = new ClusterOverview(LocalFacts.Ask(Daemon), DateTimeOffset.Now);
         _earlierProblems ??= [.. ServiceSummary.Of(overview, []).Problems.Select(static p => p.Text)];
@@ -131,10 +131,10 @@ internal sealed class DailyTask : IDisposable
     }
 
     /// <summary>The state in which a change is planned. A transition under way would falsify the plan.</summary>
-    public ClusterOverview LookAtRest()
+    public ClusterOverview ReadWhenIdle()
     {
         AwaitIdle();
-        var overview = Look();
+        var overview = ReadOverview();
         return !overview.View.Status.MaintenanceMode ? overview : throw Refusal("nothing moves in maintenance mode; "
             + "end it first: crm configure property maintenance-mode=false");
     }
@@ -166,9 +166,9 @@ internal sealed class DailyTask : IDisposable
 
     /// <summary>The cluster is idle once the successor has started, and that may still wait for its ports.</summary>
     public void AwaitHandover(FloatingIpSummary ip) => Await(() =>
-        Look().Handover(ip.Resource) is { } successor ? $"{successor} to take {ip.Address} over" : null);
+        ReadOverview().Handover(ip.Resource) is { } successor ? $"{successor} to take {ip.Address} over" : null);
 
-    public void PrintDrains() => Look().Facts.Drains.Where(static d => d.Connections > 0).ToList()
+    public void PrintDrains() => ReadOverview().Facts.Drains.Where(static d => d.Connections > 0).ToList()
         .ForEach(static d => Console.WriteLine(Shell.Status.DrainingSection.Line(d)));
 
     /// <summary>Prints the status's first line.</summary>

@@ -63,7 +63,7 @@ internal static class LocalServers
         return "";
     }
 
-    private static string[] Sockets() => Directory.GetFiles(ControlPaths.RunFolder, "balancer-*.sock");
+    private static string[] Sockets() => Directory.GetFiles(ControlPaths.RunDirectory, "balancer-*.sock");
 
     private static IEnumerable<ServerRow> Rows(string socket, string[] names) =>
         BalancerState.Rows(BalancerState.Call(socket, "show stat", LimitMs) ?? "")

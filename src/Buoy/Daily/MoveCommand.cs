@@ -31,7 +31,7 @@ internal static class MoveCommand
 
     private static void Move(DailyTask task, string? target, string? address, bool force)
     {
-        var o = task.LookAtRest();
+        var o = task.ReadWhenIdle();
         var ip = AddressCommand.Find(o, address) ?? throw Refusal(AddressCommand.Unknown(o, address ?? ""));
         if (o.Model.FloatingIps[ip.Resource].IsCloned || ip.Nodes.Count != 1)
         {
@@ -53,7 +53,7 @@ internal static class MoveCommand
         }
 
         task.AwaitIdle();
-        ip = AddressCommand.Find(task.Look(), ip.Resource) ?? ip;
+        ip = AddressCommand.Find(task.ReadOverview(), ip.Resource) ?? ip;
         AddressCommand.PrintPlace(ip);
         if (!ip.Nodes.Contains(target))
         {
@@ -106,7 +106,8 @@ internal static class MoveCommand
             return null;
         }
 
-        var causes = o.Model.Lacks.Where(l => l.Node == node && !l.IsMinor).Select(LackText.Sentence).Concat(
+        var causes = o.Model.Impairments.Where(l => l.Node == node && !l.IsMinor).Select(ImpairmentText.Sentence)
+            .Concat(
             from location in o.Model.Locations
             where location.Node != node
                 && moved.Actions["start"].Any(a => o.Model.Resources.Find(a.Id)?.IsWithin(location.Resource) == true)

@@ -22,7 +22,7 @@ internal static class NodeCommand
         var json = Json();
         var list = Describe("list", "Lists the nodes and their floating IPs.", "node list");
         list.Add(json);
-        list.SetAction(p => Run("node list", task => List(task.Look(), p.GetValue(json))));
+        list.SetAction(p => Run("node list", task => List(task.ReadOverview(), p.GetValue(json))));
         return new("node", $"Takes nodes out of service and back. To add one, run buoy invite. {ExitCodes}")
         {
             list,
@@ -83,9 +83,9 @@ internal static class NodeCommand
 
     private static void Standby(DailyTask task, string? name, bool force)
     {
-        name = Find(task.Look(), name).Name;
+        name = Find(task.ReadOverview(), name).Name;
         Vacate(task, name, force);
-        WarnOfQuorum(task.Look(), name);
+        WarnOfQuorum(task.ReadOverview(), name);
         Console.WriteLine($"{name} is in standby, also after a reboot. To end that: buoy node online {name}");
         task.Finish(settles: false);
     }
@@ -110,7 +110,7 @@ internal static class NodeCommand
 
     private static void Vacate(DailyTask task, string? name, bool force)
     {
-        var o = task.LookAtRest();
+        var o = task.ReadWhenIdle();
         var (node, draft) = (Find(o, name), new CibDraft(o));
         draft.Edits.SetNodeAttribute(node.Name, "standby", "on");
         var moving = ServiceSummary.Of(o, []).FloatingIps.Where(ip => ip.Nodes.Contains(node.Name)).ToList();
@@ -134,7 +134,7 @@ internal static class NodeCommand
 
         task.Commit(draft);
         moving.ForEach(task.AwaitHandover);
-        var moved = ServiceSummary.Of(task.Look(), []).FloatingIps
+        var moved = ServiceSummary.Of(task.ReadOverview(), []).FloatingIps
             .IntersectBy(moving.Select(static ip => ip.Resource), static ip => ip.Resource).ToList();
         moved.ForEach(AddressCommand.PrintPlace);
         if (moved.Find(ip => ip.Nodes.Contains(node.Name) || (ip.Nodes.Count == 0 && !force)) is { } stuck)
@@ -147,7 +147,7 @@ internal static class NodeCommand
 
     private static void Online(DailyTask task, string? name)
     {
-        var o = task.Look();
+        var o = task.ReadOverview();
         var (node, draft) = (Find(o, name), new CibDraft(o));
         if (node.Standby)
         {
@@ -156,15 +156,15 @@ internal static class NodeCommand
         }
 
         task.Commit(draft);
-        Await(() => Find(task.Look(), name).Online ? null : $"the daemon of {node.Name}, which is offline");
-        if (Find(task.Look(), name) is { Standby: true } or { Maintenance: true })
+        Await(() => Find(task.ReadOverview(), name).Online ? null : $"the daemon of {node.Name}, which is offline");
+        if (Find(task.ReadOverview(), name) is { Standby: true } or { Maintenance: true })
         {
             throw Refusal($"a rule, a failure or maintenance keeps {node.Name} aside: crm node show {node.Name}");
         }
 
         // A node that returns passes its checks first. A long preempt-delay is not waited for.
         long until = Environment.TickCount64 + RecoveryMs;
-        bool IsRecovering() => task.Look().Model.Recovering.Contains(node.Name);
+        bool IsRecovering() => task.ReadOverview().Model.Recovering.Contains(node.Name);
         Await(() => IsRecovering() && Environment.TickCount64 < until ? $"{node.Name} to pass its checks" : null);
         task.AwaitIdle();
         Console.WriteLine($"{node.Name} is online{(IsRecovering() ? ", and takes clients once it is ready" : "")}");
@@ -173,7 +173,7 @@ internal static class NodeCommand
 
     private static void Remove(DailyTask task, string? name, bool force)
     {
-        var o = task.Look();
+        var o = task.ReadOverview();
         var (ring, node) = (o.Facts.Membership, o.View.Nodes.FirstOrDefault(n => n.Name == name));
         if (o.Facts.IsPod || name == ring.NodeName)
         {
@@ -207,7 +207,7 @@ internal static class NodeCommand
 
         task.AwaitIdle();
         var others = ring.Members.Where(m => m is { Present: true, Local: false } && m.Name != name);
-        Await(() => !task.Look().Facts.UnknownVoters.Contains(name) ? null
+        Await(() => !task.ReadOverview().Facts.UnknownVoters.Contains(name) ? null
             : $"the vote of {name} to go. If corosync.conf differs between the nodes, run here: crm cluster copy "
                 + $"{Setup.NodeFiles.Corosync} {string.Join(' ', others.Select(static m => m.Name))} "
                 + "&& crm corosync reload", ReloadSeconds);
@@ -235,7 +235,7 @@ internal static class NodeCommand
         Console.WriteLine($"stopping the daemon of {member.Name}");
         Console.Write(NodeRequests.Ask(task.Daemon, member, NodeRequests.Disable));
         NodeRequests.Stop(task.Daemon, member);
-        Await(() => Find(task.Look(), member.Name).Online
+        Await(() => Find(task.ReadOverview(), member.Name).Online
             ? $"{member.Name} to leave. If it stays, run there: systemctl stop buoy" : null);
     }
 }

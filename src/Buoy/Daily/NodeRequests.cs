@@ -48,7 +48,7 @@ internal static class NodeRequests
         [Disable] => Done + DisableHere(),
         [Leave] => StopHere(),
         [Probes.BackendCounts.Request, var resource] => Done + Probes.BackendCounts.Serve(resource),
-        _ => Drill.WireCheck.Serve(request),
+        _ => Drill.RemoteFrontendCheck.Serve(request),
     };
 
     /// <summary>Returns what the operator must still do on this node.</summary>
@@ -85,7 +85,7 @@ internal static class NodeRequests
 
     private static void Systemctl(string verb)
     {
-        var (code, output) = BlockingRun.Wait(Path.Combine(ControlPaths.RunFolder, "leave.out"), "/bin/systemctl",
+        var (code, output) = BlockingRun.Wait(Path.Combine(ControlPaths.RunDirectory, "leave.out"), "/bin/systemctl",
             [verb, "--no-block", BootUnits.Daemon], []);
         if (code != 0)
         {

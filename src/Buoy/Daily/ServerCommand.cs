@@ -58,7 +58,7 @@ internal static class ServerCommand
 
     private static bool IsUp(ListedServer server) => server.State is ['U', 'P', ..] or "no check";
 
-    private static void Set(DailyTask task, Order order)
+    private static void Set(DailyTask task, ServerStateRequest order)
     {
         var all = Ask(task, []);
         var stored = task.Daemon.Membership().Sharing?.HeldServers;
@@ -146,7 +146,7 @@ internal static class ServerCommand
     }
 
     /// <param name="slots">After a reload DNS may give them other servers, so their state must not outlast it.</param>
-    private static void Hold(DailyTask task, Order order, string[] lines, string[] slots)
+    private static void Hold(DailyTask task, ServerStateRequest order, string[] lines, string[] slots)
     {
         var ring = task.Daemon.Membership();
         string[] lasting = order.IsReady ? lines : [.. lines.Except(slots)];
@@ -177,7 +177,7 @@ internal static class ServerCommand
         }
     }
 
-    private static void AwaitOrder(Order order, Func<string?> pending)
+    private static void AwaitOrder(ServerStateRequest order, Func<string?> pending)
     {
         try
         {
@@ -190,7 +190,7 @@ internal static class ServerCommand
         }
     }
 
-    private static string? Pending(Order order, List<ListedServer> lines)
+    private static string? Pending(ServerStateRequest order, List<ListedServer> lines)
     {
         if (order.IsReady)
         {
@@ -246,7 +246,8 @@ internal static class ServerCommand
         ];
     }
 
-    private sealed record Order(string[] Names, string State, bool IsExact, bool Waits, bool IsForced, int Seconds)
+    private sealed record ServerStateRequest(
+        string[] Names, string State, bool IsExact, bool Waits, bool IsForced, int Seconds)
     {
         public bool IsReady => State == "ready";
 

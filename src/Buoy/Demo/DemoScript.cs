@@ -14,10 +14,10 @@ internal sealed class DemoScript : IDisposable
     private const int Width = 100;
 
     /// <summary>What takes a second on an idle machine may take a minute on one that builds something beside.</summary>
-    private const int PatienceMs = 120_000;
+    private const int TimeoutMs = 120_000;
 
     /// <summary>Real clients wait long enough to repeat a lost SYN: after 1, 3 and 7 s.</summary>
-    private const int RequestPatienceMs = 8000;
+    private const int RequestTimeoutMs = 8000;
     private readonly DemoOptions _options;
     private readonly IAnsiConsole _console;
     private readonly string _program;
@@ -66,7 +66,7 @@ internal sealed class DemoScript : IDisposable
             foreach (var step in Steps())
             {
                 _cancel.Token.ThrowIfCancellationRequested();
-                Play(step);
+                RunStep(step);
             }
 
             Report();
@@ -79,7 +79,7 @@ internal sealed class DemoScript : IDisposable
         }
         catch (OperationCanceledException)
         {
-            Say("[yellow]interrupted; cleaning up[/]");
+            Print("[yellow]interrupted; cleaning up[/]");
             return 130;
         }
         catch (LabException e)
@@ -100,7 +100,7 @@ internal sealed class DemoScript : IDisposable
 
     private void Build()
     {
-        Say("[bold]Buoy demo[/]: two nodes, three API servers, a DNS server and a client, in network namespaces");
+        Print("[bold]Buoy demo[/]: two nodes, three API servers, a DNS server and a client, in network namespaces");
         if (_options.IsRouted && (_options.Files is not null || !File.Exists(Setup.BirdFile.Program)))
         {
             throw new LabException(
@@ -111,28 +111,28 @@ internal sealed class DemoScript : IDisposable
         if (_options.IsRouted)
         {
             LabRouter.Build(World);
-            Say("  each node has a network of its own behind a router, and BIRD announces the floating IP");
+            Print("  each node has a network of its own behind a router, and BIRD announces the floating IP");
         }
 
         _servers = [.. Enumerable.Range(1, 3).Select(World.StartServer)];
-        Say($"  segment {World.Network.Prefix}.0/{World.Network.Bits}, nodes {string.Join(", ", World.Nodes)}, "
+        Print($"  segment {World.Network.Prefix}.0/{World.Network.Bits}, nodes {string.Join(", ", World.Nodes)}, "
             + $"floating IP {World.Network.Vip}");
     }
 
-    private LabFiles Files() => _options.Files is { } folder ? LabFiles.Read(folder)
-        : _options.IsRouted ? LabRouter.Files(SeedFiles.Load()) : SeedFiles.Load();
+    private LabFiles Files() => _options.Files is { } directory ? LabFiles.Read(directory)
+        : _options.IsRouted ? LabRouter.Files(ExampleFiles.Load()) : ExampleFiles.Load();
 
     private void Start()
     {
-        _client = new LabObserver(World, _program, _options.Streams, RequestPatienceMs);
+        _client = new LabObserver(World, _program, _options.Streams, RequestTimeoutMs);
         var clock = Stopwatch.StartNew();
         foreach (string node in World.Nodes)
         {
             World.StartDaemon(node);
         }
 
-        Say("  started [bold]buoy cluster[/] on both nodes; piping cluster.crm into [bold]buoy crm configure[/]");
-        if (!Until(() => World.Nodes.All(DaemonAnswers)))
+        Print("  started [bold]buoy cluster[/] on both nodes; piping cluster.crm into [bold]buoy crm configure[/]");
+        if (!Until(() => World.Nodes.All(DaemonResponds)))
         {
             throw new LabException("the cluster daemon does not respond");
         }
@@ -141,18 +141,18 @@ internal sealed class DemoScript : IDisposable
         foreach (string line in (configured.Output + configured.Errors)
             .Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
-            Say("    " + Markup.Escape(line));
+            Print("    " + Markup.Escape(line));
         }
 
         configured.Require("crm configure");
-        if (!Client.WaitUp(PatienceMs))
+        if (!Client.WaitUp(TimeoutMs))
         {
             _cancel.Token.ThrowIfCancellationRequested();
             throw new LabException($"the service does not respond at {World.Network.Vip}:{World.Network.Port} within "
-                + $"{PatienceMs / 1000} s");
+                + $"{TimeoutMs / 1000} s");
         }
 
-        Say(string.Create(CultureInfo.InvariantCulture, $"  first response through the floating IP "
+        Print(string.Create(CultureInfo.InvariantCulture, $"  first response through the floating IP "
             + $"{clock.ElapsedMilliseconds} ms after the first daemon was started"));
 
         // One node serves alone when the other one is late.
@@ -166,10 +166,10 @@ internal sealed class DemoScript : IDisposable
         Settle();
         ShowStatus(World.Nodes[0]);
         ShowStats();
-        Client.Mark("start-up");
+        Client.EndInterval("start-up");
     }
 
-    private bool DaemonAnswers(string node)
+    private bool DaemonResponds(string node)
     {
         RequireDaemon(node);
         return World.Buoy(node, null, "crm_mon", "-1").Status == 0;
@@ -218,30 +218,30 @@ internal sealed class DemoScript : IDisposable
     private string? _acted;
     private string _killed = "";
 
-    private void Play(DemoStep step)
+    private void RunStep(DemoStep step)
     {
-        Say($"[bold]{Markup.Escape(step.Name)}[/]: {Markup.Escape(step.What)}");
+        Print($"[bold]{Markup.Escape(step.Name)}[/]: {Markup.Escape(step.What)}");
         step.Act();
-        bool well = step.Until() && Client.WaitUp(PatienceMs);
+        bool well = step.Until() && Client.WaitUp(TimeoutMs);
         Settle();
         _cancel.Token.ThrowIfCancellationRequested();
         int busy = _processors.Take();
         _starved |= busy >= ProcessorUse.Starved;
-        var seen = Client.Mark(step.Name);
+        var seen = Client.EndInterval(step.Name);
         _outcomes.Add(new DemoOutcome(step.Name, well, seen, step.EndsServer));
         string outage = string.Create(CultureInfo.InvariantCulture,
             $"outage {seen.OutageMs:0} ms, {seen.Failed} of {seen.Requests} requests failed");
-        Say($"  {(well ? "[green]recovered[/]" : "[red]not recovered[/]")}, {outage}, {seen.LongEnded} of "
+        Print($"  {(well ? "[green]recovered[/]" : "[red]not recovered[/]")}, {outage}, {seen.LongEnded} of "
             + $"{_options.Streams} streams ended");
         if (seen.Delayed > 0)
         {
-            Say(string.Create(CultureInfo.InvariantCulture,
+            Print(string.Create(CultureInfo.InvariantCulture,
                 $"  {seen.Delayed} delayed but served, the slowest after {seen.LongestMs:0} ms"));
         }
 
         if (busy >= ProcessorUse.Starved)
         {
-            Say($"  [yellow]this machine's CPUs were {busy} % busy, which may have caused failures and delays[/]");
+            Print($"  [yellow]this machine's CPUs were {busy} % busy, which may have caused failures and delays[/]");
         }
 
         if (step.Name is "node crash" or "standby")
@@ -249,7 +249,8 @@ internal sealed class DemoScript : IDisposable
             ShowStatus(World.Nodes.First(World.IsUp));
             if (_options.IsRouted)
             {
-                Say($"[grey]router# birdc show route[/]\n{Markup.Escape(LabRouter.Routes(World).Replace('\t', ' '))}");
+                Print(
+                    $"[grey]router# birdc show route[/]\n{Markup.Escape(LabRouter.Routes(World).Replace('\t', ' '))}");
             }
         }
     }
@@ -266,7 +267,7 @@ internal sealed class DemoScript : IDisposable
         }
     }
 
-    private string Active() => World.Holders().FirstOrDefault()
+    private string Active() => World.OwnerNodes().FirstOrDefault()
         ?? throw new LabException("no node holds the floating IP");
 
     private void EndServer(int number)
@@ -293,7 +294,7 @@ internal sealed class DemoScript : IDisposable
     }
 
     private string? BalancerPid() =>
-        World.Holders() is [var node, ..] && World.InNode(node, ["cat", "/run/haproxy.pid"]) is { Status: 0 } read
+        World.OwnerNodes() is [var node, ..] && World.InNode(node, ["cat", "/run/haproxy.pid"]) is { Status: 0 } read
             ? read.Output.Trim() : null;
 
     private void CrashActive()
@@ -328,8 +329,8 @@ internal sealed class DemoScript : IDisposable
         World.Nodes.First(World.IsUp), null, "crm_mon", "-1").Output
         .Contains($"OFFLINE: [ {_acted} ]", StringComparison.Ordinal));
 
-    private bool Moved() => Until(() => World.Holders() is [var holder] && holder != _acted)
-        && Client.WaitUp(PatienceMs);
+    private bool Moved() => Until(() => World.OwnerNodes() is [var owner] && owner != _acted)
+        && Client.WaitUp(TimeoutMs);
 
     private bool WaitBothOnline() => Until(() =>
     {
@@ -352,7 +353,7 @@ internal sealed class DemoScript : IDisposable
         var clock = Stopwatch.StartNew();
         while (!condition())
         {
-            if (clock.ElapsedMilliseconds > PatienceMs || _cancel.Token.WaitHandle.WaitOne(100))
+            if (clock.ElapsedMilliseconds > TimeoutMs || _cancel.Token.WaitHandle.WaitOne(100))
             {
                 _cancel.Token.ThrowIfCancellationRequested();
                 return false;
@@ -364,7 +365,7 @@ internal sealed class DemoScript : IDisposable
 
     private string[][] Stats()
     {
-        string node = World.Holders().FirstOrDefault() ?? "";
+        string node = World.OwnerNodes().FirstOrDefault() ?? "";
         if (node.Length == 0)
         {
             return [];
@@ -390,7 +391,7 @@ internal sealed class DemoScript : IDisposable
 
     private void ShowStatus(string node)
     {
-        Say($"[grey]{node}# buoy status[/]");
+        Print($"[grey]{node}# buoy status[/]");
         _console.Write(new Padder(new Text(World.Buoy(node, null, "status").Output.TrimEnd()), new(4, 0, 0, 0)));
     }
 
@@ -420,20 +421,21 @@ internal sealed class DemoScript : IDisposable
 
         if (!_options.Keep)
         {
-            Say("To look around: [bold]buoy demo --keep[/]. With your own files: [bold]buoy demo --files DIR[/].");
+            Print("To look around: [bold]buoy demo --keep[/]. With your own files: [bold]buoy demo --files DIR[/].");
         }
 
         if (_starved)
         {
-            Say("[yellow]This machine's CPUs were busy. For reliable figures, repeat the demo on an idle one.[/]");
+            Print("[yellow]This machine's CPUs were busy. For reliable figures, repeat the demo on an idle one.[/]");
         }
 
         _console.Write(DemoSummary.Table(_outcomes));
-        Say($"[bold]{Markup.Escape(DemoSummary.Sentences(_outcomes))}[/]");
+        Print($"[bold]{Markup.Escape(DemoSummary.Sentences(_outcomes))}[/]");
         if (!ProcessMayLoadBpf)
         {
-            Say("Without root the nodes cannot load BPF programs, so streams end when their balancer or node crashes.");
-            Say("With root, connection protection keeps them open: [bold]sudo ./buoy demo[/].");
+            Print(
+                "Without root the nodes cannot load BPF programs, so streams end when their balancer or node crashes.");
+            Print("With root, connection protection keeps them open: [bold]sudo ./buoy demo[/].");
         }
     }
 
@@ -449,7 +451,7 @@ internal sealed class DemoScript : IDisposable
 
         var local = FreeEndPoint(32700);
         var serve = LabRelay.Serve(LabRelay.Listen(local), new UnixDomainSocketEndPoint(path), _cancel.Token);
-        Say($"stats page: [bold]http://{local}/[/] (admin, admin)");
+        Print($"stats page: [bold]http://{local}/[/] (admin, admin)");
         foreach (string node in World.Nodes.Where(World.IsUp))
         {
             // Not through the console, which would fold a command that is meant to be copied.
@@ -457,7 +459,7 @@ internal sealed class DemoScript : IDisposable
                 $"{node}:\n  {string.Join(' ', World.NodePrefix(node))} \\\n    {_program} status");
         }
 
-        Say("Ctrl-C stops the demo");
+        Print("Ctrl-C stops the demo");
         serve.GetAwaiter().GetResult();
         File.Delete(path);
     }
@@ -478,5 +480,5 @@ internal sealed class DemoScript : IDisposable
         return (IPEndPoint)probe.LocalEndPoint!;
     }
 
-    private void Say(string markup) => _console.MarkupLine(markup);
+    private void Print(string markup) => _console.MarkupLine(markup);
 }

@@ -64,7 +64,7 @@ internal static class DrillCommand
     }
 
     /// <summary>The daemon would refuse that only after the floating IP has moved.</summary>
-    private static void RequireRightToProbe()
+    private static void RequireProbePermission()
     {
         if (Environment.UserName != "hacluster")
         {
@@ -83,11 +83,11 @@ internal static class DrillCommand
                 : throw DrillPlan.Refusal("--timeout is 0, expected at least 1");
             if (new ClusterOverview(facts, DateTimeOffset.Now).Probes.All.Any())
             {
-                RequireRightToProbe();
+                RequireProbePermission();
             }
 
-            SayActiveNodes(facts);
-            if (Probes.ProbeRound.Confirm(daemon, Say) is { } failure)
+            PrintActiveNodes(facts);
+            if (Probes.ProbeRound.Confirm(daemon, PrintLine) is { } failure)
             {
                 throw DrillPlan.Refusal(failure);
             }
@@ -95,15 +95,17 @@ internal static class DrillCommand
             if (RouteDrill.Plan(facts, resource) is { } route)
             {
                 int away = givenStay ?? RouteDrill.StaySeconds;
-                Say($"The drill withdraws {route.Ip.Address} from {route.Node} for {away} s, and announces it again.");
+                PrintLine(
+                    $"The drill withdraws {route.Ip.Address} from {route.Node} for {away} s, and announces it again.");
                 Confirm(isConfirmed);
                 route = RouteDrill.Plan(LocalFacts.Ask(daemon), route.Ip.Resource)
                     ?? throw DrillPlan.Refusal("the cluster has changed meanwhile");
                 hasStarted = true;
                 string? fault = Perform([], interrupted =>
-                    route.Run(daemon, TimeSpan.FromSeconds(seconds), TimeSpan.FromSeconds(away), Say, interrupted));
-                Say("\nNot checked: single requests. The nodes' counters show only failures that last.");
-                Say(fault is null ? $"\nPassed: the other nodes served, and {route.Node} has clients again."
+                    route.Run(daemon, TimeSpan.FromSeconds(seconds), TimeSpan.FromSeconds(away), PrintLine,
+                        interrupted));
+                PrintLine("\nNot checked: single requests. The nodes' counters show only failures that last.");
+                PrintLine(fault is null ? $"\nPassed: the other nodes served, and {route.Node} has clients again."
                     : $"\nNot passed: {fault}.");
                 return new(true, fault is null ? [] : [fault], []);
             }
@@ -111,20 +113,21 @@ internal static class DrillCommand
             var plan = DrillPlan.Make(facts, resource);
             if (plan.To == facts.Membership.NodeName)
             {
-                RequireRightToProbe();
+                RequireProbePermission();
             }
 
-            Say($"The drill moves {plan.Ip.Address} from {plan.From} to {plan.To} and back.");
-            Say($"Resources that move or restart: {string.Join(", ", plan.Stopped)}");
+            PrintLine($"The drill moves {plan.Ip.Address} from {plan.From} to {plan.To} and back.");
+            PrintLine($"Resources that move or restart: {string.Join(", ", plan.Stopped)}");
             if (plan.Promoted.Count > 0)
             {
-                Say($"Resources that change their role, and run its scripts: {string.Join(", ", plan.Promoted)}");
+                PrintLine($"Resources that change their role, and run its scripts: {string.Join(", ", plan.Promoted)}");
             }
 
             int stay = givenStay ?? (plan.Promoted.Count > 0 ? ScriptSeconds : 0);
             if (stay > 0 || plan.Promoted.Count > 0)
             {
-                Say($"It stays on {plan.To} for {stay} s (--stay). Scripts in the background must end within that.");
+                PrintLine(
+                    $"It stays on {plan.To} for {stay} s (--stay). Scripts in the background must end within that.");
             }
 
             var probes = Prepare(plan, ports, skipped);
@@ -139,7 +142,7 @@ internal static class DrillCommand
             }
 
             hasStarted = true;
-            var run = new DrillRun(daemon, present, probes, TimeSpan.FromSeconds(seconds), Say)
+            var run = new DrillRun(daemon, present, probes, TimeSpan.FromSeconds(seconds), PrintLine)
             {
                 Stay = TimeSpan.FromSeconds(stay),
             };
@@ -159,17 +162,19 @@ internal static class DrillCommand
             .DistinctBy(static f => f.At).Where(f => !skipped.Contains((ushort)f.At.Port))
             .Select(f => new ProbeSeries(f, plan.AddressOf(plan.Facts.Membership.NodeName)))];
         if (plan.From != plan.Facts.Membership.NodeName
-            && probes.Exists(static p => p.Frontend.IsAnsweredHere().Result))
+            && probes.Exists(static p => p.Frontend.IsServedLocally().Result))
         {
             throw DrillPlan.Refusal("this node still drains, and would answer its own probes: see buoy drain");
         }
 
         Task.WaitAll(probes.Select(static p => p.Calibrate()));
-        Say("Each frontend gets up to 20 connections a second from this node. At present:");
+        PrintLine("Each frontend gets up to 20 connections a second from this node. At present:");
         var down = (plan.Facts.Membership.Traffic ?? []).SelectMany(static t => t.Down.Keys).ToList();
-        var dead = probes.FindAll(p => p.Before.Reach == Reach.Nothing || (p.Before.Reach < Reach.Service
+        var dead = probes.FindAll(
+            p => p.Before.Reach == ProbeProgress.Nothing || (p.Before.Reach < ProbeProgress.Service
             && (!p.Frontend.MayRefuse || down.Exists(backend => backend == (p.Frontend.Backend ?? backend)))));
-        probes.ForEach(p => Say($"  {Label(p)}: {p.Before.Text}" + (p.Before.Reach == Reach.Service || dead.Contains(p)
+        probes.ForEach(p =>
+            PrintLine($"  {Label(p)}: {p.Before.Text}" + (p.Before.Reach == ProbeProgress.Service || dead.Contains(p)
             ? "" : " (it refuses the probe; its servers are not checked)")));
         return dead.Count > 0 ? throw DrillPlan.Refusal($"{string.Join(", ", dead.Select(Label))} fails already. "
                 + $"If that is intended: {string.Join(' ', dead.Select(static p => $"--skip {p.Frontend.At.Port}"))}")
@@ -177,12 +182,12 @@ internal static class DrillCommand
             : throw DrillPlan.Refusal($"this node reaches no frontend on {plan.Ip.Address}; --port names a service");
     }
 
-    private static void SayActiveNodes(ClusterFacts facts)
+    private static void PrintActiveNodes(ClusterFacts facts)
     {
         var nodes = new ClusterOverview(facts, DateTimeOffset.Now).Active;
         foreach (string line in ActiveNodes.Lines(nodes))
         {
-            Say(line);
+            PrintLine(line);
         }
     }
 
@@ -224,24 +229,24 @@ internal static class DrillCommand
     private static DrillReport Report(List<ProbeSeries> probes, List<string> faults)
     {
         int width = probes.Max(static p => Label(p).Length), failed = probes.Sum(static p => p.Failed);
-        Say($"\n{"frontend".PadRight(width)}  probes  failed  longest wait");
-        probes.ForEach(p => Say(
-            $"{Label(p).PadRight(width)}  {p.Count,6}  {p.Failed,6}  {p.LongestWaitMs,9} ms  {p.FirstFailure}"));
-        if (probes.Where(static p => p.Before.Reach < Reach.Service || !p.Frontend.IsHttp)
+        PrintLine($"\n{"frontend".PadRight(width)}  probes  failed  longest wait");
+        probes.ForEach(p => PrintLine(
+            $"{Label(p).PadRight(width)}  {p.Count,6}  {p.Failed,6}  {p.MaxWaitMs,9} ms  {p.FirstFailure}"));
+        if (probes.Where(static p => p.Before.Reach < ProbeProgress.Service || !p.Frontend.IsHttp)
             .Select(static p => p.Frontend.Name).Distinct().ToList() is [_, ..] shallow)
         {
-            Say($"\nNot checked: whether the servers of {string.Join(", ", shallow)} respond to a request.");
+            PrintLine($"\nNot checked: whether the servers of {string.Join(", ", shallow)} respond to a request.");
         }
 
         faults.AddRange(failed > 0 ? [$"{failed} of the probes failed"] : []);
-        Say(faults.Count == 0 ? "\nPassed: no probe failed." : $"\nNot passed: {string.Join("; ", faults)}.");
+        PrintLine(faults.Count == 0 ? "\nPassed: no probe failed." : $"\nNot passed: {string.Join("; ", faults)}.");
         return new(true, faults, probes.ConvertAll(static p =>
-            new ProbedFrontend(p.Frontend.Name, $"{p.Frontend.At}", p.Count, p.Failed, p.LongestWaitMs)));
+            new ProbedFrontend(p.Frontend.Name, $"{p.Frontend.At}", p.Count, p.Failed, p.MaxWaitMs)));
     }
 
     private static string Label(ProbeSeries p) => $"{p.Frontend.Name} {p.Frontend.At}";
 
-    private static void Say(string line)
+    private static void PrintLine(string line)
     {
         try
         {

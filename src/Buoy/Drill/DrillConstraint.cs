@@ -13,7 +13,7 @@ namespace Buoy.Drill;
 /// </summary>
 internal sealed class DrillConstraint(ControlConnection daemon, string resource, TimeSpan lifetime) : IDisposable
 {
-    public const string Id = "buoy-drill", CleanerWord = "drill-cleaner";
+    public const string Id = "buoy-drill", CleanerSubcommand = "drill-cleaner";
     private const string Reference = $"<rsc_location id=\"{Id}\"/>";
     private static readonly CibOperation Delete = new(CibOperationKind.Delete, "constraints", Xml: Reference);
     private Process? _helper;
@@ -61,7 +61,7 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
     {
         // Its standard input closes when this process exits, however that happens.
         _helper ??= Process.Start(
-            new ProcessStartInfo(OwnProgram.Path, [CleanerWord]) { RedirectStandardInput = true });
+            new ProcessStartInfo(CurrentProgram.Path, [CleanerSubcommand]) { RedirectStandardInput = true });
         try
         {
             new LiveCibSource(daemon).Apply(operations, expected, Client);

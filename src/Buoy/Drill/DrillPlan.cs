@@ -25,7 +25,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
     {
         // A drill is the way to try a node again from which a move was taken back.
         facts.Cib.Root.Elements("status").Descendants("nvpair").Where(static p => ((string?)p.Attribute("name"))?
-            .StartsWith(NodeLack.NameOf("", NodeLack.Clients), StringComparison.Ordinal) == true).Remove();
+            .StartsWith(NodeImpairment.NameOf("", NodeImpairment.Clients), StringComparison.Ordinal) == true).Remove();
         var overview = new ClusterOverview(facts, DateTimeOffset.Now);
         var summary = RequireFit(overview);
         var movable = summary.FloatingIps.Where(static ip => ip.Nodes.Count == 1).ToList();

@@ -11,7 +11,7 @@ namespace Buoy.Drill;
 /// <summary>The two moves of a drill, while the probes run. The way back is taken whatever happens.</summary>
 /// <param name="limit">For each move.</param>
 internal sealed class DrillRun(
-    ControlConnection daemon, DrillPlan plan, List<ProbeSeries> probes, TimeSpan limit, Action<string> say)
+    ControlConnection daemon, DrillPlan plan, List<ProbeSeries> probes, TimeSpan limit, Action<string> report)
 {
     private const int PollMs = 100, CountedMs = 2500, ProbesAtRest = 15, FailedInARow = 2;
 
@@ -43,7 +43,7 @@ internal sealed class DrillRun(
                     return $"{node} did not take {plan.Ip.Address}: buoy status says why";
                 }
 
-                say($"{node} has {plan.Ip.Address} after {clock.Elapsed.TotalSeconds:0.0} s");
+                report($"{node} has {plan.Ip.Address} after {clock.Elapsed.TotalSeconds:0.0} s");
                 if (ConfirmOverTheWire(node) is { Length: > 0 } fault)
                 {
                     return fault;
@@ -78,18 +78,18 @@ internal sealed class DrillRun(
     }
 
     private string? ByStoredProbes(string node) =>
-        Probes.ProbeRound.Confirm(daemon, say) is { } failure ? $"while {node} is active, {failure}" : null;
+        Probes.ProbeRound.Confirm(daemon, report) is { } failure ? $"while {node} is active, {failure}" : null;
 
     /// <summary>The probes of the node with the floating IP use loopback, so the other node confirms them.</summary>
     private string ConfirmOverTheWire(string node)
     {
-        var check = new WireCheck(node, plan.AddressOf(node)?.ToString(), IsReturn: node == plan.From,
-            [.. probes.Select(static p => new WireTarget(p.Frontend.Name, $"{p.Frontend.At}", p.Frontend.IsHttp,
+        var check = new RemoteFrontendCheck(node, plan.AddressOf(node)?.ToString(), IsReturn: node == plan.From,
+            [.. probes.Select(static p => new RemoteCheckTarget(p.Frontend.Name, $"{p.Frontend.At}", p.Frontend.IsHttp,
                 p.Frontend.IsTls, p.Frontend.NeedsProxyLine, p.Before.Reach))]);
         if (node != plan.Facts.Membership.NodeName)
         {
             // Connections that this node answers itself would keep its drain going.
-            probes.ForEach(static p => p.IsPaused = p.Frontend.IsAnsweredHere().Result);
+            probes.ForEach(static p => p.IsPaused = p.Frontend.IsServedLocally().Result);
             string fault = check.Run();
             probes.ForEach(static p => p.IsPaused = false);
             return fault;
@@ -101,7 +101,7 @@ internal sealed class DrillRun(
             || ring.Traffic?.Any(t => t.Node == plan.From) == true;
         if (!check.IsReturn && !canProbe)
         {
-            say($"{plan.From} runs 0.3.0 or older and cannot probe, so the way to {node} is not checked");
+            report($"{plan.From} runs 0.3.0 or older and cannot probe, so the way to {node} is not checked");
             return "";
         }
 
@@ -123,7 +123,8 @@ internal sealed class DrillRun(
     private string? ByCounters(string node, bool isFinal) => (
         from at in daemon.Membership().Traffic ?? []
         from port in at.Ports ?? []
-        from frontend in probes.Where(static p => p.Before.Reach == Reach.Service).Select(static p => p.Frontend)
+        from frontend in probes.Where(static p => p.Before.Reach == ProbeProgress.Service)
+            .Select(static p => p.Frontend)
         where at.Node == node && $"{frontend.At}" == ClientFindings.Name(at, port.Port)
             && (port.IsFailing || (isFinal && !frontend.MayRefuse
                 && port is { State: PortState.Idle, Accepted: > 0, Answered: 0 }))

@@ -10,7 +10,7 @@ using Buoy.Network;
 namespace Buoy.Drill;
 
 /// <summary>How far a probe got, the worst first.</summary>
-internal enum Reach
+internal enum ProbeProgress
 {
     Nothing,
     Connection,
@@ -23,7 +23,7 @@ internal sealed record Frontend(
     string Name, IPEndPoint At, bool IsHttp = false, bool IsTls = false, bool NeedsProxyLine = false)
 {
     /// <summary>Enough for one repeated SYN.</summary>
-    public const int PatienceMs = 2500;
+    public const int TimeoutMs = 2500;
 
     /// <summary>A TCP proxy without a server closes at once, so a connection that stays open so long has one.</summary>
     private const int OpenMs = 50;
@@ -40,7 +40,7 @@ internal sealed record Frontend(
     /// Whether this node has both ends of a connection. A draining node does, unless its kernel passes its own
     /// programs on to the active node (address.md, "Programs on the nodes").
     /// </summary>
-    public async Task<bool> IsAnsweredHere()
+    public async Task<bool> IsServedLocally()
     {
         if (!IsLocal())
         {
@@ -75,11 +75,11 @@ internal sealed record Frontend(
 
     /// <summary>One request on a new connection.</summary>
     /// <param name="source">Null: the kernel chooses.</param>
-    public async Task<(Reach Reach, string Text)> Probe(IPAddress? source)
+    public async Task<(ProbeProgress ProbeProgress, string Text)> Probe(IPAddress? source)
     {
-        using var limit = new CancellationTokenSource(PatienceMs);
+        using var limit = new CancellationTokenSource(TimeoutMs);
         using var socket = new Socket(At.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        var reach = Reach.Nothing;
+        var reach = ProbeProgress.Nothing;
         try
         {
             if (source?.AddressFamily == At.AddressFamily)
@@ -88,7 +88,7 @@ internal sealed record Frontend(
             }
 
             await socket.ConnectAsync(At, limit.Token);
-            reach = Reach.Connection;
+            reach = ProbeProgress.Connection;
             await using var plain = new NetworkStream(socket);
             if (NeedsProxyLine)
             {
@@ -111,28 +111,28 @@ internal sealed record Frontend(
         }
     }
 
-    private static async Task<(Reach, string)> StayOpen(Stream stream)
+    private static async Task<(ProbeProgress, string)> StayOpen(Stream stream)
     {
         using var wait = new CancellationTokenSource(OpenMs);
         try
         {
-            return await stream.ReadAsync(new byte[1], wait.Token) > 0 ? (Reach.Service, "connected")
-                : (Reach.Connection, "closed at once");
+            return await stream.ReadAsync(new byte[1], wait.Token) > 0 ? (ProbeProgress.Service, "connected")
+                : (ProbeProgress.Connection, "closed at once");
         }
         catch (OperationCanceledException)
         {
-            return (Reach.Service, "connected");
+            return (ProbeProgress.Service, "connected");
         }
     }
 
-    private async Task<(Reach, string)> Request(Stream stream, CancellationToken limit)
+    private async Task<(ProbeProgress, string)> Request(Stream stream, CancellationToken limit)
     {
         await stream.WriteAsync(Encoding.ASCII.GetBytes(
             $"HEAD / HTTP/1.1\r\nHost: {At}\r\nUser-Agent: buoy-drill\r\nConnection: close\r\n\r\n"), limit);
         using var reader = new StreamReader(stream, Encoding.ASCII);
         string? line = await reader.ReadLineAsync(limit);
         return line?.Split(' ') is [_, var code, ..] && int.TryParse(code, out int status)
-            ? (status < 500 ? Reach.Service : Reach.ServerError, $"HTTP {status}")
-            : (Reach.Connection, "no HTTP response");
+            ? (status < 500 ? ProbeProgress.Service : ProbeProgress.ServerError, $"HTTP {status}")
+            : (ProbeProgress.Connection, "no HTTP response");
     }
 }

@@ -12,7 +12,7 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
 
     public Frontend Frontend => frontend;
 
-    public (Reach Reach, string Text) Before { get; private set; } = (Reach.Service, "");
+    public (ProbeProgress Reach, string Text) Before { get; private set; } = (ProbeProgress.Service, "");
 
     public int Count => Volatile.Read(ref _count);
 
@@ -22,7 +22,7 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
     public int Streak => Volatile.Read(ref _streak);
 
     /// <summary>The longest time from a request to the next good response.</summary>
-    public long LongestWaitMs { get; private set; }
+    public long MaxWaitMs { get; private set; }
 
     public string? FirstFailure { get; private set; }
 
@@ -30,7 +30,7 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
 
     public async Task Calibrate()
     {
-        for (int i = 0; i < BaselineProbes && Before.Reach > Reach.Nothing; i++)
+        for (int i = 0; i < BaselineProbes && Before.Reach > ProbeProgress.Nothing; i++)
         {
             var result = await Probe();
             Before = result.Reach <= Before.Reach ? result : Before;
@@ -54,7 +54,7 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
                 continue;
             }
 
-            LongestWaitMs = Math.Max(LongestWaitMs, waiting.ElapsedMilliseconds);
+            MaxWaitMs = Math.Max(MaxWaitMs, waiting.ElapsedMilliseconds);
             if (reach >= Before.Reach)
             {
                 waiting.Reset();
@@ -75,7 +75,7 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
     /// Null: the address came to this node or left it meanwhile. That can cut the node's own connection to it, which no
     /// other client would notice. The wait goes on with the next probe.
     /// </summary>
-    private async Task<(Reach Reach, string Text)?> ProbeUndisturbed()
+    private async Task<(ProbeProgress Reach, string Text)?> ProbeUndisturbed()
     {
         bool wasLocal = frontend.IsLocal();
         var probe = Probe();
@@ -92,5 +92,5 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
     }
 
     /// <summary>The kernel would choose the floating IP as the source, and that is about to go.</summary>
-    private Task<(Reach Reach, string Text)> Probe() => frontend.Probe(frontend.IsLocal() ? own : null);
+    private Task<(ProbeProgress Reach, string Text)> Probe() => frontend.Probe(frontend.IsLocal() ? own : null);
 }

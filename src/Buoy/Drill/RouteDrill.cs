@@ -44,7 +44,7 @@ internal sealed class RouteDrill(ClusterFacts facts, FloatingIpSummary ip)
     }
 
     /// <summary>What went wrong; null: nothing. The route returns whatever happens.</summary>
-    public string? Run(ControlConnection daemon, TimeSpan limit, TimeSpan stay, Action<string> say,
+    public string? Run(ControlConnection daemon, TimeSpan limit, TimeSpan stay, Action<string> report,
         CancellationToken interrupted)
     {
         using (var constraint = new DrillConstraint(daemon, ip.Resource, limit + stay))
@@ -56,7 +56,7 @@ internal sealed class RouteDrill(ClusterFacts facts, FloatingIpSummary ip)
                 return stuck;
             }
 
-            say($"{Node} has withdrawn {ip.Address} after {clock.Elapsed.TotalSeconds:0.0} s");
+            report($"{Node} has withdrawn {ip.Address} after {clock.Elapsed.TotalSeconds:0.0} s");
             clock.Restart();
             if (Await("no other node has served a client",
                 reports => clock.Elapsed >= stay && reports.Exists(static r => r.IsServed), limit + stay) is { } fault)
@@ -64,14 +64,14 @@ internal sealed class RouteDrill(ClusterFacts facts, FloatingIpSummary ip)
                 return fault;
             }
 
-            if (Probes.ProbeRound.Confirm(daemon, say) is { } failure)
+            if (Probes.ProbeRound.Confirm(daemon, report) is { } failure)
             {
                 return $"while {Node} has withdrawn, {failure}";
             }
         }
 
         return Await($"the router has sent {Node} no client again",
-            reports => reports.Exists(r => IsOwn(r) && r.IsServed), limit) ?? Probes.ProbeRound.Confirm(daemon, say);
+            reports => reports.Exists(r => IsOwn(r) && r.IsServed), limit) ?? Probes.ProbeRound.Confirm(daemon, report);
 
         string? Await(string otherwise, Func<List<TrafficReport>, bool> isDone, TimeSpan patience)
         {

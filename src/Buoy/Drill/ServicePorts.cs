@@ -39,7 +39,8 @@ internal static class ServicePorts
     public static bool IsAnotherThanHaproxy(IReadOnlyList<CibPrimitive> resources)
     {
         var names = Names(resources);
-        bool isNamed = OwnService.Units.Length > 0 || names.Any(static n => KnownServices.WithoutData(n) is not null);
+        bool isNamed = ExternalService.Units.Length > 0
+            || names.Any(static n => KnownServices.WithoutData(n) is not null);
         return isNamed && !names.Any(static name => name.Contains("haproxy", StringComparison.Ordinal));
     }
 
@@ -64,7 +65,7 @@ internal static class ServicePorts
     [
         .. resources.SelectMany(static r =>
                 r.IsCheck ? $"{r.Value("process")} {r.Value("script")}".Split(' ', '/', '"', '\'') : [r.Type])
-            .Concat(OwnService.Units).Select(Plain).Except([""]),
+            .Concat(ExternalService.Units).Select(Plain).Except([""]),
     ];
 
     private static string Plain(string unit) => Path.GetExtension(unit) == ".service" ? unit[..^8] : unit;

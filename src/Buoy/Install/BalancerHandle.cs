@@ -1,4 +1,4 @@
-using Buoy.Agents.OneBalancer;
+using Buoy.Agents.Balancer;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Lab;
@@ -18,7 +18,7 @@ internal static class BalancerHandle
     private const string ActivationFile = "/run/buoy-balancer.activate";
 
     private const string StoredCib = "/var/lib/buoy/cib/cib.xml";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Whether this is the unit's main process, and would start a second balancer.</summary>
     public static bool Replaces(string[] args) => Environment.GetEnvironmentVariable(Variable) == "1"
@@ -70,7 +70,7 @@ internal static class BalancerHandle
 
     private static int Reload()
     {
-        using var daemon = new ControlConnection(null, Patience);
+        using var daemon = new ControlConnection(null, WaitTimeout);
         try
         {
             Console.Write(daemon.IsUp ? daemon.Call(ControlCommand.ReloadResource, null, ("local", "1"))
@@ -99,7 +99,7 @@ internal static class BalancerHandle
     /// <summary>At a boot this unit can come before the daemon, so the stored CIB counts too.</summary>
     private static IReadOnlyList<CibPrimitive> Resources()
     {
-        using var daemon = new ControlConnection(null, Patience);
+        using var daemon = new ControlConnection(null, WaitTimeout);
         try
         {
             string? xml = daemon.IsUp ? daemon.Call(ControlCommand.CibQuery)

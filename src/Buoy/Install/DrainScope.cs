@@ -11,9 +11,9 @@ namespace Buoy.Install;
 /// </summary>
 internal static class DrainScope
 {
-    public const string Word = "drain-scope";
+    public const string Subcommand = "drain-scope";
 
-    private const int Attempts = 3, PatienceMs = 1000;
+    private const int Attempts = 3, TimeoutMs = 1000;
 
     /// <summary>At a shutdown, requests that are under way get so long.</summary>
     private const int ShutdownMs = 1500;
@@ -48,7 +48,7 @@ internal static class DrainScope
         for (int attempt = 0; attempt < Attempts && Others(file) is [_, ..] pids; attempt++)
         {
             refusal = Move($"buoy-drain-{Environment.ProcessId}-{attempt}.scope", pids);
-            _ = SpinWait.SpinUntil(() => refusal != "" || Others(file) is [], PatienceMs);
+            _ = SpinWait.SpinUntil(() => refusal != "" || Others(file) is [], TimeoutMs);
         }
 
         if (Others(file) is [_, ..] left)
@@ -69,9 +69,9 @@ internal static class DrainScope
     /// <summary>This unit stops before the network does: the last moment at which clients can be told.</summary>
     private static void EndDrains()
     {
-        var drains = KeptDrain.All(ControlPaths.RunFolder).ToList();
+        var drains = DetachedDrain.All(ControlPaths.RunDirectory).ToList();
         drains.ForEach(static d => d.Shorten(null, idle: true));
-        _ = SpinWait.SpinUntil(() => !KeptDrain.All(ControlPaths.RunFolder).Any(), ShutdownMs);
+        _ = SpinWait.SpinUntil(() => !DetachedDrain.All(ControlPaths.RunDirectory).Any(), ShutdownMs);
         drains.ForEach(static d => d.End());
     }
 

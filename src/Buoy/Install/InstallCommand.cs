@@ -111,7 +111,7 @@ internal static class InstallCommand
             return good ? 0 : 1;
         }
 
-        if (SystemNeeds.Missing() is { } missing)
+        if (SystemRequirements.Missing() is { } missing)
         {
             Console.Error.WriteLine($"buoy install: warning: the cluster daemon cannot run on this machine: {missing}");
         }

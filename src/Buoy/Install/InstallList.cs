@@ -30,8 +30,8 @@ internal static class InstallList
             .Select(a => new InstallItem($"{prefix}/lib/systemd/system/{a.Name}", ItemKind.Link, a.Unit)),
         .. ServiceUnits.All(prefix, onCorosync, rivals).Where(u => (part & u.Part) != 0)
             .Select(u => new InstallItem($"{prefix}/lib/systemd/system/{u.Name}", ItemKind.File, u.Text)),
-        new($"{prefix}/lib/sysusers.d/buoy.conf", ItemKind.File, MachineNeeds.SysusersText),
-        new($"{prefix}/lib/tmpfiles.d/buoy.conf", ItemKind.File, MachineNeeds.TmpfilesText(part)),
+        new($"{prefix}/lib/sysusers.d/buoy.conf", ItemKind.File, SystemPrerequisites.SysusersText),
+        new($"{prefix}/lib/tmpfiles.d/buoy.conf", ItemKind.File, SystemPrerequisites.TmpfilesText(part)),
         .. Completions.All(prefix, part),
         .. ManPages.All($"{prefix}/share/man", part),
         .. SeedFiles().Select(f =>
@@ -39,9 +39,10 @@ internal static class InstallList
         .. ErrorPages($"{prefix}/share/buoy/errors", ItemKind.File),
         .. part.HasFlag(InstallPart.Balancer) ? ErrorPages("/etc/haproxy/errors", ItemKind.Configuration) : [],
         .. part.HasFlag(InstallPart.Cluster)
-            ? [new InstallItem("/etc/logrotate.d/corosync", ItemKind.Configuration, MachineNeeds.LogrotateText(prefix))]
+            ? [new InstallItem(
+                "/etc/logrotate.d/corosync", ItemKind.Configuration, SystemPrerequisites.LogrotateText(prefix))]
             : (InstallItem[])[],
-        .. MachineNeeds.Folders(part).Where(f => !f.Path.StartsWith("/run/", StringComparison.Ordinal))
+        .. SystemPrerequisites.Directories(part).Where(f => !f.Path.StartsWith("/run/", StringComparison.Ordinal))
             .Select(f => new InstallItem(f.Path, ItemKind.Folder)),
     ];
 
@@ -49,8 +50,8 @@ internal static class InstallList
     public static IEnumerable<string> Names(InstallPart part) => Commands.Names.Where(n =>
         part.HasFlag(n == "haproxy" ? InstallPart.Balancer : InstallPart.Cluster));
 
-    private static IEnumerable<InstallItem> ErrorPages(string folder, ItemKind kind) =>
-        LabErrorPages.All.Select(p => new InstallItem($"{folder}/{p.Code}.http", kind, p.Text));
+    private static IEnumerable<InstallItem> ErrorPages(string directory, ItemKind kind) =>
+        LabErrorPages.All.Select(p => new InstallItem($"{directory}/{p.Code}.http", kind, p.Text));
 
     private static IEnumerable<(string Name, string Text)> SeedFiles()
     {

@@ -26,7 +26,7 @@ internal static class MachineSetup
     public static bool Run(bool unitsChanged)
     {
         bool good = true;
-        foreach (var account in MachineNeeds.Accounts)
+        foreach (var account in SystemPrerequisites.Accounts)
         {
             good &= Linux.ProcessAccounts.FindGroup(account.Name) is not null
                 || Do("install", $"made group {account.Name}", ["groupadd", "--system", account.Name]);

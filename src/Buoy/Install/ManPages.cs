@@ -18,9 +18,9 @@ internal static class ManPages
     ];
 
     /// <summary>buoy(8), and a page for every program that a part acts as.</summary>
-    public static IEnumerable<InstallItem> All(string folder, InstallPart part) =>
-        InstallList.Names(part).Select(n => new InstallItem($"{folder}/man8/{n}.8", ItemKind.File, OfTool(n)))
-            .Prepend(new InstallItem($"{folder}/man8/buoy.8", ItemKind.File, Overview()));
+    public static IEnumerable<InstallItem> All(string directory, InstallPart part) =>
+        InstallList.Names(part).Select(n => new InstallItem($"{directory}/man8/{n}.8", ItemKind.File, OfTool(n)))
+            .Prepend(new InstallItem($"{directory}/man8/buoy.8", ItemKind.File, Overview()));
 
     private static string Overview()
     {
@@ -58,10 +58,10 @@ internal static class ManPages
         string name = $"{parent} {command.Name}";
         page.Append($".SS \"{Escape(name + string.Concat(command.Arguments.Select(Usage)))}\"\n")
             .AppendJoin(".PP\n", (command.Description ?? "").Split("\n\n").Select(static text => $"{Escape(text)}\n"));
-        var terms = command.Arguments.Select(static a => (Term: a.Name.ToUpperInvariant(), a.Description))
+        var settings = command.Arguments.Select(static a => (Term: a.Name.ToUpperInvariant(), a.Description))
             .Concat(command.Options.Where(static o => !o.Hidden).Select(static o =>
                 (Term: $"{string.Join(", ", o.Aliases.Append(o.Name))} {o.HelpName}", o.Description)));
-        foreach (var (term, description) in terms)
+        foreach (var (term, description) in settings)
         {
             page.Append($".TP\n\\fB{Escape(term)}\\fR\n{Escape(description ?? "")}\n");
         }

@@ -1,4 +1,4 @@
-using Buoy.Agents.OneBalancer;
+using Buoy.Agents.Balancer;
 
 namespace Buoy.Install;
 
@@ -79,7 +79,7 @@ internal static class ServiceUnits
             ExecReload={ProgramIn(prefix)} reload
             # The balancer outlives the daemon: old connections go on, and the next daemon finds it again.
             KillMode=process
-            ExecStopPost=-{ProgramIn(prefix)} {DrainScope.Word}
+            ExecStopPost=-{ProgramIn(prefix)} {DrainScope.Subcommand}
             # Stopping moves what runs here first, however long that takes; killing the daemon gets the node fenced.
             TimeoutStopSec=30min
             SendSIGKILL=no

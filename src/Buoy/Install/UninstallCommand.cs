@@ -58,7 +58,7 @@ internal static class UninstallCommand
         }
 
         if (MachineSetup.HasSystemd && units.Contains("buoy.service")
-            && !Agents.KeptDrain.All(ControlPaths.RunFolder).All(static kept => kept.End()))
+            && !Agents.DetachedDrain.All(ControlPaths.RunDirectory).All(static kept => kept.End()))
         {
             return Fail("connections still drain on this node: buoy drain lists them");
         }
@@ -69,10 +69,10 @@ internal static class UninstallCommand
             removed += Remove(item) ? 1 : 0;
         }
 
-        foreach (string folder in (string[])[$"{prefix}/share/buoy/errors", $"{prefix}/share/buoy",
+        foreach (string directory in (string[])[$"{prefix}/share/buoy/errors", $"{prefix}/share/buoy",
             $"{prefix}/share/doc/buoy/examples", $"{prefix}/share/doc/buoy", $"{prefix}/lib/pacemaker"])
         {
-            RemoveEmpty(folder);
+            RemoveEmpty(directory);
         }
 
         MachineSetup.ReloadUnits("uninstall");
@@ -101,11 +101,11 @@ internal static class UninstallCommand
         return ours;
     }
 
-    private static void RemoveEmpty(string folder)
+    private static void RemoveEmpty(string directory)
     {
-        if (Directory.Exists(folder) && !Directory.EnumerateFileSystemEntries(folder).Any())
+        if (Directory.Exists(directory) && !Directory.EnumerateFileSystemEntries(directory).Any())
         {
-            Directory.Delete(folder);
+            Directory.Delete(directory);
         }
     }
 

@@ -13,7 +13,7 @@ internal sealed class ControlPlane
     /// <summary>The first line of the files, by which a later start knows that it may replace them.</summary>
     public const string Notice = "# buoy kubernetes run writes this file at each start. Change the manifest instead.\n";
 
-    private const int LongestInterface = 15, MostNodes = 32;
+    private const int MaxInterface = 15, MaxNodes = 32;
 
     private readonly List<(IPAddress Address, int? Length)> _addresses;
     private readonly List<(string Name, IPAddress Address)> _nodes;
@@ -33,7 +33,7 @@ internal sealed class ControlPlane
         {
             JoinPort = ReadPort("--join-port", joinPort),
         };
-        _interface = nic is null || (IsName(nic) && nic.Length <= LongestInterface) ? nic
+        _interface = nic is null || (IsName(nic) && nic.Length <= MaxInterface) ? nic
             : throw Wrong("--interface", nic, "the name of an interface");
         if (Conflict() is { } conflict)
         {
@@ -111,15 +111,15 @@ internal sealed class ControlPlane
     private static int? ReadPort(string option, string? text) =>
         text is null ? null : Number(text, ushort.MaxValue) ?? throw Wrong(option, text, "a port from 1 to 65535");
 
-    private static int? Number(string text, int most) =>
-        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int n) && n > 0 && n <= most ? n : null;
+    private static int? Number(string text, int max) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int n) && n > 0 && n <= max ? n : null;
 
     private string? Conflict() =>
         _addresses.Count == 0 ? "--address is missing: expected the floating IP, as in --address 192.0.2.20"
         : _nodes.Count == 0 ? "--node is missing: name each control-plane node, as in --node cp1=192.0.2.21"
         : _listener.JoinPort is { } join && _listener.ApiPorts.Concat([0, _serverPort]).Any(p => join - p is 0 or 1)
             ? $"--join-port is '{join}', expected one that, like the port below it, is not the API's"
-        : _nodes.Count > MostNodes ? $"--node is given {_nodes.Count} times, expected at most {MostNodes}"
+        : _nodes.Count > MaxNodes ? $"--node is given {_nodes.Count} times, expected at most {MaxNodes}"
         : _addresses.CountBy(static a => a.Address.AddressFamily).Any(static c => c.Value > 1)
             ? "--address is given twice for one family, expected at most one of IPv4 and one of IPv6"
         : _nodes.DistinctBy(static n => n.Address.AddressFamily).Count() > 1

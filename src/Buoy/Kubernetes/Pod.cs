@@ -184,7 +184,7 @@ internal static class Pod
         daemon.Call(AttributeCommand.Update, null, ("name", attribute), ("value", own));
         var theirs = new LiveCibSource(daemon).Query().Root.Descendants("node_state").ToLookup(
             static n => (string?)n.Attribute("uname"),
-            n => NodeLack.AttributesOf(n).GetValueOrDefault(attribute));
+            n => NodeImpairment.AttributesOf(n).GetValueOrDefault(attribute));
         ring = daemon.Membership();
         return [.. ring.Members.Where(m => m.Present && !m.Local && !theirs[m.Name].Contains(own))
             .Select(m => (m.Name, theirs[m.Name].Any(static value => value is not null)))];

@@ -25,7 +25,7 @@ internal static class PodMetrics
     /// <summary>Returns when the child has exited.</summary>
     public static void RunChild(IPEndPoint at)
     {
-        using var child = SpawnedProcess.Start(OwnProgram.Path, ["kubernetes", "metrics", $"{at}"],
+        using var child = SpawnedProcess.Start(CurrentProgram.Path, ["kubernetes", "metrics", $"{at}"],
             [.. Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(static v => $"{v.Key}={v.Value}")],
             StandardError, StandardError);
         _ = ProcessControl.WaitFor(child.Pid);

@@ -7,7 +7,7 @@ namespace Buoy.Kubernetes;
 internal static class PodReadiness
 {
     /// <summary>Less than the probe's timeout, so that kubelet's event has a reason.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan DaemonTimeout = TimeSpan.FromSeconds(4);
 
     public static int Run(TextWriter output)
     {
@@ -20,7 +20,7 @@ internal static class PodReadiness
     {
         try
         {
-            using var daemon = new ControlConnection(null, Patience);
+            using var daemon = new ControlConnection(null, DaemonTimeout);
             var ring = daemon.Membership();
             var absent = ring.Members.Where(static m => !m.Present).Select(static m => m.Name).ToList();
 

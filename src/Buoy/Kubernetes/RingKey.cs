@@ -9,7 +9,7 @@ namespace Buoy.Kubernetes;
 /// </summary>
 internal sealed class RingKey(string stateDirectory)
 {
-    private const int KeyBytes = 256, LeastSecretBytes = 32;
+    private const int KeyBytes = 256, MinSecretBytes = 32;
 
     private readonly string _current = Path.Combine(stateDirectory, "authkey"),
         _next = Path.Combine(stateDirectory, "authkey.next");
@@ -27,13 +27,13 @@ internal sealed class RingKey(string stateDirectory)
 
         // A copy by hand often gains or loses a line break.
         secret = [.. secret.Where(static b => b is not ((byte)'\r' or (byte)'\n'))];
-        if (secret.Length >= LeastSecretBytes)
+        if (secret.Length >= MinSecretBytes)
         {
             Store(HKDF.DeriveKey(HashAlgorithmName.SHA256, secret, KeyBytes, info: [.. "buoy ring key 1"u8]));
         }
         else if (!File.Exists(_current))
         {
-            throw ControlPlane.Wrong("--key", secretPath, $"a file with a secret of {LeastSecretBytes} bytes or more");
+            throw ControlPlane.Wrong("--key", secretPath, $"a file with a secret of {MinSecretBytes} bytes or more");
         }
     }
 

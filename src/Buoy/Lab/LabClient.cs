@@ -49,7 +49,7 @@ internal sealed partial class LabJson : JsonSerializerContext;
 internal sealed class LabClient
 {
     /// <summary>Time between two requests, and the longest wait for an answer, where none is given.</summary>
-    public const int UsualEveryMs = 10, UsualPatienceMs = 400;
+    public const int DefaultIntervalMs = 10, DefaultTimeoutMs = 400;
 
     /// <summary>A later response counts as delayed.</summary>
     private const int PromptMs = 400;
@@ -58,8 +58,8 @@ internal sealed class LabClient
     /// Where the processors are busy with other work, requests that all want one at once would keep each other from
     /// ever being answered: then only so many are under way.
     /// </summary>
-    private const int MostOnABusyMachine = 4;
-    private const int LookEvery = 25;
+    private const int MaxOnABusyMachine = 4;
+    private const int PollEvery = 25;
     private readonly IPEndPoint _target;
     private readonly object _gate = new();
     private readonly List<(long Start, long End, string? Error, string Via, string Server)> _done = [];
@@ -67,7 +67,7 @@ internal sealed class LabClient
     /// <summary>When each request that has not ended was begun.</summary>
     private readonly List<long> _underWay = [];
     private readonly int _streams;
-    private readonly int _patienceMs;
+    private readonly int _timeoutMs;
     private readonly int _everyMs;
     private int _alive;
     private int _ended;
@@ -80,7 +80,7 @@ internal sealed class LabClient
     {
         _target = target;
         _streams = streams;
-        _patienceMs = patienceMs;
+        _timeoutMs = patienceMs;
         _everyMs = everyMs;
     }
 
@@ -88,8 +88,8 @@ internal sealed class LabClient
     public static int Run(string[] args)
     {
         var client = new LabClient(IPEndPoint.Parse(args[0]), int.Parse(args[1], CultureInfo.InvariantCulture),
-            args.Length > 2 ? int.Parse(args[2], CultureInfo.InvariantCulture) : UsualPatienceMs,
-            args.Length > 3 ? int.Parse(args[3], CultureInfo.InvariantCulture) : UsualEveryMs);
+            args.Length > 2 ? int.Parse(args[2], CultureInfo.InvariantCulture) : DefaultTimeoutMs,
+            args.Length > 3 ? int.Parse(args[3], CultureInfo.InvariantCulture) : DefaultIntervalMs);
         var requests = new Thread(client.Requests) { IsBackground = true };
         requests.Start();
         for (int i = 0; i < client._streams; i++)
@@ -128,7 +128,7 @@ internal sealed class LabClient
         bool busy = true;
         for (int i = 1; ; i++)
         {
-            if (i % LookEvery == 0)
+            if (i % PollEvery == 0)
             {
                 busy = processors.Take() >= ProcessorUse.Starved;
             }
@@ -137,7 +137,7 @@ internal sealed class LabClient
             {
                 // Those that wait to repeat their SYN take no CPU time, and must not hide the end of an outage.
                 long start = Stopwatch.GetTimestamp();
-                if (!busy || _underWay.Count(began => Ms(start - began) <= PromptMs) < MostOnABusyMachine)
+                if (!busy || _underWay.Count(began => Ms(start - began) <= PromptMs) < MaxOnABusyMachine)
                 {
                     _underWay.Add(start);
                     _ = Task.Run(() => One(start));
@@ -163,7 +163,7 @@ internal sealed class LabClient
         string via = "", server = "", stage = "connect";
         try
         {
-            using var patience = new CancellationTokenSource(_patienceMs);
+            using var patience = new CancellationTokenSource(_timeoutMs);
             using var socket =
                 new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
             await socket.ConnectAsync(_target, patience.Token).ConfigureAwait(false);

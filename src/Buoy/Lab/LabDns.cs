@@ -22,14 +22,14 @@ internal static class LabDns
         {
             EndPoint from = new IPEndPoint(IPAddress.Any, 0);
             int n = socket.ReceiveFrom(buffer, ref from);
-            if (Answer(buffer.AsSpan(0, n), table) is { } answer)
+            if (Respond(buffer.AsSpan(0, n), table) is { } answer)
             {
                 socket.SendTo(answer, from);
             }
         }
     }
 
-    private static byte[]? Answer(ReadOnlySpan<byte> query, Dictionary<string, IPAddress> table)
+    private static byte[]? Respond(ReadOnlySpan<byte> query, Dictionary<string, IPAddress> table)
     {
         var labels = new List<string>();
         int i = 12;

@@ -21,8 +21,8 @@ internal sealed class LabObserver : IDisposable
     /// <param name="streams">Long-lived streams that it holds.</param>
     /// <param name="patience">How long it waits for an answer, ms.</param>
     /// <param name="every">Time between two requests, ms.</param>
-    public LabObserver(LabWorld world, string program, int streams, int patience = LabClient.UsualPatienceMs,
-        int every = LabClient.UsualEveryMs)
+    public LabObserver(LabWorld world, string program, int streams, int patience = LabClient.DefaultTimeoutMs,
+        int every = LabClient.DefaultIntervalMs)
     {
         // With OpenSSL's defaults the key exchange is X25519, as kubectl's. Where the machine prefers P-384, a
         // hundred handshakes a second take two processors, and the client would measure itself.
@@ -62,14 +62,14 @@ internal sealed class LabObserver : IDisposable
             _unansweredAsks++;
         }
 
-        Tell("ask");
+        Send("ask");
         return Wait(() => _unansweredAsks == 0 && _up, milliseconds);
     }
 
     /// <summary>Ends the interval, and returns its figures when all requests that began in it have ended.</summary>
-    public LabInterval Mark(string name)
+    public LabInterval EndInterval(string name)
     {
-        Tell("mark " + name);
+        Send("mark " + name);
         if (!Wait(() => _intervals.Count > 0, 30_000))
         {
             throw new LabException("the demo's client does not respond");
@@ -94,7 +94,7 @@ internal sealed class LabObserver : IDisposable
         }
     }
 
-    private void Tell(string line)
+    private void Send(string line)
     {
         _process.StandardInput.WriteLine(line);
         _process.StandardInput.Flush();

@@ -11,7 +11,7 @@ internal static class LabRoles
         ["syslog", ..] => LabSyslog.Run(args[1..]),
         ["client", ..] => LabClient.Run(args[1..]),
         ["relay", ..] => LabRelay.Run(args[1..]),
-        ["ask", _, _] => LabAsk.Run(args[1..]),
+        ["ask", _, _] => LabSocketQuery.Run(args[1..]),
         _ => Unknown(),
     };
 

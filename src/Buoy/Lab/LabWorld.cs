@@ -13,11 +13,11 @@ namespace Buoy.Lab;
 internal sealed record LabFiles(string HaproxyCfg, string CorosyncConf, string ClusterCrm)
 {
     /// <summary>Reads haproxy.cfg, corosync.conf and cluster.crm of a folder.</summary>
-    public static LabFiles Read(string folder)
+    public static LabFiles Read(string directory)
     {
         string Get(string name)
         {
-            string path = Path.Combine(folder, name);
+            string path = Path.Combine(directory, name);
             return File.Exists(path)
                 ? File.ReadAllText(path) : throw new LabException(
                     $"{path}: no such file (expected haproxy.cfg, corosync.conf and cluster.crm there)");
@@ -236,7 +236,7 @@ internal sealed class LabWorld : IDisposable
             .Require("link of an API server");
 
     /// <summary>Running nodes whose interface holds the floating address.</summary>
-    public IReadOnlyList<string> Holders() =>
+    public IReadOnlyList<string> OwnerNodes() =>
         [.. Nodes.Where(n => IsUp(n) && LabProcess.Run([.. InitPrefix(), "ip", "-n", n, "-o", "addr", "show"]).Output
             .Contains($" {_net.Vip}/", StringComparison.Ordinal))];
 

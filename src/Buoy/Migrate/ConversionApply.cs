@@ -24,10 +24,10 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
 
     public void Run(List<(string Name, string Text)> files, string[] nodes, HaproxyService options)
     {
-        var o = task.LookAtRest();
+        var o = task.ReadWhenIdle();
         var plan = Convert(o, files, nodes, options with { ConvertedCfg = EarlierCfg });
-        var next = OwnParsers.Read(plan);
-        var earlier = File.Exists(CrmPath) ? OwnParsers.ReadCrm(File.ReadAllText(CrmPath)) : null;
+        var next = ConversionValidator.Read(plan);
+        var earlier = File.Exists(CrmPath) ? ConversionValidator.ReadCrm(File.ReadAllText(CrmPath)) : null;
         if (earlier is null && !force)
         {
             throw Refusal($"{CrmPath} of the last conversion is missing. Run this where that was made, name its "
@@ -72,7 +72,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         };
         nodes = nodes.Length > 0 ? nodes : [.. o.Facts.Membership.Members.OrderBy(static m => m.NodeId)
             .Select(static m => $"{m.Name}={m.Addresses.SelectMany(ExistingCluster.Resolve).FirstOrDefault()}")];
-        var converted = new CibResources(OwnParsers.Read(MigrateCommand.Plan(files, nodes, options)).Root);
+        var converted = new CibResources(ConversionValidator.Read(MigrateCommand.Plan(files, nodes, options)).Root);
         var kinds = new Dictionary<string, CheckKind>(options.Kinds ?? []);
         foreach (var check in resources.Where(static r => r.IsCheck))
         {
@@ -88,7 +88,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
 
     private static IEnumerable<string> OwnServerChecks(IEnumerable<CibPrimitive> resources) =>
         from resource in resources
-        where resource.IsCheck && resource.Id.StartsWith(KeepalivedOwnServers.Prefix, StringComparison.Ordinal)
+        where resource.IsCheck && resource.Id.StartsWith(KeepalivedLocalServers.Prefix, StringComparison.Ordinal)
         select resource.Id;
 
     private static string Show(CibDocument cib)
@@ -230,7 +230,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
             }
 
             using var trial = new Probes.ApplyTrial(task.Daemon);
-            new FileApply(task.Daemon, TextWriter.Null, Console.Error) { Trial = trial }.Run(null);
+            new FileApply(task.Daemon, TextWriter.Null, Console.Error) { Validator = trial }.Run(null);
             File.WriteAllText(CfgPath, plan.HaproxyCfg);
         }
     }

@@ -38,15 +38,15 @@ internal sealed class ConversionMerge
     private void MergeElement(XElement? earlier, XElement next, XElement live)
     {
         MergeAttributes(earlier, next, live);
-        foreach (var dropped in (earlier?.Elements() ?? []).Where(e => Twin(next, e) is null))
+        foreach (var dropped in (earlier?.Elements() ?? []).Where(e => Counterpart(next, e) is null))
         {
-            Drop(dropped, Twin(live, dropped));
+            Drop(dropped, Counterpart(live, dropped));
         }
 
         XElement? previous = null;
         foreach (var child in next.Elements())
         {
-            var (before, present) = (Twin(earlier, child), Twin(live, child));
+            var (before, present) = (Counterpart(earlier, child), Counterpart(live, child));
             if (present is not null)
             {
                 MergeElement(before, child, present);
@@ -73,7 +73,7 @@ internal sealed class ConversionMerge
     /// <summary>Tools give a pair different ids, so it goes by its name.</summary>
     private static string? Key(XElement e) => e.Name == "nvpair" ? (string?)e.Attribute("name") : Id(e);
 
-    private static XElement? Twin(XElement? parent, XElement e) =>
+    private static XElement? Counterpart(XElement? parent, XElement e) =>
         parent?.Elements(e.Name).FirstOrDefault(other => Key(other) == Key(e));
 
     /// <summary>A set stays while it has pairs of the operator.</summary>

@@ -33,7 +33,7 @@ internal sealed class CrmText
             .Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
     /// <summary>One word for /bin/sh.</summary>
-    public static string ShellWord(string word) =>
+    public static string ShellQuote(string word) =>
         word.Length > 0 && word.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or '/') ? word
             : $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";
 }

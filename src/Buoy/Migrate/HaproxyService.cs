@@ -11,7 +11,7 @@ internal readonly record struct HaproxyService(bool HasListener, string? Config 
     /// <summary>The user's own service stays with systemd, and the cluster only checks it.</summary>
     public bool IsKept { get; init; }
 
-    /// <summary>An earlier conversion has made a check with <see cref="KeepalivedOwnServers"/>.</summary>
+    /// <summary>An earlier conversion has made a check with <see cref="KeepalivedLocalServers"/>.</summary>
     public bool HasOwnServerCheck { get; init; }
 
     /// <summary>The listeners that an earlier conversion has made from virtual servers.</summary>

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Buoy.Agents;
-using Buoy.Agents.OneBalancer;
+using Buoy.Agents.Balancer;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Catalog;
@@ -62,7 +62,7 @@ internal static partial class InstalledStack
 
         // A file that did not load may be unreadable, which must not change the exit status.
         if (Path.Exists(balancerFiles[0]) && found[0] == 0
-            && ProbedKeywords.MissingIn(Lines(balancerFiles)) is [_, ..] unprobed)
+            && ConformanceKeywords.MissingIn(Lines(balancerFiles)) is [_, ..] unprobed)
         {
             Console.Error.WriteLine($"{balancerFiles[0]}: note: no probe compares these keywords with HAProxy, so "
                 + $"test them before the switch: {string.Join(", ", unprobed)}");
@@ -174,7 +174,7 @@ internal static partial class InstalledStack
         bool isAgents = false;
         foreach (var resource in resources.Where(static r => r.IsBalancer))
         {
-            var pids = Lines(OutsideBalancer.PidFiles(resource.Id, resource.Value("conffile") ?? NodeFiles.Balancer));
+            var pids = Lines(ExternalBalancer.PidFiles(resource.Id, resource.Value("conffile") ?? NodeFiles.Balancer));
             if (pids.FirstOrDefault(static p => int.TryParse(p, out _) && Directory.Exists($"/proc/{p}")) is { } own)
             {
                 isAgents = true;

@@ -48,8 +48,8 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     public IEnumerable<string> Ids => _clones.Keys;
 
     /// <summary>Says what a check's failure means, and which floating IPs' service it watches.</summary>
-    public void Mark(string check, string? watched, CheckKind kind) => crm.Extend(_clones[check],
-        $" meta{CrmText.Pair(ServiceChecks.Mark, watched)} {CheckKinds.Attribute}={CheckKinds.Name(kind)}");
+    public void Classify(string check, string? watched, CheckKind kind) => crm.Extend(_clones[check],
+        $" meta{CrmText.Pair(ServiceChecks.MetaAttribute, watched)} {CheckKinds.Attribute}={CheckKinds.Name(kind)}");
 
     /// <summary>A fault while the interface has no carrier.</summary>
     public TrackedCheck Link(string nic) => new(Link(nic, ""), 0, false);
@@ -158,7 +158,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
         }
 
         weight = weight <= Fault ? 0 : weight;
-        string script = $"! grep -Eqs '^[[:space:]]*[-+]?0*[1-9]' {CrmText.ShellWord(path.Value)}";
+        string script = $"! grep -Eqs '^[[:space:]]*[-+]?0*[1-9]' {CrmText.ShellQuote(path.Value)}";
         return new TrackedCheck(
             Declare(entry.Name, "track_file", weight == 0 ? "" : Dampen(tracker), 1000, CrmText.Pair("script", script)),
             weight, isReversed) { Entry = entry };
@@ -217,7 +217,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     public static string Time(int ms) => ms % 1000 == 0 ? $"{ms / 1000}s" : $"{ms}ms";
 
     private string Link(string nic, string dampen) => Declare($"link-{nic}", "track_interface", dampen, 1000,
-        CrmText.Pair("script", $"grep -qx 1 /sys/class/net/{CrmText.ShellWord(nic)}/carrier"));
+        CrmText.Pair("script", $"grep -qx 1 /sys/class/net/{CrmText.ShellQuote(nic)}/carrier"));
 
     private string Declare(string name, string kind, string dampen, int intervalMs, string parameters)
     {

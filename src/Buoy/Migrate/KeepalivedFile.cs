@@ -32,7 +32,7 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
     /// <summary>What the user should know, although it is carried over.</summary>
     public string? Remark { get; set; }
 
-    /// <summary>It is a vrrp_script that <see cref="KeepalivedOwnServers"/> has made, so its kind is known.</summary>
+    /// <summary>It is a vrrp_script that <see cref="KeepalivedLocalServers"/> has made, so its kind is known.</summary>
     public bool ChecksService { get; init; }
 
     /// <summary>The statements within, at any depth.</summary>
@@ -94,14 +94,14 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
 internal static class KeepalivedFile
 {
     /// <summary>The readers of statements recurse. keepalived's own blocks have five levels.</summary>
-    private const int MostLevels = 32;
+    private const int MaxLevels = 32;
 
     /// <summary>Throws <see cref="FormatException"/> with the line of a brace that has no other one.</summary>
     public static KeepalivedStatement Parse(string text)
     {
-        if (text.Length > InputFile.MostMebibytes << 20)
+        if (text.Length > InputFile.MaxMebibytes << 20)
         {
-            throw new FormatException($"it is too large, expected at most {InputFile.MostMebibytes} MiB");
+            throw new FormatException($"it is too large, expected at most {InputFile.MaxMebibytes} MiB");
         }
 
         var root = new KeepalivedStatement(["file"], 0);
@@ -127,9 +127,9 @@ internal static class KeepalivedFile
                     words.Clear();
                 }
 
-                if (word == "{" && open.Count > MostLevels)
+                if (word == "{" && open.Count > MaxLevels)
                 {
-                    throw new FormatException($"line {number}: braces are nested more than {MostLevels} levels deep");
+                    throw new FormatException($"line {number}: braces are nested more than {MaxLevels} levels deep");
                 }
 
                 if (word == "{")

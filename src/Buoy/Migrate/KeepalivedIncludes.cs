@@ -40,7 +40,7 @@ internal sealed class KeepalivedIncludes(string home, bool isLocal)
     {
         bool isUsual = include.Value.StartsWith(Usual, StringComparison.Ordinal);
         string path = isUsual ? Path.Join(home, include.Value[Usual.Length..]) : Path.Combine(directory, include.Value);
-        string folder = Path.GetDirectoryName(path) ?? "/", pattern = Path.GetFileName(path);
+        string directoryPath = Path.GetDirectoryName(path) ?? "/", pattern = Path.GetFileName(path);
         if (include.Inner.Count > 0 || path.Contains('[') || (!isLocal && !isUsual && Path.IsPathRooted(include.Value)))
         {
             include.Refuse("put the included text into this file");
@@ -48,11 +48,11 @@ internal sealed class KeepalivedIncludes(string home, bool isLocal)
         }
 
         // The default options leave out hidden files, as glob(3) does.
-        string[] found = Directory.Exists(folder) && pattern.Length > 0
-            ? [.. Directory.GetFiles(folder, pattern, new EnumerationOptions { IgnoreInaccessible = false })
+        string[] found = Directory.Exists(directoryPath) && pattern.Length > 0
+            ? [.. Directory.GetFiles(directoryPath, pattern, new EnumerationOptions { IgnoreInaccessible = false })
                 .Order(StringComparer.Ordinal)]
             : [];
-        if (found.Length == 0 && !(Directory.Exists(folder) && folder != home && pattern.Contains('*')))
+        if (found.Length == 0 && !(Directory.Exists(directoryPath) && directoryPath != home && pattern.Contains('*')))
         {
             include.Refuse($"no file matches {path}");
             return null;

@@ -11,7 +11,7 @@ internal sealed record KeepalivedNode(string Name, string? Address, KeepalivedSt
 /// <summary>Finds the machines in keepalived.conf's unicast addresses, and writes their corosync.conf.</summary>
 internal static class KeepalivedNodes
 {
-    private const int MostLinks = 8;
+    private const int MaxLinks = 8;
 
     /// <summary>
     /// Without <paramref name="given"/> they are sorted by address, so that each machine's file gives the same list. A
@@ -66,7 +66,7 @@ internal static class KeepalivedNodes
         var known = nodes.First(static n => n.File is not null);
         var used = nodes.Select(static n => n.Address).ToHashSet();
         var links = Networks(known.File!).Where(n => nodes.Count == 2 && n is { Own: not null, Peers: [var peer] }
-            && used.Add(n.Own) && used.Add(peer)).Take(MostLinks - 1).ToList();
+            && used.Add(n.Own) && used.Add(peer)).Take(MaxLinks - 1).ToList();
         foreach (var node in nodes)
         {
             string name = $"    name: {node.Name}\n";

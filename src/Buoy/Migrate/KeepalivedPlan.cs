@@ -25,7 +25,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         var file = files[0].Content;
         var nodes = KeepalivedNodes.Find([.. files.Select(static f => f.Content)], given);
         string ring = KeepalivedNodes.CorosyncConf(nodes), directory = Path.GetDirectoryName(files[0].Name) ?? "";
-        KeepalivedOwnServers.ReplaceWithChecks(nodes, haproxy, directory);
+        KeepalivedLocalServers.ReplaceWithChecks(nodes, haproxy, directory);
         HaproxyCfg = KeepalivedServices.HaproxyCfg(file, nodes);
         var resources = new KeepalivedResources(file, nodes, HaproxyCfg.Length > 0, haproxy, directory);
         InspectScripts(file, directory);

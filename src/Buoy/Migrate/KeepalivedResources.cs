@@ -53,7 +53,7 @@ internal sealed class KeepalivedResources
         Services.RequireCorrectedChecks();
         foreach (string check in _checks.Ids)
         {
-            _checks.Mark(check, Services.MarkOf(check), Services.KindOf(check));
+            _checks.Classify(check, Services.ServiceAttributeOf(check), Services.KindOf(check));
         }
 
         // A script that we cannot read may ask systemd for HAProxy. Then HAProxy stays a service of each machine.
@@ -149,7 +149,7 @@ internal sealed class KeepalivedResources
             : $" meta resource-stickiness=1 {Preemption.Attribute}={Waits(instances, rivals)}";
         string timing = Timers.Parameters(lead, noData, routes.Length > 0 || trackers.Exists(static t =>
                 t.Find("notify", "notify_master", "notify_backup", "notify_fault", "notify_stop") is not null))
-            + (noData is null || _balances || _checks.HaproxyChecks > before ? "" : Setup.OwnService.Drain);
+            + (noData is null || _balances || _checks.HaproxyChecks > before ? "" : Setup.ExternalService.Drain);
         List<string> ids = [.. addresses.Select((a, i) => Address(a.Instance, a.Entry, timing + (i > 0 ? "" : meta)))];
         string id = ids.Count == 1 ? ids[0] : _crm.Id($"{(group ?? lead).Value}-addresses");
         _tracking.AddRange(_checks.HaproxyChecks > before ? [id] : []);
@@ -217,7 +217,8 @@ internal sealed class KeepalivedResources
     /// <summary>Each node keeps its own wait. Often only the preferred node's file has a long one.</summary>
     private string Waits(List<KeepalivedStatement> instances, List<int> rivals)
     {
-        var twins = _nodes.Select((node, n) => (node.Name, Own: instances.ConvertAll(i => Twins(i)[n] ?? i))).ToList();
+        var twins = _nodes.Select((node, n) => (node.Name, Own: instances.ConvertAll(i => Counterparts(i)[n] ?? i)))
+            .ToList();
         var waits = twins.Select((t, n) => (t.Name, Ms: t.Own.Max(i => Timers.PreemptMs(_nodes[n].File ?? _file, i)),
             IsNever: rivals.Contains(n) && !t.Own.Exists(Preempts))).ToList();
         int shortest = waits.Min(static w => w.Ms);
@@ -226,7 +227,8 @@ internal sealed class KeepalivedResources
     }
 
     /// <summary>The instance in each node's file; null where that is not given.</summary>
-    private List<KeepalivedStatement?> Twins(KeepalivedStatement instance) => [.. _nodes.Select(n => n.File == _file
+    private List<KeepalivedStatement?> Counterparts(KeepalivedStatement instance) =>
+        [.. _nodes.Select(n => n.File == _file
         ? instance : n.File?.Inner.Find(i => i.Name == instance.Name && FirstAddress(i) == FirstAddress(instance)))];
 
     private static string? Interface(KeepalivedStatement instance, KeepalivedStatement address) =>
@@ -260,10 +262,10 @@ internal sealed class KeepalivedResources
     /// </summary>
     private void Clamp(string unit, KeepalivedStatement instance, int[] priorities, List<TrackedCheck> checks)
     {
-        const int MostChecks = 8;
-        if (checks.Count > MostChecks)
+        const int MaxChecks = 8;
+        if (checks.Count > MaxChecks)
         {
-            instance.Refuse($"with more than {MostChecks} weights, their sum is not limited: below 0 it bans a node");
+            instance.Refuse($"with more than {MaxChecks} weights, their sum is not limited: below 0 it bans a node");
             return;
         }
 
@@ -290,7 +292,7 @@ internal sealed class KeepalivedResources
     private (int[] Priorities, List<int> Rivals, bool Preempts) Priorities(
         KeepalivedStatement instance, bool hasWeights)
     {
-        var twins = Twins(instance);
+        var twins = Counterparts(instance);
 
         // Without a machine's file: it is the backup where this one is the master, or has its highest of several.
         var all = _file.Inner.FindAll(i => i.Name == instance.Name);
@@ -396,7 +398,7 @@ internal sealed class KeepalivedResources
             ("notify_fault", "FAULT", "on_fault"), ("notify_stop", "STOP", "on_stop"),
         ];
         bool isGroup = tracker.Name == "vrrp_sync_group";
-        string arguments = $"{(isGroup ? "GROUP" : "INSTANCE")} {CrmText.ShellWord(tracker.Value)}";
+        string arguments = $"{(isGroup ? "GROUP" : "INSTANCE")} {CrmText.ShellQuote(tracker.Value)}";
         string priority = isGroup ? "0" : $"{Priority(tracker)}";
 
         // Of two lines with one keyword, keepalived takes the first.

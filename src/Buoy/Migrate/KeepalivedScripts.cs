@@ -26,7 +26,7 @@ internal static partial class KeepalivedScripts
         }
 
         return QuotedOrSpecial().Replace(text, static m => m.Length == 1 ? $"\\{m.Value}"
-            : m.Value[0] == '"' ? CrmText.ShellWord(m.Value[1..^1]) : m.Value);
+            : m.Value[0] == '"' ? CrmText.ShellQuote(m.Value[1..^1]) : m.Value);
     }
 
     /// <summary>The user at a position of a statement; null: it names none. A group may follow.</summary>

@@ -22,8 +22,8 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
         $"{w.Unit}: a notify script stops the service on the standby, so only the weight of {w.Check} counts.\n"))
         .Concat(_kinds.Keys.Select(Describe)));
 
-    /// <summary>The value of <see cref="ServiceChecks.Mark"/>; null: it gets none.</summary>
-    public string? MarkOf(string check)
+    /// <summary>The value of <see cref="ServiceChecks.MetaAttribute"/>; null: it gets none.</summary>
+    public string? ServiceAttributeOf(string check)
     {
         string units = string.Join(',', _watched.Where(w => w.Check == check).Select(static w => w.Unit));
         bool isNone = corrections.TryGetValue(check, out var given) && given != CheckKind.Role
@@ -55,8 +55,8 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
     {
         tracked.FindAll(static c => c.ChecksService).ForEach(c => corrections.TryAdd(c.Id, CheckKind.Service));
         var others = tracked.FindAll(c => c.Script is not null
-            && ScriptSigns.AsksNoService(ScriptSigns.Body(TextOf(c))));
-        _preferences.AddRange(others.Where(static c => !ScriptSigns.AsksNoService(c.Script!))
+            && ScriptHeuristics.AsksNoService(ScriptHeuristics.Body(TextOf(c))));
+        _preferences.AddRange(others.Where(static c => !ScriptHeuristics.AsksNoService(c.Script!))
             .Select(static c => c.Id));
 
         // Such a check fails on a healthy standby. With a mark, no move by hand could go there.
@@ -66,13 +66,14 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
         _onlyOnActive.AddRange(onlyOnActive.Select(c => (c.Id, unit)).Distinct());
 
         // So does one for a database's primary, also beside a proxy.
-        var ofPrimary = tracked.FindAll(c => c.Weight != 0 && ScriptSigns.AsksForPrimary(TextOf(c)));
+        var ofPrimary = tracked.FindAll(c => c.Weight != 0 && ScriptHeuristics.AsksForPrimary(TextOf(c)));
         _preferences.AddRange(ofPrimary.Select(static c => c.Id));
         foreach (var check in tracked)
         {
             bool isPreference = check.IsReversed || (check.Script ?? check.Process) is null || others.Contains(check);
             bool isRole = onlyOnActive.Contains(check) || ofPrimary.Contains(check) || IsStopped(check, onBackup)
-                || UnmarkedChecks.IsForPrimary(check.Id, ScriptSigns.WithoutMessages(TextOf(check)), !hasNoData);
+                || UnclassifiedChecks.IsForPrimary(
+                    check.Id, ScriptHeuristics.WithoutMessages(TextOf(check)), !hasNoData);
             _kinds[check.Id] = isPreference ? CheckKind.Preference : isRole ? CheckKind.Role : CheckKind.Service;
         }
 
@@ -115,14 +116,14 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
             return false;
         }
 
-        return onBackup.SelectMany(command => ScriptSigns.StopsOnStandby(ScriptFiles.Text(command, directory)))
+        return onBackup.SelectMany(command => ScriptHeuristics.StopsOnStandby(ScriptFiles.Text(command, directory)))
             .Any(line => line.Split(' ', '/', ')', '`', '"', '\'').Contains(name));
     }
 
     private string TextOf(TrackedCheck check) =>
         check.Process ?? ScriptFiles.Text(check.Script ?? "", directory);
 
-    private IEnumerable<string> StoppedServices(string command) => ScriptSigns
+    private IEnumerable<string> StoppedServices(string command) => ScriptHeuristics
         .StopsOnStandby(ScriptFiles.Text(command, directory)).Select(KnownServices.WithoutData).OfType<string>();
 
     private bool NamesService(TrackedCheck check)

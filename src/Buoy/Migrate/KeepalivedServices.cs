@@ -150,7 +150,7 @@ internal static class KeepalivedServices
         checks.FindAll(static c => c.Name == "TCP_CHECK")
             .ForEach(static c => c.Refuse("this server gets the HTTP check of the others"));
         string path = Common(urls, "path")?.Value ?? "/";
-        text += $"  option httpchk GET {CrmText.ShellWord(path)}\n";
+        text += $"  option httpchk GET {CrmText.ShellQuote(path)}\n";
         servers = servers.FindAll(r => r.Find(kinds) is not null);
         var hosts = servers.ConvertAll(r => new[] { r.Find(kinds)?.Find("url"), r.Find(kinds), r, service }
             .Select(static s => s?.Take("virtualhost")).ToList().Find(static h => h is not null));
@@ -160,10 +160,10 @@ internal static class KeepalivedServices
             other.Refuse("its check gets the first server's Host header: a backend has one request for all");
         }
 
-        text += $"  http-check send hdr Host {(host is not null ? CrmText.ShellWord(host.Value.Replace("%", "%%"))
+        text += $"  http-check send hdr Host {(host is not null ? CrmText.ShellQuote(host.Value.Replace("%", "%%"))
             : servers[0].Value.Contains(':') ? "[%[bc_dst]]" : "%[bc_dst]")}\n";
         return Common(urls, "status_code") is not { } code ? text + "  http-check expect status 200-299\n"
-            : text + $"  http-check expect status {CrmText.ShellWord(string.Join(',', code.Words.Skip(1)))}\n";
+            : text + $"  http-check expect status {CrmText.ShellQuote(string.Join(',', code.Words.Skip(1)))}\n";
     }
 
     private static string Check(KeepalivedStatement service, KeepalivedStatement server, KeepalivedStatement? check)

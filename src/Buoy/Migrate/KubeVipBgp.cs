@@ -62,12 +62,12 @@ internal sealed partial class KubeVipBgp(Func<string, KubeVipSetting?> find, Fun
         : text.Any(static c => c is '"' or '\\' || char.IsControl(c))
             ? throw Wrong(s!, "a password without quotes, backslashes and line ends, which BIRD cannot read") : text;
 
-    private static uint Number(KubeVipSetting s, string text, uint most) =>
-        uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint n) && n > 0 && n <= most ? n
-            : throw Wrong(s, $"a number from 1 to {most}");
+    private static uint Number(KubeVipSetting s, string text, uint max) =>
+        uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint n) && n > 0 && n <= max ? n
+            : throw Wrong(s, $"a number from 1 to {max}");
 
-    private uint Number(string name, uint byDefault, uint most) =>
-        find(name) is { } s ? Number(s, s.Value!, most) : byDefault;
+    private uint Number(string name, uint byDefault, uint max) =>
+        find(name) is { } s ? Number(s, s.Value!, max) : byDefault;
 
     [GeneratedRegex(@"^(\[(?<address>[^\]]+)\]|(?<address>[^:\[]+))(:(?<as>\d*)(:(?<password>[^:]*)"
         + @"(:(?<multihop>true|false|)(:(?<port>\d*)(:(:(?<bfd>(true|false)(;\d+){3}|false|))?)?)?)?)?)?$")]

@@ -115,7 +115,7 @@ internal static class MigrateCommand
                 {
                     IsKept = keepsService || Install.MachineSetup.HasOnlyCluster, IsStateless = isStateless,
                     Kinds = ParseKinds(kinds),
-                    AskStateless = new StatelessQuestion().Ask,
+                    AskStateless = new StatelessPrompt().Ask,
                 }), into)
                 : files.Length == 0 ? InstalledStack.Check(keepsHaproxy)
                 : texts.Max(static t => InstalledStack.Report(t.Name, InstalledStack.CibProblems(t.Text)));
@@ -151,7 +151,7 @@ internal static class MigrateCommand
         {
             try
             {
-                texts.Add((file, Linux.InputFile.ReadText(file, CibFile.MostMebibytes)));
+                texts.Add((file, Linux.InputFile.ReadText(file, CibFile.MaxMebibytes)));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -172,7 +172,7 @@ internal static class MigrateCommand
 
     private static int Deliver(string file, IMigrationPlan plan, string? into)
     {
-        OwnParsers.Read(plan);
+        ConversionValidator.Read(plan);
         foreach (var (name, text) in ((string, string)[])
             [("corosync.conf", plan.CorosyncConf), ("haproxy.cfg", plan.HaproxyCfg), ("cluster.crm", plan.ClusterCrm),
             .. plan.BirdConf is { } bird ? [("bird.conf", bird)] : Array.Empty<(string, string)>()])

@@ -29,7 +29,7 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
 
     public void Before(string resource)
     {
-        (_resource, _cluster) = (resource, Look());
+        (_resource, _cluster) = (resource, ReadOverview());
         if (_cluster is null)
         {
             _warnings.Add("the cluster's state is unknown, so the result of the apply is not checked");
@@ -188,7 +188,7 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
     /// <summary>True: a node or a floating IP has come or gone meanwhile, which can fail a request too.</summary>
     private bool AwaitFailover()
     {
-        if (Look() is not { } present || Placement(present) == Placement(_cluster!))
+        if (ReadOverview() is not { } present || Placement(present) == Placement(_cluster!))
         {
             return false;
         }
@@ -202,12 +202,12 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
             // The probes decide all the same.
         }
 
-        _cluster = Look() ?? present;
+        _cluster = ReadOverview() ?? present;
         return true;
     }
 
     /// <summary>Null: the scheduler fails on the CIB. That must not prevent an apply.</summary>
-    private ClusterOverview? Look()
+    private ClusterOverview? ReadOverview()
     {
         var facts = LocalFacts.Ask(daemon);
         ClusterOverview? overview = null;

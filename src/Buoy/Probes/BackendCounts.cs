@@ -20,7 +20,7 @@ internal sealed record BackendCounts(string Node, string Name, int Up, int Pendi
 
     /// <summary>In the daemon. It also brings the first checks forward.</summary>
     public static string Serve(string resource) => BalancerState.Call(
-        Path.Combine(ControlPaths.RunFolder, $"balancer-{resource}.sock"), "check backends", LimitMs) ?? "";
+        Path.Combine(ControlPaths.RunDirectory, $"balancer-{resource}.sock"), "check backends", LimitMs) ?? "";
 
     /// <summary>A node that does not respond, or runs an earlier release, gives none.</summary>
     public static List<BackendCounts> Ask(ControlConnection daemon, ClusterOverview o, string resource)

@@ -32,7 +32,7 @@ internal static class ProbeCommand
         var json = Json();
         var command = Describe("list", "Lists the probes and their results.", "probe list");
         command.Add(json);
-        command.SetAction(p => Run("probe list", task => Print([.. task.Look().Probes.Summaries],
+        command.SetAction(p => Run("probe list", task => Print([.. task.ReadOverview().Probes.Summaries],
             p.GetValue(json) ? DailyJson.Default.ListProbeSummary : null, ["URL", "ADDRESS", "EXPECTS", "RESULT"],
             static probe => [probe.Url, probe.Address, probe.Expected, probe.Describe()])));
         return command;
@@ -59,7 +59,7 @@ internal static class ProbeCommand
         command.SetAction(p => Run("probe add", task =>
         {
             task.AwaitIdle();
-            string target = ChooseAddress(task.Look(), p.GetValue(url)!, p.GetValue(address));
+            string target = ChooseAddress(task.ReadOverview(), p.GetValue(url)!, p.GetValue(address));
             Add(task, ProbeSettings.Validate(new(p.GetValue(url)!, target, p.GetValue(timeout))
             {
                 Status = p.GetValue(status), Text = p.GetValue(text), Ca = FullPath(p.GetValue(ca)),
@@ -74,7 +74,7 @@ internal static class ProbeCommand
     private static Command RemoveCommand()
     {
         var url = new Argument<string>("url") { Description = "as buoy probe list shows it", HelpName = "url" };
-        url.CompletionSources.Add(static _ => Offer(static task => task.Look().Probes.All.Select(p => p.Url)));
+        url.CompletionSources.Add(static _ => Offer(static task => task.ReadOverview().Probes.All.Select(p => p.Url)));
         var address = Option<string?>("--address", "IP", "only the probe of this floating IP");
         var command = Describe("remove", "Removes a probe.", $"probe remove {Example}");
         command.Add(url);
@@ -123,7 +123,7 @@ internal static class ProbeCommand
 
     private static void Add(DailyTask task, Probe probe)
     {
-        var o = task.Look();
+        var o = task.ReadOverview();
         if (o.Probes.All.Count(other => (other.Url, other.Address) != (probe.Url, probe.Address))
             >= ProbeSettings.MaxProbes)
         {
@@ -134,14 +134,14 @@ internal static class ProbeCommand
         for (int waited = 0; Older().Count > 0 && waited < JoinSeconds; waited++)
         {
             Thread.Sleep(1000);
-            o = task.Look();
+            o = task.ReadOverview();
         }
 
         Older().ForEach(static node =>
             Console.Error.WriteLine($"WARNING: {node} runs an earlier release, and no probe until it is upgraded"));
         var outcomes = Try(o, probe);
         probe = probe with { Status = outcomes[0].Result.Status };
-        var draft = new CibDraft(task.Look());
+        var draft = new CibDraft(task.ReadOverview());
         draft.Edit(cib => ProbeSettings.Put(cib, probe));
         task.Commit(draft);
         Console.WriteLine($"{probe.Url} passes on {ProbeRound.Nodes(outcomes)}, and from now on expects "
@@ -223,7 +223,7 @@ internal static class ProbeCommand
 
     private static void Remove(DailyTask task, string url, string? named)
     {
-        var o = task.Look();
+        var o = task.ReadOverview();
         string? address = named is null ? null : AddressCommand.Find(o, named)?.Address ?? named;
         bool IsMeant(Probe probe) => ProbeSettings.NormalUrl(url, probe.Address) == probe.Url
             && (address is null || (IPAddress.TryParse(address, out var ip) && ip.Equals(probe.Target.Address)));

@@ -30,7 +30,7 @@ internal static class ProbeRound
     }
 
     /// <summary>Runs the stored probes, and describes those that fail. Null: none does.</summary>
-    public static string? Confirm(ControlConnection daemon, Action<string> say)
+    public static string? Confirm(ControlConnection daemon, Action<string> report)
     {
         var o = new ClusterOverview(LocalFacts.Ask(daemon), DateTimeOffset.Now);
         var outcomes = Run(o, o.Probes.All, ProbeRequest.Tries);
@@ -41,7 +41,7 @@ internal static class ProbeRound
 
         foreach (var same in outcomes.GroupBy(static outcome => outcome.Probe.Url))
         {
-            say($"the probe {same.Key} passes on {Nodes(same)}");
+            report($"the probe {same.Key} passes on {Nodes(same)}");
         }
 
         return null;

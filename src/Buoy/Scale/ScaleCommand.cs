@@ -18,7 +18,7 @@ internal static class ScaleCommand
         + "address for each node, which only protected connections need";
 
     /// <summary>Automation runs the same command on all nodes at once, and only one change wins.</summary>
-    private const int MostTries = 3;
+    private const int MaxTries = 3;
     private const string Older = "runs an earlier release; upgrade all nodes first";
 
     public static Command Create()
@@ -121,7 +121,7 @@ internal static class ScaleCommand
 
                 return report(daemon, plan);
             }
-            catch (CibException e) when (e.Status == ControlStatus.OldData && tries < MostTries)
+            catch (CibException e) when (e.Status == ControlStatus.OldData && tries < MaxTries)
             {
                 // Somebody else has changed the configuration, so the plan is made again.
             }
@@ -157,9 +157,9 @@ internal static class ScaleCommand
         if (AllActive.Of(facts.Cib.Root) is { } layout && LimitsOf(plan.Balancer) is { } limits)
         {
             limits.Print(Console.Out);
-            foreach (var trap in limits.Traps(layout))
+            foreach (var warning in limits.Warnings(layout))
             {
-                Console.WriteLine($"\n{trap.Place}: {trap.Text}\n  {trap.Advice}");
+                Console.WriteLine($"\n{warning.Place}: {warning.Text}\n  {warning.Advice}");
             }
         }
 

@@ -17,7 +17,7 @@ internal sealed class ScalePlan
     private const string HomeEnd = "-home", ReturnPrefix = "return-";
 
     /// <summary>The description by which a return address is known while only one node is active.</summary>
-    private const string ReturnMark = "return address";
+    private const string ReturnDescription = "return address";
 
     private static readonly string[] Ends = ["rsc", "with-rsc", "first", "then"];
     private readonly XElement _before, _cib, _resources, _constraints;
@@ -32,7 +32,7 @@ internal sealed class ScalePlan
         _balancer = resources.Primitives.Where(static p => p.IsBalancer).ToList() is [var only]
             && only.Value("binpath") is null ? only
             : throw Refusal("expected a cluster with one built-in balancer, as buoy init makes it");
-        foreach (string id in new ResourceTies(_cib).Of(_balancer.Id))
+        foreach (string id in new ResourceDependencies(_cib).Of(_balancer.Id))
         {
             if (Obstacle(resources.Find(id)) is { } obstacle)
             {
@@ -76,7 +76,8 @@ internal sealed class ScalePlan
         }
 
         // Such as a gateway of the servers, which would lead all their responses to one node.
-        if (new ResourceTies(_cib).Of(_balancer.Id).Except([_balancer.Id, .. Addresses.Select(static p => p.Id)])
+        if (new ResourceDependencies(_cib).Of(_balancer.Id)
+            .Except([_balancer.Id, .. Addresses.Select(static p => p.Id)])
             .FirstOrDefault() is { } follower)
         {
             throw Refusal($"{follower} follows another floating IP. If it is the servers' gateway, only one node can "
@@ -91,7 +92,7 @@ internal sealed class ScalePlan
 
         var (known, wasCloned) = (Addresses, IsCloned(_balancer));
         List<CibPrimitive> shared = !isRouted || known.Exists(IsCloned) ? []
-            : known.FindAll(static p => !Description(p).EndsWith(ReturnMark, StringComparison.Ordinal));
+            : known.FindAll(static p => !Description(p).EndsWith(ReturnDescription, StringComparison.Ordinal));
         shared.ForEach(Clone);
         Clone(_balancer);
         (wasCloned ? shared : known).ForEach(Tie);
@@ -112,9 +113,10 @@ internal sealed class ScalePlan
         Locations(Addresses).Where(IsOwnHome).Remove();
         foreach (var address in Addresses.Exists(IsCloned) ? Addresses.FindAll(static p => !IsCloned(p)) : [])
         {
-            if (!Description(address).EndsWith(ReturnMark, StringComparison.Ordinal))
+            if (!Description(address).EndsWith(ReturnDescription, StringComparison.Ordinal))
             {
-                address.Element.SetAttributeValue("description", $"{Description(address)} {ReturnMark}".TrimStart());
+                address.Element.SetAttributeValue(
+                    "description", $"{Description(address)} {ReturnDescription}".TrimStart());
             }
         }
 

@@ -31,7 +31,7 @@ internal static partial class BirdFile
     public const string Path = "/etc/bird/bird.conf", Program = "/usr/sbin/bird";
     public const string Missing = "BIRD is not installed: apt install bird2";
 
-    private const string Mark = "# Written by Buoy";
+    private const string MarkerComment = "# Written by Buoy";
 
     /// <summary>Where Debian's packages keep the original of their bird.conf.</summary>
     private static readonly string[] Packaged = ["/usr/share/bird2/bird.conf", "/usr/share/bird3/bird.conf"];
@@ -39,7 +39,7 @@ internal static partial class BirdFile
     /// <param name="nodes">The addresses of the nodes that get this file.</param>
     public static string Text(
         uint own, IReadOnlyList<BgpNeighbour> neighbours, IReadOnlyList<IPAddress> nodes, int holdSeconds = 90) => $$"""
-        {{Mark}}. Buoy puts each floating IP with announce=route into kernel table {{RouteAnnouncer.Table}}.
+        {{MarkerComment}}. Buoy puts each floating IP with announce=route into kernel table {{RouteAnnouncer.Table}}.
         # After a change: birdc configure
         log syslog all;
         {{RouterId(nodes)}}
@@ -86,7 +86,8 @@ internal static partial class BirdFile
 
     /// <summary>This machine's file for a node that joins; null: somebody else wrote it, or there is none.</summary>
     public static string? For(IPAddress node) =>
-        File.Exists(Path) && File.ReadAllText(Path) is var text && text.StartsWith(Mark, StringComparison.Ordinal)
+        File.Exists(Path) && File.ReadAllText(Path) is var text
+            && text.StartsWith(MarkerComment, StringComparison.Ordinal)
             ? RouterIdLine().Replace(text, RouterId([node])) : null;
 
     /// <summary>Writes the file, unless somebody has configured BIRD, and starts it. False: that failed.</summary>

@@ -24,7 +24,7 @@ internal static class CloudInitCommand
         {
             Description = "the node's host name; with its domain, if it has one",
         };
-        var folder = new Option<string>("--files", "-d")
+        var directory = new Option<string>("--files", "-d")
         {
             Description = "directory with haproxy.cfg, corosync.conf and cluster.crm; authkey is made there if it is "
                 + "missing; user-data there may have further keys of cloud-init",
@@ -38,15 +38,15 @@ internal static class CloudInitCommand
         var root = new Command("cloud-init",
             "Prints user-data for cloud-init: the machine installs buoy, gets its files and starts as this node.")
         {
-            node, folder, package,
+            node, directory, package,
         };
-        root.SetAction(p => Print(p.GetValue(node)!, p.GetValue(folder)!, p.GetValue(package)!));
+        root.SetAction(p => Print(p.GetValue(node)!, p.GetValue(directory)!, p.GetValue(package)!));
         return root;
     }
 
-    private static int Print(string node, string folder, string package)
+    private static int Print(string node, string directory, string package)
     {
-        string In(string name) => Path.Combine(folder, name);
+        string In(string name) => Path.Combine(directory, name);
         foreach (string name in (string[])["haproxy.cfg", "corosync.conf", "cluster.crm"])
         {
             if (!File.Exists(In(name)))

@@ -9,7 +9,7 @@ namespace Buoy.Setup;
 /// <summary>Starts this node's cluster daemon, and gives a cluster without resources its first ones.</summary>
 internal static class ClusterStart
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
     /// Enables and starts buoy.service; without systemd it says what to start. False: it did not start.
@@ -37,7 +37,7 @@ internal static class ClusterStart
     /// </summary>
     public static bool Configure(string word, string lines, bool isQuiet = false)
     {
-        using var connection = new ControlConnection(null, Patience);
+        using var connection = new ControlConnection(null, WaitTimeout);
         try
         {
             connection.Call(ControlCommand.WaitIdle, null, ("timeout", "60"));

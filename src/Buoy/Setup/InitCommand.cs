@@ -113,7 +113,8 @@ internal static class InitCommand
             return Fail("--kubernetes and --server-gateway need the built-in balancer, so they exclude --service");
         }
 
-        if ((bgp.Problem(vip) ?? services.Select(OwnService.Problem).OfType<string>().FirstOrDefault()) is { } problem)
+        if ((bgp.Problem(vip)
+            ?? services.Select(ExternalService.Problem).OfType<string>().FirstOrDefault()) is { } problem)
         {
             return Fail(problem);
         }
@@ -138,7 +139,7 @@ internal static class InitCommand
         var mistakes = from a in wanted.Concat(further ?? [])
                        where !force && !existing.HasAddress(a)
                        select AddressOf(a) == UdpAddress.Parse(own) ? $"{own} is this node's own address"
-                           : AddressTrial.Problem(a, isRouted && a != gateway, existing);
+                           : FloatingIpValidator.Problem(a, isRouted && a != gateway, existing);
         if (mistakes.OfType<string>().FirstOrDefault() is { } mistake)
         {
             return Fail($"{mistake}. Nothing was changed. Choose a free address, or take this one with --force");
@@ -198,7 +199,7 @@ internal static class InitCommand
                 api.Parameters + (gateway is null ? "" : " protection=auto"),
                 Migrate.InstalledStack.Haproxy().CrmParameters(), services);
         lines = gateway is null ? lines : lines + StarterFiles.ServerGateway(gateway);
-        if ((further is null && !api.Add()) || (services.Length > 0 && !OwnService.Install("init", services))
+        if ((further is null && !api.Add()) || (services.Length > 0 && !ExternalService.Install("init", services))
             || !ClusterStart.Service("init")
             || (lines is not null && !ClusterStart.Configure("init", lines)))
         {
@@ -212,7 +213,7 @@ internal static class InitCommand
             return 1;
         }
 
-        if (isPlain && further is null && Check.SpliceTraps.ProtectsOnlyKubernetes())
+        if (isPlain && further is null && Check.SpliceWarnings.ProtectsOnlyKubernetes())
         {
             Console.WriteLine("Connections to Kubernetes API servers survive the crash of a node. Others in mode tcp "
                 + $"can too,\nif their servers accept {vip} as a client: "

@@ -19,7 +19,7 @@ namespace Buoy.Setup;
 /// </summary>
 internal static class InviteCommand
 {
-    private const int TalkMs = 10_000, PartnerLooks = 20, PartnerLookMs = 250;
+    private const int IoTimeoutMs = 10_000, PartnerPolls = 20, PartnerPollMs = 250;
 
     /// <summary>0: a node joined; 1: none did in time.</summary>
     public static Command Create()
@@ -113,7 +113,7 @@ internal static class InviteCommand
         string address = (from.IsIPv4MappedToIPv6 ? from.MapToIPv4() : from).ToString();
         try
         {
-            client.ReceiveTimeout = client.SendTimeout = TalkMs;
+            client.ReceiveTimeout = client.SendTimeout = IoTimeoutMs;
             using var stream = client.GetStream();
             byte[] own = RandomNumberGenerator.GetBytes(JoinWire.SaltLength);
             JoinWire.Send(stream, own);
@@ -133,8 +133,8 @@ internal static class InviteCommand
                 : after == before ? OtherAddress(before, request) : Invalid(after, request.Node) ?? ThirdVote();
 
             // The files of the user's own service are not the cluster's to replace.
-            string[] services = OwnService.Units;
-            var answer = new JoinAnswer(problem, Encoding.UTF8.GetBytes(after), File.ReadAllBytes(NodeFiles.Key),
+            string[] services = ExternalService.Units;
+            var reply = new JoinResponse(problem, Encoding.UTF8.GetBytes(after), File.ReadAllBytes(NodeFiles.Key),
                 services is [] && File.Exists(NodeFiles.Balancer) ? File.ReadAllBytes(NodeFiles.Balancer) : [])
             {
                 Environment = File.Exists(NodeFiles.Environment) ? File.ReadAllBytes(NodeFiles.Environment) : null,
@@ -148,9 +148,9 @@ internal static class InviteCommand
                     .Where(File.Exists).ToDictionary(static path => path, NodeFiles.ModeOf),
             };
             isSpent = problem is null;
-            JoinWire.Send(stream, code.Seal("answer", salt,
-                JsonSerializer.SerializeToUtf8Bytes(problem is null ? answer : new JoinAnswer(problem, [], [], []),
-                    JoinJson.Default.JoinAnswer)));
+            JoinWire.Send(stream, code.Encrypt("answer", salt,
+                JsonSerializer.SerializeToUtf8Bytes(problem is null ? reply : new JoinResponse(problem, [], [], []),
+                    JoinJson.Default.JoinResponse)));
             if (problem is not null)
             {
                 Console.Error.WriteLine($"buoy invite: {address} was refused: {problem}");
@@ -164,7 +164,7 @@ internal static class InviteCommand
             }
 
             Adopt(before, after);
-            JoinWire.Send(stream, code.Seal("go", salt, []));
+            JoinWire.Send(stream, code.Encrypt("go", salt, []));
             return request.Node;
         }
         catch (Exception e) when (e is IOException or SocketException or JsonException)
@@ -206,14 +206,14 @@ internal static class InviteCommand
         // The partner may have been invited a moment ago.
         for (int looks = 1; ExistingCluster.Find().AbsentPartner is { } partner; looks++)
         {
-            if (looks == PartnerLooks)
+            if (looks == PartnerPolls)
             {
                 return $"{partner} has a vote in corosync.conf, but is not online. With three votes no node could "
                     + $"serve alone. Start {partner}. If it is gone for good, run this on {HostName.Full} and join "
                     + $"again: buoy node remove {partner} --force";
             }
 
-            Thread.Sleep(PartnerLookMs);
+            Thread.Sleep(PartnerPollMs);
         }
 
         return null;
@@ -229,7 +229,7 @@ internal static class InviteCommand
         void Write() =>
             NodeFiles.Write(NodeFiles.Corosync, Encoding.UTF8.GetBytes(after), NodeFiles.ModeOf(NodeFiles.Corosync));
         int nodes = CorosyncConfig.Parse(after, NodeFiles.Corosync).Nodes.Count;
-        using var daemon = new ControlConnection(null, TimeSpan.FromMilliseconds(TalkMs));
+        using var daemon = new ControlConnection(null, TimeSpan.FromMilliseconds(IoTimeoutMs));
         if (nodes <= 2)
         {
             Write();
@@ -250,7 +250,7 @@ internal static class InviteCommand
     /// <summary>The node joins all the same if they cannot be sent.</summary>
     private static List<byte[]>? PackBalancerFiles(JoinRequest request)
     {
-        using var daemon = new ControlConnection(null, TimeSpan.FromMilliseconds(TalkMs));
+        using var daemon = new ControlConnection(null, TimeSpan.FromMilliseconds(IoTimeoutMs));
         try
         {
             if (request.TakesVersions && daemon.IsUp)

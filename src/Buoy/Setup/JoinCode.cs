@@ -31,7 +31,7 @@ internal sealed class JoinCode
     /// <summary>Encrypts one message.</summary>
     /// <param name="direction">Who speaks: each side has a key of its own.</param>
     /// <param name="salt">Random bytes of both sides, new in each conversation, so that no key is used twice.</param>
-    public byte[] Seal(string direction, byte[] salt, byte[] message)
+    public byte[] Encrypt(string direction, byte[] salt, byte[] message)
     {
         using var cipher = new AesGcm(Key(direction, salt), TagLength);
         byte[] text = new byte[message.Length + TagLength];

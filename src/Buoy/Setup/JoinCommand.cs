@@ -153,74 +153,74 @@ internal static class JoinCommand
         var request = new JoinRequest(
             HostName.Full, [.. UdpInterfaces.List().Select(static i => $"{i.Address}")], TakesVersions: true);
         JoinWire.Send(stream, own);
-        JoinWire.Send(stream, code.Seal("request", salt,
+        JoinWire.Send(stream, code.Encrypt("request", salt,
             JsonSerializer.SerializeToUtf8Bytes(request, JoinJson.Default.JoinRequest)));
-        if (code.Open("answer", salt, JoinWire.Receive(stream, JoinWire.LongestAnswer)) is not { } text
-            || JsonSerializer.Deserialize(text, JoinJson.Default.JoinAnswer) is not { } answer)
+        if (code.Open("answer", salt, JoinWire.Receive(stream, JoinWire.MaxResponseBytes)) is not { } text
+            || JsonSerializer.Deserialize(text, JoinJson.Default.JoinResponse) is not { } reply)
         {
             return "the response was not authenticated with this code";
         }
 
-        if (answer.Problem is { } problem)
+        if (reply.Problem is { } problem)
         {
             return problem;
         }
 
         try
         {
-            Store(answer);
-            versions.AddRange(answer.Versions ?? []);
+            Store(reply);
+            versions.AddRange(reply.Versions ?? []);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return $"cannot write the cluster's files: {e.Message}. The code is used up; buoy invite prints a new one";
         }
 
-        JoinWire.Send(stream, code.Seal("ready", salt, []));
+        JoinWire.Send(stream, code.Encrypt("ready", salt, []));
         return code.Open("go", salt, JoinWire.Receive(stream)) is null ? "the cluster did not take this node" : null;
     }
 
     /// <summary>The key comes last: a machine that has it counts as a member, and would need --force.</summary>
-    private static void Store(JoinAnswer answer)
+    private static void Store(JoinResponse reply)
     {
         void Write(string path, byte[] content) => NodeFiles.Write(
-            path, content, answer.Modes?.GetValueOrDefault(path, NodeFiles.Public) ?? NodeFiles.Public);
+            path, content, reply.Modes?.GetValueOrDefault(path, NodeFiles.Public) ?? NodeFiles.Public);
 
-        if (answer.HaproxyCfg.Length > 0)
+        if (reply.HaproxyCfg.Length > 0)
         {
             if (File.Exists(NodeFiles.Balancer)
-                && !File.ReadAllBytes(NodeFiles.Balancer).AsSpan().SequenceEqual(answer.HaproxyCfg))
+                && !File.ReadAllBytes(NodeFiles.Balancer).AsSpan().SequenceEqual(reply.HaproxyCfg))
             {
                 File.Move(NodeFiles.Balancer, NodeFiles.Balancer + ".before-join", overwrite: true);
                 Console.WriteLine($"kept the previous one as {NodeFiles.Balancer}.before-join");
             }
 
-            Write(NodeFiles.Balancer, answer.HaproxyCfg);
+            Write(NodeFiles.Balancer, reply.HaproxyCfg);
             Console.WriteLine($"wrote {NodeFiles.Balancer}");
         }
 
-        if (answer.Environment is { Length: > 0 } environment && !File.Exists(NodeFiles.Environment))
+        if (reply.Environment is { Length: > 0 } environment && !File.Exists(NodeFiles.Environment))
         {
             Write(NodeFiles.Environment, environment);
             Console.WriteLine($"wrote {NodeFiles.Environment}");
         }
 
         // A machine's own values, such as its address, stay. A file that was not sent arrives as an empty one.
-        if (answer.BalancerVariables is { Length: > 0 } variables && UnitVariables.OfBalancer().Count == 0)
+        if (reply.BalancerVariables is { Length: > 0 } variables && UnitVariables.OfBalancer().Count == 0)
         {
             Write(NodeFiles.BalancerVariables, variables);
             Console.WriteLine($"wrote {NodeFiles.BalancerVariables}");
         }
 
-        if (answer.BirdConf is { } bird)
+        if (reply.BirdConf is { } bird)
         {
             // Without BIRD the node joins all the same, and the status names the fault.
             _ = BirdFile.Install("join", bird);
         }
 
-        _ = answer.Services is [_, ..] services && OwnService.Install("join", services);
-        Write(NodeFiles.Corosync, answer.CorosyncConf);
-        NodeFiles.Write(NodeFiles.Key, answer.Authkey, NodeFiles.Secret);
+        _ = reply.Services is [_, ..] services && ExternalService.Install("join", services);
+        Write(NodeFiles.Corosync, reply.CorosyncConf);
+        NodeFiles.Write(NodeFiles.Key, reply.Authkey, NodeFiles.Secret);
         Console.WriteLine($"wrote {NodeFiles.Corosync} and {NodeFiles.Key}");
     }
 

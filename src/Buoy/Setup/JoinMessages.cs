@@ -8,7 +8,7 @@ namespace Buoy.Setup;
 internal sealed record JoinRequest(string Node, string[]? Addresses = null, bool TakesVersions = false);
 
 /// <summary>What it gets: its files, or why it gets none.</summary>
-internal sealed record JoinAnswer(string? Problem, byte[] CorosyncConf, byte[] Authkey, byte[] HaproxyCfg)
+internal sealed record JoinResponse(string? Problem, byte[] CorosyncConf, byte[] Authkey, byte[] HaproxyCfg)
 {
     /// <summary>The daemon's environment file; null: there is none.</summary>
     public byte[]? Environment { get; init; }
@@ -31,7 +31,7 @@ internal sealed record JoinAnswer(string? Problem, byte[] CorosyncConf, byte[] A
 
 /// <summary>Their JSON.</summary>
 [JsonSerializable(typeof(JoinRequest))]
-[JsonSerializable(typeof(JoinAnswer))]
+[JsonSerializable(typeof(JoinResponse))]
 internal sealed partial class JoinJson : JsonSerializerContext;
 
 /// <summary>Messages on a connection: four bytes of length, then the message.</summary>
@@ -45,7 +45,7 @@ internal static class JoinWire
     public const int Port = 5416;
 
     /// <summary>Only the message with the files is large.</summary>
-    public const int LongestAnswer = 256 << 20;
+    public const int MaxResponseBytes = 256 << 20;
 
     public static void Send(Stream stream, byte[] message)
     {

@@ -105,12 +105,12 @@ internal static class StarterFiles
     {
         string[] parts = address.Split('/');
         more += (parts.Length > 1 ? $" cidr_netmask={parts[1]}" : "") + (isRouted ? " announce=route" : "");
-        more += services is [_, ..] ? $"{OwnService.Drain} meta resource-stickiness=10" : "";
+        more += services is [_, ..] ? $"{ExternalService.Drain} meta resource-stickiness=10" : "";
         return $"""
             property stonith-enabled=no{(servesAlone ? " serve-alone=true" : "")}
             primitive address ocf:heartbeat:IPaddr2 params ip={parts[0]}{more} op monitor interval=20s timeout=20s
 
-            """ + (services is [_, ..] ? OwnService.Resources(services) : $"""
+            """ + (services is [_, ..] ? ExternalService.Resources(services) : $"""
             primitive haproxy ocf:heartbeat:haproxy{files} op monitor interval=20s timeout=60s
             colocation address-with-haproxy inf: address haproxy
             order address-then-haproxy inf: address haproxy

@@ -12,7 +12,7 @@ internal static class UnfinishedInit
     private const string Resource = "address";
 
     /// <summary>Beside the daemon's directory, which systemd removes when the service fails.</summary>
-    private static string Path => ControlPaths.RunFolder.TrimEnd('/') + ".init";
+    private static string Path => ControlPaths.RunDirectory.TrimEnd('/') + ".init";
 
     public static void Begin(string address) => File.WriteAllText(Path, address);
 

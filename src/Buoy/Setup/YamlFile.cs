@@ -7,14 +7,14 @@ namespace Buoy.Setup;
 /// <summary>Parses a user's YAML within limits. The library recurses, and has none of its own.</summary>
 internal static class YamlFile
 {
-    private const int MostLevels = 100;
+    private const int MaxLevels = 100;
 
     /// <exception cref="FormatException">It is no YAML, or exceeds a limit.</exception>
     public static YamlStream Parse(string text)
     {
-        if (text.Length > InputFile.MostMebibytes << 20)
+        if (text.Length > InputFile.MaxMebibytes << 20)
         {
-            throw new FormatException($"it is too large, expected at most {InputFile.MostMebibytes} MiB of YAML");
+            throw new FormatException($"it is too large, expected at most {InputFile.MaxMebibytes} MiB of YAML");
         }
 
         try
@@ -41,9 +41,9 @@ internal static class YamlFile
         while (parser.MoveNext() && parser.Current is { } next)
         {
             depth += next.NestingIncrease;
-            if (depth > MostLevels)
+            if (depth > MaxLevels)
             {
-                throw new FormatException($"line {next.Start.Line}: it is nested more than {MostLevels} levels deep");
+                throw new FormatException($"line {next.Start.Line}: it is nested more than {MaxLevels} levels deep");
             }
         }
     }

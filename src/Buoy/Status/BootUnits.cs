@@ -53,7 +53,8 @@ internal static class BootUnits
     {
         try
         {
-            return !MachineSetup.HasSystemd ? "" : BlockingRun.Wait(Path.Combine(ControlPaths.RunFolder, "units.out"),
+            return !MachineSetup.HasSystemd
+                ? "" : BlockingRun.Wait(Path.Combine(ControlPaths.RunDirectory, "units.out"),
                 "/bin/systemctl", ["show", "--value", "-p", properties, unit], []).Output.Trim();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)

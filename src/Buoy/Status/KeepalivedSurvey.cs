@@ -9,7 +9,7 @@ internal static class KeepalivedSurvey
 {
     private const string DefaultFile = "/etc/keepalived/keepalived.conf";
 
-    public static KeepalivedEvidence? Find()
+    public static KeepalivedDiagnostics? Find()
     {
         List<string> files =
             HasVrrpSocket() ? [.. Directory.EnumerateDirectories("/proc").Select(FileOf).OfType<string>()] : [];

@@ -16,7 +16,7 @@ internal sealed class MachineInspector(string? path, string? authkey)
     /// <summary>Listing the processes and asking systemd cost far more than two files' times.</summary>
     private const int NeighboursMs = 10_000;
 
-    private MachineEvidence _last = new();
+    private MachineDiagnostics _last = new();
     private string? _firstDigest;
     private long _neighboursAt;
     private string[] _services = [];
@@ -24,7 +24,7 @@ internal sealed class MachineInspector(string? path, string? authkey)
     private (DateTime, DateTime) _writeTimes;
 
     /// <summary>Once a second. A list stays the same object while its content is the same.</summary>
-    public MachineEvidence Inspect()
+    public MachineDiagnostics Inspect()
     {
         bool isDue = Environment.TickCount64 >= _neighboursAt;
         if (path is not null && (isDue || _last.RingError is not null || WriteTimes(path) != _writeTimes))
@@ -62,7 +62,7 @@ internal sealed class MachineInspector(string? path, string? authkey)
 
     private void InspectUnits()
     {
-        _services = OwnService.Units;
+        _services = ExternalService.Units;
         List<string> disabled = [.. _services.Where(BootUnits.IsDisabled)];
         _last = _last with
         {

@@ -13,7 +13,7 @@ namespace Buoy.Status;
 /// <summary><c>buoy report</c>: the archive of crm_report, with what only Buoy has.</summary>
 internal static class ReportCommand
 {
-    private const int PatienceMs = 10_000;
+    private const int TimeoutMs = 10_000;
 
     private static string StoredCib => Path.Combine(ClusterCommand.StateDirectory, "cib", "cib.xml");
 
@@ -46,7 +46,7 @@ internal static class ReportCommand
         {
             var report = new CrmReport(new ShellServices(), [.. Outputs(from), .. Files()])
             {
-                RunTool = static words => Output([OwnProgram.Path, .. words]),
+                RunTool = static words => Output([CurrentProgram.Path, .. words]),
             };
             return report.Run(["-f", $"{from:u}", $"--dest={name}"], TextReader.Null, io.Output, io.Error);
         }
@@ -60,7 +60,7 @@ internal static class ReportCommand
     private static IEnumerable<(string, string)> Outputs(DateTimeOffset from) =>
     [
         .. ((string[])["status", "check", "history", "metrics", "drain"])
-            .Select(static word => ($"{word}.txt", Output([OwnProgram.Path, word]))),
+            .Select(static word => ($"{word}.txt", Output([CurrentProgram.Path, word]))),
         ("journal.txt", Output(
             ["journalctl", "-u", "buoy*", "-o", "short-iso-precise", "-n50000", $"-S@{from.ToUnixTimeSeconds()}"])),
         ("addresses.txt", Output(["ip", "address"])), ("nftables.txt", Output(["nft", "--terse", "list", "ruleset"])),
@@ -69,7 +69,7 @@ internal static class ReportCommand
     /// <summary>Each command is a process with a time limit: the bug may crash it, or the daemon may hang.</summary>
     private static string Output(string[] command) => CrmReport.OrReason(() =>
     {
-        var result = LabProcess.Run(command, null, PatienceMs);
+        var result = LabProcess.Run(command, null, TimeoutMs);
         return result.Output + result.Errors;
     });
 

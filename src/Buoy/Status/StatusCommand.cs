@@ -13,7 +13,7 @@ namespace Buoy.Status;
 internal static class StatusCommand
 {
     /// <summary>So many lines of each kind fit one screen.</summary>
-    private const int MostRows = 3, MostProblems = 5;
+    private const int MaxRows = 3, MaxProblems = 5;
 
     public static Command Create()
     {
@@ -82,15 +82,15 @@ internal static class StatusCommand
             yield return i == 0 ? $"\n{"Active nodes",-13}{line}" : $"{"",-13}{line}";
         }
 
-        foreach (var (i, problem) in s.Problems.Take(MostProblems).Index())
+        foreach (var (i, problem) in s.Problems.Take(MaxProblems).Index())
         {
             yield return $"{(i == 0 ? "\n" : "")}{problem.State,-13}{problem.Text}"
                 + (problem.Advice is null ? "" : $"\n{"  To do",-13}{problem.Advice}");
         }
 
-        if (s.Problems.Count > MostProblems)
+        if (s.Problems.Count > MaxProblems)
         {
-            yield return $"and {s.Problems.Count - MostProblems} more problems: buoy status --json";
+            yield return $"and {s.Problems.Count - MaxProblems} more problems: buoy status --json";
         }
     }
 
@@ -105,7 +105,7 @@ internal static class StatusCommand
     }
 
     private static IEnumerable<string> Few(IEnumerable<string> values) => values.ToList() is var all
-        && all.Count > MostRows ? [.. all.Take(MostRows - 1), $"and {all.Count - MostRows + 1} more"] : all;
+        && all.Count > MaxRows ? [.. all.Take(MaxRows - 1), $"and {all.Count - MaxRows + 1} more"] : all;
 
     private static bool IsDenied(ServiceSummary summary) =>
         summary.State == ServiceState.Unknown && Control.ControlClient.IsDenied();

@@ -33,7 +33,7 @@ internal static class CertificateSection
             """);
     }
 
-    private static Health HealthOf(CertificateEvidence certificate, long now)
+    private static Health HealthOf(CertificateDiagnostics certificate, long now)
     {
         if (!certificate.IsValid(now))
         {
@@ -43,18 +43,18 @@ internal static class CertificateSection
         return certificate.NeedsAttention(now) || certificate.RenewalError is not null ? Health.Warning : Health.Good;
     }
 
-    private static string Title(CertificateEvidence certificate, ILookup<string, string> names) =>
+    private static string Title(CertificateDiagnostics certificate, ILookup<string, string> names) =>
         (certificate.Part, names[certificate.File].Distinct().ToList()) switch
         {
-            (CertificateEvidence.ClientAuthority, _) => "The clients' CA",
-            (CertificateEvidence.RevocationList, _) => "A revocation list",
+            (CertificateDiagnostics.ClientAuthority, _) => "The clients' CA",
+            (CertificateDiagnostics.RevocationList, _) => "A revocation list",
             (_, []) => Path.GetFileName(certificate.File),
             (_, { Count: > ShownNames } all) =>
                 $"{string.Join(", ", all.Take(ShownNames))} and {all.Count - ShownNames} more",
             (_, var all) => string.Join(", ", all),
         };
 
-    private static string State(CertificateEvidence certificate, long now) => (certificate.NotAfter - now) switch
+    private static string State(CertificateDiagnostics certificate, long now) => (certificate.NotAfter - now) switch
     {
         _ when now < certificate.NotBefore => "not valid yet",
         < 0 => "expired",
@@ -62,8 +62,8 @@ internal static class CertificateSection
         var left => $"{left / SecondsPerDay} days left",
     };
 
-    private static string Detail(CertificateEvidence certificate) =>
+    private static string Detail(CertificateDiagnostics certificate) =>
         $"{CibTime.FromUnix(certificate.NotAfter):yyyy-MM-dd HH:mm} UTC"
-        + (certificate.Part == CertificateEvidence.Intermediate ? ", the end of its intermediate" : "")
+        + (certificate.Part == CertificateDiagnostics.Intermediate ? ", the end of its intermediate" : "")
         + (certificate.RenewalError is null ? "" : "; its renewal fails");
 }

@@ -51,7 +51,7 @@ internal static class ConsoleCommand
         {
             using var server = new WebServer(at);
             Console.WriteLine($"The console is at http://{at}/ ({(actions ? "with actions" : "read-only")}).");
-            server.Run(new ConsoleSite(password, actions).Answer);
+            server.Run(new ConsoleSite(password, actions).Respond);
             return 0;
         }
         catch (SocketException e)

@@ -140,8 +140,8 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
                 ? Button("Clean up", "resource/cleanup", r.Id, $"Forget the failures of {r.Id}?") : default);
     }
 
-    private Html Button(string label, string action, string name, string question) =>
-        actions ? ActionButton(label, action, name, question) : default;
+    private Html Button(string label, string action, string name, string query) =>
+        actions ? ActionButton(label, action, name, query) : default;
 
     private Html Failover(FailoverRecord record, int age)
     {

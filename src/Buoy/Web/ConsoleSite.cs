@@ -26,7 +26,7 @@ internal sealed class ConsoleSite(string? password, bool actions)
     private SiteFacts? _site;
     private long _freshUntil, _siteFreshUntil;
 
-    public WebReply Answer(WebRequest request) => Refusal(request) ?? request switch
+    public WebReply Respond(WebRequest request) => Refusal(request) ?? request switch
     {
         { Method: "POST" } => Act(request),
         { Method: not ("GET" or "HEAD") } => new("405 Method Not Allowed", "expected GET\n"),
@@ -132,18 +132,18 @@ internal sealed class ConsoleSite(string? password, bool actions)
     {
         if (Environment.TickCount64 >= _freshUntil)
         {
-            _state = Look().Text!;
+            _state = RenderState().Text!;
             _freshUntil = Environment.TickCount64 + FreshMs;
         }
 
         return _state;
     }
 
-    private Html Look()
+    private Html RenderState()
     {
         try
         {
-            return Look(OverviewPanel.AskFacts());
+            return RenderState(OverviewPanel.AskFacts());
         }
         catch (CibException e)
         {
@@ -151,7 +151,7 @@ internal sealed class ConsoleSite(string? password, bool actions)
         }
     }
 
-    private Html Look(ClusterFacts facts)
+    private Html RenderState(ClusterFacts facts)
     {
         if (OverviewPanel.OverviewOf(facts) is not { } overview)
         {

@@ -28,7 +28,7 @@ internal sealed class FrontendSection(
         var losses = from backend in _servers
                      let hasNone = !backend.Any(static s => s.IsUp)
                      let missed = backend.Select(NameOf).Where(name => hasNone && held.Contains(name)).ToList()
-                     let loss = new Loss(backend.Key, ServerGroup.Of(backend), hasNone, missed)
+                     let loss = new DegradedBackend(backend.Key, ServerGroup.Of(backend), hasNone, missed)
                      where missed.Count > 0 || ((loss.Down.Count > 0 || hasNone) && !reported.Contains(backend.Key))
                      select loss;
         return losses.GroupBy(static loss => loss.Cause).Select(static same => Problem([.. same]));
@@ -60,7 +60,7 @@ internal sealed class FrontendSection(
     private static string NameOf(ServerRow server) => $"{server.Proxy}/{server.Name}";
 
     /// <param name="losses">Of backends that have lost the same servers.</param>
-    private static ServiceProblem Problem(List<Loss> losses)
+    private static ServiceProblem Problem(List<DegradedBackend> losses)
     {
         var first = losses[0];
         string advice = first.Missed.Count > 0
@@ -197,7 +197,7 @@ internal sealed class FrontendSection(
 
     /// <summary>A backend that lacks servers.</summary>
     /// <param name="Missed">Its lines that <c>buoy server</c> keeps out, if it has no other.</param>
-    private sealed record Loss(string Backend, List<ServerGroup> Servers, bool HasNone, List<string> Missed)
+    private sealed record DegradedBackend(string Backend, List<ServerGroup> Servers, bool HasNone, List<string> Missed)
     {
         public List<ServerGroup> Down { get; } = Servers.FindAll(static server => server.IsDown);
 

@@ -13,7 +13,7 @@ internal sealed class MetricsSite(Func<string> text)
     private string _last = "";
     private long _lastAt = -FreshMs;
 
-    public WebReply Answer(WebRequest request) =>
+    public WebReply Respond(WebRequest request) =>
         request.Method is not ("GET" or "HEAD") ? new("405 Method Not Allowed", "expected GET\n")
         : request.Path == "/metrics" ? Metrics() : new("404 Not Found", "expected /metrics\n");
 

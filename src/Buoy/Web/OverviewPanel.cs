@@ -11,14 +11,14 @@ namespace Buoy.Web;
 internal sealed class OverviewPanel(bool quotes)
 {
     /// <summary>A daemon that answers no sooner counts as down.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan DaemonTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Asks this node's daemon. Throws <see cref="CibException"/>.</summary>
     public static ClusterFacts AskFacts()
     {
-        using var daemon = new ControlConnection(null, Patience);
+        using var daemon = new ControlConnection(null, DaemonTimeout);
         var facts = LocalFacts.Ask(daemon);
-        return facts with { Drains = KeptDrains.AddTo(facts.Drains, facts.Membership.NodeName) };
+        return facts with { Drains = InheritedDrains.AddTo(facts.Drains, facts.Membership.NodeName) };
     }
 
     /// <inheritdoc cref="AskFacts"/>
@@ -89,12 +89,12 @@ internal sealed class OverviewPanel(bool quotes)
 
     private Html Card(string name, string title, IReadOnlyList<Finding> findings) => Html.Of($"""
         <section class="card {findings.Max(static f => f.Health)}" data-card="{name}"><h2>{title}</h2>
-        {findings.Select(f => Html.Of($"<p>{Words(f)}</p>"))}</section>
+        {findings.Select(f => Html.Of($"<p>{FindingHtml(f)}</p>"))}</section>
         """);
 
-    private Html Problem(Finding f) => Html.Of($"<p class=\"problem {f.Health}\">{Words(f)}</p>");
+    private Html Problem(Finding f) => Html.Of($"<p class=\"problem {f.Health}\">{FindingHtml(f)}</p>");
 
-    private Html Words(Finding f) => Html.Of($"<b class=\"mark {f.Health}\">{f.Title}</b> {f.Text} {Quote(f)}");
+    private Html FindingHtml(Finding f) => Html.Of($"<b class=\"mark {f.Health}\">{f.Title}</b> {f.Text} {Quote(f)}");
 
     private Html Quote(Finding f) => string.IsNullOrEmpty(f.Quote) ? default
         : quotes ? Html.Of($"<samp>{f.Quote}</samp>") : new("For the reason: crm status");

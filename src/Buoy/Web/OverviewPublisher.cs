@@ -13,7 +13,7 @@ namespace Buoy.Web;
 internal sealed class OverviewPublisher(EventLoop loop, Action<string> warn)
 {
     /// <summary>The word under which the program writes the panel once.</summary>
-    public const string Word = "write-overview";
+    public const string Subcommand = "write-overview";
 
     private FileChanges? _watch;
     private PidFd? _writer;
@@ -34,14 +34,14 @@ internal sealed class OverviewPublisher(EventLoop loop, Action<string> warn)
             cards = panel.Unknown(e);
         }
 
-        ClusterPanel.Publish(ControlPaths.RunFolder, $"<style>{Html.Asset("overview.css")}</style>{cards.Text}");
+        ClusterPanel.Publish(ControlPaths.RunDirectory, $"<style>{Html.Asset("overview.css")}</style>{cards.Text}");
         return 0;
     }
 
     /// <summary>Makes the files and watches them; again when the run folder was made anew.</summary>
     public void Open() => Try(() =>
     {
-        ClusterPanel.MakeFiles(ControlPaths.RunFolder);
+        ClusterPanel.MakeFiles(ControlPaths.RunDirectory);
         _watch ??= new FileChanges(loop, path =>
         {
             if (Path.GetFileName(path) == ClusterPanel.RequestFile && _writer is null && EventLoop.Now >= _notBefore)
@@ -50,7 +50,7 @@ internal sealed class OverviewPublisher(EventLoop loop, Action<string> warn)
                 Try(Start);
             }
         });
-        _ = _watch.Add(ControlPaths.RunFolder);
+        _ = _watch.Add(ControlPaths.RunDirectory);
     });
 
     private void Start()
@@ -58,7 +58,8 @@ internal sealed class OverviewPublisher(EventLoop loop, Action<string> warn)
         const int StandardError = 2;
         string[] environment = [.. Environment.GetEnvironmentVariables().Keys.Cast<string>()
             .Select(static name => $"{name}={Environment.GetEnvironmentVariable(name)}")];
-        var writer = _writer = SpawnedProcess.Start(OwnProgram.Path, [Word], environment, StandardError, StandardError);
+        var writer = _writer =
+            SpawnedProcess.Start(CurrentProgram.Path, [Subcommand], environment, StandardError, StandardError);
         loop.Add(writer.Fd, PollEvents.Readable, _ =>
         {
             if (writer.TryReap() is not null)

@@ -15,8 +15,8 @@ internal static class PageParts
     public static Html Note(string text, bool isShown = true) =>
         isShown ? Html.Of($"<p class=\"note\">{text}</p>") : default;
 
-    public static Html ActionButton(string label, string action, string name, string question) => Html.Of(
-        $"<button data-action=\"{action}/{Uri.EscapeDataString(name)}\" data-ask=\"{question}\">{label}</button>");
+    public static Html ActionButton(string label, string action, string name, string query) => Html.Of(
+        $"<button data-action=\"{action}/{Uri.EscapeDataString(name)}\" data-ask=\"{query}\">{label}</button>");
 
     public static Html Table(IEnumerable<Html> rows) => Html.Of($"<table>{rows}</table>");
 

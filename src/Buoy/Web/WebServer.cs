@@ -19,17 +19,17 @@ internal sealed record WebReply(string Status, string Body, string Type = "text/
 /// </summary>
 internal sealed class WebServer : IDisposable
 {
-    private const int LongestHead = 32768, MostClients = 64;
+    private const int MaxHeaderBytes = 32768, MaxClients = 64;
 
     /// <summary>A client has so long for its request, and again for the answer.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ClientTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Socket _listener;
-    private readonly SemaphoreSlim _places = new(MostClients), _turn = new(1);
+    private readonly SemaphoreSlim _places = new(MaxClients), _turn = new(1);
 
     /// <summary>Clients whose request is not complete, the oldest first.</summary>
-    private readonly List<Socket> _silent = [];
-    private long _toldAt = long.MinValue / 2;
+    private readonly List<Socket> _pending = [];
+    private long _loggedAt = long.MinValue / 2;
 
     /// <summary>Listens. Throws <see cref="SocketException"/> where it cannot.</summary>
     public WebServer(IPEndPoint at)
@@ -50,7 +50,7 @@ internal sealed class WebServer : IDisposable
     }
 
     /// <summary>Serves until it is disposed.</summary>
-    public void Run(Func<WebRequest, WebReply> answer)
+    public void Run(Func<WebRequest, WebReply> reply)
     {
         while (!_listener.SafeHandle.IsClosed)
         {
@@ -59,11 +59,11 @@ internal sealed class WebServer : IDisposable
                 var client = _listener.Accept();
                 if (!_places.Wait(0))
                 {
-                    CloseOldestSilent();
+                    CloseOldestPending();
                     _places.Wait();
                 }
 
-                _ = Serve(client, answer);
+                _ = Serve(client, reply);
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
@@ -75,50 +75,50 @@ internal sealed class WebServer : IDisposable
 
     public void Dispose() => _listener.Dispose();
 
-    private void CloseOldestSilent()
+    private void CloseOldestPending()
     {
         const int tellEveryMs = 60_000;
-        lock (_silent)
+        lock (_pending)
         {
-            if (_silent.Count == 0)
+            if (_pending.Count == 0)
             {
                 return;
             }
 
-            _silent[0].Dispose();
-            _silent.RemoveAt(0);
+            _pending[0].Dispose();
+            _pending.RemoveAt(0);
         }
 
-        if (Environment.TickCount64 - _toldAt >= tellEveryMs)
+        if (Environment.TickCount64 - _loggedAt >= tellEveryMs)
         {
-            _toldAt = Environment.TickCount64;
-            Console.Error.WriteLine($"buoy: {MostClients} clients are connected: silent ones are closed");
+            _loggedAt = Environment.TickCount64;
+            Console.Error.WriteLine($"buoy: {MaxClients} clients are connected: silent ones are closed");
         }
     }
 
-    private void SetSilent(Socket client, bool isSilent)
+    private void SetPending(Socket client, bool isSilent)
     {
-        lock (_silent)
+        lock (_pending)
         {
-            _ = _silent.Remove(client);
-            _silent.AddRange(isSilent ? [client] : []);
+            _ = _pending.Remove(client);
+            _pending.AddRange(isSilent ? [client] : []);
         }
     }
 
-    private async Task Serve(Socket client, Func<WebRequest, WebReply> answer)
+    private async Task Serve(Socket client, Func<WebRequest, WebReply> response)
     {
         try
         {
             using var stream = new NetworkStream(client, ownsSocket: true);
-            SetSilent(client, true);
+            SetPending(client, true);
             var request = await Read(stream);
-            SetSilent(client, false);
+            SetPending(client, false);
             var reply = request is null ? new("400 Bad Request", "expected a request of HTTP/1.1\n")
-                : await InTurn(request, answer);
+                : await InTurn(request, response);
             string head = $"HTTP/1.1 {reply.Status}\r\nContent-Type: {reply.Type}\r\n"
                 + $"Content-Length: {Encoding.UTF8.GetByteCount(reply.Body)}\r\n{reply.Headers}"
                 + "Connection: close\r\n\r\n";
-            using var limit = new CancellationTokenSource(Patience);
+            using var limit = new CancellationTokenSource(ClientTimeout);
             await stream.WriteAsync(
                 Encoding.UTF8.GetBytes(request?.Method == "HEAD" ? head : head + reply.Body), limit.Token);
         }
@@ -128,17 +128,17 @@ internal sealed class WebServer : IDisposable
         }
         finally
         {
-            SetSilent(client, false);
+            SetPending(client, false);
             _places.Release();
         }
     }
 
-    private async Task<WebReply> InTurn(WebRequest request, Func<WebRequest, WebReply> answer)
+    private async Task<WebReply> InTurn(WebRequest request, Func<WebRequest, WebReply> reply)
     {
         await _turn.WaitAsync();
         try
         {
-            return answer(request);
+            return reply(request);
         }
         catch (Exception e)
         {
@@ -154,8 +154,8 @@ internal sealed class WebServer : IDisposable
 
     private static async Task<WebRequest?> Read(NetworkStream stream)
     {
-        using var limit = new CancellationTokenSource(Patience);
-        byte[] buffer = new byte[LongestHead];
+        using var limit = new CancellationTokenSource(ClientTimeout);
+        byte[] buffer = new byte[MaxHeaderBytes];
         for (int have = 0; have < buffer.Length;)
         {
             have += await stream.ReadAtLeastAsync(buffer.AsMemory(have), 1, true, limit.Token);

@@ -16,7 +16,7 @@ internal static class LeaseEnrolment
 
     /// <exception cref="FormatException">What was given is wrong.</exception>
     /// <exception cref="IOException">A server does not do its part.</exception>
-    public static LeaseAccess Reserve(LeaseWish wish)
+    public static LeaseAccess Reserve(LeaseOptions wish)
     {
         var access = ReadSecret(wish);
         var address = LeaseAddress.Parse(access.Address);
@@ -44,7 +44,7 @@ internal static class LeaseEnrolment
         return access;
     }
 
-    private static LeaseAccess ReadSecret(LeaseWish wish)
+    private static LeaseAccess ReadSecret(LeaseOptions wish)
     {
         FormatException Wrong(string what) => new($"{wish.SecretFile}: {what}, expected what kubectl get secret NAME "
             + "-o json prints for a service account's token");

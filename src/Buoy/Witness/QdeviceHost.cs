@@ -29,7 +29,7 @@ internal sealed class QdeviceHost : IQuorumProvider
     private QnetdConnection? _connection;
     private EventLoop.LoopTimer? _timer;
     private (X509Certificate2 Own, X509Certificate2 Authority)? _certificates;
-    private string _said = "";
+    private string _lastLogged = "";
     private bool _disposed;
 
     public QdeviceHost(EventLoop loop, RingEngine ring, QdeviceSettings settings, Action<bool, string> log)
@@ -78,14 +78,14 @@ internal sealed class QdeviceHost : IQuorumProvider
                     _connection?.Secure();
                     break;
                 case QdeviceDisconnect d:
-                    Say(true, $"quorum device {_settings.Host}: {d.Why}");
+                    LogOnce(true, $"quorum device {_settings.Host}: {d.Why}");
                     _connection?.Dispose();
                     _connection = null;
                     break;
                 case QdeviceCast c:
                     if (_core.State == QdeviceState.Ready)
                     {
-                        Say(false, $"quorum device {_settings.Host}: votes for "
+                        LogOnce(false, $"quorum device {_settings.Host}: votes for "
                             + (c.Casts ? "this node" : "another one"));
                     }
 
@@ -130,7 +130,7 @@ internal sealed class QdeviceHost : IQuorumProvider
             }
             else if (problem is not null)
             {
-                Say(true, $"quorum device {_settings.Host}: {problem}");
+                LogOnce(true, $"quorum device {_settings.Host}: {problem}");
                 Carry(_core.OnClosed(EventLoop.Now));
             }
             else
@@ -148,7 +148,7 @@ internal sealed class QdeviceHost : IQuorumProvider
             Secured = _ => Carry(_core.OnSecured()),
             Closed = why =>
             {
-                Say(true, $"quorum device {_settings.Host}: {why}");
+                LogOnce(true, $"quorum device {_settings.Host}: {why}");
                 _connection = null;
                 Carry(_core.OnClosed(EventLoop.Now));
             },
@@ -194,11 +194,11 @@ internal sealed class QdeviceHost : IQuorumProvider
     }
 
     /// <summary>The same is not said twice.</summary>
-    private void Say(bool warning, string text)
+    private void LogOnce(bool warning, string text)
     {
-        if (text != _said)
+        if (text != _lastLogged)
         {
-            _said = text;
+            _lastLogged = text;
             _log(warning, text);
         }
     }

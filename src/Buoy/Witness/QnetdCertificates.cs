@@ -18,14 +18,14 @@ internal sealed class QnetdCertificates
         (_authority, _server) = (authority, server);
 
     /// <summary>Those of a folder; null: it has none, and connections stay plain.</summary>
-    public static QnetdCertificates? Load(string folder) => !File.Exists(Path.Combine(folder, ServerFile)) ? null
-        : new QnetdCertificates(X509CertificateLoader.LoadCertificateFromFile(Path.Combine(folder, AuthorityFile)),
-            X509Certificate2.CreateFromPemFile(Path.Combine(folder, ServerFile)));
+    public static QnetdCertificates? Load(string directory) => !File.Exists(Path.Combine(directory, ServerFile)) ? null
+        : new QnetdCertificates(X509CertificateLoader.LoadCertificateFromFile(Path.Combine(directory, AuthorityFile)),
+            X509Certificate2.CreateFromPemFile(Path.Combine(directory, ServerFile)));
 
     /// <summary>Makes authority and server certificate, unless they are there. Returns the authority's file.</summary>
-    public static string Make(string folder)
+    public static string Make(string directory)
     {
-        string authorityFile = Path.Combine(folder, AuthorityFile);
+        string authorityFile = Path.Combine(directory, AuthorityFile);
         if (File.Exists(authorityFile))
         {
             return authorityFile;
@@ -39,8 +39,8 @@ internal sealed class QnetdCertificates
         using var authority = request.CreateSelfSigned(From, From.AddYears(Years));
         using var serverKey = RSA.Create(KeyBits);
         using var server = Sign(Request("CN=Qnetd Server", serverKey), authority);
-        Secret(Path.Combine(folder, AuthorityKey), key.ExportPkcs8PrivateKeyPem());
-        Secret(Path.Combine(folder, ServerFile),
+        Secret(Path.Combine(directory, AuthorityKey), key.ExportPkcs8PrivateKeyPem());
+        Secret(Path.Combine(directory, ServerFile),
             server.ExportCertificatePem() + "\n" + serverKey.ExportPkcs8PrivateKeyPem() + "\n");
         File.WriteAllText(authorityFile, authority.ExportCertificatePem() + "\n");
         return authorityFile;
@@ -49,7 +49,7 @@ internal sealed class QnetdCertificates
     /// <summary>
     /// Signs a cluster's request, as corosync-qdevice-net-certutil -r writes it; the certificate's file.
     /// </summary>
-    public static string SignFor(string folder, string cluster, string requestFile)
+    public static string SignFor(string directory, string cluster, string requestFile)
     {
         string text = File.ReadAllText(requestFile);
         var (hash, padding) = (HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
@@ -57,12 +57,12 @@ internal sealed class QnetdCertificates
             ? CertificateRequest.LoadSigningRequestPem(text, hash, default, padding)
             : CertificateRequest.LoadSigningRequest(File.ReadAllBytes(requestFile), hash, default, padding);
         using var authority = X509Certificate2.CreateFromPem(
-            File.ReadAllText(Path.Combine(folder, AuthorityFile)),
-            File.ReadAllText(Path.Combine(folder, AuthorityKey)));
+            File.ReadAllText(Path.Combine(directory, AuthorityFile)),
+            File.ReadAllText(Path.Combine(directory, AuthorityKey)));
         var request = new CertificateRequest(
             new X500DistinguishedName($"CN={cluster}"), asked.PublicKey, hash, padding);
         using var certificate = Sign(request, authority);
-        string file = Path.Combine(folder, $"cluster-{cluster}.crt");
+        string file = Path.Combine(directory, $"cluster-{cluster}.crt");
         File.WriteAllBytes(file, certificate.RawData);
         return file;
     }

@@ -90,7 +90,7 @@ internal sealed class QnetdConnection(
         }
 
         int length = BinaryPrimitives.ReadInt32BigEndian(head.AsSpan(2));
-        byte[] message = new byte[Math.Clamp(length, 0, QnetdMessage.MostBytes) + head.Length];
+        byte[] message = new byte[Math.Clamp(length, 0, QnetdMessage.MaxBytes) + head.Length];
         head.CopyTo(message, 0);
         await _stream.ReadExactlyAsync(message.AsMemory(head.Length));
         return QnetdMessage.Read(message, out _);

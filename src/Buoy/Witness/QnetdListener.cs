@@ -8,7 +8,7 @@ namespace Buoy.Witness;
 /// <summary>The witness's TCP port: real corosync-qdevice clients, served by a <see cref="QnetdServer"/>.</summary>
 internal sealed class QnetdListener : IDisposable
 {
-    private const int MostClients = 4096;
+    private const int MaxClients = 4096;
     private readonly EventLoop _loop;
     private readonly QnetdServer _server;
     private readonly QnetdCertificates? _certificates;
@@ -29,10 +29,10 @@ internal sealed class QnetdListener : IDisposable
     }
 
     /// <summary>What corosync-qnetd-tool prints.</summary>
-    /// <param name="question">list or status, verbose or brief, a cluster's name or nothing.</param>
-    public string Tell(string question)
+    /// <param name="query">list or status, verbose or brief, a cluster's name or nothing.</param>
+    public string RespondToTool(string query)
     {
-        string[] words = question.Split(' ', 3);
+        string[] words = query.Split(' ', 3);
         bool verbose = words.Length > 1 && words[1] == "verbose";
         return words[0] == "list"
             ? QnetdText.List(_server.Clients, words.Length > 2 ? words[2] : "", verbose)
@@ -77,7 +77,7 @@ internal sealed class QnetdListener : IDisposable
 
     private void Serve(Socket socket)
     {
-        if (_connections.Count == MostClients || DescriptorBudget.IsEssential((int)socket.Handle))
+        if (_connections.Count == MaxClients || DescriptorBudget.IsEssential((int)socket.Handle))
         {
             socket.Dispose();
             return;

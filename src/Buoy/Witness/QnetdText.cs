@@ -39,7 +39,7 @@ internal static class QnetdText
         Line(text, 0, "Connected clusters", 2, $"{clients.Select(static c => c.Cluster).Distinct().Count()}");
         if (verbose)
         {
-            Line(text, 0, "Maximum send/receive size", 1, $"{QnetdMessage.MostBytes}/{QnetdMessage.MostBytes} bytes");
+            Line(text, 0, "Maximum send/receive size", 1, $"{QnetdMessage.MaxBytes}/{QnetdMessage.MaxBytes} bytes");
         }
 
         return text.ToString();

@@ -9,21 +9,21 @@ namespace Buoy.Witness;
 /// <summary>The socket of a witness that its tool asks: a line in, a text out.</summary>
 internal sealed class QnetdToolSocket : IDisposable
 {
-    private const int MostBytes = 1024;
+    private const int MaxBytes = 1024;
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly string _path;
 
-    public QnetdToolSocket(EventLoop loop, string folder, Func<string, string> answer)
+    public QnetdToolSocket(EventLoop loop, string directory, Func<string, string> reply)
     {
-        _path = PathIn(folder);
+        _path = PathIn(directory);
         File.Delete(_path);
         _socket.Bind(new UnixDomainSocketEndPoint(_path));
         _socket.Listen();
-        _ = Serve(loop, answer);
+        _ = Serve(loop, reply);
     }
 
     /// <summary>Where it is.</summary>
-    public static string PathIn(string folder) => Path.Combine(folder, "tool");
+    public static string PathIn(string directory) => Path.Combine(directory, "tool");
 
     /// <inheritdoc/>
     public void Dispose()
@@ -32,17 +32,17 @@ internal sealed class QnetdToolSocket : IDisposable
         File.Delete(_path);
     }
 
-    private async Task Serve(EventLoop loop, Func<string, string> answer)
+    private async Task Serve(EventLoop loop, Func<string, string> reply)
     {
         while (!_socket.SafeHandle.IsClosed)
         {
             try
             {
                 using var client = await _socket.AcceptAsync();
-                byte[] question = new byte[MostBytes];
-                int n = await client.ReceiveAsync(question);
+                byte[] query = new byte[MaxBytes];
+                int n = await client.ReceiveAsync(query);
                 var told = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-                loop.Post(() => told.SetResult(answer(Encoding.UTF8.GetString(question, 0, n).TrimEnd('\n'))));
+                loop.Post(() => told.SetResult(reply(Encoding.UTF8.GetString(query, 0, n).TrimEnd('\n'))));
                 _ = await client.SendAsync(Encoding.UTF8.GetBytes(await told.Task));
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
@@ -63,7 +63,7 @@ internal static class QnetdTools
     /// <summary>Of <c>buoy witness</c> on this machine.</summary>
     public static int Server(string[] args)
     {
-        string flags = "", cluster = "", socket = QnetdToolSocket.PathIn(WitnessCommand.DefaultFolder);
+        string flags = "", cluster = "", socket = QnetdToolSocket.PathIn(WitnessCommand.DefaultDirectory);
         for (int i = 0; i < args.Length; i++)
         {
             if (args[i] is "-c" or "-p" && i + 1 < args.Length)

@@ -12,7 +12,7 @@ namespace Buoy.Witness;
 internal static class WitnessCommand
 {
     /// <summary>Where it keeps its clusters.</summary>
-    public static readonly string DefaultFolder = Path.Combine(
+    public static readonly string DefaultDirectory = Path.Combine(
         Environment.GetEnvironmentVariable("BUOY_STATE") is { Length: > 0 } state ? state : "/var/lib/buoy", "witness");
 
     /// <summary>0 after an orderly end, or when the witness that runs here takes the code.</summary>
@@ -23,10 +23,10 @@ internal static class WitnessCommand
             Description = "UDP port to listen on", DefaultValueFactory = static _ => WitnessCodec.Port,
                 HelpName = "PORT",
         };
-        var folder = new Option<string>("--state")
+        var directory = new Option<string>("--state")
         {
             Description = "directory for the witness's state, one file per cluster",
-                DefaultValueFactory = static _ => DefaultFolder,
+                DefaultValueFactory = static _ => DefaultDirectory,
             HelpName = "DIR",
         };
         var keys = new Option<string?>("--key")
@@ -58,22 +58,22 @@ internal static class WitnessCommand
                 + "adds this witness to a cluster, with a one-time code that is valid for ten minutes. If a witness "
                 + "already runs on this machine, that one accepts the code.") 
         {
-            port, folder, keys, noCode, plain, certificates, sign, cluster,
+            port, directory, keys, noCode, plain, certificates, sign, cluster,
         };
         root.SetAction(p => p.GetValue(certificates) || p.GetValue(sign) is not null
-            ? Certify(p.GetValue(folder)!, p.GetValue(sign), p.GetValue(cluster)!)
-            : Run(p.GetValue(port), p.GetValue(folder)!, p.GetValue(keys), !p.GetValue(noCode), p.GetValue(plain)));
+            ? Certify(p.GetValue(directory)!, p.GetValue(sign), p.GetValue(cluster)!)
+            : Run(p.GetValue(port), p.GetValue(directory)!, p.GetValue(keys), !p.GetValue(noCode), p.GetValue(plain)));
         return root;
     }
 
-    private static int Certify(string folder, string? request, string cluster)
+    private static int Certify(string directory, string? request, string cluster)
     {
         try
         {
-            Directory.CreateDirectory(folder);
+            Directory.CreateDirectory(directory);
             if (request is null)
             {
-                Console.WriteLine(QnetdCertificates.Make(folder));
+                Console.WriteLine(QnetdCertificates.Make(directory));
                 return 0;
             }
 
@@ -82,7 +82,7 @@ internal static class WitnessCommand
                 return Fail("--sign needs --cluster NAME: cluster_name of corosync.conf");
             }
 
-            Console.WriteLine(QnetdCertificates.SignFor(folder, cluster, request));
+            Console.WriteLine(QnetdCertificates.SignFor(directory, cluster, request));
             return 0;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException
@@ -92,11 +92,11 @@ internal static class WitnessCommand
         }
     }
 
-    private static int Run(ushort port, string folder, string? keys, bool invites, bool plain)
+    private static int Run(ushort port, string directory, string? keys, bool invites, bool plain)
     {
         try
         {
-            using var store = WitnessStore.Open(folder);
+            using var store = WitnessStore.Open(directory);
             if (keys is not null)
             {
                 store?.Learn(keys, File.ReadAllLines(keys));
@@ -107,7 +107,7 @@ internal static class WitnessCommand
             if (invites)
             {
                 var code = JoinCode.Create();
-                WitnessEnrolment.Expect(folder, code);
+                WitnessEnrolment.Expect(directory, code);
                 string host = NodeAddress.Choose(UdpInterfaces.List(), null)?.ToString() ?? HostName.Full;
                 string at = port == WitnessCodec.Port ? host
                     : host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}";
@@ -119,7 +119,7 @@ internal static class WitnessCommand
             {
                 if (!invites || keys is not null)
                 {
-                    return Fail($"cannot lock {folder}: a witness already runs on this machine");
+                    return Fail($"cannot lock {directory}: a witness already runs on this machine");
                 }
 
                 Console.WriteLine("The witness that runs here takes it.");

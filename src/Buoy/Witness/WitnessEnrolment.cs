@@ -15,38 +15,38 @@ namespace Buoy.Witness;
 /// "BUOYW" version:1 kind:1 zero:1 | salt:32 | sealed: nothing           the witness's, to one that was right
 /// </code>
 /// </summary>
-internal sealed class WitnessEnrolment(string folder)
+internal sealed class WitnessEnrolment(string directory)
 {
     /// <summary>How long a code is good.</summary>
     public const int GoodForMinutes = 10;
 
-    private const int Head = 8, SaltBytes = 32, Tries = 5, WaitMs = 1000, MostName = 255;
-    private const byte Version = 1, Request = 3, Answer = 4;
+    private const int HeaderBytes = 8, SaltBytes = 32, Tries = 5, WaitMs = 1000, MaxName = 255;
+    private const byte Version = 1, Request = 3, Response = 4;
     private const string FileName = "code", FromNode = "witness add", FromWitness = "witness added";
 
     /// <summary>The last request that was right, with its answer: that may get lost.</summary>
-    private (byte[] Request, byte[] Answer)? _last;
+    private (byte[] Request, byte[] Response)? _last;
 
     private static ReadOnlySpan<byte> Magic => "BUOYW"u8;
 
     /// <summary>The witness of this folder takes this code from now on, in place of any before.</summary>
-    public static void Expect(string folder, JoinCode code)
+    public static void Expect(string directory, JoinCode code)
     {
-        AtomicFile.Write(Path.Combine(folder, FileName), $"{code}\n", AtomicFile.OwnerOnly);
+        AtomicFile.Write(Path.Combine(directory, FileName), $"{code}\n", AtomicFile.OwnerOnly);
     }
 
     /// <summary>Whether a datagram is a node's request.</summary>
     public static bool IsRequest(ReadOnlySpan<byte> datagram) => IsOne(datagram, Request);
 
     /// <summary>The witness's side: the cluster and the answer; null: the request is not right.</summary>
-    public (StoredCluster? Cluster, byte[] Answer)? Take(byte[] request)
+    public (StoredCluster? Cluster, byte[] Response)? Take(byte[] request)
     {
         if (_last is { } last && last.Request.AsSpan().SequenceEqual(request))
         {
-            return (null, last.Answer);
+            return (null, last.Response);
         }
 
-        string path = Path.Combine(folder, FileName);
+        string path = Path.Combine(directory, FileName);
         if (!File.Exists(path)
             || DateTime.UtcNow - File.GetLastWriteTimeUtc(path) > TimeSpan.FromMinutes(GoodForMinutes)
             || JoinCode.Parse(File.ReadAllText(path)) is not { } code)
@@ -54,17 +54,18 @@ internal sealed class WitnessEnrolment(string folder)
             return null;
         }
 
-        byte[] salt = request[Head..(Head + SaltBytes)];
-        if (code.Open(FromNode, salt, request[(Head + SaltBytes)..]) is not { Length: > WitnessCodec.KeyBytes } text)
+        byte[] salt = request[HeaderBytes..(HeaderBytes + SaltBytes)];
+        if (code.Open(
+            FromNode, salt, request[(HeaderBytes + SaltBytes)..]) is not { Length: > WitnessCodec.KeyBytes } text)
         {
             return null;
         }
 
         File.Delete(path);
-        byte[] answer = [.. Begin(Answer), .. salt, .. code.Seal(FromWitness, salt, [])];
-        _last = (request, answer);
+        byte[] reply = [.. Begin(Response), .. salt, .. code.Encrypt(FromWitness, salt, [])];
+        _last = (request, reply);
         return (new StoredCluster(Encoding.UTF8.GetString(text.AsSpan(WitnessCodec.KeyBytes)).ReplaceLineEndings(" "),
-            text[..WitnessCodec.KeyBytes], WitnessRecord.Nobody), answer);
+            text[..WitnessCodec.KeyBytes], WitnessRecord.Nobody), reply);
     }
 
     /// <summary>The node's side; null: the witness has the key.</summary>
@@ -82,20 +83,20 @@ internal sealed class WitnessEnrolment(string folder)
 
         byte[] salt = RandomNumberGenerator.GetBytes(SaltBytes), text = Encoding.UTF8.GetBytes(name);
         byte[] request = [.. Begin(Request), .. salt,
-            .. code.Seal(FromNode, salt, [.. key, .. text.Take(MostName)])];
+            .. code.Encrypt(FromNode, salt, [.. key, .. text.Take(MaxName)])];
         try
         {
             var address = Linux.HostAddresses.Resolve(host)[0];
             using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
             socket.ReceiveTimeout = WaitMs;
             socket.Connect(address, port);
-            byte[] answer = new byte[request.Length];
+            byte[] reply = new byte[request.Length];
             for (int i = 0; i < Tries; i++)
             {
                 socket.Send(request);
-                if (Receive(socket, answer) is { } n && IsOne(answer.AsSpan(0, n), Answer)
-                    && answer.AsSpan(Head, SaltBytes).SequenceEqual(salt)
-                    && code.Open(FromWitness, salt, answer[(Head + SaltBytes)..n]) is not null)
+                if (Receive(socket, reply) is { } n && IsOne(reply.AsSpan(0, n), Response)
+                    && reply.AsSpan(HeaderBytes, SaltBytes).SequenceEqual(salt)
+                    && code.Open(FromWitness, salt, reply[(HeaderBytes + SaltBytes)..n]) is not null)
                 {
                     return null;
                 }
@@ -125,6 +126,6 @@ internal sealed class WitnessEnrolment(string folder)
     private static byte[] Begin(byte kind) => [.. Magic, Version, kind, 0];
 
     private static bool IsOne(ReadOnlySpan<byte> datagram, byte kind) =>
-        datagram.Length > Head + SaltBytes && datagram.StartsWith(Magic) && datagram[5] == Version
+        datagram.Length > HeaderBytes + SaltBytes && datagram.StartsWith(Magic) && datagram[5] == Version
         && datagram[6] == kind;
 }

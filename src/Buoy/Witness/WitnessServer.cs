@@ -12,22 +12,22 @@ namespace Buoy.Witness;
 /// </summary>
 internal sealed class WitnessServer : IDisposable
 {
-    private const int ReceiveBuffer = 4 << 20, MostBytes = 1500;
+    private const int ReceiveBuffer = 4 << 20, MaxBytes = 1500;
     private readonly EventLoop _loop = new();
     private readonly WitnessStore _store;
     private readonly WitnessEnrolment _enrolment;
-    private readonly Dictionary<UInt128, Served> _clusters = [];
+    private readonly Dictionary<UInt128, ServedCluster> _clusters = [];
     private readonly List<UdpSocket> _sockets = [];
     private readonly QnetdListener? _qnetd;
     private readonly QnetdToolSocket? _tool;
-    private readonly BlockingCollection<(Served Cluster, StoredCluster Now)> _writes = [];
+    private readonly BlockingCollection<(ServedCluster Cluster, StoredCluster Now)> _writes = [];
     private readonly Thread _writer;
     private readonly PosixSignalRegistration[] _signals;
     private readonly ulong _run = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1;
     private readonly long _startedAt = EventLoop.Now;
-    private readonly byte[] _datagram = new byte[MostBytes], _answer = new byte[WitnessCodec.Size];
+    private readonly byte[] _datagram = new byte[MaxBytes], _response = new byte[WitnessCodec.Size];
 
-    private sealed class Served(StoredCluster stored, WitnessCluster core)
+    private sealed class ServedCluster(StoredCluster stored, WitnessCluster core)
     {
         public StoredCluster Stored { get; set; } = stored;
 
@@ -39,7 +39,7 @@ internal sealed class WitnessServer : IDisposable
     public WitnessServer(ushort port, WitnessStore store, bool plain)
     {
         _store = store;
-        _enrolment = new WitnessEnrolment(store.Folder);
+        _enrolment = new WitnessEnrolment(store.DirectoryPath);
         foreach (var cluster in store.Clusters)
         {
             Serve(cluster);
@@ -50,10 +50,10 @@ internal sealed class WitnessServer : IDisposable
             Listen(new UdpEndpoint(UdpAddress.Parse(any)!.Value, port));
         }
 
-        var certificates = QnetdCertificates.Load(store.Folder);
+        var certificates = QnetdCertificates.Load(store.DirectoryPath);
         _qnetd = certificates is null && !plain ? null
             : new QnetdListener(_loop, port, certificates, requiresTls: !plain);
-        _tool = _qnetd is null ? null : new QnetdToolSocket(_loop, store.Folder, _qnetd.Tell);
+        _tool = _qnetd is null ? null : new QnetdToolSocket(_loop, store.DirectoryPath, _qnetd.RespondToTool);
         _writer = new Thread(Write) { IsBackground = true, Name = "disk" };
         _writer.Start();
         _signals = [.. ((PosixSignal[])[PosixSignal.SIGTERM, PosixSignal.SIGINT]).Select(s =>
@@ -88,7 +88,7 @@ internal sealed class WitnessServer : IDisposable
     }
 
     private void Serve(StoredCluster cluster) =>
-        _clusters[cluster.Id] = new Served(cluster, new WitnessCluster(_run, _startedAt, cluster.Record));
+        _clusters[cluster.Id] = new ServedCluster(cluster, new WitnessCluster(_run, _startedAt, cluster.Record));
 
     private void Listen(UdpEndpoint at)
     {
@@ -115,7 +115,7 @@ internal sealed class WitnessServer : IDisposable
             {
                 if (_clusters.TryGetValue(id, out var cluster))
                 {
-                    OnQuestion(cluster, datagram, socket, from);
+                    OnRequest(cluster, datagram, socket, from);
                 }
             }
             else if (WitnessEnrolment.IsRequest(datagram))
@@ -125,19 +125,19 @@ internal sealed class WitnessServer : IDisposable
         }
     }
 
-    private void OnQuestion(Served cluster, ReadOnlySpan<byte> datagram, UdpSocket socket, UdpSocket.Request from)
+    private void OnRequest(ServedCluster cluster, ReadOnlySpan<byte> datagram, UdpSocket socket, UdpSocket.Request from)
     {
         byte[] key = cluster.Stored.Key;
-        if (WitnessCodec.ReadQuestion(datagram, key) is not { } question)
+        if (WitnessCodec.ReadRequest(datagram, key) is not { } query)
         {
             return;
         }
 
         uint before = cluster.Core.OwnerAt(EventLoop.Now);
-        if (cluster.Core.OnQuestion(question, EventLoop.Now) is { } answer)
+        if (cluster.Core.OnRequest(query, EventLoop.Now) is { } reply)
         {
-            WitnessCodec.Write(_answer, answer, key);
-            socket.Respond(_answer, from);
+            WitnessCodec.Write(_response, reply, key);
+            socket.Respond(_response, from);
         }
 
         if (cluster.Core.OwnerAt(EventLoop.Now) is > 0 and var owner && owner != before)
@@ -148,7 +148,7 @@ internal sealed class WitnessServer : IDisposable
         Store(cluster);
     }
 
-    private void Store(Served cluster)
+    private void Store(ServedCluster cluster)
     {
         if (cluster.Core.TakeRecord() is { } record)
         {
@@ -187,7 +187,7 @@ internal sealed class WitnessServer : IDisposable
     {
         try
         {
-            if (_enrolment.Take(request) is not var (cluster, answer))
+            if (_enrolment.Take(request) is not var (cluster, reply))
             {
                 return;
             }
@@ -200,7 +200,7 @@ internal sealed class WitnessServer : IDisposable
                 Console.WriteLine($"{cluster.Name}: added to this witness");
             }
 
-            socket.Respond(answer, from);
+            socket.Respond(reply, from);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
         {

@@ -18,14 +18,14 @@ internal sealed class WitnessStore : IDisposable
     private const int WouldBlock = 11;
 
     private const string Extension = ".cluster";
-    private readonly string _folder;
+    private readonly string _directory;
     private readonly FileStream _lock;
     private readonly Dictionary<UInt128, StoredCluster> _clusters = [];
 
-    private WitnessStore(string folder, FileStream locked)
+    private WitnessStore(string directory, FileStream locked)
     {
-        (_folder, _lock) = (folder, locked);
-        foreach (string file in Directory.GetFiles(folder, "*" + Extension))
+        (_directory, _lock) = (directory, locked);
+        foreach (string file in Directory.GetFiles(directory, "*" + Extension))
         {
             var cluster = Read(file, File.ReadAllLines(file));
             _clusters[cluster.Id] = cluster;
@@ -35,18 +35,18 @@ internal sealed class WitnessStore : IDisposable
     /// <summary>
     /// Opens it; null: another witness uses it. Throws <see cref="IOException"/> for a file that cannot be read.
     /// </summary>
-    public static WitnessStore? Open(string folder)
+    public static WitnessStore? Open(string directory)
     {
-        if (!Directory.Exists(folder))
+        if (!Directory.Exists(directory))
         {
             Directory.CreateDirectory(
-                folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+                directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         }
 
         try
         {
-            return new WitnessStore(folder, new FileStream(
-                Path.Combine(folder, "lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
+            return new WitnessStore(directory, new FileStream(
+                Path.Combine(directory, "lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
         }
         catch (IOException e) when (e.HResult == WouldBlock)
         {
@@ -55,7 +55,7 @@ internal sealed class WitnessStore : IDisposable
     }
 
     /// <summary>The folder.</summary>
-    public string Folder => _folder;
+    public string DirectoryPath => _directory;
 
     /// <summary>All clusters.</summary>
     public IReadOnlyCollection<StoredCluster> Clusters => _clusters.Values;
@@ -96,8 +96,8 @@ internal sealed class WitnessStore : IDisposable
             $"name {cluster.Name}\nkey {Convert.ToBase64String(cluster.Key)}\n"
             + $"owner {cluster.Record.Owner}\nlong {(cluster.Record.IsLong ? "yes" : "no")}\n");
         AtomicFile.Write(
-            Path.Combine(_folder, $"{cluster.Id:x32}{Extension}"), text, AtomicFile.OwnerOnly, flush: true);
-        FolderSync.Sync(_folder);
+            Path.Combine(_directory, $"{cluster.Id:x32}{Extension}"), text, AtomicFile.OwnerOnly, flush: true);
+        DirectorySync.Sync(_directory);
     }
 
     /// <inheritdoc/>

@@ -19,8 +19,8 @@ public sealed class AcmeStateFileTests : IDisposable
         next.Compact(static s => s.Name != "unwanted");
         Assert.Equal(Secret("a", 2).Line, File.ReadAllText(_scratch["state"]));
         old.Append(Secret("b", 1));
-        Assert.Equal([Secret("a", 2), Secret("b", 1)], next.News().OrderBy(static s => s.Name));
-        Assert.Empty(next.News());
+        Assert.Equal([Secret("a", 2), Secret("b", 1)], next.ReadIfChanged().OrderBy(static s => s.Name));
+        Assert.Empty(next.ReadIfChanged());
     }
 
     [Fact]
@@ -29,7 +29,7 @@ public sealed class AcmeStateFileTests : IDisposable
         File.WriteAllText(_scratch["state"], Secret("a", 1).Line + Secret("a", 2).Line[..^5]);
         using var file = new AcmeStateFile(_scratch["state"]);
         file.Append(Secret("b", 1));
-        Assert.Equal([Secret("a", 1), Secret("b", 1)], file.News().OrderBy(static s => s.Name));
+        Assert.Equal([Secret("a", 1), Secret("b", 1)], file.ReadIfChanged().OrderBy(static s => s.Name));
     }
 
     [Fact]

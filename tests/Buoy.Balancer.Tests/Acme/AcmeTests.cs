@@ -187,7 +187,7 @@ public sealed class AcmeTests : IDisposable
         using var certificate = request.Create(new X500DistinguishedName("CN=ca"),
             X509SignatureGenerator.CreateForECDsa(key), Now, Now.AddDays(1), [0, 0x87, 0x65, 0x43, 0x21]);
         Assert.Equal(
-            "aYhba4dGQEHhs3uEe6CuLN4ByNQ.AIdlQyE", RenewalInfo.IdOf(CertificateFacts.Read(certificate.RawData)!));
+            "aYhba4dGQEHhs3uEe6CuLN4ByNQ.AIdlQyE", RenewalInfo.IdOf(CertificateInfo.Read(certificate.RawData)!));
     }
 
     [Theory]

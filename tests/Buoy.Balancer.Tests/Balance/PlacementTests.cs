@@ -42,7 +42,7 @@ public sealed class PlacementTests
         {
             int sum = weights.Sum();
             int[] accounts = new int[weights.Length];
-            foreach (int server in Turns.Map(Servers(weights)))
+            foreach (int server in WeightedRoundRobin.Map(Servers(weights)))
             {
                 accounts = [.. accounts.Zip(weights, (a, w) => a + w)];
                 int least = accounts.Max() >= sum ? sum : 0;

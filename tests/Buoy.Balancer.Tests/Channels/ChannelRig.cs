@@ -96,7 +96,7 @@ internal sealed unsafe class ChannelRig : IDisposable
     {
         var (store, settings) = (new CertificateStore(), new TlsServerSettings());
         store.Add("a", new CertificateTexts(CertificateOrders.Temporary(["a.test"])));
-        var entrance = new TlsEntrance(store, settings, [new(["a"], settings, [])], 1, strict: false, null);
+        var entrance = new ListenerTlsContext(store, settings, [new(["a"], settings, [])], 1, strict: false, null);
         Assert.True(entrance.Renew(out _));
         var trays = Own(new TlsShard());
         var peer = Own(new TlsClientSession(Own(new TlsClientContext()), "a.test", null, default));
@@ -140,14 +140,14 @@ internal sealed unsafe class ChannelRig : IDisposable
     private Http3Stream Http3()
     {
         // A connection without its native part ignores the credit that the stream gives back.
-        var stream = new Http3Stream(new Http2Tools(new()));
+        var stream = new Http3Stream(new Http2Scratch(new()));
         stream.Begin((Http3Connection)RuntimeHelpers.GetUninitializedObject(typeof(Http3Connection)), 0);
         Link->Flags |= LinkFlags.Stream;
         int idle = 0;
         Arrive = bytes => Assert.Equal(Http3Error.None, stream.Take(bytes, last: false, ref idle));
         Encode = static bytes =>
         {
-            byte[] header = new byte[Http3Frames.LongestHeader];
+            byte[] header = new byte[Http3Frames.MaxHeader];
             return [.. header.AsSpan(0, Http3Frames.WriteHeader(header, Http3Frames.Data, bytes.Length)), .. bytes];
         };
 

@@ -45,7 +45,7 @@ internal readonly unsafe struct ScriptedPoller : IPoller
 
     public int Watch(int fd, nint key, bool connecting) => throw new NotSupportedException();
 
-    public int WatchReadable(int fd, nint key, Wakes wakes) => throw new NotSupportedException();
+    public int WatchReadable(int fd, nint key, WakeMode wakes) => throw new NotSupportedException();
 
     public void Unwatch(int fd) => throw new NotSupportedException();
 

@@ -114,7 +114,7 @@ public sealed class KeywordTests
             `server`, the mark covers frontends and backends. `buoy migrate` names a file's keywords without a probe.
 
             """.ReplaceLineEndings("\n"));
-        var unmarked = ProbedKeywords.All.ToHashSet();
+        var unmarked = ConformanceKeywords.All.ToHashSet();
         string Marked(string title, string name)
         {
             string place = title.Split(' ')[0] switch

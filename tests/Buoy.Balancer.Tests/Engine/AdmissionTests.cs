@@ -95,11 +95,11 @@ public sealed class AdmissionTests
         using var counters = new Counters(2, 2, 0, 1);
         using var servers = new ServerTable(0);
         using var plane = new Plane(new BalancerState(h.Config, counters, servers, 2), h.Logs, null);
-        Assert.Equal(2, plane.Admissions.Claim(shard: 0, bind: 0, most: 2, now: 0));
-        Assert.Equal(1, plane.Admissions.Claim(shard: 1, bind: 0, most: 2, now: 0));
+        Assert.Equal(2, plane.Admissions.Claim(shard: 0, bind: 0, max: 2, now: 0));
+        Assert.Equal(1, plane.Admissions.Claim(shard: 1, bind: 0, max: 2, now: 0));
         plane.Admissions.Release(shard: 0, now: 0);
-        Assert.Equal(3, plane.Admissions.Claim(shard: 1, bind: 0, most: 9, now: 0));
-        Assert.Equal(0, plane.Admissions.Claim(shard: 0, bind: 0, most: 1, now: 0));
+        Assert.Equal(3, plane.Admissions.Claim(shard: 1, bind: 0, max: 9, now: 0));
+        Assert.Equal(0, plane.Admissions.Claim(shard: 0, bind: 0, max: 1, now: 0));
     }
 
     [Fact]
@@ -113,8 +113,8 @@ public sealed class AdmissionTests
         using var mailbox = new Mailbox();
         plane.Mailboxes = [mailbox];
         Backlog busy = new(shard: 0, bind: 0), quiet = new(shard: 0, bind: 1);
-        plane.Admissions.Wait(busy, length: 100, most: 0, now: 0, out _);
-        plane.Admissions.Wait(quiet, length: 2, most: 0, now: 0, out _);
+        plane.Admissions.Wait(busy, length: 100, max: 0, now: 0, out _);
+        plane.Admissions.Wait(quiet, length: 2, max: 0, now: 0, out _);
         var granted = new List<(int, int)>();
         for (plane.MaxConn = 2; plane.MaxConn <= 6; plane.MaxConn++)
         {
@@ -128,9 +128,9 @@ public sealed class AdmissionTests
     [Fact]
     public void Rate_AskedByAShardWhoseClockIsBehind_KeepsItsCount()
     {
-        var rate = new SecondRate();
-        Assert.Equal(5, rate.Room(2000, 5));
+        var rate = new PerSecondCounter();
+        Assert.Equal(5, rate.Remaining(2000, 5));
         rate.Count();
-        Assert.Equal([4, 4, 5], [rate.Room(1999, 5), rate.Room(2001, 5), rate.Room(3000, 5)]);
+        Assert.Equal([4, 4, 5], [rate.Remaining(1999, 5), rate.Remaining(2001, 5), rate.Remaining(3000, 5)]);
     }
 }

@@ -241,19 +241,19 @@ public sealed class ChannelTests
         }
     }
 
-    private sealed class RecordChannels(bool clients, bool servers, Action<IChannel>? reading = null) : IChannels
+    private sealed class RecordChannels(bool clients, bool servers, Action<IChannel>? reading = null) : IChannelFactory
     {
-        public IChannel? Accept(BindConfig bind, ISocketBelow below, ReadOnlySpan<byte> first) =>
+        public IChannel? Accept(BindConfig bind, IUnderlyingSocket below, ReadOnlySpan<byte> first) =>
             clients ? new RecordChannel(below, first) { Reading = reading } : null;
 
-        public IChannel? Connect(ServerConfig server, ISocketBelow below, string? name, bool isRetry) =>
+        public IChannel? Connect(ServerConfig server, IUnderlyingSocket below, string? name, bool isRetry) =>
             servers ? new RecordChannel(below, default) : null;
     }
 
     /// <summary>The balancer's end of such a connection.</summary>
     private sealed unsafe class RecordChannel : IChannel
     {
-        private readonly ISocketBelow _below;
+        private readonly IUnderlyingSocket _below;
         private readonly MemoryStream _sealed = new();
 
         /// <summary>Bytes of what is offered that are in <see cref="_sealed"/>, of which so many went out.</summary>
@@ -263,7 +263,7 @@ public sealed class ChannelTests
         private int _have;
         private bool _ended;
 
-        public RecordChannel(ISocketBelow below, ReadOnlySpan<byte> first)
+        public RecordChannel(IUnderlyingSocket below, ReadOnlySpan<byte> first)
         {
             _below = below;
             first.CopyTo(_came);

@@ -21,7 +21,7 @@ internal sealed class Harness : IDisposable
         int[] servers, ProxyMode mode = ProxyMode.Tcp, int shards = 1, Func<ProxyConfig, ProxyConfig>? frontend = null,
         Func<ProxyConfig, ProxyConfig>? backend = null, Func<ServerConfig, ServerConfig>? server = null,
         ILocalService? local = null, GlobalConfig? global = null, Func<BindConfig, BindConfig>? listener = null,
-        IChannels? channels = null)
+        IChannelFactory? channels = null)
     {
         Port = FreePort();
         var bind = new BindConfig
@@ -253,7 +253,7 @@ internal sealed class LogRecorder : ILogSink
             throw new InvalidOperationException("a fault on purpose");
         }
 
-        Sessions.Add(log with { Request = log.Request is { } line ? new KeptText().Set(line.Bytes) : null });
+        Sessions.Add(log with { Request = log.Request is { } line ? new RetainedText().Set(line.Bytes) : null });
     }
 
     public void Message(int proxy, int level, string text) => Messages.Enqueue(text);

@@ -492,37 +492,37 @@ public sealed class ServerReachTests
     [Fact]
     public void Patience_FollowsTheWayToTheServer()
     {
-        var reach = new ServerReach(2);
-        Assert.Equal(300, reach.Patience(0, 1000));
-        reach.Answered(0, 0);
-        Assert.Equal(30, reach.Patience(0, 1000));
+        var reach = new ServerLatency(2);
+        Assert.Equal(300, reach.HedgeDelay(0, 1000));
+        reach.OnConnected(0, 0);
+        Assert.Equal(30, reach.HedgeDelay(0, 1000));
 
         // It moved further away, and one answer is enough to know.
-        reach.Answered(0, 200);
-        Assert.Equal(600, reach.Patience(0, 1000));
+        reach.OnConnected(0, 200);
+        Assert.Equal(600, reach.HedgeDelay(0, 1000));
 
         // Only the second attempt of the kernel got an answer: that says nothing of the way.
-        reach.Answered(0, 1001);
-        Assert.Equal(600, reach.Patience(0, 1000));
+        reach.OnConnected(0, 1001);
+        Assert.Equal(600, reach.HedgeDelay(0, 1000));
         for (int i = 0; i < 60; i++)
         {
-            reach.Answered(0, 1);
+            reach.OnConnected(0, 1);
         }
 
-        Assert.Equal(30, reach.Patience(0, 1000));
-        Assert.Equal(300, reach.Patience(1, 1000));
+        Assert.Equal(30, reach.HedgeDelay(0, 1000));
+        Assert.Equal(300, reach.HedgeDelay(1, 1000));
     }
 
     [Fact]
     public void SilentServer_IsNotWaitedFor_UntilItAnswers()
     {
-        var reach = new ServerReach(1);
+        var reach = new ServerLatency(1);
         reach.Missed(0, 1000);
-        Assert.True(reach.IsSilent(0, 1001));
-        Assert.Equal(0, reach.Patience(0, 1001));
-        Assert.False(reach.IsSilent(0, 6000));
+        Assert.True(reach.IsUnresponsive(0, 1001));
+        Assert.Equal(0, reach.HedgeDelay(0, 1001));
+        Assert.False(reach.IsUnresponsive(0, 6000));
         reach.Missed(0, 6000);
-        reach.Answered(0, 3);
-        Assert.False(reach.IsSilent(0, 6001));
+        reach.OnConnected(0, 3);
+        Assert.False(reach.IsUnresponsive(0, 6001));
     }
 }

@@ -36,7 +36,7 @@ public sealed class IdleCloseTests
         {
             // The server's kernel responds to the rest with a reset.
             Assert.True(SpinWait.SpinUntil(
-                () => TcpNumbers.Info((int)ours.Handle, out var tcp) && tcp.State == TcpInfo.Closed, 30_000));
+                () => TcpSequenceState.Info((int)ours.Handle, out var tcp) && tcp.State == TcpInfo.Closed, 30_000));
         }
 
         Assert.Equal(expected, IdleClose.HasCrossed((int)ours.Handle, sent, false, hasStreams));

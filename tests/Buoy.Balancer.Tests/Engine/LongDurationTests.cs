@@ -23,8 +23,8 @@ public sealed unsafe class LongDurationTests
         var destinations = new ClientDestinations(shard);
         var streams = new RuleStreams(shard, work, destinations);
         var accounts = new SessionAccounting(shard, work, destinations, streams);
-        Entrance entrance = default;
-        var c = new Stream { Entrance = &entrance, Server = -1, Flags = StreamFlags.InTransaction };
+        ListenerContext entrance = default;
+        var c = new Stream { ListenerContext = &entrance, Server = -1, Flags = StreamFlags.InTransaction };
         c.Begin = c.RequestAt = c.QueueAt = c.ConnectAt = shard.Now;
         accounts.EnterBackend(&c, 1);
 

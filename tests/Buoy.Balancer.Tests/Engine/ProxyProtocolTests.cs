@@ -26,7 +26,7 @@ public sealed unsafe class ProxyProtocolTests
 
     private static byte[] Write(IPEndPoint? from, IPEndPoint? to, int version, ProxyHeaderOptions options)
     {
-        Span<byte> into = stackalloc byte[ProxyProtocolWriter.Longest];
+        Span<byte> into = stackalloc byte[ProxyProtocolWriter.MaxLength];
         int n = version == 1 ? ProxyProtocolWriter.WriteLine(into, from, to)
             : ProxyProtocolWriter.WriteBinary(into, from, to, options, "an id");
         return into[..n].ToArray();

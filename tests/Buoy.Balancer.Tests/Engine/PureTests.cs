@@ -162,7 +162,7 @@ public sealed unsafe class PureTests
             return used;
         }
 
-        byte[] into = new byte[BodyTracker.RoomFor(length)];
+        byte[] into = new byte[BodyTracker.SpaceFor(length)];
         fixed (byte* p = into)
         {
             used = tracker.Rewrite(data, length, p, out int n);
@@ -235,7 +235,7 @@ public sealed unsafe class PureTests
         {
             var servers = weights.Select((w, i) => new Candidate(i, w, i + 1)).ToArray();
             int loop = 0;
-            int[] all = dynamic ? Turns.Dynamic(servers, out loop) : Turns.Map(servers);
+            int[] all = dynamic ? WeightedRoundRobin.Dynamic(servers, out loop) : WeightedRoundRobin.Map(servers);
             var turn = all[loop..];
             long total = weights.Sum();
             for (int i = 0; i < weights.Length; i++)

@@ -8,11 +8,11 @@ public sealed class RateTests
     [Fact]
     public void Room_InASecond_IsUsedUpAndComesBack()
     {
-        var rate = new SecondRate();
-        Assert.Equal(2, rate.Room(1000, 2));
+        var rate = new PerSecondCounter();
+        Assert.Equal(2, rate.Remaining(1000, 2));
         rate.Count();
         rate.Count();
-        Assert.Equal(0, rate.Room(1999, 2));
-        Assert.Equal(2, rate.Room(2000, 2));
+        Assert.Equal(0, rate.Remaining(1999, 2));
+        Assert.Equal(2, rate.Remaining(2000, 2));
     }
 }

@@ -17,7 +17,7 @@ public sealed class SpliceTrialTests : IDisposable
     private readonly ServerTable _table = new(1);
     private readonly Counters _counters = new(1, 1, 1, 0);
     private readonly List<IPAddress> _begun = [];
-    private readonly SpliceTrials _trials;
+    private readonly SpliceProbes _trials;
     private bool _isWanted = true;
 
     public SpliceTrialTests()
@@ -28,7 +28,7 @@ public sealed class SpliceTrialTests : IDisposable
         var config = ConfigurationLoader.Load([file]).Config!;
         File.Delete(file);
         Publish();
-        _trials = new SpliceTrials(new BalancerState(config, _counters, _table, 1), _loop, (from, _) =>
+        _trials = new SpliceProbes(new BalancerState(config, _counters, _table, 1), _loop, (from, _) =>
         {
             _begun.Add(from);
             return 0;
@@ -115,12 +115,13 @@ public sealed class SpliceTrialTests : IDisposable
         _counters.Dispose();
     }
 
-    private static KnownFronts Known(IPAddress[] here, IPAddress[] elsewhere, KnownFronts? former, long now) =>
-        new(new SpliceFronts(here, 1, 2) { Elsewhere = elsewhere }, true, 1, former, now);
+    private static KnownFloatingIps Known(
+        IPAddress[] here, IPAddress[] elsewhere, KnownFloatingIps? former, long now) =>
+        new(new ProtectionScope(here, 1, 2) { Elsewhere = elsewhere }, true, 1, former, now);
 
-    private static SpliceTrials.Front Front(int number) => new(IPAddress.Parse($"127.0.1.{number}"), 1);
+    private static SpliceProbes.ProbedIp Front(int number) => new(IPAddress.Parse($"127.0.1.{number}"), 1);
 
-    private SpliceTrials.Trial Of(SpliceTrials.Front front) => _trials.Of(front, _trials.TargetOf(0))!;
+    private SpliceProbes.SourceProbe Of(SpliceProbes.ProbedIp front) => _trials.Of(front, _trials.TargetOf(0))!;
 
     private void Publish() => _table.SetAddress(0, IPAddress.Loopback, ((IPEndPoint)_server.LocalEndPoint!).Port);
 

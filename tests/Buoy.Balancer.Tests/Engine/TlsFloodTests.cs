@@ -16,7 +16,7 @@ public sealed unsafe class TlsFloodTests
     {
         var (store, settings) = (new CertificateStore(), new TlsServerSettings());
         store.Add("a", new CertificateTexts(CertificateOrders.Temporary(["a.test"])));
-        var entrance = new TlsEntrance(store, settings, [new(["a"], settings, [])], 1, strict: false, null);
+        var entrance = new ListenerTlsContext(store, settings, [new(["a"], settings, [])], 1, strict: false, null);
         Assert.True(entrance.Renew(out _));
         using var shard = new TlsShard();
         using var context = new TlsClientContext();

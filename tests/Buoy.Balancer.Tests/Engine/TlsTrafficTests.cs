@@ -217,7 +217,7 @@ public sealed class TlsTrafficTests : IDisposable
             entries.Add(new CertificateEntry([path], closed, ["closed.test"]));
         }
 
-        var entrance = new TlsEntrance(_store, settings, entries, 1, strict: false, tickets ?? new TicketKeys());
+        var entrance = new ListenerTlsContext(_store, settings, entries, 1, strict: false, tickets ?? new TicketKeys());
         Assert.True(entrance.Renew(out _));
         var tls = new BindTls { IsOn = true, Entrance = entrance };
         return new Harness(

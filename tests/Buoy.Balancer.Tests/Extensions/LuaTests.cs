@@ -120,7 +120,7 @@ public sealed class LuaTests : IDisposable
         File.WriteAllText($"{staged}/own.lua", "Map.new('m.map') core.register_action('a', {'http-req'}, print)");
         File.WriteAllText($"{staged}/m.map", "a b\n");
         File.WriteAllText($"{staged}/spoe.conf", "\ufeffspoe-agent a\r\n\tuse-backend b");
-        var loaded = NamedFiles.Record(
+        var loaded = ReferencedFiles.Record(
             new(), _files["staging"], () => Load("error('installed')", "filter spoe config spoe.conf\nbackend b"));
         Assert.Empty(loaded.Diagnostics.Select(static d => d.Text));
     }

@@ -29,8 +29,8 @@ internal sealed unsafe class FrameTarget : IFuzzTarget
         "POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 9\r\n\r\nhalf",
     ];
 
-    private readonly Http2Tools _usual = new(new Http2Limits());
-    private readonly Http2Tools _narrow = new(new Http2Limits
+    private readonly Http2Scratch _usual = new(new Http2Limits());
+    private readonly Http2Scratch _narrow = new(new Http2Limits
     {
         Streams = 3, StreamWindow = 16, Head = 256, Block = 16384, Continuations = 3, Idle = 8, WebSockets = false,
     });
@@ -181,7 +181,7 @@ internal sealed unsafe class FrameTarget : IFuzzTarget
     {
         fixed (byte* lines = new Span<byte>(Guarded.Room(_head.Length), _head.Length))
         {
-            var w = new HeadWriter(lines);
+            var w = new HeaderWriter(lines);
             if (request)
             {
                 w.RequestLine(

@@ -13,7 +13,7 @@ internal sealed class HeartbeatTarget : IFuzzTarget
 
     public IEnumerable<byte[]> Examples()
     {
-        var (sender, room) = (new Heartbeats(Key), new byte[Heartbeats.MostBytes]);
+        var (sender, room) = (new Heartbeats(Key), new byte[Heartbeats.MaxBytes]);
         sender.SetKey(1, Key);
         int length = sender.Write(room, 2, 1, true, [(7, new AddressStatus())], 5);
         byte[] report = NewClients.Write(sender, 2, 7, [default], true);

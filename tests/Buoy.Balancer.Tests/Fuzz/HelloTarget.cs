@@ -16,14 +16,14 @@ internal sealed unsafe class HelloTarget : IFuzzTarget, IDisposable
     private readonly SampleExpression[] _ended = Fetches("ssl_fc_");
     private readonly SampleScope _scope = new() { Final = false };
     private readonly TlsShard _shard = new();
-    private readonly TlsEntrance _entrance;
+    private readonly ListenerTlsContext _entrance;
 
     public HelloTarget()
     {
         var (store, settings) = (new CertificateStore(), new TlsServerSettings { Curves = "X25519:P-256" });
         store.Add("a", new CertificateTexts(CertificateOrders.Temporary(["a.test"])));
         store.Add("b", new CertificateTexts(CertificateOrders.Temporary(["b.test"])));
-        _entrance = new TlsEntrance(store, settings,
+        _entrance = new ListenerTlsContext(store, settings,
             [new(["a"], settings, []), new(["b"], settings with { Protocols = "h2" }, ["*.b.test", "!x.b.test"])],
             1, strict: true, null);
         Assert.True(_entrance.Renew(out _));

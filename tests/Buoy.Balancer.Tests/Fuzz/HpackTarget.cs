@@ -25,7 +25,7 @@ internal sealed class HpackTarget : IFuzzTarget
         foreach (var range in input.AsSpan().Split(Between))
         {
             ReadOnlySpan<byte> block = Guarded.Next(input.AsSpan(range));
-            var scratch = _scratch.AsSpan(0, (block.Length * 13 / 8) + HpackTable.Most);
+            var scratch = _scratch.AsSpan(0, (block.Length * 13 / 8) + HpackTable.SizeLimit);
             var found = new List<(string Name, string Value)>();
             ours.Begin();
             HpackResult result;

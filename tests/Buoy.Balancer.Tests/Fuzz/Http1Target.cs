@@ -36,7 +36,7 @@ internal sealed unsafe partial class Http1Target : IFuzzTarget
     ];
 
     private readonly HttpHead _head = new();
-    private readonly Http2Tools _tools = new(new Http2Limits());
+    private readonly Http2Scratch _tools = new(new Http2Limits());
     private readonly byte[] _scratch = new byte[1 << 18];
 
     /// <param name="Data">The body without its framing; null = the message is not whole.</param>
@@ -82,7 +82,7 @@ internal sealed unsafe partial class Http1Target : IFuzzTarget
     /// <summary>As the engine does: it parses in place, again with each piece. Null = no header section.</summary>
     private Message? Read(byte[] bytes, int piece, bool request)
     {
-        int room = BodyTracker.RoomFor(bytes.Length);
+        int room = BodyTracker.SpaceFor(bytes.Length);
         var written = new Span<byte>(Guarded.Room(room), room);
         fixed (byte* into = written)
         {
@@ -101,7 +101,7 @@ internal sealed unsafe partial class Http1Target : IFuzzTarget
                 return null;
             }
 
-            var w = new HeadWriter(into);
+            var w = new HeaderWriter(into);
             var second = new ReadOnlySpan<byte>(p + _head.Target, _head.TargetLength);
             if (request)
             {
@@ -130,7 +130,7 @@ internal sealed unsafe partial class Http1Target : IFuzzTarget
                 if (used == BodyTracker.Unusual)
                 {
                     used = tracker.Rewrite(p + at, length, data = into, out made);
-                    Assert.True(made <= BodyTracker.RoomFor(length), "a rewritten body exceeds its room");
+                    Assert.True(made <= BodyTracker.SpaceFor(length), "a rewritten body exceeds its room");
                 }
 
                 if (used < 0)

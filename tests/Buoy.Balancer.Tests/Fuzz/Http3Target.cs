@@ -10,11 +10,11 @@ namespace Buoy.Balancer.Tests.Fuzz;
 /// </summary>
 internal sealed class Http3Target : IFuzzTarget
 {
-    private readonly RequestReader _reader = new(new Http2Tools(new Http2Limits { Head = 1024 }));
+    private readonly RequestReader _reader = new(new Http2Scratch(new Http2Limits { Head = 1024 }));
 
     public static byte[] Frame(int type, byte[] payload)
     {
-        byte[] header = new byte[Http3Frames.LongestHeader];
+        byte[] header = new byte[Http3Frames.MaxHeader];
         return [.. header[..Http3Frames.WriteHeader(header, type, payload.Length)], .. payload];
     }
 
@@ -60,7 +60,7 @@ internal sealed class Http3Target : IFuzzTarget
             return (error, "");
         }
 
-        var head = new StoredHead(_reader.Message.Bytes);
+        var head = new StoredHeaders(_reader.Message.Bytes);
         Assert.True(head.Length + _reader.BodyLength == _reader.Message.Length && _reader.HasEnded);
         Assert.True(_reader.IsConnect || head.Find("content-length"u8) is not [_, ..] stated
             || long.Parse(stated) == _reader.BodyLength);

@@ -11,7 +11,7 @@ internal sealed class RingTarget : IFuzzTarget, IDisposable
 {
     private static readonly RingId Ring = new(4, 1);
 
-    private readonly DatagramSeal _seal = Seal(1);
+    private readonly DatagramCrypto _seal = Seal(1);
     private readonly byte[] _plain = new byte[1 << 16];
 
     public IEnumerable<byte[]> Examples()
@@ -30,7 +30,7 @@ internal sealed class RingTarget : IFuzzTarget, IDisposable
         return
         [
             .. messages.Select(Encode), _plain[..new LinkMessage(false, 0, 1).Encode(_plain, 20)],
-            _plain[..stranger.Seal(Encode(messages[0]), _plain)],
+            _plain[..stranger.Protect(Encode(messages[0]), _plain)],
         ];
     }
 
@@ -52,8 +52,8 @@ internal sealed class RingTarget : IFuzzTarget, IDisposable
     public void Dispose() => _seal.Dispose();
 
     /// <summary>Each node has another key.</summary>
-    private static DatagramSeal Seal(byte node) => new(
-        new CryptoSettings(256, "sha256"), [.. Enumerable.Repeat(node, DatagramSeal.MinKeySize)], "c", node, 1, 600);
+    private static DatagramCrypto Seal(byte node) => new(
+        new CryptoSettings(256, "sha256"), [.. Enumerable.Repeat(node, DatagramCrypto.MinKeySize)], "c", node, 1, 600);
 
     private static byte[] Encode(TotemMessage message)
     {

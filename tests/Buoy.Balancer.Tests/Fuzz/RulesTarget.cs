@@ -212,8 +212,8 @@ internal sealed unsafe class RulesTarget : IFuzzTarget, IDisposable
         _run.Begin(Scope.Request, _stream);
         if (Scope.Http && _run.Checked(rule.Action.Run(_run)) == RuleResult.Continue)
         {
-            var writer = new HeadWriter(Guarded.Room(Scope.Request.HeadSize() + RuledHead.Reserve));
-            RuledHead.WriteAsReceived(ref writer, Scope.Request);
+            var writer = new HeaderWriter(Guarded.Room(Scope.Request.HeadSize() + HeaderRewriter.Reserve));
+            HeaderRewriter.WriteAsReceived(ref writer, Scope.Request);
         }
     }
 

@@ -55,7 +55,7 @@ internal sealed class SpopTarget : IFuzzTarget
             unread.Skip(unread.Length - rest.Length);
         }
 
-        Assert.InRange(session.FrameSize, SpopSession.SmallestFrame, 1000);
+        Assert.InRange(session.FrameSize, SpopSession.MinFrame, 1000);
         return $"{text}{session.Status} {session.Pipelines}";
     }
 

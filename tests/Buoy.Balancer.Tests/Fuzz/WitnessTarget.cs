@@ -14,8 +14,8 @@ internal sealed class WitnessTarget : IFuzzTarget
     public IEnumerable<byte[]> Examples()
     {
         byte[] request = new byte[WitnessCodec.Size], response = new byte[WitnessCodec.Size];
-        WitnessCodec.Write(request, new WitnessQuestion(1, 2, new(3, 4), 1000, true), Key);
-        WitnessCodec.Write(response, new WitnessAnswer(2, new(3, 4), WitnessWord.NotYet, false), Key);
+        WitnessCodec.Write(request, new WitnessRequest(1, 2, new(3, 4), 1000, true), Key);
+        WitnessCodec.Write(response, new WitnessResponse(2, new(3, 4), WitnessVerdict.NotYet, false), Key);
         return
         [
             request[..^TagBytes], response[..^TagBytes],
@@ -30,9 +30,9 @@ internal sealed class WitnessTarget : IFuzzTarget
     {
         var plain = Guarded.Copy(input);
         var signed = Guarded.Copy([.. input, .. HMACSHA256.HashData(Key, input)[..TagBytes]]);
-        Assert.True(WitnessCodec.ReadQuestion(plain, Key) is null && WitnessCodec.ReadAnswer(plain, Key) is null);
-        Assert.True(WitnessCodec.ReadAnswer(signed, Key) is not { } response || Enum.IsDefined(response.Word));
-        Assert.True(WitnessCodec.ReadQuestion(signed, Key) is not { TokenMs: < 1 });
+        Assert.True(WitnessCodec.ReadRequest(plain, Key) is null && WitnessCodec.ReadResponse(plain, Key) is null);
+        Assert.True(WitnessCodec.ReadResponse(signed, Key) is not { } response || Enum.IsDefined(response.Verdict));
+        Assert.True(WitnessCodec.ReadRequest(signed, Key) is not { TokenMs: < 1 });
         try
         {
             if (QnetdMessage.Read(plain, out int used) is { } message)

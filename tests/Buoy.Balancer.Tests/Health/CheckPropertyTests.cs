@@ -49,13 +49,13 @@ public sealed class CheckPropertyTests
         {
             switch (effect.Act)
             {
-                case CheckAct.Connect:
+                case CheckAction.Connect:
                     effect = run.OnConnected();
                     break;
-                case CheckAct.Send:
+                case CheckAction.Send:
                     effect = run.OnSent();
                     break;
-                case CheckAct.Read:
+                case CheckAction.Read:
                     effect = next < pieces.Length ? run.OnData(pieces[next++]) : run.OnClosed(null);
                     break;
                 default:

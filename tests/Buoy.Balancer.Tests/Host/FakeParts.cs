@@ -128,7 +128,7 @@ internal sealed class FakeParts : IBalancerParts
 
         public bool Matches(int proxy, ReadOnlySpan<byte> target) => false;
 
-        public void Answer(LocalRequest request, Action<byte[], bool> reply)
+        public void Respond(LocalRequest request, Action<byte[], bool> reply)
         {
         }
 

@@ -93,7 +93,7 @@ public sealed class LogBatchTests
     public void Address_OfAnyShape_IsPrintedAsByTheRuntime()
     {
         var random = new Random(1);
-        byte[] text = new byte[AddressText.Longest];
+        byte[] text = new byte[AddressText.MaxLength];
         byte[][] groups = [[0, 0], [0, 0], [0, 0], [0, 0], [0xff, 0xff], [0x5e, 0xfe], [0, 1], [10, 200]];
         for (int i = 0; i < 20_000; i++)
         {

@@ -73,7 +73,8 @@ public sealed class LoggingTests
         "- - ---- 4/3/2/1/0 0/0 \"GET /a#22#01 HTTP/1.1\"",
         SessionLine.Format(Config(LogFormatKind.Http, ProxyMode.Http), Log("----") with
         {
-            RequestMs = 10, ResponseMs = 69, Status = 200, Request = new KeptText().Set("GET /a\"\u0001 HTTP/1.1"u8),
+            RequestMs = 10, ResponseMs = 69, Status = 200,
+            Request = new RetainedText().Set("GET /a\"\u0001 HTTP/1.1"u8),
         }));
 
     [Fact]

@@ -54,7 +54,7 @@ public sealed class ConformanceTests
         Directory.GetFiles(Path.Combine(Tables, "probes"), "*.py")
             .SelectMany(static file => Regex.Matches(File.ReadAllText(file), @"(?m)^@probe\((?:\s*""(.+?)"",?)+"))
             .SelectMany(static probe => probe.Groups[1].Captures).Select(static c => c.Value).Distinct().Order(),
-        ProbedKeywords.All.Order());
+        ConformanceKeywords.All.Order());
 
     [Theory]
     [InlineData("global|maxconn 9|maxpipes 9 # nice|.if 1|cache c|max-age 1", "cache max-age, global maxpipes")]
@@ -64,7 +64,7 @@ public sealed class ConformanceTests
     [InlineData("listen l|acl a hdr(a,1),lower b|use_backend %[path] if { rand 1 }", "converter lower, fetch rand")]
     [InlineData("no|\"\"|listen l|bind|server \"", "")]
     public void Keywords_WithoutAProbe_AreNamed(string lines, string expected) =>
-        Assert.Equal(expected, string.Join(", ", ProbedKeywords.MissingIn(lines.Split('|'))));
+        Assert.Equal(expected, string.Join(", ", ConformanceKeywords.MissingIn(lines.Split('|'))));
 
     [Fact]
     [Long(Tier.Compare)]

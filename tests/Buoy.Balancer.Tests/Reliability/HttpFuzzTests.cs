@@ -179,7 +179,7 @@ public sealed unsafe partial class HttpFuzzTests
                 int n = body.Advance(p, part.Length);
                 if (n == BodyTracker.Unusual)
                 {
-                    byte[] into = new byte[BodyTracker.RoomFor(part.Length)];
+                    byte[] into = new byte[BodyTracker.SpaceFor(part.Length)];
                     fixed (byte* to = into)
                     {
                         n = body.Rewrite(p, part.Length, to, out _);

@@ -66,7 +66,7 @@ public sealed class CompiledRuleTests
             foreach (byte[] text in texts)
             {
                 var first = list.Elements().Select(static e => e[0]).FirstOrDefault(e => e.Regex?.IsMatch(text)
-                    ?? (method == MatchMethod.Sub ? TextFold.IndexOf(text, e.Text, fold: true) >= 0
+                    ?? (method == MatchMethod.Sub ? AsciiFold.IndexOf(text, e.Text, fold: true) >= 0
                         : WordMatch.Find(text, e.Text, method, fold: true)));
                 Assert.All(Enumerable.Range(0, 3), _ => Assert.Same(first, set.Index.Find(text)));
                 if (first is not null && random.Next(20) == 0)

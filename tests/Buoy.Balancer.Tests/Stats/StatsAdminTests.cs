@@ -96,7 +96,7 @@ public sealed partial class StatsAdminTests
     {
         using var answered = new ManualResetEventSlim();
         string said = "";
-        rig.Plane.Local.Answer(
+        rig.Plane.Local.Respond(
             new LocalRequest(
                 proxy, method, target, [], Encoding.ASCII.GetBytes(body), new IPEndPoint(IPAddress.Loopback, 1)),
             (bytes, _) =>

@@ -141,7 +141,7 @@ public sealed class StickTableTests
                 session.Count(StickEvents.Request, i);
                 var operation = new StickOperation(StickQuery.Increment, StickData.Gpc, StickData.GpcRate, 1, true);
                 table.Apply(stream[1].Entry!.Value, i, ref operation);
-                table.Look(key, i, ref operation);
+                table.Peek(key, i, ref operation);
                 stream.CountBytes(10, 20, i);
                 stream.Release(i);
             }

@@ -47,7 +47,7 @@ public sealed class ClientCounterTests
             now += second == '_' ? 60_000 : 1000;
             var flow = new FlowKey(second is 'b' or 'y' ? Other : Regular, (ushort)(now / 1000), 80);
             int If(string letters) => letters.Contains(second) ? 1 : 0;
-            port.Look(second switch
+            port.Poll(second switch
             {
                 '.' or '_' => [],
                 'h' => [(flow, false), (flow, true)],
@@ -74,7 +74,7 @@ public sealed class ClientCounterTests
             traffic.Learn(node, new("vip", "", "", ports, new Dictionary<string, bool>()), 0);
             for (int now = 1000; now <= 3000; now += 1000)
             {
-                ports = traffic.Look(static _ => true, [], [new(new(IPAddress.Any, 80), 1, 1, 0, 0, 1, Regular)], now,
+                ports = traffic.Poll(static _ => true, [], [new(new(IPAddress.Any, 80), 1, 1, 0, 0, 1, Regular)], now,
                     mustRespond: _ => isKubernetes);
             }
 
@@ -106,7 +106,7 @@ public sealed class ClientCounterTests
         }
 
         void Run(PortTraffic on, int[] c, int seconds) => Enumerable.Range(0, seconds).ToList().ForEach(_ =>
-            on.Look([], [new(new(IPAddress.Any, 80), c.Sum(), c[0] + c[2], c[0], c[1], 0, Regular)], now += 1000));
+            on.Poll([], [new(new(IPAddress.Any, 80), c.Sum(), c[0] + c[2], c[0], c[1], 0, Regular)], now += 1000));
     }
 
     [Fact]
@@ -133,9 +133,9 @@ public sealed class ClientCounterTests
     {
         var traffic = new AddressTraffic(_ => wasImpaired);
         traffic.Learn(1, Report(PortState.NotAccepted, PortState.Served), 0);
-        traffic.Look(static _ => true, [], [], 1000);
-        traffic.Trial.Look(Report(PortState.Served, PortState.NotAccepted), static _ => (null, []), 5000);
-        Assert.Equal(isMarked, traffic.Trial.Mark is not null);
+        traffic.Poll(static _ => true, [], [], 1000);
+        traffic.Probation.Poll(Report(PortState.Served, PortState.NotAccepted), static _ => (null, []), 5000);
+        Assert.Equal(isMarked, traffic.Probation.Rollback is not null);
 
         TrafficReport Report(PortState first, PortState second) => new("vip", "", "",
             [new(80, first, 100, 100, 100), new(81, second, lost, lost, lost)], new Dictionary<string, bool>());
@@ -157,14 +157,14 @@ public sealed class ClientCounterTests
     [InlineData("f- -s -ig", false)]
     public void Move_IsTakenBack_OnlyWhileThatHelps(string steps, bool isMarked)
     {
-        var (trial, now) = (new MoveTrial(), 0L);
+        var (trial, now) = (new MoveProbation(), 0L);
         trial.Begin(1, [80], [], now);
         foreach (string step in steps.Split(' '))
         {
-            trial.Look(Report(step[0]), _ => (Report(step[1]), [.. step[2..].Select(k => $"{k}")]), now += 10_000);
+            trial.Poll(Report(step[0]), _ => (Report(step[1]), [.. step[2..].Select(k => $"{k}")]), now += 10_000);
         }
 
-        Assert.Equal(isMarked, trial.Mark is not null);
+        Assert.Equal(isMarked, trial.Rollback is not null);
 
         static TrafficReport? Report(char state) => state == '-' ? null : new("vip", "", "",
             [new(80, (PortState)"isf".IndexOf(state), 0, 0, 0)], new Dictionary<string, bool>());

@@ -4,7 +4,7 @@ using System.Text.Json;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
-using Buoy.Cluster.Controller.Containment;
+using Buoy.Cluster.Controller.Validation;
 using Buoy.Cluster.Faults;
 using Buoy.Cluster.Host;
 using Buoy.Cluster.Traffic;
@@ -44,7 +44,7 @@ public sealed partial class DaemonTests
     [Fact]
     public void Message_LargerThanTheRingTakes_ArrivesWholeOrNotAtAll()
     {
-        byte[] message = new byte[(2 * MessageParts.MostBytes) + 1];
+        byte[] message = new byte[(2 * MessageParts.MaxBytes) + 1];
         new Random(1).NextBytes(message);
         var (parts, receiver) = (MessageParts.Split(message).ToList(), new MessageParts());
         Assert.All(parts.Skip(1).Append(parts[0]), part => Assert.Null(receiver.Add(1, part)));
@@ -128,7 +128,7 @@ public sealed partial class DaemonTests
         var faults = new FaultHost(loop, engine, new LineLogger((_, line) => _log.Add(line)));
         loop.Faults = faults;
         var node = new Network.Floating.AddressNode();
-        node.Fitness.Clients["vip"] = new(true, []);
+        node.Health.Clients["vip"] = new(true, []);
         var controller = new ClusterController(new()
         {
             NodeId = 1, NodeName = "a", ClusterName = "c", TransitionUuid = "u", Scheduler = _scheduler,
@@ -142,7 +142,7 @@ public sealed partial class DaemonTests
             loop.RunOnce(100);
             return faults.Reports.Any(static f => f is { Part: "traffic", Count: 2 });
         }, 60_000));
-        Assert.Empty(node.Fitness.Clients);
+        Assert.Empty(node.Health.Clients);
     }
 
     [Fact]
@@ -220,7 +220,7 @@ public sealed partial class DaemonTests
         Assert.DoesNotContain(Faults, static f => f.IsOff);
     }
 
-    private sealed class PoisonedScheduler : ISchedulerSeam
+    private sealed class PoisonedScheduler : IClusterScheduler
     {
         private readonly ScriptedScheduler _sound = new();
 

@@ -68,7 +68,7 @@ internal sealed class ConformanceWorld : IDisposable
         }
 
         string conf = Conf(token, token > ShortToken ? QuickLinks : "");
-        var lab = LabCluster.Bare(SeedFiles.Load() with { CorosyncConf = conf }, nodes: 3);
+        var lab = LabCluster.Bare(ExampleFiles.Load() with { CorosyncConf = conf }, nodes: 3);
         var world = new ConformanceWorld(lab, engine);
         try
         {

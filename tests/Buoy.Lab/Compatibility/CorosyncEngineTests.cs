@@ -11,7 +11,7 @@ public sealed class CorosyncEngineTests
     {
         Buoy.Tests.SharedData.RequireProgram("corosync");
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "Debian's corosync in namespaces needs root");
-        using var c = LabCluster.Bare(SeedFiles.Load("corosync-nodelist.conf") with { CorosyncConf = Conf });
+        using var c = LabCluster.Bare(ExampleFiles.Load("corosync-nodelist.conf") with { CorosyncConf = Conf });
         c.StartServers();
         foreach (string node in c.World.Nodes)
         {
@@ -20,11 +20,11 @@ public sealed class CorosyncEngineTests
         }
 
         c.AwaitAllOnline();
-        c.Configure(SeedFiles.Load().ClusterCrm);
+        c.Configure(ExampleFiles.Load().ClusterCrm);
         c.StartClient(0);
         Assert.True(c.Client!.WaitUp(30_000), "the service does not answer\n" + c.Logs());
         c.WaitIdle();
-        c.Client.Mark("start");
+        c.Client.EndInterval("start");
 
         // Their tool and ours tell the same of the quorum, unless corosync forms a new ring between the questions.
         string told = "";

@@ -79,7 +79,7 @@ public sealed class CrmshTests
         Buoy.Tests.SharedData.RequireProgram("nginx");
         Buoy.Tests.SharedData.Require("/usr/lib/ocf/resource.d/pacemaker/Stateful");
         string conf = ConformanceWorld.Conf(ConformanceWorld.LongToken);
-        using var c = LabCluster.Bare(SeedFiles.Load() with { CorosyncConf = conf }, nodes: 3);
+        using var c = LabCluster.Bare(ExampleFiles.Load() with { CorosyncConf = conf }, nodes: 3);
         Assert.All(c.World.Nodes, n => c.World.InNode(n, ["sh", "-ec", Preparation])
             .Require("agents and the web server's file"));
         c.StartDaemons();

@@ -39,9 +39,9 @@ public sealed class OriginalTests
         {
             string file = Path.Combine(folder, "cib.xml");
             File.WriteAllText(file, c.World.Buoy(c.First, null, "cibadmin", "-Q").Output);
-            c.Configure(SeedFiles.Load().ClusterCrm);
+            c.Configure(ExampleFiles.Load().ClusterCrm);
             var theirs = Buoy.Lab.LabProcess.Run(
-                ["env", "CIB_file=" + file, crm, "-D", "plain", "-F", "configure"], SeedFiles.Load().ClusterCrm);
+                ["env", "CIB_file=" + file, crm, "-D", "plain", "-F", "configure"], ExampleFiles.Load().ClusterCrm);
             Assert.True(theirs.Status == 0, theirs.Output + theirs.Errors);
             string ours = Configuration(c.World.Buoy(c.First, null, "cibadmin", "-Q").Output);
             Assert.Equal(Configuration(File.ReadAllText(file)), ours);

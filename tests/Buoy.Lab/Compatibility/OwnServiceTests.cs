@@ -71,10 +71,10 @@ public sealed class OwnServiceTests
             </primitive>{service}</resources><constraints>{(service == "" ? "" : tie)}</constraints></configuration>
             <status/></cib>
             """);
-        var lines = Budget.Of(new CheckedFiles(null, null, cib)).ToDictionary();
+        var lines = DetectionTimes.Of(new CheckedFiles(null, null, cib)).ToDictionary();
         Assert.Contains(expected, lines["planned move, cluster stop"]);
         Assert.StartsWith("for ever", lines["the service dies"]);
-        Assert.Equal(isEarly, EarlyRules.Refusal(cib.Root, "vip", out _) is null);
+        Assert.Equal(isEarly, EarlyTakeoverRules.Refusal(cib.Root, "vip", out _) is null);
     }
 
     [Theory]

@@ -22,7 +22,7 @@ public sealed class ConfigurationChangeTests
         new AddressPlan(cib).Add(IPAddress.Parse(address), null);
         var added = new CibResources(cib).Find("address-2")!;
         Assert.Equal((address, nic, "7s"), (added.Value("ip"), added.Value("nic"), added.Value("drain_limit")));
-        Assert.Contains("a", new ResourceTies(cib, onOneNode: true).Of(added.Id));
+        Assert.Contains("a", new ResourceDependencies(cib, onOneNode: true).Of(added.Id));
         Assert.Empty(CibDocument.Over(cib).Problems());
     }
 
@@ -59,5 +59,5 @@ public sealed class ConfigurationChangeTests
     }
 
     private static XElement Cib(params string[] lines) =>
-        OwnParsers.ReadCrm($"property stonith-enabled=no\n{string.Join('\n', lines)}\n").Root;
+        ConversionValidator.ReadCrm($"property stonith-enabled=no\n{string.Join('\n', lines)}\n").Root;
 }

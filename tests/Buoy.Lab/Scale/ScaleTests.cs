@@ -47,7 +47,7 @@ public sealed class ScaleTests : IDisposable
         var cib = Change(byHand, static plan => plan.In());
         Assert.Null(AllActive.Of(cib.Root));
         Assert.Empty(Homes(cib));
-        Assert.Equal(["address", "back1", "haproxy"], new ResourceTies(cib.Root, true).Of("address").Order());
+        Assert.Equal(["address", "back1", "haproxy"], new ResourceDependencies(cib.Root, true).Of("address").Order());
         Assert.Equal("address", Assert.Single(AllActive.Of(Out(cib).Root)!.Shared).Id);
     }
 
@@ -75,7 +75,7 @@ public sealed class ScaleTests : IDisposable
     {
         var layout = AllActive.Of(Out(Cib(Segment), "192.0.2.10").Root)!;
         File.WriteAllText(_file, "frontend web\n bind 192.0.2.9:443\nfrontend database\n bind 192.0.2.10:5432\n");
-        Assert.Empty(NodeLimits.Load([_file])!.Traps(layout));
+        Assert.Empty(NodeLimits.Load([_file])!.Warnings(layout));
     }
 
     [Fact]
@@ -84,7 +84,8 @@ public sealed class ScaleTests : IDisposable
         var layout = AllActive.Of(Out(Cib(Segment), "192.0.2.10").Root)!;
         File.WriteAllText(_file, "frontend web\n bind 192.0.2.9:80,192.0.2.10:80\n bind 192.0.2.9:443\n"
             + "frontend stats\n bind 192.0.2.10:8404\n");
-        Assert.Contains(NodeLimits.Load([_file])!.Traps(layout), static t => t.Text.Contains("'bind 192.0.2.9:443'"));
+        Assert.Contains(
+            NodeLimits.Load([_file])!.Warnings(layout), static t => t.Text.Contains("'bind 192.0.2.9:443'"));
     }
 
     [Fact]
@@ -147,8 +148,8 @@ public sealed class ScaleTests : IDisposable
         var (limits, output) = (NodeLimits.Load([_file])!, new StringWriter());
         limits.Print(output);
         Assert.Matches("global: maxconnrate 50\n.*web: server maxconn 7, conn_cur\n$", $"{output}");
-        Assert.Equal(warnings, limits.Traps(layout).Count());
-        Assert.EndsWith("no line has that port for 192.0.2.10", limits.Traps(layout).Last().Text);
+        Assert.Equal(warnings, limits.Warnings(layout).Count());
+        Assert.EndsWith("no line has that port for 192.0.2.10", limits.Warnings(layout).Last().Text);
         Assert.Equal("web", limits.ConnectingFrom(layout.Single)?.Name);
     }
 
@@ -161,7 +162,7 @@ public sealed class ScaleTests : IDisposable
     {
         File.WriteAllText(_file, $"global\nlocalpeer a\npeers keep\npeer a 127.0.0.1:1024\n{peer}\n"
             + $"listen web\nbind :80\nstick-table type ip size 9 {more}\n");
-        var traps = NodeLimits.Load([_file])!.Traps(AllActive.Of(Out(Cib(Segment), "192.0.2.10").Root)!);
+        var traps = NodeLimits.Load([_file])!.Warnings(AllActive.Of(Out(Cib(Segment), "192.0.2.10").Root)!);
         Assert.Equal(warning, traps.SingleOrDefault()?.Text[..(warning?.Length ?? 0)]);
     }
 

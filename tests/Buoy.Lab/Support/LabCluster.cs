@@ -41,7 +41,7 @@ internal sealed class LabCluster : IDisposable
     /// <summary>The seed's files with another token, ms, and Corosync's default number of retransmissions.</summary>
     public static LabFiles WithToken(int token)
     {
-        var files = SeedFiles.Load();
+        var files = ExampleFiles.Load();
         return files with
         {
             CorosyncConf = files.CorosyncConf.Replace("token: 3000", $"token: {token}", StringComparison.Ordinal)
@@ -65,7 +65,7 @@ internal sealed class LabCluster : IDisposable
         try
         {
             return new LabCluster(
-                LabWorld.Create(program, files ?? SeedFiles.Load(), nodes, shared: SharedData.Repository), program);
+                LabWorld.Create(program, files ?? ExampleFiles.Load(), nodes, shared: SharedData.Repository), program);
         }
         catch (LabException e) when (e.Message.StartsWith("cannot make namespaces", StringComparison.Ordinal))
         {
@@ -82,7 +82,7 @@ internal sealed class LabCluster : IDisposable
     /// <param name="drains">Connections are not protected, so a planned move leaves them on their node.</param>
     public static LabCluster Running(LabFiles? files = null, int streams = 0, bool drains = false)
     {
-        files ??= SeedFiles.Load();
+        files ??= ExampleFiles.Load();
         var cluster = Bare(files);
         cluster.World.Splices = drains ? false : cluster.World.Splices;
         try
@@ -96,7 +96,7 @@ internal sealed class LabCluster : IDisposable
             cluster.StartClient(streams);
             Assert.True(cluster.Client!.WaitUp(DefaultPatienceMs), "the service does not answer\n" + cluster.Logs());
             cluster.WaitIdle();
-            cluster.Client.Mark("start");
+            cluster.Client.EndInterval("start");
             return cluster;
         }
         catch
@@ -190,7 +190,7 @@ internal sealed class LabCluster : IDisposable
     /// <summary>The one node that holds the floating address.</summary>
     public string Holder()
     {
-        var holders = World.Holders();
+        var holders = World.OwnerNodes();
         if (holders.Count != 1)
         {
             Assert.Fail($"the address is held by [{string.Join(' ', holders)}]\n{Logs()}");

@@ -52,7 +52,7 @@ internal sealed class SmokeCluster : IDisposable
     /// Waits until one of the nodes runs both resources and alone has the floating IP, and a new request is answered.
     /// </summary>
     /// <returns>That node.</returns>
-    public string AwaitServedBy(params IReadOnlyList<string> nodes) => AwaitServedBy(World.Holders, nodes);
+    public string AwaitServedBy(params IReadOnlyList<string> nodes) => AwaitServedBy(World.OwnerNodes, nodes);
 
     /// <summary>The nodes that answer the client's ARP request for the floating IP.</summary>
     public IReadOnlyList<string> Answering()

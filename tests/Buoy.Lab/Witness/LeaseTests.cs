@@ -50,7 +50,7 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
         string h = c.Holder(), o = c.Other(h);
         void Says(string node, string text) =>
             c.WaitFor(() => c.Status(node).Contains(text, StringComparison.Ordinal), $"{node} says: {text}");
-        void Mark(string what) => output.WriteLine($"{what}: outage {c.Client!.Mark(what).OutageMs:F0} ms");
+        void Mark(string what) => output.WriteLine($"{what}: outage {c.Client!.EndInterval(what).OutageMs:F0} ms");
         Says(h, "both nodes reach it");
 
         // Nobody takes a Lease that it has known for less than a token, and nothing tells when that is over.
@@ -67,7 +67,7 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
         servers.StandardInput.Flush();
         Assert.Equal("hangs", servers.StandardOutput.ReadLine());
         c.World.Crash(h);
-        c.WaitFor(() => c.World.Holders().Contains(o), "the other node has the address");
+        c.WaitFor(() => c.World.OwnerNodes().Contains(o), "the other node has the address");
         Assert.True(c.Client!.WaitUp(20_000), c.Logs());
         Mark("a server hangs, H crashes");
         owners.AssertOneAtATime();
@@ -84,7 +84,7 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
     public void Terms_WrittenAndRead_AreTheSame()
     {
         var write = new Membership.Witness.WriteLease("7", new(2, 300, IsLong: true, IsWanted: true));
-        Assert.Equal(new("7", write.Terms), LeaseJson.Read(LeaseJson.Patch(write)));
+        Assert.Equal(new("7", write.Spec), LeaseJson.Read(LeaseJson.Patch(write)));
     }
 
     [Fact]

@@ -51,10 +51,10 @@ public sealed class WitnessTests
             c.World.Crash(h);
             c.WaitFor(() => c.Status(o).Contains("does not reach it, and may not serve", StringComparison.Ordinal),
                 "the other node says that it may not serve");
-            Assert.DoesNotContain(o, c.World.Holders());
+            Assert.DoesNotContain(o, c.World.OwnerNodes());
             c.World.Buoy(o, null, "crm", "cluster", "witness", "remove").Require("witness remove");
             Assert.True(c.Client!.WaitUp(20_000), c.Logs());
-            Assert.Equal([o], c.World.Holders());
+            Assert.Equal([o], c.World.OwnerNodes());
         }
         finally
         {
@@ -95,12 +95,12 @@ public sealed class WitnessTests
             Thread.Sleep(TokenMs);
 
             // Until the witness is added a holder that is late shares the address with the standby for a moment.
-            c.WaitFor(() => c.World.Holders().Count == 1, "one holder");
+            c.WaitFor(() => c.World.OwnerNodes().Count == 1, "one holder");
             string h = c.Holder(), o = c.Other(h);
             c.WaitFor(() => c.World.InNode(o, ["ss", "-Hltn", "sport = :6443"]).Output.Length > 0,
                 "the passive node's balancer is ready, also with a short token");
             using var owners = new GuardTests.Owners(c);
-            c.Client!.Mark("faults");
+            c.Client!.EndInterval("faults");
             if (!hasClient)
             {
                 c.Client.Dispose();
@@ -117,7 +117,7 @@ public sealed class WitnessTests
                 if (fault == "H isolated")
                 {
                     // If they were joined before that, H would rightly keep the address.
-                    c.WaitFor(() => c.World.Holders().Contains(o), "the other node has the address");
+                    c.WaitFor(() => c.World.OwnerNodes().Contains(o), "the other node has the address");
                 }
 
                 if (!hasClient)
@@ -130,7 +130,7 @@ public sealed class WitnessTests
                     Assert.True(c.Client.WaitUp(20_000), c.Logs());
                 }
 
-                var interval = c.Client.Mark(fault);
+                var interval = c.Client.EndInterval(fault);
                 TestContext.Current.TestOutputHelper?.WriteLine(string.Create(CultureInfo.InvariantCulture,
                     $"{fault}: outage {interval.OutageMs:F0} ms, {interval.Failed} of {interval.Requests} failed"));
                 int longest = LongestOutageMs(fault, active, cut);
@@ -150,7 +150,7 @@ public sealed class WitnessTests
             }
 
             string end = owner == "H" ? h : o;
-            Assert.Contains(end, c.World.Holders());
+            Assert.Contains(end, c.World.OwnerNodes());
             owners.AssertOneAtATime();
             Assert.True(tooLong.Count == 0, $"{string.Join('\n', tooLong)}\n{c.Logs()}");
         }
@@ -223,7 +223,7 @@ public sealed class WitnessTests
             case "H hangs":
                 Signal(c, h, "STOP");
                 Thread.Sleep(Settled);
-                c.WaitFor(() => c.World.Holders().Contains(o), "the other node has the address");
+                c.WaitFor(() => c.World.OwnerNodes().Contains(o), "the other node has the address");
                 Signal(c, h, "CONT");
                 break;
             default:

@@ -49,7 +49,7 @@ internal static class SpliceBench
         string program = LabTools.Measured, folder = Directory.CreateTempSubdirectory("buoy-bench-").FullName;
         try
         {
-            var files = SeedFiles.Load();
+            var files = ExampleFiles.Load();
             using var world = LabWorld.Create(
                 program, files with { HaproxyCfg = Config("*:6443") + Unspliced }, shared: LabTools.Home);
             world.Splices = true;
@@ -70,8 +70,8 @@ internal static class SpliceBench
                 ("straight", backend, () => 0),
                 ("haproxy", $"{world.Network.Server(2)}:6443", Of(Rival(2))),
                 ("again", $"{world.Network.Server(3)}:6443", Of(Rival(3))),
-                ("buoy", $"{world.Network.Vip}:6443", () => world.NodePid(world.Holders()[0])),
-                ("sockets", $"{world.Network.Vip}:6444", () => world.NodePid(world.Holders()[0])),
+                ("buoy", $"{world.Network.Vip}:6443", () => world.NodePid(world.OwnerNodes()[0])),
+                ("sockets", $"{world.Network.Vip}:6444", () => world.NodePid(world.OwnerNodes()[0])),
             ];
             Serve(world, files.ClusterCrm);
             int[] softirqs = SoftirqThreads();
@@ -210,7 +210,7 @@ internal static class SpliceBench
 
         world.Buoy(first, crm, "crm", "configure").Require("crm configure");
         world.Buoy(first, null, "crm_resource", "--wait").Require("crm_resource --wait");
-        if (world.Holders().Count != 1)
+        if (world.OwnerNodes().Count != 1)
         {
             throw new LabException("the cluster does not serve the address");
         }

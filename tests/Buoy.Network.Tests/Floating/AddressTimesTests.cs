@@ -12,7 +12,7 @@ public sealed class AddressTimesTests
     [InlineData(SuspectMs + WindowMs - 1, TakeMs, WitnessTakeMs, LeaseMs, ResetDelayMs)]
     [InlineData(ActivateMs - 1, ProbeMs, ReleasedMs, WindowMs)]
     [InlineData(2 * AskWitnessMs, WitnessTakeMs)]
-    [InlineData((4 * RenewMs) - 1, LeaseMs, 2 * LeaseMs, TicketMs, AnswerMs, DecideMs)]
+    [InlineData((4 * RenewMs) - 1, LeaseMs, 2 * LeaseMs, TicketMs, ResponseMs, DecideMs)]
     [InlineData(GlanceMs, MarginMs)]
     [InlineData(ClosingMs, LastPacketsMs)]
     public void Times_Ascend(params int[] times) => Assert.Equal(times.Distinct().Order(), times);

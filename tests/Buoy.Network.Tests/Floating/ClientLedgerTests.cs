@@ -24,13 +24,13 @@ public sealed class ClientLedgerTests
     [Fact]
     public void ManyConnections_AreToldInPiecesAndBounded()
     {
-        int[] many = [.. Enumerable.Range(0, ClientLedger.Most + 1000)];
+        int[] many = [.. Enumerable.Range(0, ClientLedger.MaxCount + 1000)];
         for (int looks = 0; looks < 2; looks++)
         {
             Assert.All(Tell(many), static w => Assert.InRange(w.Flows.Count, 0, ClientLedger.AtOnce));
         }
 
-        Assert.Equal(ClientLedger.Most, _other.Count);
+        Assert.Equal(ClientLedger.MaxCount, _other.Count);
         Assert.Empty(Tell(many));
     }
 
@@ -60,20 +60,21 @@ public sealed class ClientLedgerTests
     [Fact]
     public void Words_SurviveTheWire()
     {
-        var word = new HandoverWord(HandoverWordKind.Clients) { Flows = [Flow(1)], Anew = true };
+        var word = new HandoverMessage(HandoverMessageKind.Clients) { Flows = [Flow(1)], IsFullList = true };
         var (resource, read) = HandoverCodec.Decode(HandoverCodec.Encode("vip", word, v4: true))!.Value;
         Assert.Equal(
-            ("vip", HandoverWordKind.Clients, true, Flow(1)), (resource, read.Kind, read.Anew, read.Flows.Single()));
+            ("vip", HandoverMessageKind.Clients, true, Flow(1)),
+            (resource, read.Kind, read.IsFullList, read.Flows.Single()));
     }
 
     private static FlowKey Flow(int number) => new(UInt128.One + (UInt128)(number >> 16), (ushort)number, 80);
 
-    private IReadOnlyList<HandoverWord> Tell(int[] open)
+    private IReadOnlyList<HandoverMessage> Tell(int[] open)
     {
         var words = _holder.End(_holder.Begin()([.. open.Select(Flow)]));
         foreach (var word in words)
         {
-            ClientLedger.Hear(_other, word);
+            ClientLedger.Receive(_other, word);
         }
 
         return words;

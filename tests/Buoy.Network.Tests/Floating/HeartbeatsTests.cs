@@ -8,8 +8,8 @@ public sealed class HeartbeatsTests
 {
     private static readonly AddressStatus Status = new()
     {
-        Role = AddressRole.Active, Answers = true, IsStopped = true, Drains = true, Epoch = 1UL << 40,
-        Mac = new LinkAddress(0xFE0000000001), Request = uint.MaxValue, Released = (7, 9),
+        Role = AddressRole.Active, AnswersArp = true, IsStopped = true, Drains = true, Epoch = 1UL << 40,
+        Mac = new MacAddress(0xFE0000000001), Request = uint.MaxValue, Released = (7, 9),
     };
 
     private readonly Heartbeats _one = new(Key(1)), _two = new(Key(2));
@@ -49,7 +49,7 @@ public sealed class HeartbeatsTests
             _ = now <= 200 && Read(_one, 1, back, now);
         }
 
-        Assert.Equal((600, 220, 300), (_two.Of(1).HeardAt, _two.Of(1).ContactAt, _two.Of(1).ConsentedAt));
+        Assert.Equal((600, 220, 300), (_two.Of(1).ReceivedAt, _two.Of(1).ContactAt, _two.Of(1).ConsentedAt));
 
         // What arrives now shows that it is heard, but prolongs no right.
         Assert.True(Read(_one, 1, Write(_two, 2, 601), 601));
@@ -61,7 +61,7 @@ public sealed class HeartbeatsTests
     {
         Assert.True(Read(_two, 2, Write(_one, 1, 0), 0));
         Assert.True(Read(_one, 1, Write(_two, 2, 0), 0));
-        _one.Beat(5000, late: 5000 - AddressTimes.HeartbeatMs);
+        _one.Tick(5000, late: 5000 - AddressTimes.HeartbeatMs);
         Assert.Equal(5000 - AddressTimes.HeartbeatMs, _one.Of(2).ContactAt);
     }
 
@@ -89,8 +89,8 @@ public sealed class HeartbeatsTests
 
     private byte[] Write(Heartbeats from, uint node, long now)
     {
-        byte[] buffer = new byte[Heartbeats.MostBytes];
-        from.Beat(now, late: 0);
+        byte[] buffer = new byte[Heartbeats.MaxBytes];
+        from.Tick(now, late: 0);
         return buffer[..from.Write(buffer, node, ++_number, promises: false, [(5, Status)], now)];
     }
 

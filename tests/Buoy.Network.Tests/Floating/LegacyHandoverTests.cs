@@ -1,6 +1,6 @@
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
-using static Buoy.Network.Floating.HandoverWordKind;
+using static Buoy.Network.Floating.HandoverMessageKind;
 
 namespace Buoy.Network.Tests.Floating;
 
@@ -10,7 +10,7 @@ public sealed class LegacyHandoverTests
     private const uint Own = 1, Old = 2;
     private static readonly FlowKey First = new(1, 1, 80), Late = new(1, 2, 80);
     private readonly AddressPeer _peer = new(Old, new PeerContact()) { IsInView = true };
-    private readonly List<HandoverWord> _said = [];
+    private readonly List<HandoverMessage> _said = [];
     private readonly List<FlowKey> _flows = [First];
     private readonly List<GuardEvent> _guard = [];
     private readonly AddressMachine _machine;
@@ -23,91 +23,91 @@ public sealed class LegacyHandoverTests
     [Fact]
     public void FromTheEarlierRelease_ItIsAskedToBeSilent_AndItsDrainIsTrusted()
     {
-        Hear(new(Offer) { Station = new(2), LeftMs = 60_000 });
-        Handle(new StartAsked());
+        Hear(new(Offer) { Mac = new(2), LeftMs = 60_000 });
+        Handle(new StartRequested());
         Assert.Equal((Mute, Old), (_said.Single().Kind, _said.Single().To));
-        Hear(new(Muted) { Station = new(2), Flows = [First], Last = false });
+        Hear(new(Muted) { Mac = new(2), Flows = [First], Last = false });
         Assert.DoesNotContain(_guard, static e => e is HandedOver);
-        Hear(new(Muted) { Station = new(2), Flows = [Late] });
+        Hear(new(Muted) { Mac = new(2), Flows = [Late] });
         Assert.IsType<HandedOver>(_guard[^1]);
-        Handle(new TakeEnded(null));
+        Handle(new AcquireEnded(null));
         Assert.Equal([Mute, Done], _said.Select(static w => w.Kind));
         Assert.Equal([First, Late], _peer.Clients);
 
         _peer.Forget(drains: true);
         var plan = ForwardPlan.Of(_machine, Own, [_peer], false, _now + 59_000)!;
-        Assert.Equal((new LinkAddress(2), 0), (plan.Next, plan.Probed.Count));
+        Assert.Equal((new MacAddress(2), 0), (plan.Next, plan.Probed.Count));
         Assert.Null(ForwardPlan.Of(_machine, Own, [_peer], false, _now + 60_000));
     }
 
     [Fact]
     public void FromTheEarlierRelease_WhoseLeaseHadLapsed_TheSegmentIsProbed()
     {
-        Hear(new(Offer) { Station = new(2), LeftMs = 60_000 });
-        Handle(new StartAsked());
-        Hear(new(Muted) { Station = new(2), WasSilent = true });
-        Assert.False(Assert.IsType<TakeAsked>(_guard[^1]).Released);
+        Hear(new(Offer) { Mac = new(2), LeftMs = 60_000 });
+        Handle(new StartRequested());
+        Hear(new(Muted) { Mac = new(2), WasMuted = true });
+        Assert.False(Assert.IsType<AcquireRequested>(_guard[^1]).Released);
     }
 
     [Fact]
     public void ToTheEarlierRelease_ItGetsEachConnectionOnce_AndTheAddressComesBackWhenItIsLost()
     {
-        Handle(new StartAsked());
-        Handle(new TakeEnded(null));
+        Handle(new StartRequested());
+        Handle(new AcquireEnded(null));
         _said.Clear();
-        Handle(new StopAsked(Moves: true));
-        Hear(new(Ask) { Station = new(2) });
-        Hear(new(Mute) { Station = new(2), To = Own });
-        Assert.IsType<DrainAsked>(_guard[^1]);
-        Hear(new(Done) { Station = new(2) });
+        Handle(new StopRequested(Moves: true));
+        Hear(new(Ask) { Mac = new(2) });
+        Hear(new(Mute) { Mac = new(2), To = Own });
+        Assert.IsType<DrainRequested>(_guard[^1]);
+        Hear(new(Done) { Mac = new(2) });
         _flows.Add(Late);
         _now += AddressTimes.LearnMs;
-        Handle(new LookAgain());
+        Handle(new Reevaluate());
         Assert.Equal([Offer, Flows, Muted, Drains, More], _said.Select(static w => w.Kind));
         Assert.Equal([First, Late], _said.SelectMany(static w => w.Flows));
-        Assert.DoesNotContain(_said, static w => w.WasSilent);
+        Assert.DoesNotContain(_said, static w => w.WasMuted);
         Assert.Null(ForwardPlan.Of(_machine, Own, [_peer], false, _now)!.Next);
 
         _now += AddressTimes.TicketMs;
         _peer.Forget(drains: false);
         _peer.IsInView = false;
-        Handle(new LookAgain());
-        Assert.IsType<TakeAsked>(_guard[^1]);
+        Handle(new Reevaluate());
+        Assert.IsType<AcquireRequested>(_guard[^1]);
     }
 
     [Fact]
     public void BackToTheEarlierRelease_ThatStillDrains_ItsConnectionsAreForwardedUntilClientsHaveLearned()
     {
-        Handle(new StartAsked());
-        Handle(new TakeEnded(null));
-        Hear(new(Drains) { Station = new(2), LeftMs = 60_000 });
-        Handle(new StopAsked(Moves: true));
-        foreach (var kind in (HandoverWordKind[])[Ask, Mute, Done])
+        Handle(new StartRequested());
+        Handle(new AcquireEnded(null));
+        Hear(new(Drains) { Mac = new(2), LeftMs = 60_000 });
+        Handle(new StopRequested(Moves: true));
+        foreach (var kind in (HandoverMessageKind[])[Ask, Mute, Done])
         {
-            Hear(new(kind) { Station = new(2), To = Own });
-            Assert.Equal(new LinkAddress(2),
+            Hear(new(kind) { Mac = new(2), To = Own });
+            Assert.Equal(new MacAddress(2),
                 ForwardPlan.Of(_machine, Own, [_peer], false, _now + AddressTimes.LearnMs)!.Next);
         }
 
         Assert.Null(ForwardPlan.Of(_machine, Own, [_peer], false, _now + 10_000)!.Next);
     }
 
-    private void Hear(HandoverWord word)
+    private void Hear(HandoverMessage word)
     {
-        _legacy.Hear(_peer, word, _now);
-        Handle(new LookAgain());
+        _legacy.Receive(_peer, word, _now);
+        Handle(new Reevaluate());
     }
 
     private void Handle(AddressEvent e)
     {
         var facts = new AddressFacts
         {
-            GuardWants = true, Answers = true, CanBeSilent = true, IsServiceReady = true, MayRenew = true,
+            GuardWants = true, AnswersArp = true, CanBeMuted = true, IsServiceReady = true, MayRenew = true,
             HasLegacyMembers = true, DrainMs = 60_000, DrainIdleMs = 60_000,
-            Members = new Dictionary<LinkAddress, GuardMember>(),
+            Members = new Dictionary<MacAddress, GuardMember>(),
         };
-        _guard.AddRange(((AddressEvent[])[e, new LookAgain()]).SelectMany(each => _machine.Handle(each, facts, _now))
-            .OfType<TellGuard>().Select(static t => t.Event));
-        _legacy.Tell(_machine, _machine.Status(new(1), true), AddressDetails.None, [_peer], _now);
+        _guard.AddRange(((AddressEvent[])[e, new Reevaluate()]).SelectMany(each => _machine.Handle(each, facts, _now))
+            .OfType<NotifyGuard>().Select(static t => t.Event));
+        _legacy.SendStatus(_machine, _machine.Status(new(1), true), AddressDetails.None, [_peer], _now);
     }
 }

@@ -159,7 +159,7 @@ public sealed class GuardPropertyTests
         var (a, b) = (world.Add(), world.Add());
         a.Take();
         a.Released = () => world.At(world.Now + 4, () => b.Take(released: true));
-        world.At(2000, () => a.Feed(new ReleaseAsked()));
+        world.At(2000, () => a.Feed(new ReleaseRequested()));
         world.Run(4000);
         Assert.Equal(0, world.Dual());
         Assert.True(b.HeldSince <= 2010, $"held since {b.HeldSince}");
@@ -208,7 +208,7 @@ public sealed class GuardPropertyTests
                 node.Take();
                 break;
             case 3:
-                node.Feed(new ReleaseAsked());
+                node.Feed(new ReleaseRequested());
                 break;
             case 4:
                 node.Freeze(ms);
@@ -220,7 +220,7 @@ public sealed class GuardPropertyTests
                 node.Feed(new SuspicionChanged(ms % 2 == 0));
                 break;
             case 7:
-                node.Feed(new RightChanged(ms % 3 == 0 ? "not quorate" : null));
+                node.Feed(new PermissionChanged(ms % 3 == 0 ? "not quorate" : null));
                 break;
             default:
                 // Everybody at once: the race that rule 5 is for.

@@ -39,7 +39,7 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
     private const int LossWindowMs = 600;
     private readonly PriorityQueue<Action, (long At, long Order)> _queue = new();
     private readonly Dictionary<(int, int), List<long>> _lost = [];
-    private readonly HashSet<LinkAddress> _strangers = [];
+    private readonly HashSet<MacAddress> _strangers = [];
     private long _order;
 
     public long Now { get; private set; }
@@ -55,9 +55,9 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
     public long NextAt => _queue.TryPeek(out _, out var key) ? key.At : long.MaxValue;
 
     /// <summary>A node that was told of nobody yet.</summary>
-    public Node Create(LinkAddress? mac = null)
+    public Node Create(MacAddress? mac = null)
     {
-        var node = new Node(this, Nodes.Count, mac ?? new LinkAddress((ulong)(0x020000000000 + Nodes.Count)));
+        var node = new Node(this, Nodes.Count, mac ?? new MacAddress((ulong)(0x020000000000 + Nodes.Count)));
         Nodes.Add(node);
         return node;
     }
@@ -75,9 +75,9 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
     }
 
     /// <summary>A host that is no member and has the address as its own.</summary>
-    public LinkAddress AddStranger()
+    public MacAddress AddStranger()
     {
-        var mac = new LinkAddress(0x0A0000000000);
+        var mac = new MacAddress(0x0A0000000000);
         _strangers.Add(mac);
         return mac;
     }
@@ -112,7 +112,7 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
         return dual;
     }
 
-    private void Broadcast(Node from, SightingKind kind, LinkAddress? only = null)
+    private void Broadcast(Node from, AddressPacketKind kind, MacAddress? only = null)
     {
         if (from.Dead)
         {
@@ -126,10 +126,10 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
 
         foreach (var stranger in _strangers)
         {
-            if (kind != SightingKind.Claim)
+            if (kind != AddressPacketKind.Claim)
             {
                 Carry(from.Number, -1, () => Carry(-1, from.Number, () =>
-                    from.Hear(new Sighting(SightingKind.Claim, stranger))));
+                    from.Hear(new AddressPacket(AddressPacketKind.Claim, stranger))));
             }
         }
     }
@@ -162,7 +162,7 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
         private readonly GuardSimulation _world;
         private readonly AddressGuard _guard;
         private readonly LinkedList<object> _work = new();
-        private readonly Queue<Sighting> _socket = new();
+        private readonly Queue<AddressPacket> _socket = new();
         private readonly List<(long From, long To)> _spoken = [];
         private readonly Dictionary<int, int> _freezeAt = [];
         private long _frozenUntil;
@@ -177,7 +177,7 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
         private bool _stepping;
         private int _calls;
 
-        public Node(GuardSimulation world, int number, LinkAddress mac)
+        public Node(GuardSimulation world, int number, MacAddress mac)
         {
             (_world, Number, Mac) = (world, number, mac);
             _guard = new AddressGuard(world.Parameters, "192.0.2.1", mac);
@@ -185,7 +185,7 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
 
         public int Number { get; }
 
-        public LinkAddress Mac { get; }
+        public MacAddress Mac { get; }
 
         public ulong Term => _term;
 
@@ -227,7 +227,7 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
         public bool HasTicket => _world.Now < _ticketUntil;
 
         /// <summary>This node may speak for the address, as its guard says.</summary>
-        public bool IsHolder => _guard.IsHolder(Clock);
+        public bool IsHolder => _guard.IsOwner(Clock);
 
         /// <summary>Called when the address is off this node's interface.</summary>
         public Action? Released { get; set; }
@@ -236,7 +236,7 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
         public Action<string?>? Taken { get; set; }
 
         /// <summary>Called when the daemon of the station that answers is to be asked.</summary>
-        public Action<LinkAddress>? HolderAsked { get; set; }
+        public Action<MacAddress>? HolderAsked { get; set; }
 
         /// <summary>Called when this node announces the address.</summary>
         public Action? Announced { get; set; }
@@ -269,7 +269,7 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
         public void Prepare() => Change(() => _set = true);
 
         public void Take(bool released = false, ulong term = 1) => Feed(
-            new TakeAsked(_term = term, released || _world.Broken_.HasFlag(Broken.NoProbe)));
+            new AcquireRequested(_term = term, released || _world.Broken_.HasFlag(Broken.NoProbe)));
 
         /// <summary>The daemon stands still from now on.</summary>
         public void Freeze(long ms) => _frozenUntil = Math.Max(_frozenUntil, _world.Now + ms);
@@ -318,23 +318,23 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
             Wake(_world.Now);
         }
 
-        public void Receive(Node from, SightingKind kind, ulong term = 1)
+        public void Receive(Node from, AddressPacketKind kind, ulong term = 1)
         {
             if (_asleep)
             {
                 return;
             }
 
-            Hear(new Sighting(kind, from.Mac, term));
-            if (kind != SightingKind.Claim && Speaks)
+            Hear(new AddressPacket(kind, from.Mac, term));
+            if (kind != AddressPacketKind.Claim && Speaks)
             {
-                _world.Carry(Number, from.Number, () => from.Hear(new Sighting(SightingKind.Claim, Mac)));
+                _world.Carry(Number, from.Number, () => from.Hear(new AddressPacket(AddressPacketKind.Claim, Mac)));
             }
         }
 
-        public void Hear(Sighting s)
+        public void Hear(AddressPacket s)
         {
-            if (s.Kind != SightingKind.Claim && _world.Broken_.HasFlag(Broken.DeafToRivals))
+            if (s.Kind != AddressPacketKind.Claim && _world.Broken_.HasFlag(Broken.DeafToRivals))
             {
                 return;
             }
@@ -390,7 +390,7 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
             }
             else if (_socket.TryDequeue(out var s))
             {
-                Handle(new Heard(s));
+                Handle(new AddressPacketReceived(s));
             }
             else if (_guard.NextAt <= Clock)
             {
@@ -417,7 +417,7 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
                 _term = h.Term;
             }
 
-            (_guard.RightUntil, _guard.IsAnothers) = (LeaseUntil(), State == GuardState.Probing && IsAnothers());
+            (_guard.PermittedUntil, _guard.IsAnothers) = (LeaseUntil(), State == GuardState.Probing && IsAnothers());
             var effects = _guard.Handle(e, Clock);
             for (int i = effects.Count - 1; i >= 0; i--)
             {
@@ -449,7 +449,7 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
             switch (effect)
             {
                 case SendProbe p:
-                    _world.Broadcast(this, p.Claiming ? SightingKind.Probe : SightingKind.Watch, p.To);
+                    _world.Broadcast(this, p.Claiming ? AddressPacketKind.Probe : AddressPacketKind.Watch, p.To);
                     break;
                 case PlaceTicket t:
                     _ticketUntil = _world.Now + t.Ms;
@@ -458,7 +458,7 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
                         Result(new TicketPlaced(null));
                         while (_socket.TryDequeue(out var s))
                         {
-                            Result(new Heard(s));
+                            Result(new AddressPacketReceived(s));
                         }
                     }
 
@@ -494,22 +494,22 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
                     {
                         _world.At(_world.Now + ms, () =>
                         {
-                            if (_world.Now >= _frozenUntil && _guard.IsHolder(Clock))
+                            if (_world.Now >= _frozenUntil && _guard.IsOwner(Clock))
                             {
-                                _world.Broadcast(this, SightingKind.Claim);
+                                _world.Broadcast(this, AddressPacketKind.Claim);
                                 Announced?.Invoke();
                             }
                         });
                     }
 
                     break;
-                case AskHolder a:
+                case QueryOwner a:
                     HolderAsked?.Invoke(a.Mac);
                     break;
                 case Defend:
-                    _world.Broadcast(this, SightingKind.Claim);
+                    _world.Broadcast(this, AddressPacketKind.Claim);
                     break;
-                case TakeAnswered a:
+                case AcquireCompleted a:
                     Answers.Add(a.Refused);
                     Taken?.Invoke(a.Refused);
                     break;

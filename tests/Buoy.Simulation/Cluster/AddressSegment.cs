@@ -45,14 +45,14 @@ internal sealed class AddressSegment(ClusterWorld world)
         return connection;
     }
 
-    public void Send(SimulatedKernel from, Sighting sighting, LinkAddress? to) => Send(from, sighting, to, _chance);
+    public void Send(SimulatedKernel from, AddressPacket sighting, MacAddress? to) => Send(from, sighting, to, _chance);
 
     /// <summary>A broadcast after the first second.</summary>
-    public void Remind(SimulatedKernel from, Sighting sighting) => Send(from, sighting, null, world.SideChance);
+    public void Remind(SimulatedKernel from, AddressPacket sighting) => Send(from, sighting, null, world.SideChance);
 
-    private void Send(SimulatedKernel from, Sighting sighting, LinkAddress? to, Random chance)
+    private void Send(SimulatedKernel from, AddressPacket sighting, MacAddress? to, Random chance)
     {
-        if (sighting.Kind == SightingKind.Claim && to is null && from.Machine.IsPlugged)
+        if (sighting.Kind == AddressPacketKind.Claim && to is null && from.Machine.IsPlugged)
         {
             world.Gateway.Hear(from, isGratuitous: true, chance.Next(LongestLearnMs));
         }
@@ -68,9 +68,9 @@ internal sealed class AddressSegment(ClusterWorld world)
                 }
 
                 machine.Kernel.Hear(sighting);
-                if (sighting.Kind != SightingKind.Claim && machine.Kernel.Speaks)
+                if (sighting.Kind != AddressPacketKind.Claim && machine.Kernel.Speaks)
                 {
-                    Send(machine.Kernel, new Sighting(SightingKind.Claim, machine.Mac), from.Mac);
+                    Send(machine.Kernel, new AddressPacket(AddressPacketKind.Claim, machine.Mac), from.Mac);
                 }
             });
         }

@@ -67,7 +67,7 @@ public sealed class BrokenClusterTests
                 w.Run(11_000);
             }),
         ["a holder that misses a node does not look around"] = new("C1", ClusterSetup.TwoNodes,
-            static s => s with { Guard = new GuardParameters { LookAroundMs = int.MaxValue } }, ApartAndBack),
+            static s => s with { Guard = new GuardParameters { OwnerProbeMs = int.MaxValue } }, ApartAndBack),
         ["the known clients are not stored"] = new("C13", ClusterSetup.TwoNodes,
             static s => s with { Mutation = ClusterMutation.StoresNoClients }, static w =>
             {

@@ -396,7 +396,7 @@ internal sealed class ClusterStory
         bool waits = _world.Setup is { IsShared: true, IsImpaired: true };
         while (waits && _world.Now < end)
         {
-            waits = _world.Machines.Any(static m => m.Daemon?.Context.Fitness.Fitter().Any() == true);
+            waits = _world.Machines.Any(static m => m.Daemon?.Context.Health.Healthier().Any() == true);
             _world.Run(StillMs);
         }
     }

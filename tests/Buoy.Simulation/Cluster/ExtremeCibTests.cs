@@ -90,7 +90,7 @@ public sealed class ExtremeCibTests(ITestOutputHelper output)
 
     /// <summary>By the cluster's decision. An early takeover alone would hide a broken scheduler.</summary>
     private static bool Serves(Machine m) => m.Daemon is { } daemon && m.Programs.Contains(ClusterSetup.Balancer)
-        && daemon.Context.Hosts.Any(static h => h.Answers && h.Machine!.IsStarted);
+        && daemon.Context.Hosts.Any(static h => h.AnswersArp && h.Machine!.IsStarted);
 
     private static CibOperation[] Draw(Random random)
     {

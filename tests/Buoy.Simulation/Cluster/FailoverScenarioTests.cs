@@ -195,7 +195,7 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
     public void Outlook_NamesWhatDelaysATakeover() => Assert.Empty(ClusterStory.Run(
         ClusterSetup.TwoNodes with { TokenMs = 3000, Mutation = ClusterMutation.BlocksHeartbeats }, static world =>
             Assert.All(world.Machines, static m => Assert.Equal(
-                new TakeoverOutlook(3000, "no heartbeats are exchanged with the active node (UDP port 5415)"),
+                new TakeoverEstimate(3000, "no heartbeats are exchanged with the active node (UDP port 5415)"),
                 Assert.Single(m.Daemon!.Context.Outlooks()).Outlook))));
 
     [Theory]

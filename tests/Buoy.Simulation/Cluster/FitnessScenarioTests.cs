@@ -1,6 +1,6 @@
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Network.Fitness;
+using Buoy.Network.NodeHealth;
 using Buoy.Service;
 
 namespace Buoy.Simulation.Cluster;
@@ -72,14 +72,14 @@ public sealed class FitnessScenarioTests
         {
             var active = world.Machines.Single(static m => m.Kernel.Speaks);
             var standby = world.Machines.Single(m => m != active);
-            var (ours, theirs) = (active.Daemon!.Context.Fitness, standby.Daemon!.Context.Fitness);
+            var (ours, theirs) = (active.Daemon!.Context.Health, standby.Daemon!.Context.Health);
             ours.SetLoaded(ClusterSetup.Balancer, "new");
             theirs.SetLoaded(ClusterSetup.Balancer, files);
             for (int i = 0; i < 8; i++)
             {
                 active.NoteTrouble();
-                ours.Fail(new(ClusterSetup.Balancer, Need.Servers, "web"), "web", Certainty.Relative);
-                theirs.Pass(new(ClusterSetup.Balancer, Need.Servers, backend));
+                ours.Fail(new(ClusterSetup.Balancer, HealthRequirement.Servers, "web"), "web", Certainty.Relative);
+                theirs.Pass(new(ClusterSetup.Balancer, HealthRequirement.Servers, backend));
                 world.Run(InterMs);
             }
 
@@ -91,18 +91,18 @@ public sealed class FitnessScenarioTests
     {
         var active = world.Machines.Single(static m => m.Kernel.Speaks);
         world.Machines.ToList().ForEach(m =>
-            m.Daemon!.Context.Fitness.SetLoaded(ClusterSetup.Balancer, m == active ? "new" : "old"));
+            m.Daemon!.Context.Health.SetLoaded(ClusterSetup.Balancer, m == active ? "new" : "old"));
         Check(world, "web", m => m == active);
         world.Run(20_000);
         Assert.Single(Assert.Single(Lacks(active)).Fitter);
     });
 
-    private static IEnumerable<NodeLack> Lacks(Machine at) => NodeLack.Certain(at.Daemon!.Controller.Cib);
+    private static IEnumerable<NodeImpairment> Lacks(Machine at) => NodeImpairment.Certain(at.Daemon!.Controller.Cib);
 
     /// <summary>Each node checks a backend, at times of its own.</summary>
     private static void Check(ClusterWorld world, string backend, Func<Machine, bool> passes)
     {
-        var need = new Need(ClusterSetup.Balancer, Need.Servers, backend);
+        var need = new HealthRequirement(ClusterSetup.Balancer, HealthRequirement.Servers, backend);
         world.Machines.ToList().ForEach(m => Plan(m, world.Chance.Next(InterMs), 0));
 
         void Plan(Machine m, int ms, int failed) => m.Daemon!.After(ms, () =>
@@ -110,12 +110,12 @@ public sealed class FitnessScenarioTests
             failed = passes(m) ? 0 : failed + 1;
             if (failed == 0)
             {
-                m.Daemon.Context.Fitness.Pass(need);
+                m.Daemon.Context.Health.Pass(need);
             }
             else
             {
                 m.NoteTrouble();
-                m.Daemon.Context.Fitness.Fail(need, backend, failed < Fall ? Certainty.Suspected : Certainty.Relative);
+                m.Daemon.Context.Health.Fail(need, backend, failed < Fall ? Certainty.Suspected : Certainty.Relative);
             }
 
             Plan(m, InterMs, failed);

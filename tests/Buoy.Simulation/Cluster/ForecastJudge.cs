@@ -1,9 +1,9 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Cluster.Controller.Fitness;
+using Buoy.Cluster.Controller.NodeHealth;
 using Buoy.Membership.Quorum;
-using Buoy.Network.Fitness;
+using Buoy.Network.NodeHealth;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 
@@ -99,7 +99,8 @@ internal sealed class ForecastJudge(ClusterWorld world, int seed, Action<string>
     private void Change(Machine node)
     {
         string change = _chance.GetItems(["standby", "off", "stopped", "servers", "gateway", "route", "disk", "start",
-            NodeLack.Restarts, NodeLack.Clients, NodeLack.Quic, "service", "vote", "vote", "witness"], 1)[0];
+            NodeImpairment.Restarts, NodeImpairment.Clients, NodeImpairment.Quic, "service", "vote", "vote", "witness"],
+            1)[0];
         count(change);
         world.Tell(node.Name, $"CHANGE: {change}");
         switch (change)
@@ -121,13 +122,14 @@ internal sealed class ForecastJudge(ClusterWorld world, int seed, Action<string>
                 break;
             case "start" when !node.Listens:
                 node.AgentFault = AgentFault.Fails;
-                _reports.Add((node, static d => Set(d, NodeLack.NameOf(Balancer, NodeLack.Start), "a typo")));
+                _reports.Add(
+                    (node, static d => Set(d, NodeImpairment.NameOf(Balancer, NodeImpairment.Start), "a typo")));
                 break;
-            case NodeLack.Clients when Active is { } active && active != node:
+            case NodeImpairment.Clients when Active is { } active && active != node:
                 _broken.Add(node);
-                Fail(node, new(Address, Need.Clients, $"{active.Id}"), servesSome: false);
+                Fail(node, new(Address, HealthRequirement.Clients, $"{active.Id}"), servesSome: false);
                 break;
-            case NodeLack.Restarts:
+            case NodeImpairment.Restarts:
                 for (int i = 0; i < 3 && node.Programs.Contains(Balancer); i++)
                 {
                     node.KillProgram(Balancer);
@@ -135,7 +137,7 @@ internal sealed class ForecastJudge(ClusterWorld world, int seed, Action<string>
                 }
 
                 break;
-            case NodeLack.Quic:
+            case NodeImpairment.Quic:
                 Fail(node, new(Balancer, change), servesSome: true);
                 break;
             case "service" when world.Setup.More.Resources != "":
@@ -154,14 +156,14 @@ internal sealed class ForecastJudge(ClusterWorld world, int seed, Action<string>
     {
         var own = daemon.Controller.Cib.Elements("status").Elements("node_state")
             .Where(state => (string?)state.Attribute("uname") == daemon.Machine.Name);
-        if (own.Any(state => NodeLack.AttributesOf(state).GetValueOrDefault(attribute) != value))
+        if (own.Any(state => NodeImpairment.AttributesOf(state).GetValueOrDefault(attribute) != value))
         {
-            daemon.Feed(LackPublisher.Update(attribute, value));
+            daemon.Feed(ImpairmentPublisher.Update(attribute, value));
         }
     }
 
-    private void Fail(Machine node, Need need, bool servesSome) => _reports.Add((node,
-        daemon => daemon.Context.Fitness.Fail(need, need.Kind, Certainty.Certain, servesSome: servesSome)));
+    private void Fail(Machine node, HealthRequirement need, bool servesSome) => _reports.Add((node,
+        daemon => daemon.Context.Health.Fail(need, need.Kind, Certainty.Certain, servesSome: servesSome)));
 
     /// <summary>As a join that is interrupted after the members have reloaded corosync.conf.</summary>
     private void AddVote()

@@ -52,7 +52,7 @@ public sealed class ImpairedScenarioTests
     {
         world.Impairment = Enum.Parse<Impairment>(what);
         world.Run(15_000);
-        Assert.Equal(2, NodeLack.Certain(active.Daemon!.Controller.Cib).Count());
+        Assert.Equal(2, NodeImpairment.Certain(active.Daemon!.Controller.Cib).Count());
         world.Impairment = Impairment.None;
         world.Run(5000);
         Assert.Equal(1, world.Watch.Takeovers);
@@ -67,7 +67,7 @@ public sealed class ImpairedScenarioTests
         world.Machines.Single(m => m != active).Disk = Enum.Parse<DiskFault>(fault);
         world.Operator.Change(active);
         world.Run(12_000);
-        Assert.Equal(NodeLack.Disk, Assert.Single(NodeLack.Certain(active.Daemon!.Controller.Cib)).Kind);
+        Assert.Equal(NodeImpairment.Disk, Assert.Single(NodeImpairment.Certain(active.Daemon!.Controller.Cib)).Kind);
         active.Crash();
         AssertServedAfter(world, 700);
     });

@@ -58,7 +58,7 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientS
 
     public string Name => $"n{Id}";
 
-    public LinkAddress Mac { get; } = new(0x020000000000UL + ring.Id);
+    public MacAddress Mac { get; } = new(0x020000000000UL + ring.Id);
 
     public bool IsOn { get; private set; }
 
@@ -260,9 +260,9 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientS
     /// <summary>What the balancer's supervisor does: it follows what the floating IP needs.</summary>
     public void FollowNeed(SimulatedDaemon daemon)
     {
-        var need = daemon.Context.NeedOf(ClusterSetup.Balancer);
-        _neededAt = need == BalancerNeed.None ? _neededAt : world.Now;
-        if (need.HasFlag(BalancerNeed.Standby) && !Listens && AgentFault == AgentFault.None)
+        var need = daemon.Context.DemandOf(ClusterSetup.Balancer);
+        _neededAt = need == BalancerDemand.None ? _neededAt : world.Now;
+        if (need.HasFlag(BalancerDemand.Standby) && !Listens && AgentFault == AgentFault.None)
         {
             daemon.After(StandbyMs, () => HasStandby = !Programs.Contains(ClusterSetup.Balancer));
         }

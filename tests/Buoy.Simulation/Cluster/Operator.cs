@@ -111,13 +111,13 @@ internal sealed class Operator(ClusterWorld world)
         world.Tell(machine.Name, "its daemon is told to STOP");
         machine.NoteTrouble();
         machine.Daemon!.IsStopping = true;
-        machine.Daemon.After(0, () => machine.Daemon?.Feed(new ShutdownAsked()));
+        machine.Daemon.After(0, () => machine.Daemon?.Feed(new ShutdownRequested()));
     }
 
     /// <summary>What <c>buoy history</c> gets from a node.</summary>
     public List<FailoverRecord> History(Machine at)
     {
-        at.Daemon!.Feed(new ControlAsked(
+        at.Daemon!.Feed(new ControlRequested(
             ++_requests, new ControlRequest(ControlCommand.History, new Dictionary<string, string>(), null)));
         return JsonSerializer.Deserialize(_lastOutput, ControlJson.Default.ListFailoverRecord)!;
     }
@@ -164,7 +164,7 @@ internal sealed class Operator(ClusterWorld world)
     {
         long id = ++_requests;
         string body = JsonSerializer.Serialize([.. operations], CibJson.Default.ListCibOperation);
-        at.Daemon!.After(0, () => at.Daemon?.Feed(new ControlAsked(id,
+        at.Daemon!.After(0, () => at.Daemon?.Feed(new ControlRequested(id,
             new ControlRequest(ControlCommand.CibApply, new Dictionary<string, string>(), body))));
         return id;
     }

@@ -81,7 +81,7 @@ internal sealed class ServiceWatch(ClusterWorld world, List<string> violations)
 
         // A node that was repaired a moment ago still reports that it serves nobody, and nothing waits for such a one.
         bool areOthersWell = world.Machines.Except([m]).All(other => other.WellSince < world.Now - LookMs
-            && !other.Daemon!.Context.Fitness.Lacks().Any()
+            && !other.Daemon!.Context.Health.Impairments().Any()
             && IsFit(other) && world.Reaches(m.Id, other.Id) && world.Reaches(other.Id, m.Id));
         bool mustStayOut = m.Daemon is not null && !IsFit(m) && areOthersWell
             && world.Setup.MovesToFittest && !Operator.IsMovedTo(m);
@@ -125,10 +125,11 @@ internal sealed class ServiceWatch(ClusterWorld world, List<string> violations)
         }
 
         var cib = daemon.Controller.Cib;
-        var active = LrmHistory.HoldersOf(cib, ClusterSetup.Address1)
-            .Intersect(LrmHistory.HoldersOf(cib, ClusterSetup.Balancer))
+        var active = LrmHistory.OwnersOf(cib, ClusterSetup.Address1)
+            .Intersect(LrmHistory.OwnersOf(cib, ClusterSetup.Balancer))
             .Select(static n => (string?)n.Attribute("uname")).ToList();
-        return active.Count > 0 && !NodeLack.Certain(cib).Any(l => l.Kind != NodeLack.Disk && active.Contains(l.Node));
+        return active.Count > 0
+            && !NodeImpairment.Certain(cib).Any(l => l.Kind != NodeImpairment.Disk && active.Contains(l.Node));
     }
 
     private long Lasted(Dictionary<Machine, long> since, Machine machine, bool holds)

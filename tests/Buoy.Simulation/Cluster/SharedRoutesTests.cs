@@ -10,11 +10,11 @@ public sealed class SharedRoutesTests
     public void Peer_ThatMatchesEachBidAndThenDies_IsOutbidOnceMore()
     {
         var routes = new SharedRoutes();
-        var peer = new AddressPeer(2, new PeerContact { HeardAt = 0, ContactAt = 0 }) { IsInView = true };
+        var peer = new AddressPeer(2, new PeerContact { ReceivedAt = 0, ContactAt = 0 }) { IsInView = true };
         bool IsOutbid(ulong epoch, long now)
         {
             peer.Set(new AddressStatus { Role = AddressRole.Active, Epoch = epoch }, isLegacy: false);
-            return routes.Look(peer, epoch, now) is not null;
+            return routes.Check(peer, epoch, now) is not null;
         }
 
         Assert.False(IsOutbid(1, 0));

@@ -1,7 +1,7 @@
 using System.Net;
 using Buoy.Agents;
-using Buoy.Network.Fitness;
 using Buoy.Network.Floating;
+using Buoy.Network.NodeHealth;
 
 namespace Buoy.Simulation.Cluster;
 
@@ -50,7 +50,7 @@ internal sealed class SimulatedAddress : IAddressAgent
         }
     }
 
-    public void GiveUp() => Stop(new StopAsked(Moves: false));
+    public void GiveUp() => Stop(new StopRequested(Moves: false));
 
     /// <summary>The failure is forgotten when no node outside the view answers for the address.</summary>
     private void NoteRefused() => _daemon.Agents.Failures.Note(Host.Resource, new TransientFailure(tell =>
@@ -72,7 +72,7 @@ internal sealed class SimulatedAddress : IAddressAgent
         done(refused);
     });
 
-    private void Stop(StopAsked stop)
+    private void Stop(StopRequested stop)
     {
         Host.Stop(stop);
         Kernel.OwnsRecords &= Host.IsLeaving;

@@ -1,4 +1,4 @@
-using Buoy.Agents.Fitness;
+using Buoy.Agents.NodeHealth;
 using Buoy.Replication;
 
 namespace Buoy.Simulation.Cluster;

@@ -37,7 +37,7 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartb
         var parts = new DaemonParts(this, Loop, this, _engine, Agents, new ClusterScheduler(), Context);
         var options = parts.OptionsFor(XElement.Parse(machine.Cib), $"u{machine.Id}-{ring.Incarnation}");
         _core = new DaemonCore(parts, options with { Broken = world.Setup.BrokenRules });
-        Assert.Empty(_core.Stations.Load(machine.Stations));
+        Assert.Empty(_core.Macs.Load(machine.Stations));
         (_quorum, Context.Quorum) = (Context.Quorum!, this);
         After(0, FollowNeed);
         machine.Checks.ReportTo(this);
@@ -64,7 +64,7 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartb
     public Control.MembershipReport Membership => RingReport.Of(_engine, _core, Context, static (id, _) => $"n{id}");
 
     /// <summary>Gets the witness's responses.</summary>
-    public Action<WitnessAnswer> OnWitness { get; private set; } = static _ => { };
+    public Action<WitnessResponse> OnWitness { get; private set; } = static _ => { };
 
     public bool HasReachedGateway { get; set; }
 
@@ -103,7 +103,7 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartb
     {
         while (_unread.TryDequeue(out byte[]? datagram))
         {
-            Context.HearHeartbeat(datagram);
+            Context.ReceiveHeartbeat(datagram);
         }
     }
 
@@ -142,14 +142,14 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartb
 
     ulong IDaemonHost.NewNonce() => Ring.Incarnation << 9;
 
-    IReadOnlyDictionary<LinkAddress, IPAddress[]> IDaemonHost.Interfaces() =>
-        new Dictionary<LinkAddress, IPAddress[]> { [Machine.Mac] = [new IPAddress([10, 0, 0, (byte)Machine.Id])] };
+    IReadOnlyDictionary<MacAddress, IPAddress[]> IDaemonHost.Interfaces() =>
+        new Dictionary<MacAddress, IPAddress[]> { [Machine.Mac] = [new IPAddress([10, 0, 0, (byte)Machine.Id])] };
 
     void IDaemonHost.StoreStations(string text) =>
         Machine.Stations = Machine.Disk == DiskFault.None ? text : Machine.Stations;
 
     IWitnessLink IDaemonHost.LinkToWitness(
-        string name, string key, string? authority, Action<WitnessAnswer> answered, Action<string> problem)
+        string name, string key, string? authority, Action<WitnessResponse> answered, Action<string> problem)
     {
         OnWitness = answered;
         return new SimulatedWitness.Link(this);
@@ -181,7 +181,7 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartb
             case LogRecord l:
                 Tell($"{l.Topic}: {l.Text}");
                 break;
-            case AnswerControl a:
+            case RespondToControl a:
                 World.Operator.OnAnswer(a.RequestId, a.Response);
                 break;
             case not (RunAlert or StoreParameters):
@@ -239,7 +239,7 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartb
         }
     }
 
-    public void Ask(LinkAddress mac, IPAddress address, Action<bool> answered) =>
+    public void Ask(MacAddress mac, IPAddress address, Action<bool> answered) =>
         Send(World.Machines.Single(m => m.Mac == mac), overSegment: true, other =>
         {
             bool holds = other.Context.Holds(address);

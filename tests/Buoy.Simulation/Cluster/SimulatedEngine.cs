@@ -32,7 +32,7 @@ internal sealed class SimulatedEngine(ClusterWorld world, SimulatedNode ring) : 
             ring.Standing?.View.Members.Any(m => m.NodeId == n.NodeId) == true, (string[])[]))],
     };
 
-    public PeerSigns? SignsOf(uint node) => ring.Core?.SignsOf(node) ?? PeerSigns.None;
+    public PeerLiveness? SignsOf(uint node) => ring.Core?.SignsOf(node) ?? PeerLiveness.None;
 
     void IClusterEngine.RestEarly(RingId id) => ring.RestEarly(id);
 

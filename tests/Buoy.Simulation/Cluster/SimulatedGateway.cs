@@ -20,7 +20,7 @@ internal enum RouterMemory
 internal sealed class SimulatedGateway(ClusterWorld world)
 {
     public static readonly IPAddress Address = IPAddress.Parse("192.0.2.1");
-    public static readonly LinkAddress Mac = new(0x0200000000F1);
+    public static readonly MacAddress Mac = new(0x0200000000F1);
     private const int AskAgainMs = 8000, IdleMs = 400;
     private (long Since, long Last) _lost;
     private long _heardAt;

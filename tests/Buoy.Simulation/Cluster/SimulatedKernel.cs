@@ -14,8 +14,8 @@ namespace Buoy.Simulation.Cluster;
 internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmentAddress, ISplicedDrain
 {
     private const ushort Port = 6443;
-    private readonly Queue<Sighting> _inbox = new();
-    private readonly HashSet<LinkAddress> _returned = [];
+    private readonly Queue<AddressPacket> _inbox = new();
+    private readonly HashSet<MacAddress> _returned = [];
     private AddressHost? _host;
     private SimulatedDaemon? _daemon;
     private Action<IReadOnlyList<FlowKey>>? _awaitsClients;
@@ -28,7 +28,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
 
     public IPAddress Address { get; } = IPAddress.Parse("192.0.2.20");
 
-    public LinkAddress Mac => machine.Mac;
+    public MacAddress Mac => machine.Mac;
 
     public LinkInfo Link { get; } = new(2, "eth0", LinkFlags.Up | LinkFlags.LowerUp, 1500, 1, machine.Mac.ToBytes());
 
@@ -36,9 +36,9 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
 
     public bool HasOwnAddress { get; set; }
 
-    public Reminders? Reminders { get; private set; }
+    public PeriodicAnnouncer? Reminders { get; private set; }
 
-    public bool CanBeSilent => true;
+    public bool CanBeMuted => true;
 
     public bool IsUsable => true;
 
@@ -152,7 +152,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
     }
 
     /// <summary>A packet about the address arrives.</summary>
-    public void Hear(Sighting sighting)
+    public void Hear(AddressPacket sighting)
     {
         if (_listens)
         {
@@ -165,15 +165,16 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
     {
         while (_inbox.TryDequeue(out var sighting))
         {
-            _host?.OnGuardEvent(new Heard(sighting));
+            _host?.OnGuardEvent(new AddressPacketReceived(sighting));
         }
     }
 
-    public string? Send(SightingKind kind, ulong epoch, LinkAddress? to)
+    public string? Send(AddressPacketKind kind, ulong epoch, MacAddress? to)
     {
-        if (Announcer is null && (kind == SightingKind.Claim || !_daemon!.Has(ClusterMutation.NeverProbes)))
+        if (Announcer is null && (kind == AddressPacketKind.Claim || !_daemon!.Has(ClusterMutation.NeverProbes)))
         {
-            World.Segment.Send(this, new Sighting(kind, Mac, epoch) { CannotServe = _host?.CannotServe == true }, to);
+            World.Segment.Send(
+                this, new AddressPacket(kind, Mac, epoch) { CannotServe = _host?.CannotServe == true }, to);
         }
 
         return null;
@@ -182,12 +183,12 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
     public void Announce(ulong epoch, Func<bool> may)
     {
         int announcement = ++_announcement;
-        Reminders = Announcer is null && epoch > 0 ? new Reminders(Wire, epoch, may, Now) : null;
-        _ = Send(SightingKind.Claim, epoch, null);
+        Reminders = Announcer is null && epoch > 0 ? new PeriodicAnnouncer(Wire, epoch, may, Now) : null;
+        _ = Send(AddressPacketKind.Claim, epoch, null);
         for (int i = 1; AnnouncementSchedule.Offset(i, 6, 0) is { } offset; i++)
         {
             _daemon!.After(offset, () => _ = announcement == _announcement && may()
-                ? Send(SightingKind.Claim, epoch, null) : null);
+                ? Send(AddressPacketKind.Claim, epoch, null) : null);
         }
     }
 
@@ -238,7 +239,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
 
     public void Forward(ForwardPlan? plan) => Plan = plan;
 
-    public bool ProbeForwarding(LinkAddress to, FlowKey? sample)
+    public bool ProbeForwarding(MacAddress to, FlowKey? sample)
     {
         var other = World.Machines.Single(m => m.Mac == to);
         if (World.Reaches(machine.Id, other.Id) && other is { Kernel.Plan: not null, IsAsleep: false })

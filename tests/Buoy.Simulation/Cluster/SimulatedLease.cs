@@ -13,23 +13,23 @@ internal sealed class SimulatedLease(ClusterWorld world, SimulatedWitness machin
     private LeaseState _state = new("0", default);
     private long _writes;
 
-    public void Ask(SimulatedDaemon daemon, WitnessQuestion question)
+    public void Ask(SimulatedDaemon daemon, WitnessRequest question)
     {
         if (!_elections.TryGetValue(daemon, out var election))
         {
             _elections[daemon] = election = new LeaseElection((ulong)_elections.Count + 1);
         }
 
-        Carry(daemon, election.OnQuestion(question, world.Now));
+        Carry(daemon, election.OnRequest(question, world.Now));
     }
 
     private void Carry(SimulatedDaemon daemon, IReadOnlyList<LeaseStep> steps)
     {
         foreach (var step in steps)
         {
-            if (step is LeaseAnswer a)
+            if (step is LeaseResponse a)
             {
-                daemon.OnWitness(a.Answer);
+                daemon.OnWitness(a.Response);
             }
             else
             {
@@ -79,11 +79,11 @@ internal sealed class SimulatedLease(ClusterWorld world, SimulatedWitness machin
             return null;
         }
 
-        if (write.Terms != _state.Terms)
+        if (write.Spec != _state.Spec)
         {
-            world.Tell("witness", write.Terms.ToString());
+            world.Tell("witness", write.Spec.ToString());
         }
 
-        return _state = new LeaseState($"{++_writes}", write.Terms);
+        return _state = new LeaseState($"{++_writes}", write.Spec);
     }
 }

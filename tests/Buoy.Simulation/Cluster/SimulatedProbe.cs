@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Network;
-using Buoy.Network.Fitness;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
+using Buoy.Network.NodeHealth;
 
 namespace Buoy.Simulation.Cluster;
 
@@ -11,7 +11,7 @@ namespace Buoy.Simulation.Cluster;
 internal sealed class SimulatedProbe(SimulatedDaemon daemon, SegmentWatch watch) : ISegmentProbe
 {
     private static readonly IPAddress Host = IPAddress.Parse("192.0.2.2");
-    private static readonly LinkAddress HostMac = new(0x0200000000F2);
+    private static readonly MacAddress HostMac = new(0x0200000000F2);
 
     /// <summary>A node knows its gateway by its route.</summary>
     public IReadOnlyList<IPAddress> Gateways => Machine.Lacks(Impairment.Route) ? [] : [SimulatedGateway.Address];
@@ -37,12 +37,12 @@ internal sealed class SimulatedProbe(SimulatedDaemon daemon, SegmentWatch watch)
 
     public void Send(ushort protocol, byte[] packet, byte[] to)
     {
-        var sighting = Machine.Kernel.Wire.Hear(packet)!.Value;
+        var sighting = Machine.Kernel.Wire.Decode(packet)!.Value;
         if (to.AsSpan().SequenceEqual(ArpPacket.BroadcastMac))
         {
             daemon.World.Segment.Remind(Machine.Kernel, sighting);
         }
-        else if (LinkAddress.From(to) == SimulatedGateway.Mac)
+        else if (MacAddress.From(to) == SimulatedGateway.Mac)
         {
             daemon.World.Gateway.Hear(Machine.Kernel, isGratuitous: false, 1);
         }

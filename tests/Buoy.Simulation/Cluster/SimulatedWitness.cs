@@ -67,7 +67,7 @@ internal sealed class SimulatedWitness(ClusterWorld world)
     public void Heal(uint node) => _cut.Remove(node);
 
     /// <summary>A node's question; the answer comes to the same run of its daemon.</summary>
-    public void Ask(SimulatedDaemon daemon, WitnessQuestion question)
+    public void Ask(SimulatedDaemon daemon, WitnessRequest question)
     {
         if (world.Setup.IsWitnessALease)
         {
@@ -83,7 +83,7 @@ internal sealed class SimulatedWitness(ClusterWorld world)
 
         Travel(() =>
         {
-            if (_core is not { } core || core.OnQuestion(question, world.Now) is not { } answer)
+            if (_core is not { } core || core.OnRequest(question, world.Now) is not { } answer)
             {
                 return;
             }
@@ -126,7 +126,7 @@ internal sealed class SimulatedWitness(ClusterWorld world)
 
     public sealed class Link(SimulatedDaemon daemon) : IWitnessLink
     {
-        public void Ask(in WitnessQuestion question) => daemon.World.Witness!.Ask(daemon, question);
+        public void Ask(in WitnessRequest question) => daemon.World.Witness!.Ask(daemon, question);
 
         public void Dispose()
         {

@@ -34,7 +34,7 @@ defaults
 
 
 def probe(*keywords):
-    """Declares a probe. ConformanceTests compares these keywords with those of ProbedKeywords.cs."""
+    """Declares a probe. ConformanceTests compares these keywords with those of ConformanceKeywords.cs."""
 
     def declare(function):
         PROBES.append(f"{function.__module__.removeprefix('probes.')}.{function.__name__}")

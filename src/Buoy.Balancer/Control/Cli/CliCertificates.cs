@@ -44,7 +44,7 @@ internal static class CliCertificates
         if (name.EndsWith(".ocsp", StringComparison.Ordinal)
             && store.Certificates.TryGetValue(name[..^".ocsp".Length], out var owner))
         {
-            return new CliReply(CliStatuses.Text(owner.Status));
+            return new CliReply(CliOcsp.Text(owner.Status));
         }
 
         if (name[0] == '*' && changes.Pending is { } pending && pending.Path == name[1..])
@@ -193,8 +193,8 @@ internal static class CliCertificates
         Facts(s, certificate.Facts, certificate.KeyName);
         foreach (var above in certificate.Chain)
         {
-            s.Append("Chain Subject: ").Append(CertificateFacts.OnOneLine(above.Subject)).Append("\nChain Issuer: ")
-                .Append(CertificateFacts.OnOneLine(above.Issuer)).Append('\n');
+            s.Append("Chain Subject: ").Append(CertificateInfo.OnOneLine(above.Subject)).Append("\nChain Issuer: ")
+                .Append(CertificateInfo.OnOneLine(above.Issuer)).Append('\n');
         }
 
         string status = certificate.Status is { } known ? Convert.ToHexStringLower(known.Certificate) : "";
@@ -202,13 +202,13 @@ internal static class CliCertificates
     }
 
     /// <summary>What is printed of every certificate.</summary>
-    internal static void Facts(StringBuilder s, CertificateFacts f, string key) => s
+    internal static void Facts(StringBuilder s, CertificateInfo f, string key) => s
         .Append("Serial: ").Append(Convert.ToHexString(f.Serial)).Append("\nnotBefore: ").Append(Time(f.NotBefore))
         .Append("\nnotAfter: ").Append(Time(f.NotAfter)).Append("\nSubject Alternative Name: ")
         .AppendJoin(", ", f.DnsNames.Select(static n => $"DNS:{n}")).Append("\nAlgorithm: ").Append(key)
         .Append("\nSHA1 FingerPrint: ").Append(Convert.ToHexString(f.Sha1)).Append("\nSubject: ")
-        .Append(CertificateFacts.OnOneLine(f.Subject)).Append("\nIssuer: ")
-        .Append(CertificateFacts.OnOneLine(f.Issuer)).Append('\n');
+        .Append(CertificateInfo.OnOneLine(f.Subject)).Append("\nIssuer: ")
+        .Append(CertificateInfo.OnOneLine(f.Issuer)).Append('\n');
 
     internal static string Time(DateTimeOffset time) => time.ToUniversalTime()
         .ToString("MMM ", CultureInfo.InvariantCulture)

@@ -28,7 +28,7 @@ public readonly record struct CliReply(string Text, int? Severity = null)
 public sealed record CliContext(ControlPlane Plane, CliSession Session);
 
 /// <summary>How far a command's effect reaches in a cluster.</summary>
-internal enum CliReach
+internal enum CliScope
 {
     /// <summary>It changes nothing.</summary>
     Reads,
@@ -48,12 +48,12 @@ public static class CliCommands
     /// <param name="Describe">What the other nodes get; null unless the command is replicated.</param>
     internal sealed record Command(
         string Words, string Usage, string Help, CliLevel Level, Func<CliContext, string[], CliReply> Run,
-        CliReach Reach, Describer? Describe)
+        CliScope Reach, Describer? Describe)
     {
         public string[] Path { get; } = Words.Split(' ');
     }
 
-    private static readonly CliAuthorities Authorities = new("ca-file", "CA"), Revocations = new("crl-file", "CRL");
+    private static readonly CliCaFiles Authorities = new("ca-file", "CA"), Revocations = new("crl-file", "CRL");
 
     /// <summary>Those that came after 2.6. The whole list stays that release's; <c>help WORD</c> finds them.</summary>
     private static readonly Command[] Newer =
@@ -74,13 +74,13 @@ public static class CliCommands
         Reads("show frontends", "show frontends", "list the addresses and backends of each frontend", CliLevel.User,
             CliFrontends.Show),
         Reads("show ssl ocsp-updates", "show ssl ocsp-updates", "show how OCSP responses are renewed",
-            CliLevel.User, CliStatuses.Updates),
+            CliLevel.User, CliOcsp.Updates),
         Reads("show ssl providers", "show ssl providers", "list the providers that OpenSSL has loaded",
             CliLevel.User, static (_, _) => CliCertificates.Providers()),
         Reads("show ssl sni", "show ssl sni [-f <fe>] [-A] [-t <time>]", "list names and their certificates",
             CliLevel.User, CliServedCertificates.Names),
         Local("update ssl ocsp-response", "update ssl ocsp-response <certfile>", "ask for an OCSP response now",
-            CliLevel.Operator, CliStatuses.Update),
+            CliLevel.Operator, CliOcsp.Update),
         Reads("wait", "wait {-h|<delay_ms>} cond [args...]", "hold back later commands; -h lists the conditions",
             CliLevel.Operator, CliWait.Run),
     ];
@@ -117,12 +117,12 @@ public static class CliCommands
         Replicated("new ssl crl-file", "new ssl crlfile <crlfile>", "make an empty CRL file in memory", CliLevel.Admin,
             Revocations.New, TlsChanges.File),
         Replicated("set ssl ocsp-response", "set ssl ocsp-response <resp|payload>",
-            "staple this OCSP response, given as DER in base64", CliLevel.Operator, CliStatuses.Set,
+            "staple this OCSP response, given as DER in base64", CliLevel.Operator, CliOcsp.Set,
             TlsChanges.Rotation),
         Replicated("set ssl tls-key", "set ssl tls-key [id|file] <key>", "rotate in a key for session tickets",
             CliLevel.Operator, CliTicketKeys.Set, TlsChanges.Rotation),
         Reads("show ssl ocsp-response", "show ssl ocsp-response [id]",
-            "list the stapled OCSP responses, or describe one", CliLevel.User, CliStatuses.Show),
+            "list the stapled OCSP responses, or describe one", CliLevel.User, CliOcsp.Show),
         Reads("show tls-keys", "show tls-keys [id|*]", "list the files of ticket keys, or print their keys",
             CliLevel.Operator, CliTicketKeys.Show),
         Local("set ssl ca-file", "set ssl ca-file <cafile> <payload>", "stage new content for a CA file",
@@ -348,15 +348,15 @@ public static class CliCommands
 
     private static Command Reads(
         string words, string usage, string help, CliLevel level, Func<CliContext, string[], CliReply> run) =>
-        new(words, usage, help, level, run, CliReach.Reads, null);
+        new(words, usage, help, level, run, CliScope.Reads, null);
 
     private static Command Local(
         string words, string usage, string help, CliLevel level, Func<CliContext, string[], CliReply> run) =>
-        new(words, usage, help, level, run, CliReach.Local, null);
+        new(words, usage, help, level, run, CliScope.Local, null);
 
     private static Command Replicated(
         string words, string usage, string help, CliLevel level, Func<CliContext, string[], CliReply> run,
-        Describer describe) => new(words, usage, help, level, run, CliReach.Replicated, describe);
+        Describer describe) => new(words, usage, help, level, run, CliScope.Replicated, describe);
 
     private static string At(string[] words, int i) => i < words.Length ? words[i] : "";
 

@@ -173,8 +173,8 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
 
     private void Accept(Listener l)
     {
-        int most = plane.State.Config.Global.StatsMaxConn ?? DefaultMaxSessions;
-        while (_sessions.Count < most)
+        int max = plane.State.Config.Global.StatsMaxConn ?? DefaultMaxSessions;
+        while (_sessions.Count < max)
         {
             int fd = ControlSocket.Accept(l.Fd);
             if (fd < 0)

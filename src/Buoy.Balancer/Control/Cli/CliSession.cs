@@ -228,13 +228,13 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     }
 
     /// <summary>Answers all complete lines; at the end of input the rest counts as one.</summary>
-    private void Work(StringBuilder answer)
+    private void Work(StringBuilder reply)
     {
         while (!_closing && _wait is null && _slices is null)
         {
             if (_commands.TryDequeue(out string[]? words))
             {
-                Run(words, answer);
+                Run(words, reply);
                 continue;
             }
 
@@ -242,7 +242,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             int at = _input.IndexOf((byte)'\n');
             if ((at < 0 ? _input.Count : at) + _payload.Length > MaxCommand)
             {
-                Refuse(TooBig, answer);
+                Refuse(TooBig, reply);
                 break;
             }
 
@@ -326,12 +326,12 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         if (_inputEnded && _payloadOf is not null && !_closing)
         {
             string end = _payloadEnd.Length > 0 ? $"the line '{_payloadEnd}'" : "an empty line";
-            Refuse($"The payload has no end: expected {end}. Its command was not run.\n", answer);
+            Refuse($"The payload has no end: expected {end}. Its command was not run.\n", reply);
         }
 
         _closing |= _slices is null && ((_inputEnded && _wait is null) || (IsServed && _commandLines <= 1));
         plane.Flush();
-        _output = _sent < _output.Length ? [.. _output.AsSpan(_sent), .. Bytes(answer)] : Bytes(answer);
+        _output = _sent < _output.Length ? [.. _output.AsSpan(_sent), .. Bytes(reply)] : Bytes(reply);
         _sent = 0;
         Touch();
 
@@ -345,10 +345,10 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         Write();
     }
 
-    private void Refuse(string why, StringBuilder answer)
+    private void Refuse(string why, StringBuilder reply)
     {
         _closing = true;
-        answer.Append(why).Append('\n');
+        reply.Append(why).Append('\n');
     }
 
     private void OnConfirmed()
@@ -361,7 +361,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         }
     }
 
-    private void Run(string[] words, StringBuilder answer)
+    private void Run(string[] words, StringBuilder response)
     {
         if (words is ["quit"])
         {
@@ -373,27 +373,27 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         _slices = reply.Slices;
         if (_wait is null && _slices is null)
         {
-            Format(reply, answer);
+            Format(reply, response);
         }
     }
 
-    private StringBuilder Format(CliReply reply, StringBuilder answer)
+    private StringBuilder Format(CliReply reply, StringBuilder response)
     {
         if (reply.Text.Length > 0 && reply.Severity is { } s && SeverityOutput != "none")
         {
-            answer.Append(
+            response.Append(
                 SeverityOutput == "number" ? FormattableString.Invariant($"[{s}]: ") : $"[{SeverityName(s)}]: ");
         }
 
-        return answer.Append(reply.Text).Append(reply.Long).Append('\n').Append(_prompt.IsShown ? "> " : "");
+        return response.Append(reply.Text).Append(reply.Long).Append('\n').Append(_prompt.IsShown ? "> " : "");
     }
 
     /// <summary>The answer's bytes, without another copy of its text: it may be long.</summary>
-    private static byte[] Bytes(StringBuilder answer)
+    private static byte[] Bytes(StringBuilder reply)
     {
-        byte[] bytes = new byte[answer.Length];
+        byte[] bytes = new byte[reply.Length];
         int at = 0;
-        foreach (var part in answer.GetChunks())
+        foreach (var part in reply.GetChunks())
         {
             at += ByteText.Bytes(part.Span, bytes.AsSpan(at));
         }
@@ -462,7 +462,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
 /// <summary>Splits a line of the runtime API into commands and words.</summary>
 public static class CliParser
 {
-    private const int LongestPattern = 7;
+    private const int MaxPattern = 7;
 
     /// <summary>
     /// For a line that ends in <c>&lt;&lt;</c> or <c>&lt;&lt;PATTERN</c>: its commands, and the line that ends the
@@ -471,7 +471,7 @@ public static class CliParser
     public static (string Commands, string End)? Payload(string line)
     {
         int at = line.LastIndexOf(' ');
-        return at >= 0 && line.AsSpan(at) is [' ', '<', '<', .. { Length: <= LongestPattern } end]
+        return at >= 0 && line.AsSpan(at) is [' ', '<', '<', .. { Length: <= MaxPattern } end]
             ? (line[..at], end.ToString()) : null;
     }
 

@@ -15,7 +15,7 @@ internal static class CliSessions
     /// <summary>
     /// How long the control thread waits for the shards, ms: they answer within a turn of their loop.
     /// </summary>
-    private const int Patience = 1000;
+    private const int TimeoutMs = 1000;
 
     /// <summary>show sess [ID | all]: one line per stream, or all there is to say.</summary>
     public static CliReply Show(CliContext c, string[] words)
@@ -113,7 +113,7 @@ internal static class CliSessions
             there = found;
             answered.Set();
         });
-        return answered.Wait(Patience) && there ? CliReply.Done : CliReply.Error("No such session (use 'show sess').");
+        return answered.Wait(TimeoutMs) && there ? CliReply.Done : CliReply.Error("No such session (use 'show sess').");
     }
 
     private static IReadOnlyList<SessionInfo> Ask(CliContext c)
@@ -126,7 +126,7 @@ internal static class CliSessions
             found = all;
             answered.Set();
         });
-        return answered.Wait(Patience) ? [.. found.OrderByDescending(x => x.Age)] : [];
+        return answered.Wait(TimeoutMs) ? [.. found.OrderByDescending(x => x.Age)] : [];
     }
 
     private static long IdOf(string text) =>

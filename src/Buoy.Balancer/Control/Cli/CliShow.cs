@@ -187,12 +187,12 @@ internal static class CliShow
         {
             int e = k.Server(v.Config.Index);
             long used = k.Sum(e, Counter.SessionsCurrent), idle = k.Sum(e, Counter.IdleConnections);
-            long most = Math.Max(Math.Max(v.SessionsMax, used), v.CheckEnabled ? 1 : 0);
+            long max = Math.Max(Math.Max(v.SessionsMax, used), v.CheckEnabled ? 1 : 0);
             long proven = k.Sum(e, Counter.ProvenConnections);
             s.Append(
                 FormattableString.Invariant(
                     $"{v.FullName} {v.Backend.Config.Id}/{v.Config.Id} {v.Address?.ToString() ?? "-"} {v.Port} "));
-            s.Append(FormattableString.Invariant($"- 5000 {used} {most} {most} {idle - proven} {proven} -1 {idle}"));
+            s.Append(FormattableString.Invariant($"- 5000 {used} {max} {max} {idle - proven} {proven} -1 {idle}"));
             for (int i = 0; i < shards; i++)
             {
                 s.Append(' ').Append(Idle(k, i, e));

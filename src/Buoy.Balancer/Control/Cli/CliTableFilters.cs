@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Control.Cli;
 internal sealed class CliTableFilters
 {
     /// <summary>As the original's default build (STKTABLE_FILTER_LEN).</summary>
-    private const int Most = 4;
+    private const int MaxFilters = 4;
     private const int WordsEach = 3;
 
     /// <summary>Words before the first filter.</summary>
@@ -27,7 +27,7 @@ internal sealed class CliTableFilters
         for (int i = First; i < words.Length; i += WordsEach)
         {
             int number = (i / WordsEach) - (First / WordsEach) + 1;
-            if (number > Most)
+            if (number > MaxFilters)
             {
                 return $"Detected extra data in filter, {Ordinal(i + 1)} word of input, after '{words[i - 1]}'";
             }

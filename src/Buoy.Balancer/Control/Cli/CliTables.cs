@@ -44,7 +44,7 @@ internal static class CliTables
 
             _ = table.Sweep(now);
             var one = new Printer(table, null, new StringBuilder());
-            return table.Look(key, now, ref one) ? new CliReply(Head(table) + one.Text) : CliReply.Done;
+            return table.Peek(key, now, ref one) ? new CliReply(Head(table) + one.Text) : CliReply.Done;
         }
 
         if (CliTableFilters.Read(table, words, ShowUsage, out var filters) is { } error)
@@ -78,7 +78,7 @@ internal static class CliTables
         int looked = 0;
         foreach (var key in keys.Drain())
         {
-            _ = table.Look(key.Span, EventLoop.Now, ref printer);
+            _ = table.Peek(key.Span, EventLoop.Now, ref printer);
             if (++looked % StickWalk.Slice == 0 || text.Length >= sliceChars)
             {
                 yield return text;

@@ -68,7 +68,7 @@ internal static unsafe class CliVariables
                 return CliReply.Error(error);
             }
 
-            value.SetText(TextDraft.Of(scope, format, out int length), length);
+            value.SetText(ScratchText.Of(scope, format, out int length), length);
             if (scope.Failure is { } failure)
             {
                 return CliReply.Error(failure);

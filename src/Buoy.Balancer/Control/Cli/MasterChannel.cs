@@ -59,13 +59,13 @@ internal static class MasterChannel
     /// <summary>The other side of that; empty where there is no answer.</summary>
     public static byte[] FetchTickets(int fd)
     {
-        const int Patience = 1000, Longest = 1024;
+        const int Patience = 1000, MaxLength = 1024;
         DescriptorPassing.LimitReceive(fd, Patience);
-        byte[] buffer = new byte[Longest];
+        byte[] buffer = new byte[MaxLength];
         int have = 0;
         if (ControlSocket.Send(fd, "_gettickets\n"u8) > 0)
         {
-            for (int n; have < Longest && (n = DescriptorPassing.Receive(fd, buffer.AsSpan(have), [])) > 0; have += n)
+            for (int n; have < MaxLength && (n = DescriptorPassing.Receive(fd, buffer.AsSpan(have), [])) > 0; have += n)
             {
             }
         }
@@ -81,20 +81,20 @@ internal static class MasterChannel
     /// </summary>
     public static List<ListeningSocket>? Fetch(int fd)
     {
-        const int Patience = 1000, Most = 65536, Longest = 1 + 255 + 1 + 255 + 4;
+        const int Patience = 1000, MaxCount = 65536, MaxLength = 1 + 255 + 1 + 255 + 4;
         DescriptorPassing.LimitReceive(fd, Patience);
         var descriptors = new List<int>();
         Span<byte> head = stackalloc byte[4];
         if (ControlSocket.Send(fd, "_getsocks\n"u8) < 0
             || DescriptorPassing.Receive(fd, head, descriptors, all: true) != 4
-            || BitConverter.ToInt32(head) is < 0 or > Most)
+            || BitConverter.ToInt32(head) is < 0 or > MaxCount)
         {
             return null;
         }
 
         int count = BitConverter.ToInt32(head);
         var bytes = new List<byte>();
-        byte[] buffer = new byte[Longest * DescriptorPassing.MaxPerMessage];
+        byte[] buffer = new byte[MaxLength * DescriptorPassing.MaxPerMessage];
         while (descriptors.Count < count)
         {
             int n = DescriptorPassing.Receive(fd, buffer, descriptors);

@@ -12,7 +12,7 @@ namespace Buoy.Balancer.Control.Replication;
 internal delegate Func<Change>? Describer(CliContext c, string[] words);
 
 /// <summary>How a change reaches the other nodes.</summary>
-internal enum Carrier
+internal enum ChangeRoute
 {
     Journal,
 
@@ -47,17 +47,17 @@ internal sealed record Change(string Key, string[] Words)
     /// <summary>The response that it got.</summary>
     public string Response { get; init; } = "";
 
-    public Carrier Carrier { get; private init; }
+    public ChangeRoute ChangeRoute { get; private init; }
 
     /// <summary>For a command that travels as it was typed, and replaces the earlier one with its key.</summary>
     public static Describer Setting(Func<string[], string[]> key) =>
         (_, words) => () => new(Journal.KeyOf(key(words)), words);
 
     public static Func<Change> Broadcast(CliContext _, string[] words) =>
-        () => new("", words) { Carrier = Carrier.Event };
+        () => new("", words) { ChangeRoute = ChangeRoute.Event };
 
     public static Func<Change> OfTable(CliContext _, string[] words) =>
-        () => new("", words) { Carrier = Carrier.Tables };
+        () => new("", words) { ChangeRoute = ChangeRoute.Tables };
 
     public static ulong DigestOf(string[] words, string? payload) =>
         XxHash3.HashToUInt64(ByteText.Bytes($"{string.Join('\n', words)}\n{payload}"));

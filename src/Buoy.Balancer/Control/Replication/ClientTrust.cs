@@ -9,7 +9,8 @@ internal static class ClientTrust
     /// <summary>X509_V_ERR_CERT_HAS_EXPIRED and X509_V_ERR_CRL_HAS_EXPIRED.</summary>
     private const string CertificateExpired = "10", ListExpired = "12";
 
-    public static IEnumerable<LoadedCertificate> Of(TlsEntrance listener, CertificateStore store, DateTimeOffset now)
+    public static IEnumerable<LoadedCertificate> Of(
+        ListenerTlsContext listener, CertificateStore store, DateTimeOffset now)
     {
         var verifying = listener.Entries.Where(static e => e.Settings.Verification != ClientVerification.None);
         foreach (var entries in verifying.GroupBy(static e => e.Settings))

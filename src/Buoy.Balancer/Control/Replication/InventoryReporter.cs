@@ -10,7 +10,7 @@ internal sealed class InventoryReporter(ControlPlane plane)
 {
     /// <summary>With more certificates than this, it looks less often.</summary>
     private const int CertificatesPerSecond = 200;
-    private const int MostDamagedFiles = 20;
+    private const int MaxDamagedFiles = 20;
 
     private Inventory? _sent;
     private int _seconds;
@@ -20,12 +20,12 @@ internal sealed class InventoryReporter(ControlPlane plane)
     private IEnumerable<BindConfig> Binds => Config.Binds.Where(b => !Config.Proxies[b.Proxy].Disabled);
 
     /// <inheritdoc cref="Inventory.Ports"/>
-    public static string PortsOf(BalancerConfig config) => PortTerms.Line((
+    public static string PortsOf(BalancerConfig config) => PortSettings.Line((
         from bind in config.Binds
         let proxy = config.Proxies[bind.Proxy]
         where !proxy.Disabled && bind.EndPoint is not null
         let hasBackend = proxy.Servers.Count > 0 || proxy.DefaultBackend is not null || proxy.Rules?.Backends is [_, ..]
-        select new PortTerms(bind.EndPoint!.Port, bind.Tls is not null, bind.AcceptProxy, hasBackend)).Distinct());
+        select new PortSettings(bind.EndPoint!.Port, bind.Tls is not null, bind.AcceptProxy, hasBackend)).Distinct());
 
     /// <summary>Another daemon listens, and knows nothing yet.</summary>
     public void Restart() => _sent = null;
@@ -43,7 +43,7 @@ internal sealed class InventoryReporter(ControlPlane plane)
             [.. plane.Proxies.Where(IsPaused).Select(static p => p.Config.Name)])
         {
             Ports = _sent?.Ports ?? PortsOf(Config),
-            Damage = [.. Config.Certificates.Damage.Values.Distinct().Take(MostDamagedFiles)],
+            Damage = [.. Config.Certificates.Damage.Values.Distinct().Take(MaxDamagedFiles)],
         };
         bool isKnown = _sent is not null && _sent.Certificates.SequenceEqual(present.Certificates)
             && _sent.Paused.SequenceEqual(present.Paused) && _sent.Damage.SequenceEqual(present.Damage);
@@ -75,7 +75,7 @@ internal sealed class InventoryReporter(ControlPlane plane)
     {
         var (store, errors) = (Config.Certificates.Certificates, plane.Acme.RenewalErrors());
         Dictionary<string, LoadedCertificate> found = [];
-        foreach (var listener in Binds.Select(static b => b.Tls?.Entrance).OfType<Tls.TlsEntrance>().Distinct())
+        foreach (var listener in Binds.Select(static b => b.Tls?.Entrance).OfType<Tls.ListenerTlsContext>().Distinct())
         {
             var files = listener.Entries.SelectMany(static e => e.Paths).Where(store.ContainsKey).Distinct().ToList();
             bool hasAnother = files.Count > 1 && files.Exists(f => store[f].End > DateTimeOffset.UtcNow);

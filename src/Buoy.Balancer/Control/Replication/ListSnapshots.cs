@@ -32,9 +32,9 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
         }
 
         var progress = ProgressOf(list, version);
-        if (Horizon.IsSnapshot(entry))
+        if (VersionVector.IsSnapshot(entry))
         {
-            (progress.Seen, progress.Entries) = (Horizon.Of(entry), 0);
+            (progress.Seen, progress.Entries) = (VersionVector.Of(entry), 0);
         }
         else if (entry.Key == progress.Key)
         {
@@ -79,13 +79,13 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
     /// <param name="run">Runs an entry, and those that it has overtaken.</param>
     public Change? Merge(Frame snapshot, Action<Frame> run)
     {
-        var (seen, previous) = (Horizon.Of(snapshot), journal[snapshot.Key]);
+        var (seen, previous) = (VersionVector.Of(snapshot), journal[snapshot.Key]);
         if (!journal.Take(snapshot) || lists.Find(snapshot.Key) is not var (list, version))
         {
             return null;
         }
 
-        if (previous is not null && !Horizon.IsSnapshot(previous) && !seen.Covers(previous.Stamp))
+        if (previous is not null && !VersionVector.IsSnapshot(previous) && !seen.Covers(previous.Stamp))
         {
             return Take(list, version);
         }
@@ -115,7 +115,7 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
     {
         public string Key => key;
 
-        public Horizon Seen { get; set; } = new();
+        public VersionVector Seen { get; set; } = new();
 
         /// <summary>Since the last snapshot.</summary>
         public int Entries { get; set; }

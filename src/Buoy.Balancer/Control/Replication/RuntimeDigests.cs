@@ -6,9 +6,9 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// Digests of what this process serves with, for the <see cref="Roster"/>. They are made of the state itself, not of
-/// the journal. A part is read again once its changes have paused, so an idle or a busy map costs nothing. What each
-/// node finds out for itself is left out: health, DNS, agents, and what rules or ACME write.
+/// Digests of what this process serves with, for the <see cref="BalancerRoster"/>. They are made of the state itself,
+/// not of the journal. A part is read again once its changes have paused, so an idle or a busy map costs nothing. What
+/// each node finds out for itself is left out: health, DNS, agents, and what rules or ACME write.
 /// </summary>
 internal sealed class RuntimeDigests
 {
@@ -92,7 +92,7 @@ internal sealed class RuntimeDigests
     }
 
     /// <summary>Once a second: the parts that have begun to change, and those that have come to rest.</summary>
-    public IReadOnlyList<PartDigest> News()
+    public IReadOnlyList<PartDigest> PollChanges()
     {
         List<PartDigest> news =
         [

@@ -34,7 +34,7 @@ internal sealed class RuntimeReplica : IDisposable
     private readonly ListChanges _lists;
     private readonly ListSnapshots _snapshots;
     private readonly TlsChanges _tls;
-    private readonly Twins _twins;
+    private readonly DuplicateCommands _duplicates;
     private readonly Dictionary<long, Action> _syncs = [];
     private readonly CheckReporter _checks;
     private readonly TrafficReporter _traffic;
@@ -47,7 +47,7 @@ internal sealed class RuntimeReplica : IDisposable
     private FrameLink? _link;
     private Action? _caughtUp;
     private long _lastSync, _leadsSince, _comparedFrom;
-    private Roles _roles;
+    private BalancerRoles _roles;
     private bool _leads, _isReload, _isCaughtUp, _isReady, _isUnconfirmed, _hasWarned, _hasReported;
 
     /// <summary>Another node has reloaded, and this process still has the state from before.</summary>
@@ -63,7 +63,7 @@ internal sealed class RuntimeReplica : IDisposable
         _lists = new ListChanges(plane.State.Config.Patterns);
         _snapshots = new ListSnapshots(_lists, _journal);
         _tls = new TlsChanges(plane.State.Config);
-        _twins = new Twins(_journal, _lists);
+        _duplicates = new DuplicateCommands(_journal, _lists);
         _checks = new CheckReporter(loop, plane, () => _leads, frame => _link?.Send(frame));
         _inventory = new InventoryReporter(plane);
         Totals = new SharedTotals(plane);
@@ -82,11 +82,12 @@ internal sealed class RuntimeReplica : IDisposable
 
     public SharedTables Tables { get; }
 
-    private bool IsHeard => _link is { IsOpen: true, Backlog: < BusyBytes };
+    private bool CanReport => _link is { IsOpen: true, Backlog: < BusyBytes };
 
-    private bool Coordinates => (_roles & (Roles.Coordinator | Roles.CatchingUp)) == Roles.Coordinator && !_isOutdated;
+    private bool Coordinates =>
+        (_roles & (BalancerRoles.Coordinator | BalancerRoles.CatchingUp)) == BalancerRoles.Coordinator && !_isOutdated;
 
-    private bool Shares => !_roles.HasFlag(Roles.Unshared);
+    private bool Shares => !_roles.HasFlag(BalancerRoles.Unshared);
 
     public bool Has(string key) => _journal[key] is not null;
 
@@ -95,7 +96,7 @@ internal sealed class RuntimeReplica : IDisposable
     /// <summary>A health check has ended.</summary>
     public void OnChecked(ServerRuntime server, long durationMs)
     {
-        if (IsHeard)
+        if (CanReport)
         {
             _checks.OnChecked(server, durationMs);
         }
@@ -129,9 +130,9 @@ internal sealed class RuntimeReplica : IDisposable
     {
         string? payload = c.Session.Payload;
         ulong typed = Change.DigestOf(words, payload);
-        var twin = _twins.Take(typed, EventLoop.Now);
+        var twin = _duplicates.Take(typed, EventLoop.Now);
         var earlier = new CliReply(twin?.Response ?? "", twin?.Response.Length > 0 ? Note : null);
-        if (twin is not null && _twins.IsAdded(twin))
+        if (twin is not null && _duplicates.IsAdded(twin))
         {
             return earlier;
         }
@@ -143,12 +144,12 @@ internal sealed class RuntimeReplica : IDisposable
         bool failed = reply.Severity == Error;
         if (failed && (words is not ["add", "map", ..] || payload is null))
         {
-            return twin is not null && _twins.Stands(twin) ? earlier : reply;
+            return twin is not null && _duplicates.Stands(twin) ? earlier : reply;
         }
 
         switch (describe?.Invoke())
         {
-            case { Carrier: Carrier.Journal } change:
+            case { ChangeRoute: ChangeRoute.Journal } change:
                 if (!IsLocal(change))
                 {
                     _servers.KeptLocally(change.Key, _journal).ToList()
@@ -159,7 +160,7 @@ internal sealed class RuntimeReplica : IDisposable
                 PublishAll(_servers.Health(change.Key, _leads));
                 Compact();
                 break;
-            case { Carrier: Carrier.Event } change:
+            case { ChangeRoute: ChangeRoute.Event } change:
                 ClearTotals(words);
                 SendEvent(new Frame(FrameKind.Event, CommandEvent, Body: change.ToBytes()));
                 break;
@@ -196,7 +197,7 @@ internal sealed class RuntimeReplica : IDisposable
     public void ReportDigests()
     {
         ReportAll();
-        if (_hasReported && _digests.News() is [_, ..] news)
+        if (_hasReported && _digests.PollChanges() is [_, ..] news)
         {
             Report(DigestScope.Changes, news);
         }
@@ -314,7 +315,7 @@ internal sealed class RuntimeReplica : IDisposable
                 _plane.State.Tallies.Probes = State.ProbeFilter.For(ProbeFlows.Read(frame));
                 break;
             case { Kind: FrameKind.Held }:
-                _holds.Take(HeldServer.Read(frame));
+                _holds.Take(ServerStateOverride.Read(frame));
                 break;
             case { Kind: FrameKind.FailedServersRequest }:
                 _link?.Send(new Frame(FrameKind.FailedServers, Body: _failed.Describe()));
@@ -323,7 +324,7 @@ internal sealed class RuntimeReplica : IDisposable
                 OnFailedServers(frame);
                 break;
             case { Kind: FrameKind.Role }:
-                SetRoles(Roster.RolesIn(frame));
+                SetRoles(BalancerRoster.RolesIn(frame));
                 break;
         }
     }
@@ -376,7 +377,7 @@ internal sealed class RuntimeReplica : IDisposable
             _journal.Origin = Random.Shared.Next();
         }
 
-        if (Horizon.IsSnapshot(entry))
+        if (VersionVector.IsSnapshot(entry))
         {
             PublishAll(_snapshots.Merge(entry, ReplayInOrder) is { } merged && !_isOutdated ? [merged] : []);
         }
@@ -443,7 +444,7 @@ internal sealed class RuntimeReplica : IDisposable
         Noted(entry, change);
         if (change.Typed != 0 && _isCaughtUp)
         {
-            _twins.Add(entry, change, EventLoop.Now);
+            _duplicates.Add(entry, change, EventLoop.Now);
         }
 
         // These fail harmlessly where the entry that they reverse has been replaced.
@@ -478,7 +479,7 @@ internal sealed class RuntimeReplica : IDisposable
 
         _isCaughtUp = true;
         _link?.Send(new Frame(FrameKind.Synced));
-        if (!Tables.IsLearning || !_roles.HasFlag(Roles.HasTeacher))
+        if (!Tables.IsLearning || !_roles.HasFlag(BalancerRoles.HasTeacher))
         {
             EndWait();
         }
@@ -499,7 +500,8 @@ internal sealed class RuntimeReplica : IDisposable
             return;
         }
 
-        bool isPassive = _roles.HasFlag(Roles.Current | Roles.OtherIsActive) && !_roles.HasFlag(Roles.Active);
+        bool isPassive = _roles.HasFlag(BalancerRoles.Current | BalancerRoles.OtherIsActive)
+            && !_roles.HasFlag(BalancerRoles.Active);
         if (!_isReload && (_journal.Entries.Count > 0 || isPassive))
         {
             _plane.Operations.DiscardRestored(EventLoop.Now);
@@ -509,12 +511,12 @@ internal sealed class RuntimeReplica : IDisposable
             (_hasOwnState, _hasReported) = (false, false);
             ReportAll();
         }
-        else if (_isReload && _roles.HasFlag(Roles.Current))
+        else if (_isReload && _roles.HasFlag(BalancerRoles.Current))
         {
             _hasOwnState = false;
             PublishAll(_servers.Restored().Where(c => !Has(c.Key)));
         }
-        else if (_roles.HasFlag(Roles.Active))
+        else if (_roles.HasFlag(BalancerRoles.Active))
         {
             // This node may only be cut off. So its file counts as a reload decades ago, which loses against every
             // command, and against a newer file.
@@ -528,7 +530,7 @@ internal sealed class RuntimeReplica : IDisposable
     /// <summary>Joins the comparison, or leaves it.</summary>
     private void ReportAll()
     {
-        bool isCompared = Shares && _roles.HasFlag(Roles.Current) && !_plane.State.Stopping
+        bool isCompared = Shares && _roles.HasFlag(BalancerRoles.Current) && !_plane.State.Stopping
             && EventLoop.Now >= _comparedFrom;
         if (isCompared != _hasReported)
         {
@@ -537,9 +539,9 @@ internal sealed class RuntimeReplica : IDisposable
         }
     }
 
-    private void SetRoles(Roles roles)
+    private void SetRoles(BalancerRoles roles)
     {
-        if (_roles.HasFlag(Roles.CatchingUp))
+        if (_roles.HasFlag(BalancerRoles.CatchingUp))
         {
             _snapshots.Postpone();
         }
@@ -550,7 +552,7 @@ internal sealed class RuntimeReplica : IDisposable
             SettleStateFile();
         }
 
-        SetLeading(roles.HasFlag(Roles.Active));
+        SetLeading(roles.HasFlag(BalancerRoles.Active));
         _plane.Acme.Follow(roles);
         ReportAll();
     }
@@ -570,7 +572,7 @@ internal sealed class RuntimeReplica : IDisposable
             return;
         }
 
-        _twins.Clear();
+        _duplicates.Clear();
         if (!leads)
         {
             PublishAll(Totals.Changes());
@@ -587,24 +589,24 @@ internal sealed class RuntimeReplica : IDisposable
     {
         _loop.Schedule(TickMs, Tick);
         Tables.Limit();
-        if (IsHeard && _traffic.Report() is { } traffic)
+        if (CanReport && _traffic.Report() is { } traffic)
         {
             _link?.Send(traffic);
         }
 
-        if (IsHeard && _inventory.Report() is { } inventory)
+        if (CanReport && _inventory.Report() is { } inventory)
         {
             _link?.Send(inventory);
         }
 
-        if (IsHeard)
+        if (CanReport)
         {
             _checks.Report();
             ReportDigests();
             Compact();
         }
 
-        if (_leads && IsHeard)
+        if (_leads && CanReport)
         {
             PublishAll([.. _servers.Health(null), .. _tls.Tickets()]);
             PublishAll(EventLoop.Now - _leadsSince < TickMs ? [] : Totals.Changes());

@@ -6,11 +6,11 @@ namespace Buoy.Balancer.Control.Replication;
 /// <summary>Gives servers the states that the daemon keeps for <c>buoy server</c>. Control thread only.</summary>
 internal sealed class ServerHolds(ControlPlane plane, Journal journal, RuntimeDigests digests)
 {
-    private readonly Dictionary<string, HeldServer> _out = [];
+    private readonly Dictionary<string, ServerStateOverride> _out = [];
 
     public bool Has(ServerRuntime server) => _out.ContainsKey(server.FullName);
 
-    public void Take(HeldServer held)
+    public void Take(ServerStateOverride held)
     {
         bool wasOut = _out.Remove(held.Name);
         if (held.IsOut)
@@ -26,7 +26,7 @@ internal sealed class ServerHolds(ControlPlane plane, Journal journal, RuntimeDi
 
     public void ApplyAgain() => _out.Values.ToList().ForEach(Apply);
 
-    private void Apply(HeldServer held)
+    private void Apply(ServerStateOverride held)
     {
         string key = Journal.KeyOf("server", held.Name, "state");
         var context = plane.Cli.Context();
@@ -44,7 +44,7 @@ internal sealed class ServerHolds(ControlPlane plane, Journal journal, RuntimeDi
     }
 
     /// <summary>A later command on the socket counts until the next reload, as in HAProxy.</summary>
-    private bool IsOverruled(string key, HeldServer held) => journal[key] is { Body.IsEmpty: false } entry
+    private bool IsOverruled(string key, ServerStateOverride held) => journal[key] is { Body.IsEmpty: false } entry
         && entry.Stamp > held.Stamp && Change.Read(key, entry.Body) is { Typed: not 0 } command
         && command.Words[^1] != held.State;
 }

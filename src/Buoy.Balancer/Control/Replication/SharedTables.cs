@@ -42,7 +42,7 @@ internal sealed class SharedTables(
     private Action? _taught;
     private int _isPlanned;
 
-    public Roles Roles
+    public BalancerRoles Roles
     {
         get;
         set
@@ -55,7 +55,7 @@ internal sealed class SharedTables(
 
             field = value;
             _tables.ForEach(t => t.Table.Layout.RecordsEdits = SendsEdits);
-            if (value.HasFlag(Roles.Current) && !value.HasFlag(Roles.HasTeacher))
+            if (value.HasFlag(BalancerRoles.Current) && !value.HasFlag(BalancerRoles.HasTeacher))
             {
                 EndLearning();
             }
@@ -68,9 +68,9 @@ internal sealed class SharedTables(
     /// <summary>This process is new, and waits for the end of its first lesson.</summary>
     public bool IsLearning => _taught is not null;
 
-    private bool IsActive => Roles.HasFlag(Roles.Active);
+    private bool IsActive => Roles.HasFlag(BalancerRoles.Active);
 
-    private bool IsOneOfSeveral => Roles.HasFlag(Roles.Active | Roles.OtherIsActive);
+    private bool IsOneOfSeveral => Roles.HasFlag(BalancerRoles.Active | BalancerRoles.OtherIsActive);
 
     private bool SendsEdits => EditsAreFor(Roles);
 
@@ -92,7 +92,7 @@ internal sealed class SharedTables(
     public void AskFirst(bool isStandby, Action taught)
     {
         _taught = _tables.Count > 0 ? taught : null;
-        Ask(fromAny: !isStandby || Roles.HasFlag(Roles.HasTeacher));
+        Ask(fromAny: !isStandby || Roles.HasFlag(BalancerRoles.HasTeacher));
     }
 
     public void Ask(bool fromAny = false)
@@ -174,8 +174,9 @@ internal sealed class SharedTables(
     }
 
     /// <summary>Version 0.2.0 ignores edits. Only an active node has more to lose by whole entries.</summary>
-    private static bool EditsAreFor(Roles roles) =>
-        roles.HasFlag(Roles.OtherIsActive) && (roles.HasFlag(Roles.Active) || !roles.HasFlag(Roles.MixedVersions));
+    private static bool EditsAreFor(BalancerRoles roles) =>
+        roles.HasFlag(BalancerRoles.OtherIsActive)
+            && (roles.HasFlag(BalancerRoles.Active) || !roles.HasFlag(BalancerRoles.MixedVersions));
 
     private PeerMerge MergeOf(long kind) =>
         IsOneOfSeveral ? sums || IsLearning ? PeerMerge.Larger : PeerMerge.Tags

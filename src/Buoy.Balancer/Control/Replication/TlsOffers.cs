@@ -50,7 +50,7 @@ internal static class TlsOffers
             _ => ChainKind.Intermediate,
         };
         return new(file, [.. NamesOf(use)], facts.NotBefore.ToUnixTimeSeconds(), certificate.End.ToUnixTimeSeconds(),
-            CertificateFacts.OnOneLine(facts.Issuer), chain, isManaged);
+            CertificateInfo.OnOneLine(facts.Issuer), chain, isManaged);
     }
 
     private static IEnumerable<string> NamesOf(CertificateUse use)

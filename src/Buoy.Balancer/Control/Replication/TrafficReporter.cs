@@ -97,7 +97,7 @@ internal sealed class TrafficReporter
     {
         var config = _plane.State.Config;
         return [.. config.Proxies.Where(static p => p is { HasFrontend: true, Disabled: false, Mode: ProxyMode.Tcp })
-            .Where(p => BackendsOf(p).Any(b => b >= 0 && AddressSensitivity.IsKubernetes(config, config.Proxies[b])))
+            .Where(p => BackendsOf(p).Any(b => b >= 0 && SourceSensitivity.IsKubernetes(config, config.Proxies[b])))
             .SelectMany(static p => p.Binds).Select(static b => b.EndPoint?.Port).OfType<int>()];
     }
 

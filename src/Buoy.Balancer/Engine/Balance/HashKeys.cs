@@ -22,9 +22,9 @@ internal static unsafe class HashKeys
                 found = true;
                 break;
             case "url_param":
-                int question = target.IndexOf((byte)'?');
+                int query = target.IndexOf((byte)'?');
                 key = default;
-                found = question >= 0 && Parameter(target[(question + 1)..], balance.Argument!, out key);
+                found = query >= 0 && Parameter(target[(query + 1)..], balance.Argument!, out key);
                 if (!found && IsPost(head, data))
                 {
                     // The original looks there without check_post too; check_post makes it wait for the body.
@@ -58,8 +58,8 @@ internal static unsafe class HashKeys
         }
 
         var target = new ReadOnlySpan<byte>(data + head.Target, head.TargetLength);
-        int question = target.IndexOf((byte)'?');
-        return question < 0 || !Parameter(target[(question + 1)..], backend.Balance.Argument, out _);
+        int query = target.IndexOf((byte)'?');
+        return query < 0 || !Parameter(target[(query + 1)..], backend.Balance.Argument, out _);
     }
 
     /// <summary>An RDP connection request's cookie: <c>Cookie: NAME=VALUE</c> after TPKT and X.224 headers.</summary>

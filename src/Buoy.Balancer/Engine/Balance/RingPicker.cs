@@ -32,7 +32,7 @@ internal class RingPicker(int factor) : ServerPicker
         }
 
         int server = ByHash(key.Hash, load, key.Avoid).Server;
-        return HasRoom(server, load) ? server : WaitFor(server);
+        return HasCapacity(server, load) ? server : WaitFor(server);
     }
 
     /// <param name="hash">Of the key.</param>
@@ -84,12 +84,12 @@ internal class RingPicker(int factor) : ServerPicker
                 continue;
             }
 
-            if (At(at).Server != avoid && HasRoom(At(at).Server, load))
+            if (At(at).Server != avoid && HasCapacity(At(at).Server, load))
             {
                 return At(at).Server;
             }
 
-            if (i == 0 && !AnyRoom(load, avoid))
+            if (i == 0 && !AnyCapacity(load, avoid))
             {
                 break;
             }
@@ -124,22 +124,22 @@ internal sealed class RandomPicker(string? draws, int factor) : RingPicker(facto
             state ^= state << 5;
             var (server, weight, _) = ByHash(state, load);
             long mine = load.Connections(server);
-            if (server != key.Avoid && HasRoom(server, load)
+            if (server != key.Avoid && HasCapacity(server, load)
                 && (best < 0 || mine * bestWeight < bestLoad * weight))
             {
                 (best, bestLoad, bestWeight) = (server, mine, weight);
             }
         }
 
-        return best >= 0 ? best : Least(load, key.Avoid);
+        return best >= 0 ? best : LeastLoaded(load, key.Avoid);
     }
 
-    private int Least(IServerLoad load, int avoid)
+    private int LeastLoaded(IServerLoad load, int avoid)
     {
         int best = None;
         foreach (var (server, _, _) in Candidates)
         {
-            if (server != avoid && HasRoom(server, load)
+            if (server != avoid && HasCapacity(server, load)
                 && (best < 0 || load.Connections(server) < load.Connections(best)))
             {
                 best = server;

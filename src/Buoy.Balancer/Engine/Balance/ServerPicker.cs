@@ -165,7 +165,7 @@ internal abstract class ServerPicker
     }
 
     /// <summary>May this server take one more?</summary>
-    protected static bool HasRoom(int server, IServerLoad load)
+    protected static bool HasCapacity(int server, IServerLoad load)
     {
         int max = load.Limit(server);
         return max <= 0 || load.Connections(server) < max;
@@ -177,12 +177,12 @@ internal abstract class ServerPicker
         for (int i = 0; i < order.Length; i++)
         {
             int server = order[load.NextTurn(Backend, order.Length, loop)];
-            if (server != avoid && HasRoom(server, load))
+            if (server != avoid && HasCapacity(server, load))
             {
                 return server;
             }
 
-            if (i == 0 && !AnyRoom(load, avoid))
+            if (i == 0 && !AnyCapacity(load, avoid))
             {
                 break;
             }
@@ -191,11 +191,11 @@ internal abstract class ServerPicker
         return None;
     }
 
-    protected bool AnyRoom(IServerLoad load, int avoid)
+    protected bool AnyCapacity(IServerLoad load, int avoid)
     {
         foreach (var c in Candidates)
         {
-            if (c.Server != avoid && HasRoom(c.Server, load))
+            if (c.Server != avoid && HasCapacity(c.Server, load))
             {
                 return true;
             }
@@ -205,13 +205,15 @@ internal abstract class ServerPicker
     }
 }
 
-/// <summary>roundrobin: each server takes its weight's share, in the order of <see cref="Turns.Dynamic"/>.</summary>
+/// <summary>
+/// roundrobin: each server takes its weight's share, in the order of <see cref="WeightedRoundRobin.Dynamic"/>.
+/// </summary>
 internal sealed class RoundRobinPicker : ServerPicker
 {
     private int[] _turn = [];
     private int _loop;
 
-    protected override void OnRebuilt(bool sixteenths) => _turn = Turns.Dynamic(Candidates, out _loop);
+    protected override void OnRebuilt(bool sixteenths) => _turn = WeightedRoundRobin.Dynamic(Candidates, out _loop);
 
     /// <summary>
     /// The server whose turn it was is the next one, or, where it is gone, the first behind it that is there.
@@ -245,7 +247,7 @@ internal sealed class MapPicker : ServerPicker
 {
     private int[] _map = [];
 
-    protected override void OnRebuilt(bool sixteenths) => _map = Turns.Map(Candidates);
+    protected override void OnRebuilt(bool sixteenths) => _map = WeightedRoundRobin.Map(Candidates);
 
     protected override int Choose(IServerLoad load, in PickKey key)
     {
@@ -255,7 +257,7 @@ internal sealed class MapPicker : ServerPicker
         }
 
         int server = _map[(int)(key.Hash % (uint)_map.Length)];
-        return HasRoom(server, load) ? server : WaitFor(server);
+        return HasCapacity(server, load) ? server : WaitFor(server);
     }
 }
 
@@ -278,7 +280,7 @@ internal sealed class LeastConnPicker : ServerPicker
         for (int i = 0; i < Candidates.Length; i++, at = at + 1 == Candidates.Length ? 0 : at + 1)
         {
             var (server, weight, _) = Candidates[at];
-            if (server == key.Avoid || !HasRoom(server, load))
+            if (server == key.Avoid || !HasCapacity(server, load))
             {
                 continue;
             }
@@ -318,7 +320,7 @@ internal sealed class StickyPicker : ServerPicker
     protected override void OnRebuilt(bool sixteenths) =>
         _server = Array.Exists(Candidates, c => c.Server == _server) ? _server : Any ? Candidates[0].Server : None;
 
-    protected override int Choose(IServerLoad load, in PickKey key) => HasRoom(_server, load) ? _server : None;
+    protected override int Choose(IServerLoad load, in PickKey key) => HasCapacity(_server, load) ? _server : None;
 }
 
 /// <summary>first: the server with the lowest id that has room.</summary>
@@ -333,7 +335,7 @@ internal sealed class FirstPicker : ServerPicker
     {
         foreach (int server in _order)
         {
-            if (server != key.Avoid && HasRoom(server, load))
+            if (server != key.Avoid && HasCapacity(server, load))
             {
                 return server;
             }

@@ -13,7 +13,7 @@ namespace Buoy.Balancer.Engine;
 internal unsafe struct Listener
 {
     public Link Link;
-    public Entrance Entrance;
+    public ListenerContext Entrance;
 
     /// <summary>Connections it takes in a turn, 0 = one.</summary>
     public int Batch;
@@ -43,13 +43,13 @@ internal sealed unsafe class Acceptor<TPoller>(
     where TPoller : struct, IPoller
 {
     /// <summary>Most connections that a listener takes in one turn.</summary>
-    private const int AcceptBatch = Admissions.LargestClaim;
+    private const int AcceptBatch = Admissions.MaxClaim;
 
     /// <summary>
     /// Turns in a row that took all they might before a listener may take twice as many. To ask for one more than there
     /// is costs as much as a tenth of a connection: the kernel has made the socket by then.
     /// </summary>
-    private const int AcceptPatience = 16;
+    private const int FullTurnsToGrow = 16;
 
     /// <summary>How long accepting pauses when descriptors are exhausted, ms.</summary>
     private const int ExhaustedPause = 100;
@@ -81,7 +81,7 @@ internal sealed unsafe class Acceptor<TPoller>(
     /// Of the listener that is being accepted from: how many it took in this turn, may take, and has places for.
     /// </summary>
     private int _taken;
-    private int _most;
+    private int _batchLimit;
     private int _places;
     private bool _isDraining;
 
@@ -94,7 +94,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         *l = new Listener
         {
             Link = new Link { Kind = LinkKind.Listener, Fd = fd, TimerSlot = -1, Pipe = -1 },
-            Entrance = new Entrance
+            Entrance = new ListenerContext
             {
                 Frontend = bind.Proxy, Bind = bind.Index,
                 FrontendCounters = _counters.Block(_id, _counters.Frontend(bind.Proxy)),
@@ -110,7 +110,7 @@ internal sealed unsafe class Acceptor<TPoller>(
     private Listener* ListenerOf(BindConfig bind) => (Listener*)(_unwatched.TryGetValue(bind.Index, out nint known)
         ? known : _unwatched[bind.Index] = (nint)Make(-1, bind, shared: false));
 
-    public bool HasRoom(BindConfig bind) => _admissions.HasRoom(bind.Index, _shard.Now);
+    public bool HasCapacity(BindConfig bind) => _admissions.HasCapacity(bind.Index, _shard.Now);
 
     /// <summary>A transport's client, counted; null where a limit is reached.</summary>
     /// <param name="hasFailed">It only comes to be logged, and needs no place.</param>
@@ -137,7 +137,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         return 0;
     }
 
-    private int Watch(Listener* l) => _wire.WatchReadable(&l->Link, l->IsShared ? Wakes.One : Wakes.All);
+    private int Watch(Listener* l) => _wire.WatchReadable(&l->Link, l->IsShared ? WakeMode.One : WakeMode.All);
 
     /// <summary>
     /// A listener has connections. False where it may take none now. After true, <see cref="Release"/> must follow.
@@ -149,8 +149,8 @@ internal sealed unsafe class Acceptor<TPoller>(
             return false;
         }
 
-        (_taken, _most) = (0, Math.Max(1, l->Batch));
-        _places = l->IsWaiting ? 0 : _admissions.Claim(_id, l->Entrance.Bind, _most, _shard.Now);
+        (_taken, _batchLimit) = (0, Math.Max(1, l->Batch));
+        _places = l->IsWaiting ? 0 : _admissions.Claim(_id, l->Entrance.Bind, _batchLimit, _shard.Now);
         _places = _places > 0 ? _places : Wait(l);
         return _places > 0;
     }
@@ -165,7 +165,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         backlog ??= new Backlog(_id, l->Entrance.Bind);
 
         // A socket that all shards share keeps its clients' order by itself.
-        int length = l->IsShared ? 1 : (int)(Linux.TcpNumbers.Waiting(l->Link.Fd) ?? 1);
+        int length = l->IsShared ? 1 : (int)(Linux.TcpSequenceState.Waiting(l->Link.Fd) ?? 1);
         bool waits = _admissions.Wait(backlog, length, AcceptBatch, _shard.Now, out int places);
         if (waits != l->IsWaiting)
         {
@@ -178,7 +178,7 @@ internal sealed unsafe class Acceptor<TPoller>(
             }
             else if (!l->IsShared)
             {
-                _ = _wire.WatchReadable(&l->Link, Wakes.OnArrival);
+                _ = _wire.WatchReadable(&l->Link, WakeMode.OnArrival);
             }
 
             bool isFull = waits && _plane.MaxConn > 0 && _plane.ActiveConnections + places >= _plane.MaxConn;
@@ -265,9 +265,9 @@ internal sealed unsafe class Acceptor<TPoller>(
             }
         }
 
-        if (_places == _most && ++l->Link.FullReads == AcceptPatience)
+        if (_places == _batchLimit && ++l->Link.FullReads == FullTurnsToGrow)
         {
-            l->Batch = Math.Min(AcceptBatch, 2 * _most);
+            l->Batch = Math.Min(AcceptBatch, 2 * _batchLimit);
             l->Link.FullReads = 0;
         }
 
@@ -306,7 +306,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         return null;
     }
 
-    private void CountClient(int owner, Entrance* entrance, int change)
+    private void CountClient(int owner, ListenerContext* entrance, int change)
     {
         Interlocked.Add(ref _plane.Active(owner), change);
         _plane.Clients.Add(entrance->Frontend, entrance->Bind, change);
@@ -322,7 +322,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         var c = (Stream*)_clients.Take(LinkKind.Client);
         c->Client.Fd = fd;
         c->Address = address;
-        c->Entrance = &l->Entrance;
+        c->ListenerContext = &l->Entrance;
         c->Client.LastActivity = c->IdleFrom = c->Begin = c->StateSince = _shard.Now;
         if (fd >= 0 && !_wire.Watch(&c->Client))
         {
@@ -351,9 +351,9 @@ internal sealed unsafe class Acceptor<TPoller>(
         var c = (Stream*)_clients.Take(LinkKind.Client);
         c->Client.Fd = -1;
         _ = Sockets.Write(client.Address, client.Port, &c->Address);
-        c->Entrance = &((Listener*)found)->Entrance;
+        c->ListenerContext = &((Listener*)found)->Entrance;
         c->Client.LastActivity = _shard.Now;
-        CountClient(_id, c->Entrance, 1);
+        CountClient(_id, c->ListenerContext, 1);
         return Count(c);
 
         System.Net.IPEndPoint? At(nint listener) => _config.Binds[((Listener*)listener)->Entrance.Bind].EndPoint;
@@ -420,10 +420,10 @@ internal sealed unsafe class Acceptor<TPoller>(
     {
         c->FrontendCounters[(int)Counter.SessionsCurrent]--;
         c->BindCounters[(int)Counter.SessionsCurrent]--;
-        FreePlace(c->Entrance);
+        FreePlace(c->ListenerContext);
     }
 
-    private void FreePlace(Entrance* entrance)
+    private void FreePlace(ListenerContext* entrance)
     {
         CountClient(_id, entrance, -1);
         _admissions.Offer(_shard.Now);

@@ -32,7 +32,7 @@ internal sealed class Backlog(int shard, int bind)
 /// </summary>
 internal sealed class Admissions(Plane plane)
 {
-    public const int LargestClaim = 64;
+    public const int MaxClaim = 64;
     private readonly BalancerConfig _config = plane.State.Config;
     private readonly int _shards = plane.State.Shards;
     private readonly int[] _tlsBinds = [.. plane.State.Config.Binds.Where(HasTls).Select(static b => b.Index)];
@@ -49,7 +49,7 @@ internal sealed class Admissions(Plane plane)
     private int _backlogCount;
 
     /// <summary>Places at one bind that are promised, and not counted as clients yet.</summary>
-    private struct Promised
+    private struct ReservedSlots
     {
         public int All, Tls, Frontend, Bind;
     }
@@ -60,28 +60,29 @@ internal sealed class Admissions(Plane plane)
     /// Claims places for new clients that no waiting one can use. The shard then calls <see cref="Keep"/> after each
     /// client that it has counted, and <see cref="Release"/> at the end, also if it got none.
     /// </summary>
-    public int Claim(int shard, int bind, int most, long now)
+    public int Claim(int shard, int bind, int max, long now)
     {
-        Keep(shard, bind, most);
+        Keep(shard, bind, max);
         if (!IsAnyWaiting())
         {
             // Far from a limit there is room whatever the others have claimed, so their cells need not be read.
-            int worst = (_shards - 1) * LargestClaim;
-            if (Room(bind, new Promised { All = worst, Tls = worst, Frontend = worst, Bind = worst }, now) >= most)
+            int worst = (_shards - 1) * MaxClaim;
+            if (Remaining(
+                bind, new ReservedSlots { All = worst, Tls = worst, Frontend = worst, Bind = worst }, now) >= max)
             {
-                return most;
+                return max;
             }
 
-            return Keep(shard, bind, Math.Clamp(Room(bind, Claimed(bind, except: shard), now), 0, most));
+            return Keep(shard, bind, Math.Clamp(Remaining(bind, Claimed(bind, except: shard), now), 0, max));
         }
 
         Keep(shard, bind, 0);
         lock (_lock)
         {
             Grant(now);
-            Keep(shard, bind, most);
+            Keep(shard, bind, max);
             Interlocked.MemoryBarrier();
-            return Keep(shard, bind, Math.Clamp(Room(bind, Reserved(bind, except: shard), now), 0, most));
+            return Keep(shard, bind, Math.Clamp(Remaining(bind, Reserved(bind, except: shard), now), 0, max));
         }
     }
 
@@ -100,7 +101,7 @@ internal sealed class Admissions(Plane plane)
     }
 
     /// <summary>Whether a limit is not reached yet. It reserves nothing.</summary>
-    public bool HasRoom(int bind, long now) => Room(bind, default, now) > 0;
+    public bool HasCapacity(int bind, long now) => Remaining(bind, default, now) > 0;
 
     /// <inheritdoc cref="State.IDataPlane.ReachedLimit"/>
     public string? ReachedLimit(BindConfig bind)
@@ -138,7 +139,7 @@ internal sealed class Admissions(Plane plane)
     /// Numbers the new arrivals in a backlog of that length, and claims the places that were reserved for it. False:
     /// none of its clients waits any more.
     /// </summary>
-    public bool Wait(Backlog backlog, int length, int most, long now, out int places)
+    public bool Wait(Backlog backlog, int length, int max, long now, out int places)
     {
         lock (_lock)
         {
@@ -154,7 +155,7 @@ internal sealed class Admissions(Plane plane)
             }
 
             Grant(now, awake: backlog);
-            places = Keep(backlog.Shard, backlog.Bind, Math.Min(most, backlog.Granted));
+            places = Keep(backlog.Shard, backlog.Bind, Math.Min(max, backlog.Granted));
             backlog.Granted -= places;
             if (backlog.Granted > 0)
             {
@@ -197,7 +198,7 @@ internal sealed class Admissions(Plane plane)
         _full.Clear();
         while (Next() is { } backlog)
         {
-            if (Room(backlog.Bind, Reserved(backlog.Bind, except: -1), now) <= 0)
+            if (Remaining(backlog.Bind, Reserved(backlog.Bind, except: -1), now) <= 0)
             {
                 _full.Add(backlog.Bind);
                 continue;
@@ -246,10 +247,10 @@ internal sealed class Admissions(Plane plane)
     private int FrontendOf(Backlog backlog) => _config.Binds[backlog.Bind].Proxy;
 
     /// <summary>To be read before the counts: a place that moves from here to there is then never missed.</summary>
-    private Promised Claimed(int bind, int except)
+    private ReservedSlots Claimed(int bind, int except)
     {
-        SharedMemory.Count(SharedAccess.ThreadRead, _shards - 1);
-        Promised promised = default;
+        SharedAccessCounter.Count(SharedAccess.ThreadRead, _shards - 1);
+        ReservedSlots promised = default;
         for (int shard = 0; shard < _shards; shard++)
         {
             if (shard != except && Volatile.Read(ref plane.ClaimOf(shard)) is not 0 and var claim)
@@ -262,7 +263,7 @@ internal sealed class Admissions(Plane plane)
     }
 
     /// <summary>Claims and grants. It needs the lock.</summary>
-    private Promised Reserved(int bind, int except)
+    private ReservedSlots Reserved(int bind, int except)
     {
         var promised = Claimed(bind, except);
         foreach (var backlog in _backlogs)
@@ -273,7 +274,7 @@ internal sealed class Admissions(Plane plane)
         return promised;
     }
 
-    private void Add(ref Promised promised, int bind, int at, int places)
+    private void Add(ref ReservedSlots promised, int bind, int at, int places)
     {
         promised.All += places;
         promised.Tls += HasTls(_config.Binds[at]) ? places : 0;
@@ -282,10 +283,10 @@ internal sealed class Admissions(Plane plane)
     }
 
     /// <summary>Connections that the limits of the process, the frontend and the bind still allow.</summary>
-    private int Room(int index, Promised promised, long now)
+    private int Remaining(int index, ReservedSlots promised, long now)
     {
         var bind = _config.Binds[index];
-        long room = HasTls(bind) ? TlsRoom(now) - promised.Tls : int.MaxValue;
+        long room = HasTls(bind) ? TlsRemaining(now) - promised.Tls : int.MaxValue;
         if (Volatile.Read(ref plane.MaxConn) is > 0 and var all)
         {
             room = Math.Min(room, all - plane.ActiveConnections - promised.All);
@@ -293,12 +294,12 @@ internal sealed class Admissions(Plane plane)
 
         if (plane.AcceptRate > 0)
         {
-            room = Math.Min(room, plane.RateRoom(now) - promised.All);
+            room = Math.Min(room, plane.RateRemaining(now) - promised.All);
         }
 
         if (_config.Proxies[bind.Proxy].SessionRate is > 0 and var rate)
         {
-            room = Math.Min(room, plane.SessionRates[bind.Proxy].Room(now, rate) - promised.Frontend);
+            room = Math.Min(room, plane.SessionRates[bind.Proxy].Remaining(now, rate) - promised.Frontend);
         }
 
         if (Volatile.Read(ref plane.FrontendMaxConn[bind.Proxy]) is < int.MaxValue and var frontend)
@@ -315,11 +316,11 @@ internal sealed class Admissions(Plane plane)
     }
 
     /// <summary>Connections with TLS that maxsslconn and maxsslrate still allow.</summary>
-    private long TlsRoom(long now)
+    private long TlsRemaining(long now)
     {
         var limits = _config.Global.Tuning;
         int rate = Volatile.Read(ref plane.TlsAcceptRate);
-        long room = rate > 0 ? plane.TlsRate.Room(now, rate) : int.MaxValue;
+        long room = rate > 0 ? plane.TlsRate.Remaining(now, rate) : int.MaxValue;
         if (limits.TlsConnections == 0)
         {
             return room;

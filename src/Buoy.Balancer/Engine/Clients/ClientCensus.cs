@@ -11,7 +11,7 @@ namespace Buoy.Balancer.Engine;
 internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
 {
     /// <summary>A transparent bind can have any number of destinations.</summary>
-    private const int MostDestinations = 4096;
+    private const int MaxDestinations = 4096;
 
     /// <summary>A client that leaves sooner has not waited for a response, as a port check does not.</summary>
     private const int WaitedMs = 900;
@@ -29,15 +29,15 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
             && ((char)c->EndCause is 'S' or 's' or 'R' or 'I' || (isClients && hasWaited)))
         {
             // Scanners ask for what no backend serves, and for backends that are down by design.
-            c->Entrance->Tally->Failed += c->Server >= 0 || c->EndPhase == 'Q' || (c->Backend >= 0
+            c->ListenerContext->Tally->Failed += c->Server >= 0 || c->EndPhase == 'Q' || (c->Backend >= 0
                 && c->Backend == (config.Proxies[c->Frontend].DefaultBackend ?? c->Frontend)
                 && config.Proxies[c->Backend].Servers.Count > 0) ? 1 : 0;
         }
         else if (hasWaited && (isClients || c->EndCause == 's') && c->BytesOut == 0 && !c->Has(StreamFlags.NotFirst)
-            && (c->BytesIn > 0 || TcpNumbers.DataSegmentsIn(c->Client.Fd) > 0))
+            && (c->BytesIn > 0 || TcpSequenceState.DataSegmentsIn(c->Client.Fd) > 0))
         {
             // Behind an MTU black hole only a request's last segment arrives, which cannot be read.
-            c->Entrance->Tally->Silent++;
+            c->ListenerContext->Tally->Silent++;
         }
     }
 
@@ -68,8 +68,8 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
     /// <summary>A request gets its response, or a TCP stream its first byte.</summary>
     public static void Serve(Stream* c)
     {
-        c->Entrance->Tally->Served++;
-        c->Entrance->Tally->LastServed = ClientOf(c);
+        c->ListenerContext->Tally->Served++;
+        c->ListenerContext->Tally->LastServed = ClientOf(c);
     }
 
     /// <summary>Counts an accepted client, and gives it the entrance of its destination.</summary>
@@ -88,21 +88,21 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
         var key = (c->Bind, port, address, isProbe);
         if (!_entrances.TryGetValue(key, out nint entrance))
         {
-            if (_entrances.Count == MostDestinations || Sockets.Read(&local) is not { } at)
+            if (_entrances.Count == MaxDestinations || Sockets.Read(&local) is not { } at)
             {
                 return;
             }
 
-            _entrances[key] = entrance = (nint)NativeMemory.Alloc((nuint)sizeof(Entrance));
-            *(Entrance*)entrance = *c->Entrance;
-            ((Entrance*)entrance)->IsForProbes = isProbe;
-            ((Entrance*)entrance)->Tally = isProbe ? Uncounted
+            _entrances[key] = entrance = (nint)NativeMemory.Alloc((nuint)sizeof(ListenerContext));
+            *(ListenerContext*)entrance = *c->ListenerContext;
+            ((ListenerContext*)entrance)->IsForProbes = isProbe;
+            ((ListenerContext*)entrance)->Tally = isProbe ? Uncounted
                 : tallies.Add(at.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(at.Address.MapToIPv4(), at.Port) : at);
         }
 
-        c->Entrance = (Entrance*)entrance;
-        c->Entrance->Tally->Accepted++;
-        c->Entrance->Tally->LastClient = ClientOf(c);
+        c->ListenerContext = (ListenerContext*)entrance;
+        c->ListenerContext->Tally->Accepted++;
+        c->ListenerContext->Tally->LastClient = ClientOf(c);
     }
 
     public void Dispose()
@@ -115,8 +115,8 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
 
     private static void Reject(Stream* c)
     {
-        c->Entrance->Tally->Rejected++;
-        c->Entrance->Tally->LastRejected = ClientOf(c);
+        c->ListenerContext->Tally->Rejected++;
+        c->ListenerContext->Tally->LastRejected = ClientOf(c);
     }
 
     private static uint ClientOf(Stream* c)

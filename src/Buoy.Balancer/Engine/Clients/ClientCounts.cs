@@ -32,13 +32,13 @@ internal sealed class ClientCounts(BalancerConfig config)
 
     private void AddAt(int cell, int change)
     {
-        SharedMemory.Count(SharedAccess.CommonWrite);
+        SharedAccessCounter.Count(SharedAccess.CommonWrite);
         Interlocked.Add(ref _cells[cell], change);
     }
 
     private int Read(int cell)
     {
-        SharedMemory.Count(SharedAccess.CommonRead);
+        SharedAccessCounter.Count(SharedAccess.CommonRead);
         return Volatile.Read(ref _cells[cell]);
     }
 }

@@ -35,7 +35,7 @@ internal sealed class ClientSpread(Plane plane, int shard)
         int best = shard, fewest = own - (own / Tolerance);
         for (int i = 1; i < plane.State.Shards && fewest > 0; i++)
         {
-            SharedMemory.Count(SharedAccess.ThreadRead);
+            SharedAccessCounter.Count(SharedAccess.ThreadRead);
             int other = (shard + i) % plane.State.Shards, clients = Volatile.Read(ref plane.Active(other));
             if (clients < fewest)
             {

@@ -216,7 +216,7 @@ internal sealed unsafe class SessionStart<TPoller>(
             return Next.Wait;
         }
 
-        nint r = _wire.Read(&c->Client, _scratch, Math.Min(_scratchSize, ProxyProtocol.Longest));
+        nint r = _wire.Read(&c->Client, _scratch, Math.Min(_scratchSize, ProxyProtocol.MaxLength));
         if (r == -EAGAIN)
         {
             return Next.Wait;

@@ -4,7 +4,7 @@ namespace Buoy.Balancer.Engine;
 
 /// <summary>What a gateway's channel may do with its link, until it is closed.</summary>
 /// <param name="inner">The connection's TLS, if any.</param>
-internal sealed unsafe class GatewayLink(ShardServices shard, Link* link, ISocketBelow socket, IChannel? inner)
+internal sealed unsafe class GatewayLink(ShardServices shard, Link* link, IUnderlyingSocket socket, IChannel? inner)
 {
     public ShardServices Shard => shard;
 

@@ -10,7 +10,7 @@ internal struct RequestBodyReader
     private ChunkDecoder _chunks;
     private long _left;
 
-    public RequestBodyReader(StoredHead head)
+    public RequestBodyReader(StoredHeaders head)
     {
         _isChunked = !head.Find("transfer-encoding"u8).IsEmpty;
         _left = long.TryParse(head.Find("content-length"u8), out long length) ? length : 0;

@@ -40,7 +40,7 @@ internal abstract unsafe class SideLink(ShardServices shard)
     public bool IsHalfClosed { get; set; }
 
     /// <summary>Makes the channel, for TLS, once the socket is connected.</summary>
-    public Func<ISocketBelow, IChannel?>? Secure { get; set; }
+    public Func<IUnderlyingSocket, IChannel?>? Secure { get; set; }
 
     /// <summary>The engine's. Null before the first use and after the close.</summary>
     public Link* Link { get; set; }

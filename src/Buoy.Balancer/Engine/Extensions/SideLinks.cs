@@ -138,7 +138,7 @@ internal sealed unsafe class SideLinks<TPoller>(
     {
         fixed (byte* p = owner.Output.Bytes)
         {
-            bool lives = wire.Flush(link) != Delivery.Gone && wire.Send(link, p, owner.Output.Length);
+            bool lives = wire.Flush(link) != SendResult.Gone && wire.Send(link, p, owner.Output.Length);
             owner.Output.Clear();
             return lives;
         }

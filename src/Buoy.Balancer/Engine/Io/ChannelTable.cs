@@ -11,7 +11,7 @@ internal sealed unsafe class ChannelTable
     private struct Slot
     {
         public IChannel? Channel;
-        public ISocketBelow? Socket;
+        public IUnderlyingSocket? Socket;
     }
 
     /// <summary>By link of clients, of servers that may be kept, and of others.</summary>
@@ -44,7 +44,7 @@ internal sealed unsafe class ChannelTable
     }
 
     /// <summary>It stays for the next link in this place, so that a new connection allocates none.</summary>
-    public ref ISocketBelow? SocketOf(Link* link) => ref SlotOf(link).Socket;
+    public ref IUnderlyingSocket? SocketOf(Link* link) => ref SlotOf(link).Socket;
 
     private ref Slot SlotOf(Link* link)
     {

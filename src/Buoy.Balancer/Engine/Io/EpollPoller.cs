@@ -40,7 +40,7 @@ internal unsafe struct EpollPoller : IPoller
     public readonly int Watch(int fd, nint key, bool connecting) =>
         Add(fd, key, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET);
 
-    public readonly int WatchReadable(int fd, nint key, Wakes wakes) => Add(fd, key, EPOLLIN | (uint)wakes);
+    public readonly int WatchReadable(int fd, nint key, WakeMode wakes) => Add(fd, key, EPOLLIN | (uint)wakes);
 
     public readonly void Unwatch(int fd)
     {

@@ -68,7 +68,7 @@ internal unsafe interface IChannel
 }
 
 /// <summary>The socket beneath a channel; as <see cref="IPoller"/> has it.</summary>
-internal unsafe interface ISocketBelow
+internal unsafe interface IUnderlyingSocket
 {
     nint Receive(byte* into, nint length);
 
@@ -79,18 +79,18 @@ internal unsafe interface ISocketBelow
 }
 
 /// <summary>Makes the channels of a data plane; one for all shards, called by each of them.</summary>
-internal interface IChannels
+internal interface IChannelFactory
 {
     /// <summary>A client's connection begins; null = its socket alone carries it.</summary>
     /// <param name="bind">Where it came in.</param>
     /// <param name="below">Its socket.</param>
     /// <param name="first">Bytes of it that came with its PROXY header.</param>
-    IChannel? Accept(BindConfig bind, ISocketBelow below, ReadOnlySpan<byte> first);
+    IChannel? Accept(BindConfig bind, IUnderlyingSocket below, ReadOnlySpan<byte> first);
 
     /// <summary>A connection to a server was begun; likewise.</summary>
     /// <param name="server">The server.</param>
     /// <param name="below">Its socket.</param>
     /// <param name="name">The name that it is asked for (SNI); null = none.</param>
     /// <param name="isRetry">An attempt has failed, perhaps over the session that it resumed.</param>
-    IChannel? Connect(ServerConfig server, ISocketBelow below, string? name, bool isRetry = false);
+    IChannel? Connect(ServerConfig server, IUnderlyingSocket below, string? name, bool isRetry = false);
 }

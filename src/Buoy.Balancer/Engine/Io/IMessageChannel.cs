@@ -15,7 +15,7 @@ internal unsafe interface IMessageChannel : IChannel
     const int EndOfBody = -4096;
 
     /// <summary>The link of its connection.</summary>
-    Link* Carrier { get; }
+    Link* MuxLink { get; }
 
     StreamPosition Position { get; }
 

@@ -32,7 +32,7 @@ internal unsafe interface IPoller
     /// <summary>
     /// Registers a listener or an eventfd; each wait tells again of one that was not emptied. 0 or -errno.
     /// </summary>
-    int WatchReadable(int fd, nint key, Wakes wakes);
+    int WatchReadable(int fd, nint key, WakeMode wakes);
 
     void Unwatch(int fd);
 
@@ -77,7 +77,7 @@ internal unsafe interface IPoller
 }
 
 /// <summary>Whom a readable listener wakes, and when. The values are epoll's flags.</summary>
-internal enum Wakes : uint
+internal enum WakeMode : uint
 {
     /// <summary>Every shard that watches it, until it is emptied.</summary>
     All = 0,

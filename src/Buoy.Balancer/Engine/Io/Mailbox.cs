@@ -32,7 +32,7 @@ internal sealed unsafe class Mailbox : IMailbox, IDisposable
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Post(in Command command)
     {
-        SharedMemory.Count(SharedAccess.Message);
+        SharedAccessCounter.Count(SharedAccess.Message);
         _mail.Enqueue(command);
         Wake();
     }

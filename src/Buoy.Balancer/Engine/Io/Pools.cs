@@ -175,7 +175,7 @@ internal sealed unsafe class PipePool(ShardContext shard) : IDisposable
 
         this[pipe].Source = source;
         _used++;
-        Tell();
+        UpdateGauge();
         return pipe;
     }
 
@@ -221,7 +221,7 @@ internal sealed unsafe class PipePool(ShardContext shard) : IDisposable
         this[pipe].Source = null;
         _free.Push(pipe);
         _used--;
-        Tell();
+        UpdateGauge();
     }
 
     /// <summary>Gives back a pipe with bytes left in it.</summary>
@@ -229,7 +229,7 @@ internal sealed unsafe class PipePool(ShardContext shard) : IDisposable
     {
         Close(pipe);
         _used--;
-        Tell();
+        UpdateGauge();
     }
 
     /// <summary>Frees the descriptors. Bytes that wait in a pipe for a slow receiver go on waiting in memory.</summary>
@@ -263,7 +263,7 @@ internal sealed unsafe class PipePool(ShardContext shard) : IDisposable
             Close(pipe);
         }
 
-        Tell();
+        UpdateGauge();
     }
 
     public void Dispose()
@@ -280,7 +280,7 @@ internal sealed unsafe class PipePool(ShardContext shard) : IDisposable
         _free.Clear();
         _empty.Clear();
         _used = 0;
-        Tell();
+        UpdateGauge();
     }
 
     private void Close(int pipe)
@@ -291,5 +291,5 @@ internal sealed unsafe class PipePool(ShardContext shard) : IDisposable
         _empty.Push(pipe);
     }
 
-    private void Tell() => shard.Plane.State.Pipes.Set(shard.Id, _used, _free.Count);
+    private void UpdateGauge() => shard.Plane.State.Pipes.Set(shard.Id, _used, _free.Count);
 }

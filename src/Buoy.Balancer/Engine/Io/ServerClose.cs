@@ -42,7 +42,7 @@ internal static unsafe class ServerClose
         }
 
         bool mayHaveUnread = link->Has(LinkFlags.MayHaveUnreadBody | LinkFlags.Plain | LinkFlags.Tunnel);
-        if (!mayHaveUnread && TcpNumbers.Unacknowledged(link->Fd) == 0)
+        if (!mayHaveUnread && TcpSequenceState.Unacknowledged(link->Fd) == 0)
         {
             Sockets.ResetAtClose(link->Fd);
             return true;

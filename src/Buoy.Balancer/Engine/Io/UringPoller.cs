@@ -35,13 +35,13 @@ internal unsafe struct UringPoller : IPoller
     /// The kernel interrupts a receive that has left bytes in the socket more often than this, in its whole life. It
     /// may then miss a reset that follows the last byte. So it is taken back, and the socket is read directly once.
     /// </summary>
-    private const int MostRepeats = 32;
+    private const int MaxRepeats = 32;
 
     /// <summary>So many buffers at once end the receives for good: the connection is polled.</summary>
     private const int Burst = 16;
 
     /// <summary>Listeners that are told of in one turn.</summary>
-    private const int MostListeners = 32;
+    private const int MaxListeners = 32;
 
     /// <summary>Stands for their epoll, where others have the address of their connection.</summary>
     private const nint ListenersKey = 1;
@@ -184,7 +184,7 @@ internal unsafe struct UringPoller : IPoller
         return 0;
     }
 
-    public readonly int WatchReadable(int fd, nint key, Wakes wakes)
+    public readonly int WatchReadable(int fd, nint key, WakeMode wakes)
     {
         EpollEvent ev = new() { Events = EPOLLIN | (uint)wakes, Data = (ulong)key };
         return epoll_ctl(_listeners, EPOLL_CTL_ADD, fd, &ev) == 0 ? 0 : -*_errno;
@@ -279,8 +279,8 @@ internal unsafe struct UringPoller : IPoller
     private int TakeListeners(Readiness* into, int others, int room)
     {
         _listenersReady = false;
-        var events = stackalloc EpollEvent[MostListeners];
-        int n = room == 0 ? 0 : Math.Max(0, epoll_poll(_listeners, events, Math.Min(room, MostListeners), 0));
+        var events = stackalloc EpollEvent[MaxListeners];
+        int n = room == 0 ? 0 : Math.Max(0, epoll_poll(_listeners, events, Math.Min(room, MaxListeners), 0));
         new Span<Readiness>(into, others).CopyTo(new Span<Readiness>(into + n, others));
         for (int i = 0; i < n; i++)
         {
@@ -424,7 +424,7 @@ internal unsafe struct UringPoller : IPoller
             ref var cqe = ref _ring!.Peek(i);
             if (Unsafe.IsNullRef(ref cqe))
             {
-                _ring.MakeRoom();
+                _ring.StashCompletions();
                 _ring.Wait(0);
                 continue;
             }
@@ -715,7 +715,7 @@ internal unsafe struct UringPoller : IPoller
         {
             Hold(e, (int)(cqe.Flags >> 16), cqe.Result);
             e->Repeats += (cqe.Flags & IoUring.CqeSocketNotEmpty) != 0 ? (byte)1 : (byte)0;
-            if ((e->Held >= Burst || e->Repeats >= MostRepeats) && (e->Armed & Armed.Receive) != 0)
+            if ((e->Held >= Burst || e->Repeats >= MaxRepeats) && (e->Armed & Armed.Receive) != 0)
             {
                 e->Armed |= e->Held >= Burst ? Armed.Settling : Armed.None;
                 CancelReceive(fd, e);

@@ -20,14 +20,14 @@ internal enum SocketRead : byte
 internal sealed unsafe partial class Wire<TPoller>
 {
     /// <summary>Steps of handshakes in one turn.</summary>
-    private const int MostOpened = 8;
+    private const int MaxOpened = 8;
     private readonly ChannelTable _channels = shard.Channels;
     private int _opened;
 
     /// <summary>What the socket last gave during the latest <see cref="Receive"/> from a channel.</summary>
     private SocketRead _lastRead;
 
-    private sealed class SocketBelow(Wire<TPoller> wire, int fd) : ISocketBelow
+    private sealed class UnderlyingSocket(Wire<TPoller> wire, int fd) : IUnderlyingSocket
     {
         public void Reuse(int descriptor) => fd = descriptor;
 
@@ -51,9 +51,9 @@ internal sealed unsafe partial class Wire<TPoller>
     public bool Accept(Link* c, BindConfig bind, ReadOnlySpan<byte> first) =>
         _shard.Plane.Channels is { } channels && Attach(c, channels.Accept(bind, ReusedSocket(c), first));
 
-    private SocketBelow ReusedSocket(Link* c)
+    private UnderlyingSocket ReusedSocket(Link* c)
     {
-        var socket = (SocketBelow)(_channels.SocketOf(c) ??= SocketOf(c));
+        var socket = (UnderlyingSocket)(_channels.SocketOf(c) ??= SocketOf(c));
         socket.Reuse(c->Fd);
         return socket;
     }
@@ -63,7 +63,7 @@ internal sealed unsafe partial class Wire<TPoller>
         _shard.Plane.Channels is { } channels
         && Attach(s, channels.Connect(server, ReusedSocket(s), name, isRetry));
 
-    public ISocketBelow SocketOf(Link* link) => new SocketBelow(this, link->Fd);
+    public IUnderlyingSocket SocketOf(Link* link) => new UnderlyingSocket(this, link->Fd);
 
     /// <summary>Sends a few bytes past a channel that is not yet open. False where they do not go.</summary>
     public bool SendBelow(Link* s, byte* data, int length) => _poller.Send(s->Fd, data, length) == length;
@@ -88,7 +88,7 @@ internal sealed unsafe partial class Wire<TPoller>
     /// </summary>
     public nint Open(Link* link)
     {
-        if (_opened++ >= MostOpened && link->Kind != LinkKind.Server)
+        if (_opened++ >= MaxOpened && link->Kind != LinkKind.Server)
         {
             link->Flags |= LinkFlags.ReadReady;
             _runQueue.Add(link);

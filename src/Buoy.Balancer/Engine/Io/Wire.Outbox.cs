@@ -14,9 +14,9 @@ internal sealed unsafe partial class Wire<TPoller>
     /// <summary>Largest message that is worth a copy, bytes.</summary>
     public const int PostLimit = 16384;
     private const int OutboxSize = 8 * PostLimit;
-    private const int MostParcels = 512;
+    private const int MaxQueuedSends = 512;
 
-    private struct Parcel
+    private struct QueuedSend
     {
         /// <summary>Null once it is on its way.</summary>
         public Link* To;
@@ -28,7 +28,7 @@ internal sealed unsafe partial class Wire<TPoller>
     }
 
     private readonly byte* _outbox = (byte*)NativeMemory.AlignedAlloc(OutboxSize, 4096);
-    private readonly Parcel* _parcels = (Parcel*)NativeMemory.Alloc(MostParcels, (nuint)sizeof(Parcel));
+    private readonly QueuedSend* _parcels = (QueuedSend*)NativeMemory.Alloc(MaxQueuedSends, (nuint)sizeof(QueuedSend));
     private int _parcelCount;
     private int _outboxUsed;
 
@@ -50,12 +50,12 @@ internal sealed unsafe partial class Wire<TPoller>
 
         if (to->Parcel == 0)
         {
-            if (_parcelCount == MostParcels)
+            if (_parcelCount == MaxQueuedSends)
             {
                 return false;
             }
 
-            _parcels[_parcelCount++] = new Parcel { To = to, Offset = _outboxUsed };
+            _parcels[_parcelCount++] = new QueuedSend { To = to, Offset = _outboxUsed };
             to->Parcel = _parcelCount;
         }
         else if (to->Parcel != _parcelCount)
@@ -103,7 +103,7 @@ internal sealed unsafe partial class Wire<TPoller>
     }
 
     /// <summary>A message did not go through whole. False when the connection failed.</summary>
-    private bool IsPending(Link* to, in Parcel parcel, nint result)
+    private bool IsPending(Link* to, in QueuedSend parcel, nint result)
     {
         byte* data = _outbox + parcel.Offset;
         if (result < 0 && result is not (-EAGAIN or -EINTR))
@@ -124,7 +124,7 @@ internal sealed unsafe partial class Wire<TPoller>
         Append(to, data + sent, parcel.Length - sent);
 
         // A send that was handed over with others has nobody tell when there is room again: this one has.
-        return !TPoller.SendsTogether || Flush(to) != Delivery.Gone;
+        return !TPoller.SendsTogether || Flush(to) != SendResult.Gone;
     }
 
     private void DropParcel(Link* to)

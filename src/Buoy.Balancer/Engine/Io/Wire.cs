@@ -3,7 +3,7 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>What became of bytes that were to be sent.</summary>
-internal enum Delivery : byte
+internal enum SendResult : byte
 {
     /// <summary>All of them are on their way.</summary>
     Sent,
@@ -62,7 +62,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     public int Wait(Readiness* into, int max, int timeoutMs) => _poller.Wait(into, max, timeoutMs);
 
     /// <inheritdoc cref="IPoller.WatchReadable"/>
-    public int WatchReadable(Link* c, Wakes wakes = Wakes.All) => _poller.WatchReadable(c->Fd, (nint)c, wakes);
+    public int WatchReadable(Link* c, WakeMode wakes = WakeMode.All) => _poller.WatchReadable(c->Fd, (nint)c, wakes);
 
     public void Unwatch(Link* c) => _poller.Unwatch(c->Fd);
 
@@ -308,7 +308,7 @@ internal sealed unsafe partial class Wire<TPoller>(
 
     /// <summary>Sends pending bytes.</summary>
     /// <param name="keep">So many at their end stay.</param>
-    public Delivery Flush(Link* dst, int keep = 0)
+    public SendResult Flush(Link* dst, int keep = 0)
     {
         while (dst->OutLength > keep)
         {
@@ -322,7 +322,7 @@ internal sealed unsafe partial class Wire<TPoller>(
             else if (r == -EAGAIN)
             {
                 dst->Flags &= ~LinkFlags.WriteReady;
-                return Delivery.Later;
+                return SendResult.Later;
             }
             else if (r != -EINTR)
             {
@@ -335,16 +335,16 @@ internal sealed unsafe partial class Wire<TPoller>(
             ReleaseOut(dst);
         }
 
-        return Delivery.Sent;
+        return SendResult.Sent;
     }
 
     /// <summary>A connection cannot be written to any more. What it sent before can still be read.</summary>
-    private Delivery Break(Link* dst)
+    private SendResult Break(Link* dst)
     {
         ReleaseOut(dst);
         DropParcel(dst);
         dst->Flags |= LinkFlags.OutEnd;
-        return Delivery.Gone;
+        return SendResult.Gone;
     }
 
     // Bytes that go from socket to socket by way of a pipe.
@@ -376,18 +376,18 @@ internal sealed unsafe partial class Wire<TPoller>(
     }
 
     /// <summary>Pipe to socket.</summary>
-    public Delivery EmptyPipe(Link* src, Link* dst)
+    public SendResult EmptyPipe(Link* src, Link* dst)
     {
         if (dst->Parcel != 0)
         {
             if (!Deliver(dst, last: src->PipeBytes > 0))
             {
-                return Delivery.Gone;
+                return SendResult.Gone;
             }
 
             if (dst->OutLength > 0)
             {
-                return Delivery.Later;
+                return SendResult.Later;
             }
         }
 
@@ -403,7 +403,7 @@ internal sealed unsafe partial class Wire<TPoller>(
             else if (r == -EAGAIN)
             {
                 dst->Flags &= ~LinkFlags.WriteReady;
-                return Delivery.Later;
+                return SendResult.Later;
             }
             else if (r != -EINTR)
             {
@@ -411,7 +411,7 @@ internal sealed unsafe partial class Wire<TPoller>(
             }
         }
 
-        return Delivery.Sent;
+        return SendResult.Sent;
     }
 
     /// <summary>Gives a connection's pipe back, where it has one.</summary>

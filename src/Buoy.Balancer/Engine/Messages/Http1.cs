@@ -11,7 +11,7 @@ namespace Buoy.Balancer.Engine;
 internal sealed unsafe class Http1<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, PersistenceCookies cookies,
     ServerChooser chooser,
-    Deadlines deadlines, HttpHeads heads, Wire<TPoller> wire, Relay<TPoller> relay)
+    Deadlines deadlines, ForwardedHeaders heads, Wire<TPoller> wire, Relay<TPoller> relay)
     where TPoller : struct, IPoller
 {
     /// <summary>Room for the head of most responses, read alone where a long body is expected.</summary>
@@ -30,7 +30,7 @@ internal sealed unsafe class Http1<TPoller>(
     private readonly PersistenceCookies _cookies = cookies;
     private readonly ServerChooser _chooser = chooser;
     private readonly Deadlines _deadlines = deadlines;
-    private readonly HttpHeads _heads = heads;
+    private readonly ForwardedHeaders _heads = heads;
     private readonly Wire<TPoller> _wire = wire;
     private readonly Relay<TPoller> _relay = relay;
 
@@ -96,7 +96,7 @@ internal sealed unsafe class Http1<TPoller>(
                 case ParseResult.Complete when _work.IsTooLong():
                     return new Outcome(Next.BadRequest, status: _work.TooLongStatus(have));
                 case ParseResult.Complete when c->State != StreamState.Held && _chooser.WantsBody(c):
-                    if (!AnswerExpect(c, ref have))
+                    if (!RespondToExpect(c, ref have))
                     {
                         return Next.ClientGone;
                     }
@@ -174,7 +174,7 @@ internal sealed unsafe class Http1<TPoller>(
     /// Whose body is awaited here is told here to go on, and the server is not asked any more (RFC 9110, 10.1.1): the
     /// field is taken out. False when the client's connection failed.
     /// </summary>
-    private bool AnswerExpect(Stream* c, ref int have)
+    private bool RespondToExpect(Stream* c, ref int have)
     {
         for (int i = 0; i < _head.Count; i++)
         {
@@ -216,7 +216,7 @@ internal sealed unsafe class Http1<TPoller>(
     {
         if (_plane.Logs.Wants(c->Frontend))
         {
-            var w = new HeadWriter(_headOut);
+            var w = new HeaderWriter(_headOut);
             w.RequestLine(
                 new(_scratch + _head.Method, _head.MethodLength), new(_scratch + _head.Target, _head.TargetLength),
                 !_head.IsPacked ? _head.VersionIn(_scratch) : c->Client.HttpMajor == 3 ? "HTTP/3.0"u8 : "HTTP/2.0"u8);

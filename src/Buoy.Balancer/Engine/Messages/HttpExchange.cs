@@ -14,9 +14,9 @@ namespace Buoy.Balancer.Engine;
 /// after it.
 /// </summary>
 internal sealed unsafe class HttpExchange<TPoller>(
-    ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickMemory sticks,
+    ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickPersistence sticks,
     LocalPages pages,
-    Wire<TPoller> wire, ServerPath<TPoller> path, Http1<TPoller> http, HttpRules<TPoller> rules)
+    Wire<TPoller> wire, ServerConnector<TPoller> path, Http1<TPoller> http, HttpRules<TPoller> rules)
     where TPoller : struct, IPoller
 {
     private readonly ShardContext _shard = shard;
@@ -26,10 +26,10 @@ internal sealed unsafe class HttpExchange<TPoller>(
     private readonly byte* _scratch = work.Scratch;
     private readonly RuleStreams _streams = streams;
     private readonly SessionAccounting _accounts = accounts;
-    private readonly StickMemory _sticks = sticks;
+    private readonly StickPersistence _sticks = sticks;
     private readonly LocalPages _pages = pages;
     private readonly Wire<TPoller> _wire = wire;
-    private readonly ServerPath<TPoller> _path = path;
+    private readonly ServerConnector<TPoller> _path = path;
     private readonly Http1<TPoller> _http = http;
     private readonly HttpRules<TPoller> _rules = rules;
 
@@ -152,7 +152,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
         if (!held)
         {
             CountResponseHead(c, _head);
-            _plane.State.Observer?.Answered(c->Server, status);
+            _plane.State.Observer?.OnResponse(c->Server, status);
         }
 
         if (c->HoldLength > 0)
@@ -220,7 +220,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
             return Outcome.Fail(0, 'S', 'H');
         }
 
-        _plane.State.Observer?.NoAnswer(c->Server, "Close from server (http)");
+        _plane.State.Observer?.OnNoResponse(c->Server, "Close from server (http)");
         CountResponseError(c);
         return Outcome.Fail(502, 'S', 'H');
     }
@@ -245,7 +245,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
         // Bytes that are still here count as sent. That errs on the side of a 502.
         var session = s->Has(LinkFlags.Stream) ? ((Http2Channel)_shard.Channels.StreamOf(s)).Session : null;
         long sent = session?.SentSinceIdle ?? c->BytesIn + c->AddedBytes;
-        var connection = session is null ? s : session.Carrier;
+        var connection = session is null ? s : session.MuxLink;
         if (connection->Has(LinkFlags.Channeled) && _shard.Channels[connection].HidesPeersClose)
         {
             return false;
@@ -286,7 +286,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
 
     public Outcome RefuseResponse(Stream* c, int have)
     {
-        _plane.State.Observer?.NoAnswer(c->Server, "Invalid http response (headers)");
+        _plane.State.Observer?.OnNoResponse(c->Server, "Invalid http response (headers)");
         CountOut(c, -have); // what is no answer counts no bytes
         if (_path.Replay(c, RetryOn.JunkResponse, out var next))
         {
@@ -335,7 +335,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
             return Outcome.Fail(408, 'c', 'D');
         }
 
-        _plane.State.Observer?.NoAnswer(c->Server, "Read timeout (http)");
+        _plane.State.Observer?.OnNoResponse(c->Server, "Read timeout (http)");
         CountResponseError(c);
         return Outcome.Fail(504, 's', 'H');
     }

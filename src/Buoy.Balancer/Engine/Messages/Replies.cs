@@ -13,8 +13,8 @@ namespace Buoy.Balancer.Engine;
 /// </summary>
 internal sealed unsafe class Replies<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, ServerQueue queue,
-    AnswerFilters filters,
-    RuleStage stage, HttpHeads heads, Wire<TPoller> wire)
+    ResponseFilterStage filters,
+    RuleStage stage, ForwardedHeaders heads, Wire<TPoller> wire)
     where TPoller : struct, IPoller
 {
     private readonly ShardContext _shard = shard;
@@ -25,9 +25,9 @@ internal sealed unsafe class Replies<TPoller>(
     private readonly RuleStreams _streams = streams;
     private readonly SessionAccounting _accounts = accounts;
     private readonly ServerQueue _queue = queue;
-    private readonly AnswerFilters _filters = filters;
+    private readonly ResponseFilterStage _filters = filters;
     private readonly RuleStage _stage = stage;
-    private readonly HttpHeads _heads = heads;
+    private readonly ForwardedHeaders _heads = heads;
     private readonly Wire<TPoller> _wire = wire;
 
     /// <summary>
@@ -50,7 +50,7 @@ internal sealed unsafe class Replies<TPoller>(
         bool close = page.Closes || c->Client.Has(LinkFlags.CloseAfter) || c->Client.Mode != InMode.Done
             || _shard.Draining;
         c->Client.Set(LinkFlags.CloseAfter, close);
-        var w = new HeadWriter(_headOut);
+        var w = new HeaderWriter(_headOut);
         w.Raw(page.Head);
         w.Raw(page.Old ? default : close ? "connection: close\r\n"u8 : c->Has(StreamFlags.Http10)
             ? "connection: keep-alive\r\n"u8 : default);
@@ -100,9 +100,9 @@ internal sealed unsafe class Replies<TPoller>(
     /// <summary>A server with <c>redir</c> has the stream, whose request is held: it is sent elsewhere.</summary>
     public Outcome Redirect(Stream* c)
     {
-        var path = new TargetParts(new StoredHead(new(c->Hold, c->HoldLength)).Second).OriginForm;
+        var path = new TargetParts(new StoredHeaders(new(c->Hold, c->HoldLength)).Second).OriginForm;
 
-        var w = new HeadWriter(_headOut);
+        var w = new HeaderWriter(_headOut);
         w.Raw("HTTP/1.1 302 Found\r\ncache-control: no-cache\r\ncontent-length: 0\r\nlocation: "u8);
         w.Raw(Encoding.Latin1.GetBytes(_config.Servers[c->Server].Redirect!));
         w.Raw(path);
@@ -136,7 +136,7 @@ internal sealed unsafe class Replies<TPoller>(
         run.Begin(run.Scope.Response, st);
         run.ReplyStatus = status;
         WriteError(c, run, status);
-        return SendRuled(c, st, (char)c->EndCause, (char)c->EndPhase);
+        return SendWithRules(c, st, (char)c->EndCause, (char)c->EndPhase);
     }
 
     /// <summary>A page with samples can fail in its turn. The client then gets the built-in one.</summary>
@@ -155,7 +155,7 @@ internal sealed unsafe class Replies<TPoller>(
     /// <param name="cause">For the log, as <paramref name="phase"/>.</param>
     /// <param name="phase">See there.</param>
     /// <param name="silent">It is not logged.</param>
-    public Outcome SendRuled(Stream* c, StreamRules st, char cause, char phase, bool silent = false)
+    public Outcome SendWithRules(Stream* c, StreamRules st, char cause, char phase, bool silent = false)
     {
         var run = _streams.Run!;
         var m = run.Scope.Response;
@@ -184,17 +184,17 @@ internal sealed unsafe class Replies<TPoller>(
         int bodyLength = body.Length;
         bool framed = m.Find("content-length"u8) >= 0 || m.Find("transfer-encoding"u8) >= 0
             || m.Status is 204 or 304 or < 200;
-        bool close = m.Closes || m.SaysClose || c->Client.Has(LinkFlags.CloseAfter) || c->Client.Mode != InMode.Done
+        bool close = m.Closes || m.HasClose || c->Client.Has(LinkFlags.CloseAfter) || c->Client.Mode != InMode.Done
             || !framed || _shard.Draining;
         c->Client.Set(LinkFlags.CloseAfter, close);
-        if (m.HeadSize() + RuledHead.Reserve > _work.ScratchSize)
+        if (m.HeadSize() + HeaderRewriter.Reserve > _work.ScratchSize)
         {
             _ = run.Scope.Fail("the headers of a response are far longer than tune.bufsize");
             return Outcome.Fail(0, cause, phase);
         }
 
-        var w = new HeadWriter(_headOut);
-        RuledHead.WriteResponse(ref w, m);
+        var w = new HeaderWriter(_headOut);
+        HeaderRewriter.WriteResponse(ref w, m);
         if (close && m.Minor == 1)
         {
             w.Raw("connection: close\r\n"u8);

@@ -12,7 +12,7 @@ internal sealed unsafe class Workspace : IDisposable
 {
     /// <summary>Room before the scratch buffer, so that a head that became longer fits before its body.</summary>
     public const int HeadRoom = 16384;
-    private const int LeastScratch = 65536;
+    private const int MinScratch = 65536;
 
     /// <summary>More than a head of the usual number of fields can need beside its length on the wire, bytes.</summary>
     private const int FarFromLimit = 1024;
@@ -26,13 +26,13 @@ internal sealed unsafe class Workspace : IDisposable
 
     public Workspace(GlobalConfig global)
     {
-        ScratchSize = Math.Max(LeastScratch, ((2 * global.BufferSize) + 2048 + 4095) & ~4095);
+        ScratchSize = Math.Max(MinScratch, ((2 * global.BufferSize) + 2048 + 4095) & ~4095);
         HeadLimit = global.BufferSize;
         _storedLimit = HeadLimit - Math.Min(global.Tuning.Rewrite, HeadLimit / 2);
         Head = new HttpHead(Math.Max(1, global.Tuning.HeadLines - 1)) { AnyPayload = global.Tuning.AnyPayload };
-        _base = (byte*)NativeMemory.AlignedAlloc((nuint)(HeadRoom + ScratchRoom + 64), 4096);
+        _base = (byte*)NativeMemory.AlignedAlloc((nuint)(HeadRoom + ScratchCapacity + 64), 4096);
         Scratch = _base + HeadRoom;
-        HeadOut = (byte*)NativeMemory.AlignedAlloc((nuint)(ScratchRoom + HeadRoom), 4096);
+        HeadOut = (byte*)NativeMemory.AlignedAlloc((nuint)(ScratchCapacity + HeadRoom), 4096);
     }
 
     /// <summary>The head that was parsed last.</summary>
@@ -48,7 +48,7 @@ internal sealed unsafe class Workspace : IDisposable
     public int ScratchSize { get; }
 
     /// <summary>What the scratch buffer holds: chunks that are written anew may become longer.</summary>
-    public int ScratchRoom => BodyTracker.RoomFor(ScratchSize);
+    public int ScratchCapacity => BodyTracker.SpaceFor(ScratchSize);
 
     /// <summary>Longest head, bytes.</summary>
     public int HeadLimit { get; }
@@ -73,8 +73,8 @@ internal sealed unsafe class Workspace : IDisposable
         }
 
         int behind = have - at - used;
-        Buffer.MemoryCopy(Scratch + at + used, Scratch + at + length, ScratchRoom - at - length, behind);
-        Buffer.MemoryCopy(data, Scratch + at, ScratchRoom - at, length);
+        Buffer.MemoryCopy(Scratch + at + used, Scratch + at + length, ScratchCapacity - at - length, behind);
+        Buffer.MemoryCopy(data, Scratch + at, ScratchCapacity - at, length);
         have = at + length + behind;
         return length;
     }
@@ -93,7 +93,7 @@ internal sealed unsafe class Workspace : IDisposable
 
         if (_rewritten == null)
         {
-            _rewritten = (byte*)NativeMemory.Alloc((nuint)ScratchRoom);
+            _rewritten = (byte*)NativeMemory.Alloc((nuint)ScratchCapacity);
         }
 
         int used = body.Rewrite(data, have - at, _rewritten, out length, HeadLimit);

@@ -35,7 +35,7 @@ internal sealed unsafe class FramedBodies(ChannelTable channels, Workspace work)
             return data;
         }
 
-        var w = new HeadWriter(work.HeadOut);
+        var w = new HeaderWriter(work.HeadOut);
         w.Raw(data, headLength);
         WriteForHttp1(ref w, src, new(data + headLength, length - headLength), last);
         length = w.Length;
@@ -43,7 +43,7 @@ internal sealed unsafe class FramedBodies(ChannelTable channels, Workspace work)
     }
 
     /// <summary>A part of such a body, as an HTTP/1.1 receiver takes it.</summary>
-    public void WriteForHttp1(ref HeadWriter w, Link* src, ReadOnlySpan<byte> body, bool last)
+    public void WriteForHttp1(ref HeaderWriter w, Link* src, ReadOnlySpan<byte> body, bool last)
     {
         if (!src->Has(LinkFlags.Unsized))
         {

@@ -43,7 +43,7 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
     public nint Open() => 0;
 
     /// <summary>Bytes of a message that can go now.</summary>
-    public int Room => Math.Min(Session.Room, Session.Connection.RoomFor(this));
+    public int Room => Math.Min(Session.Room, Session.Connection.SpaceFor(this));
 
     /// <summary>Of the peer's message, as far as it was read.</summary>
     public Framing Framing { get; private set; }
@@ -52,7 +52,7 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
     public ReadOnlySpan<byte> Trailers => _trailers.Bytes;
 
     /// <summary>The server has not processed the request, so it may be sent again (RFC 9113, 8.7).</summary>
-    public bool IsRefused => _reason == ErrorCode.RefusedStream && !HasAnswer;
+    public bool IsRefused => _reason == ErrorCode.RefusedStream && !HasResponse;
 
     /// <summary>The request never left, or the server's GOAWAY has excluded it.</summary>
     public bool IsUnread => Id == 0 || Id > Session.Connection.LastServed;
@@ -63,7 +63,7 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
 
     /// <summary>It waits for a window from a client that has closed, and so sends none.</summary>
     public bool IsStuck =>
-        Waits && Session.HasEnded && !Session.Connection.IsClient && Session.Connection.RoomFor(this) <= 0;
+        Waits && Session.HasEnded && !Session.Connection.IsClient && Session.Connection.SpaceFor(this) <= 0;
 
     public void Begin(Link* link, Http2Session session)
     {
@@ -130,9 +130,9 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
 
     public uint? ResetCode => (uint?)_reason;
 
-    public Link* Carrier => Session.Carrier;
+    public Link* MuxLink => Session.MuxLink;
 
-    public StreamPosition Position => new(Id, Session.Live, Session.Connection.MostStreams, Session.Glitches);
+    public StreamPosition Position => new(Id, Session.Live, Session.Connection.MaxStreams, Session.Glitches);
 
     public void DropTrailers() => _trailers.Clear();
 

@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Engine;
 /// under <c>never</c> for as long as that client stays. Under <c>safe</c> an HTTP/1 client's first request gets a
 /// new one, because that client would not repeat it if an idle one turned out to be dead.
 /// </summary>
-internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, ServerSockets sockets)
+internal sealed unsafe class Http2Pool(ShardContext shard, SniNames names, ServerSockets sockets)
 {
     private readonly BalancerConfig _config = shard.Config;
 
@@ -68,14 +68,14 @@ internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, Se
         return null;
     }
 
-    private bool Fits(Http2Session session, Stream* c) => !session.HasEnded && session.Connection.HasRoom
-        && !IsUsedUp(session) && names.Serves(session.Carrier, c);
+    private bool Fits(Http2Session session, Stream* c) => !session.HasEnded && session.Connection.CanOpenStream
+        && !IsUsedUp(session) && names.Serves(session.MuxLink, c);
 
-    private bool IsUsedUp(Http2Session session) => session.IsSilent || sockets.IsRetired(session.Carrier)
-        || (_config.Servers[session.Carrier->Server].MaxReuse is >= 0 and var most && session.Connection.Opened > most);
+    private bool IsUsedUp(Http2Session session) => session.IsUnresponsive || sockets.IsRetired(session.MuxLink)
+        || (_config.Servers[session.MuxLink->Server].MaxReuse is >= 0 and var max && session.Connection.Opened > max);
 
     private Stream* ConnectionOf(Stream* c) =>
-        c->Client.Has(LinkFlags.Stream) ? (Stream*)shard.Channels.StreamOf(&c->Client).Carrier : c;
+        c->Client.Has(LinkFlags.Stream) ? (Stream*)shard.Channels.StreamOf(&c->Client).MuxLink : c;
 
     private void Reserve(Http2Session session, Stream* c)
     {
@@ -86,20 +86,20 @@ internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, Se
     }
 
     private bool IsNewestOfItsClient(Http2Session session) =>
-        _reserved.GetValueOrDefault(Key(session.Carrier->Server, session.Client)) == session;
+        _reserved.GetValueOrDefault(Key(session.MuxLink->Server, session.Client)) == session;
 
     private void EndReservation(Http2Session session)
     {
         if (IsNewestOfItsClient(session))
         {
-            _ = _reserved.Remove(Key(session.Carrier->Server, session.Client));
+            _ = _reserved.Remove(Key(session.MuxLink->Server, session.Client));
         }
     }
 
     /// <summary>A connection's last stream is over. False where it is not worth keeping.</summary>
     public bool Keep(Http2Session session)
     {
-        int server = session.Carrier->Server;
+        int server = session.MuxLink->Server;
         if (session.IsSingle || IsUsedUp(session) || IsFull(server, session))
         {
             return false;
@@ -128,13 +128,13 @@ internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, Se
     /// <summary>pool-max-conn, of which each shard has its share.</summary>
     private bool IsFull(int server, Http2Session except)
     {
-        int most = _config.Servers[server].PoolMaxConn, shards = shard.Plane.State.Shards, idle = 0;
-        for (int i = 0; most > 0 && i < _shared[server]?.Count; i++)
+        int max = _config.Servers[server].PoolMaxConn, shards = shard.Plane.State.Shards, idle = 0;
+        for (int i = 0; max > 0 && i < _shared[server]?.Count; i++)
         {
             idle += _shared[server]![i] is { Live: 0 } other && other != except ? 1 : 0;
         }
 
-        return most >= 0 && idle >= (most + shards - 1) / shards;
+        return max >= 0 && idle >= (max + shards - 1) / shards;
     }
 
     /// <summary>Takes out the connection to a server that a leaving client had reserved; null = it had none.</summary>
@@ -145,6 +145,6 @@ internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, Se
     public void Remove(Http2Session session)
     {
         EndReservation(session);
-        _ = _shared[session.Carrier->Server]?.Remove(session);
+        _ = _shared[session.MuxLink->Server]?.Remove(session);
     }
 }

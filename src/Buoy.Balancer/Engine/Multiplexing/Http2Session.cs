@@ -22,7 +22,7 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     private int _turn;
     private List<Http2Channel>? _unsettled;
 
-    public Link* Carrier { get; } = carrier;
+    public Link* MuxLink { get; } = carrier;
 
     public Http2Connection Connection { get; } = connection;
 
@@ -52,7 +52,7 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     public long SentSinceIdle { get; set; }
 
     /// <summary>A stream gave up on the quiet connection. It gets no new one until bytes arrive.</summary>
-    public bool IsSilent { get; set; }
+    public bool IsUnresponsive { get; set; }
 
     /// <summary>It was opened for a client's first request, although an idle one would have served a later one.
     /// </summary>
@@ -77,10 +77,10 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     public bool IsOver => Live == 0 && (HasEnded || Connection.IsOver || Connection.HasLeft);
 
     /// <summary>Bytes of bodies that may be written now.</summary>
-    public int Room => HasUnsentRecords ? 0 : Math.Max(0, SendBuffer - Carrier->OutLength - Connection.Output.Length);
+    public int Room => HasUnsentRecords ? 0 : Math.Max(0, SendBuffer - MuxLink->OutLength - Connection.Output.Length);
 
     /// <summary>TLS holds up to a send buffer of its own then, and more frames would only wait behind that.</summary>
-    private bool HasUnsentRecords => Carrier->OutLength > 0 && Carrier->Has(LinkFlags.Channeled);
+    private bool HasUnsentRecords => MuxLink->OutLength > 0 && MuxLink->Has(LinkFlags.Channeled);
 
     public byte[] Scratch => streams.Tools.Scratch;
 
@@ -123,7 +123,7 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
 /// <summary>What sessions ask of those who serve them.</summary>
 internal interface IHttp2Streams
 {
-    Http2Tools Tools { get; }
+    Http2Scratch Tools { get; }
 
     void Touch(Http2Session session);
 

@@ -13,15 +13,15 @@ namespace Buoy.Balancer.Engine;
 /// like all others, and what they say leaves together at the end of it.
 /// </summary>
 internal sealed unsafe class Http2Streams<TPoller>(
-    ShardContext shard, Workspace work, CarriedStreams carried, Deadlines deadlines,
+    ShardContext shard, Workspace work, MultiplexedStreams carried, Deadlines deadlines,
     Http2Pool pool, Wire<TPoller> wire, TimerWheel wheel, RunQueue runQueue) : IHttp2Streams, IMultiplexer
     where TPoller : struct, IPoller
 {
     /// <summary>Who has so many bytes to take is not asked for more.</summary>
-    private const int MostUnsent = 262144;
+    private const int MaxUnsent = 262144;
 
     /// <summary>A server counts as silent after so many ms, since clients may not wait for its time-out.</summary>
-    private const int LongestQuiet = 1000;
+    private const int MaxQuiet = 1000;
 
     /// <summary>More undelivered bytes than this are no control frames, but the end of an upload.</summary>
     private const int MaxControlBytes = 256;
@@ -32,7 +32,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     private readonly ShardContext _shard = shard;
     private readonly Workspace _work = work;
     private readonly byte* _scratch = work.Scratch;
-    private readonly CarriedStreams _carried = carried;
+    private readonly MultiplexedStreams _carried = carried;
     private readonly Deadlines _deadlines = deadlines;
     private readonly Wire<TPoller> _wire = wire;
     private readonly TimerWheel _wheel = wheel;
@@ -43,10 +43,10 @@ internal sealed unsafe class Http2Streams<TPoller>(
     /// <summary>By the index of their connection: a client's, a server's.</summary>
     private readonly Http2Session?[][] _sessions = [[], []];
     private readonly Http2Pool _pool = pool;
-    private Http2Tools? _tools;
+    private Http2Scratch? _tools;
 
     /// <summary>Made for the first connection: others have no use for its memory.</summary>
-    public Http2Tools Tools => _tools ??= new Http2Tools(LimitsOf(_shard.Config.Global, _work.HeadLimit));
+    public Http2Scratch Tools => _tools ??= new Http2Scratch(LimitsOf(_shard.Config.Global, _work.HeadLimit));
 
     private static Http2Limits LimitsOf(GlobalConfig global, int head)
     {
@@ -66,7 +66,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
         // What was read counts for the streams that it is of.
         CountIn(c, -(nint)c->BytesIn);
-        _carried.BeginCarrier(c);
+        _carried.BeginMultiplexing(c);
         c->FrontendCounters[(int)Counter.Http2Connections]++;
         c->FrontendCounters[(int)Counter.Http2ConnectionsOpen]++;
         if (have > 0)
@@ -75,7 +75,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
             c->Client.Flags |= LinkFlags.InFresh;
         }
 
-        if (_shard.Leaving.OnCarrier(c) || _shard.Draining)
+        if (_shard.Leaving.OnMultiplexed(c) || _shard.Draining)
         {
             BeginLeaving(c);
         }
@@ -129,7 +129,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
     private Link* Open(Http2Session session, Stream* c)
     {
-        var s = _wire.TakeServer(session.Carrier->Fd, session.Carrier->Server, kept: true);
+        var s = _wire.TakeServer(session.MuxLink->Fd, session.MuxLink->Server, kept: true);
         s->Flags = LinkFlags.Stream | LinkFlags.Connected | LinkFlags.WriteReady | LinkFlags.Hurries;
         s->Set(LinkFlags.Reused, session is { Live: 0, Connection.Opened: > 0 });
         s->Mode = InMode.Head;
@@ -203,7 +203,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         }
 
         session.Connection.Close(ErrorCode.NoError);
-        _runQueue.Add(session.Carrier);
+        _runQueue.Add(session.MuxLink);
         session.Touch();
     }
 
@@ -213,9 +213,9 @@ internal sealed unsafe class Http2Streams<TPoller>(
     /// </summary>
     private bool AwaitsUpload(Http2Session session)
     {
-        var carrier = session.Carrier;
+        var carrier = session.MuxLink;
         long undelivered = (long)session.Connection.Output.Length + carrier->OutLength
-            + Linux.TcpNumbers.Unacknowledged(carrier->Fd);
+            + Linux.TcpSequenceState.Unacknowledged(carrier->Fd);
         if (session.IsOver || session.HasEnded || undelivered <= MaxControlBytes)
         {
             return false;
@@ -251,7 +251,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         WakeWaiting(session);
         for (int reads = 0; !session.HasEnded && !session.Connection.IsOver; reads++)
         {
-            if (c->OutLength > MostUnsent)
+            if (c->OutLength > MaxUnsent)
             {
                 return;
             }
@@ -297,10 +297,10 @@ internal sealed unsafe class Http2Streams<TPoller>(
     /// <summary>Bytes of a connection are in the scratch buffer.</summary>
     private void Take(Http2Session session, int have)
     {
-        var c = session.Carrier;
+        var c = session.MuxLink;
         var connection = session.Connection;
         var input = new ReadOnlySpan<byte>(_scratch, have);
-        (session.QuietSince, session.OwesResponse, session.IsSilent) = (_shard.Now, false, false);
+        (session.QuietSince, session.OwesResponse, session.IsUnresponsive) = (_shard.Now, false, false);
         while (true)
         {
             var met = connection.Next(ref input, _shard.Now);
@@ -374,7 +374,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
     private void Open(Http2Session session, Http2Channel channel)
     {
-        var c = _carried.Open((Stream*)session.Carrier, channel);
+        var c = _carried.Open((Stream*)session.MuxLink, channel);
         channel.Begin(&c->Client, session);
         session.Live++;
         c->FrontendCounters[(int)Counter.Http2Streams]++;
@@ -394,7 +394,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         RefuseUnsent(session);
         foreach (var stream in session.Connection.Streams)
         {
-            if (session.Connection.IsClient && stream.Id > last && stream is Http2Channel { HasAnswer: false } channel
+            if (session.Connection.IsClient && stream.Id > last && stream is Http2Channel { HasResponse: false } channel
                 && channel.Link != null)
             {
                 Wake(channel, channel.Reset(ErrorCode.RefusedStream));
@@ -429,7 +429,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         {
             var channel = (Http2Channel)streams[(first + i) % streams.Count];
             session.MayHaveWaiting |= channel.Waits;
-            if (channel.Waits && channel.Link != null && session.Connection.RoomFor(channel) > 0)
+            if (channel.Waits && channel.Link != null && session.Connection.SpaceFor(channel) > 0)
             {
                 Wake(channel, LinkFlags.WriteReady);
             }
@@ -444,10 +444,10 @@ internal sealed unsafe class Http2Streams<TPoller>(
             return;
         }
 
-        bool ofClient = session.Carrier->Kind == LinkKind.Client;
+        bool ofClient = session.MuxLink->Kind == LinkKind.Client;
         if (ofClient)
         {
-            _carried.CountGlitches((Stream*)session.Carrier, added);
+            _carried.CountGlitches((Stream*)session.MuxLink, added);
         }
         else
         {
@@ -455,8 +455,8 @@ internal sealed unsafe class Http2Streams<TPoller>(
         }
 
         session.Glitches += added;
-        int most = ofClient ? _shard.Config.Global.ClientGlitches : _shard.Config.Global.ServerGlitches;
-        if (most > 0 && session.Glitches >= most && !session.Connection.IsOver)
+        int max = ofClient ? _shard.Config.Global.ClientGlitches : _shard.Config.Global.ServerGlitches;
+        if (max > 0 && session.Glitches >= max && !session.Connection.IsOver)
         {
             session.Connection.Close(ErrorCode.EnhanceYourCalm);
             End(session, reset: true);
@@ -498,7 +498,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         while (_touched.TryPop(out var session))
         {
             session.IsTouched = false;
-            var c = session.Carrier;
+            var c = session.MuxLink;
             var output = session.Connection.Output;
             if (output.Length == 0 || Of(c) != session)
             {
@@ -539,7 +539,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     public void Leave(Http2Session session, Http2Channel channel, bool gaveUp)
     {
         _free.Push(channel);
-        var carrier = session.Carrier;
+        var carrier = session.MuxLink;
         if (carrier->Kind == LinkKind.Free)
         {
             // The shard ends, and has closed the connection before its streams.
@@ -554,7 +554,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         else if (gaveUp)
         {
             int? timeout = _shard.Config.Proxies[_shard.Config.Servers[carrier->Server].Proxy].Timeouts.Server;
-            session.IsSilent |= _shard.Now - session.QuietSince >= Math.Min(LongestQuiet, timeout / 2 ?? LongestQuiet);
+            session.IsUnresponsive |= _shard.Now - session.QuietSince >= Math.Min(MaxQuiet, timeout / 2 ?? MaxQuiet);
         }
 
         if (session.Live > 0)
@@ -627,7 +627,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     /// </summary>
     public void Expel(Stream* c)
     {
-        var session = Of(_shard.Channels.StreamOf(&c->Client).Carrier);
+        var session = Of(_shard.Channels.StreamOf(&c->Client).MuxLink);
         session.Connection.Close(ErrorCode.EnhanceYourCalm);
         End(session, reset: true);
     }

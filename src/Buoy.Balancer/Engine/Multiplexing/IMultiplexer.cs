@@ -1,7 +1,7 @@
 namespace Buoy.Balancer.Engine;
 
 /// <summary>A shard's connections that carry many streams, each an <see cref="IMessageChannel"/>.</summary>
-internal unsafe interface ICarriers
+internal unsafe interface IMultiplexedConnections
 {
     /// <summary>Streams have written since <see cref="SendAll"/>.</summary>
     bool HasMore { get; }
@@ -35,7 +35,7 @@ internal unsafe interface ICarriers
 }
 
 /// <summary>Carriers that also go to servers.</summary>
-internal unsafe interface IMultiplexer : ICarriers
+internal unsafe interface IMultiplexer : IMultiplexedConnections
 {
     /// <summary>A new connection to a server becomes a carrier. Gives its first stream.</summary>
     Link* Adopt(Link* s, Stream* c, bool single);

@@ -6,7 +6,7 @@ namespace Buoy.Balancer.Engine;
 
 /// <inheritdoc/>
 internal sealed unsafe class TransportHost<TPoller>(
-    ShardContext shard, CarriedStreams streams, ClientDestinations destinations, Wire<TPoller> wire,
+    ShardContext shard, MultiplexedStreams streams, ClientDestinations destinations, Wire<TPoller> wire,
     Acceptor<TPoller> acceptor, StreamFlow<TPoller> flow) : TransportHost(shard, streams)
     where TPoller : struct, IPoller
 {
@@ -31,7 +31,7 @@ internal sealed unsafe class TransportHost<TPoller>(
         }
     }
 
-    public override bool HasRoom(BindConfig bind) => acceptor.HasRoom(bind);
+    public override bool HasCapacity(BindConfig bind) => acceptor.HasCapacity(bind);
 
     public override bool Admit(BindConfig bind, in DatagramPath path, IChannel channel, long handshakeMs)
     {

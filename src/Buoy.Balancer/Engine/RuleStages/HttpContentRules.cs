@@ -15,7 +15,7 @@ internal sealed class HttpContentRules(RuleList rules, bool hasDelay)
 
     /// <summary>Up to 0.3.0 these saw the response without a delay too, and what they refused stays refused.</summary>
     private readonly RuleList _verdicts = hasDelay || !rules.Any(WaitsForResponse) ? RuleList.Empty
-        : new([.. rules.Where(static r => r.Action is EndAction or SwitchModeAction or ShortResetAction)]);
+        : new([.. rules.Where(static r => r.Action is EndAction or SwitchModeAction or ResetTtlAction)]);
 
     public RuleResult Run(RuleRun run)
     {

@@ -15,9 +15,9 @@ namespace Buoy.Balancer.Engine;
 /// as rules left them, and the stream has a cursor.
 /// </summary>
 internal sealed unsafe class HttpRules<TPoller>(
-    ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickMemory sticks,
+    ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickPersistence sticks,
     PersistenceCookies cookies,
-    Deadlines deadlines, AnswerFilters filters, RuleStage stage,
+    Deadlines deadlines, ResponseFilterStage filters, RuleStage stage,
     Wire<TPoller> wire, RunQueue runQueue)
     where TPoller : struct, IPoller
 {
@@ -29,10 +29,10 @@ internal sealed unsafe class HttpRules<TPoller>(
     private readonly byte* _headOut = work.HeadOut;
     private readonly RuleStreams _streams = streams;
     private readonly SessionAccounting _accounts = accounts;
-    private readonly StickMemory _sticks = sticks;
+    private readonly StickPersistence _sticks = sticks;
     private readonly PersistenceCookies _cookies = cookies;
     private readonly Deadlines _deadlines = deadlines;
-    private readonly AnswerFilters _filters = filters;
+    private readonly ResponseFilterStage _filters = filters;
     private readonly RuleStage _stage = stage;
     private readonly Wire<TPoller> _wire = wire;
     private readonly RunQueue _runQueue = runQueue;
@@ -46,7 +46,7 @@ internal sealed unsafe class HttpRules<TPoller>(
     {
         if (st.Phase > RulePhase.Last)
         {
-            return AnswerFromCache(c, st, have, c->Backend);
+            return RespondFromCache(c, st, have, c->Backend);
         }
 
         bool again = st.IsWaiting;
@@ -132,7 +132,7 @@ internal sealed unsafe class HttpRules<TPoller>(
                 return Forward(c, run, m, have, run.Scope.CurrentProxy);
             case RuleResult.Monitor:
                 st.CountRequest(_shard.Now);
-                return Answer(c, have, headLength + body, 'L', 'R', silent: true);
+                return Respond(c, have, headLength + body, 'L', 'R', silent: true);
             case RuleResult.Wait:
                 return WaitForMore(c, run, st, m, have, headLength);
             case RuleResult.Reject or RuleResult.SilentDrop:
@@ -151,7 +151,7 @@ internal sealed unsafe class HttpRules<TPoller>(
 
                 // Who did not send its body in time has not yet asked for anything, as the log has it.
                 c->RequestAt = run.ReplyCause == 'c' ? 0 : c->RequestAt;
-                return Answer(c, have, headLength + body, run.ReplyCause, refusedIn > 0 ? refusedIn : 'R');
+                return Respond(c, have, headLength + body, run.ReplyCause, refusedIn > 0 ? refusedIn : 'R');
             case RuleResult.Upgrade:
                 return Outcome.Drop('I', 'R');
             case RuleResult.Error:
@@ -169,7 +169,7 @@ internal sealed unsafe class HttpRules<TPoller>(
 
     // A method of its own: a lambda's captures are allocated on entry, whether it is reached or not.
     private static bool AnyHolds(Condition[] conditions, SampleScope scope) =>
-        Array.Exists(conditions, condition => condition.Evaluate(scope) == Verdict.True);
+        Array.Exists(conditions, condition => condition.Evaluate(scope) == AclResult.True);
 
     private bool BuildReply(Stream* c, RuleRun run) =>
         run.ReplyWritten || run.BuildReply(run.Reply ?? _stage.ErrorPage(c, run.ReplyStatus));
@@ -188,7 +188,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         _filters.ChooseCompression(c, st, m, backend);
         if (st.Cached is not null && run.Scope.Failure is null)
         {
-            return AnswerFromCache(c, st, have, backend);
+            return RespondFromCache(c, st, have, backend);
         }
 
         if ((backend >= 0 && _config.Proxies[backend].Forwarded?.Run(run) == RuleResult.Error)
@@ -224,7 +224,7 @@ internal sealed unsafe class HttpRules<TPoller>(
     /// The reply stands in the scope's response. <paramref name="used"/> bytes of the scratch buffer are this
     /// request's.
     /// </summary>
-    private Outcome Answer(Stream* c, int have, int used, char cause, char phase, bool silent = false)
+    private Outcome Respond(Stream* c, int have, int used, char cause, char phase, bool silent = false)
     {
         TakeBodySoFar(c, have, used);
         return Outcome.Reply(cause, phase, silent);
@@ -245,7 +245,7 @@ internal sealed unsafe class HttpRules<TPoller>(
     /// </summary>
     private bool SendInterim(Stream* c, RuleRun run)
     {
-        var w = new HeadWriter(_headOut);
+        var w = new HeaderWriter(_headOut);
         w.Raw(run.GoOn ? "HTTP/1.1 100 Continue\r\n\r\n"u8 : default);
         run.GoOn = false;
         foreach (byte[] line in run.Hints)
@@ -271,14 +271,14 @@ internal sealed unsafe class HttpRules<TPoller>(
     /// </summary>
     private Outcome WaitForMore(Stream* c, RuleRun run, StreamRules st, HttpMessage m, int have, int headLength)
     {
-        int size = m.HeadSize() + RuledHead.Reserve;
+        int size = m.HeadSize() + HeaderRewriter.Reserve;
         if (!_stage.KeepFraming(run, m) || size + have - headLength > _work.ScratchSize)
         {
             return InternalError(c, 'R');
         }
 
-        var w = new HeadWriter(_headOut, _head.IsPacked);
-        RuledHead.WriteAsReceived(ref w, m);
+        var w = new HeaderWriter(_headOut, _head.IsPacked);
+        HeaderRewriter.WriteAsReceived(ref w, m);
         w.Raw(_scratch + headLength, have - headLength);
         return Hold(c, st, &c->Client, _headOut, w.Length);
     }
@@ -301,7 +301,7 @@ internal sealed unsafe class HttpRules<TPoller>(
     /// <summary>
     /// A kept answer stands for the server's: rules of responses run on it as on one of a server (manual 6).
     /// </summary>
-    private Outcome AnswerFromCache(Stream* c, StreamRules st, int have, int backend)
+    private Outcome RespondFromCache(Stream* c, StreamRules st, int have, int backend)
     {
         c->RequestBody = _head.RequestBody;
         int used = _head.Length + Math.Max(0, _work.ReadBody(ref c->RequestBody, _head.Length, have, out _, out _));
@@ -313,7 +313,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         }
 
         var run = _streams.FillScope(c, st);
-        if (!AnswerFilters.LoadCached(run, st))
+        if (!ResponseFilterStage.LoadCached(run, st))
         {
             return InternalError(c, 'R');
         }
@@ -322,18 +322,18 @@ internal sealed unsafe class HttpRules<TPoller>(
         run.Begin(run.Scope.Response, st);
         run.NothingMore = true;
         var result = _stage.RunResponse(c, run, st);
-        if (result == RuleResult.Wait && run.Message.HeadSize() + RuledHead.Reserve <= _work.ScratchSize)
+        if (result == RuleResult.Wait && run.Message.HeadSize() + HeaderRewriter.Reserve <= _work.ScratchSize)
         {
-            var w = new HeadWriter(_headOut);
-            RuledHead.WriteResponse(ref w, run.Message, hopByHop: true);
+            var w = new HeaderWriter(_headOut);
+            HeaderRewriter.WriteResponse(ref w, run.Message, hopByHop: true);
             w.End();
             st.CachedHeaders = Reply.FromFile(new ReadOnlySpan<byte>(_headOut, w.Length).ToArray());
             return st.CachedHeaders is null ? Outcome.Fail(502, 'P', 'H') : Hold(c, st, &c->Client, _scratch, have);
         }
 
         return result is RuleResult.Reply && BuildReply(c, run)
-            ? Answer(c, have, used, run.ReplyCause, 'H')
-            : result is RuleResult.Continue or RuleResult.Stop ? Answer(c, have, used, 'L', 'R')
+            ? Respond(c, have, used, run.ReplyCause, 'H')
+            : result is RuleResult.Continue or RuleResult.Stop ? Respond(c, have, used, 'L', 'R')
             : result == RuleResult.Error ? InternalError(c, 'H') : Outcome.Fail(502, 'P', 'H');
     }
 
@@ -355,7 +355,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         var m = run.Scope.Response;
         run.Scope.IsResponse = true;
         LoadResponse(c, run, have);
-        st.AnswerMinor = _head.Minor;
+        st.ResponseMinor = _head.Minor;
         st.ServerStatus = again ? st.ServerStatus : _head.Status;
         var frontend = _config.Proxies[c->Frontend].Rules;
         if (frontend is { ResponseCaptures.Length: > 0 } && !again)
@@ -406,7 +406,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         }
 
         bool good = _stage.RunAfterResponse(c, run, st);
-        c->Client.Flags |= m.SaysClose ? LinkFlags.CloseAfter : LinkFlags.None;
+        c->Client.Flags |= m.HasClose ? LinkFlags.CloseAfter : LinkFlags.None;
         if (good)
         {
             _ = _stage.KeepFraming(run, m, response: true);
@@ -435,7 +435,7 @@ internal sealed unsafe class HttpRules<TPoller>(
     private bool ApplyCookies(Stream* c, RuleRun run, StreamRules st, ref int have, out Outcome next)
     {
         var m = run.Scope.Response;
-        c->Client.Flags |= m.SaysClose ? LinkFlags.CloseAfter : LinkFlags.None;
+        c->Client.Flags |= m.HasClose ? LinkFlags.CloseAfter : LinkFlags.None;
         _ = _stage.KeepFraming(run, m, response: true);
         if (!_stage.RewriteHead(m, response: true, ref have))
         {
@@ -447,7 +447,7 @@ internal sealed unsafe class HttpRules<TPoller>(
             return false;
         }
 
-        var w = new HeadWriter(_headOut, _head.IsPacked);
+        var w = new HeaderWriter(_headOut, _head.IsPacked);
         w.StatusLine(_head.VersionIn(_scratch), _head.Status, new(_scratch + _head.Target, _head.TargetLength));
         _cookies.WriteFields(ref w, c);
         w.End();
@@ -512,13 +512,13 @@ internal sealed unsafe class HttpRules<TPoller>(
     {
         int behind = have - _head.Length;
         _ = _stage.KeepFraming(run, m, response: true);
-        if (m.HeadSize() + RuledHead.Reserve + behind > _work.ScratchSize)
+        if (m.HeadSize() + HeaderRewriter.Reserve + behind > _work.ScratchSize)
         {
             return Outcome.Fail(502, 'P', 'H');
         }
 
-        var w = new HeadWriter(_headOut, _head.IsPacked);
-        RuledHead.WriteResponse(ref w, m, hopByHop: true);
+        var w = new HeaderWriter(_headOut, _head.IsPacked);
+        HeaderRewriter.WriteResponse(ref w, m, hopByHop: true);
         w.End();
         w.Raw(_scratch + _head.Length, behind);
         return Hold(c, st, c->ServerLink, _headOut, w.Length);

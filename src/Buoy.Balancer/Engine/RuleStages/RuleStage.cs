@@ -25,7 +25,7 @@ internal sealed unsafe class RuleStage
     private readonly byte* _scratch;
     private readonly byte* _headOut;
     private readonly ClientDestinations _destinations;
-    private readonly StickMemory _sticks;
+    private readonly StickPersistence _sticks;
     private readonly ServerChooser _chooser;
     private readonly LocalPages _pages;
     /// <summary>By backend: waits for the body, which the frontend did not know to be needed.</summary>
@@ -34,7 +34,8 @@ internal sealed unsafe class RuleStage
     private readonly Dictionary<string, int> _backendNames = [];
 
     public RuleStage(
-        ShardContext shard, Workspace work, ClientDestinations destinations, StickMemory sticks, ServerChooser chooser,
+        ShardContext shard, Workspace work, ClientDestinations destinations, StickPersistence sticks,
+        ServerChooser chooser,
         LocalPages pages)
     {
         _shard = shard;
@@ -60,7 +61,7 @@ internal sealed unsafe class RuleStage
 
     public void ApplySettings(Stream* c, RuleRun run)
     {
-        AnswerFilters.MarkLinks(c, run.Stream);
+        ResponseFilterStage.MarkLinks(c, run.Stream);
         if (run.AddressChanged)
         {
             c->Address = run.Scope.Source;
@@ -105,7 +106,7 @@ internal sealed unsafe class RuleStage
         CaptureHeaders(rules.RequestCaptures, m, st.Captures.Request);
     }
 
-    public static void CaptureHeaders(CaptureSlot[] slots, HttpMessage m, ArraySegment<KeptText> into)
+    public static void CaptureHeaders(CaptureSlot[] slots, HttpMessage m, ArraySegment<RetainedText> into)
     {
         for (int i = 0; i < slots.Length; i++)
         {
@@ -126,7 +127,7 @@ internal sealed unsafe class RuleStage
     }
 
     /// <summary>capture cookie: the pair whose beginning is as asked for, cut.</summary>
-    public void CaptureCookie(CaptureSlot slot, HttpMessage m, ReadOnlySpan<byte> field, KeptText into)
+    public void CaptureCookie(CaptureSlot slot, HttpMessage m, ReadOnlySpan<byte> field, RetainedText into)
     {
         into.Clear();
         for (int l = m.Find(field); l >= 0; l = m.Find(field, l + 1))
@@ -182,7 +183,7 @@ internal sealed unsafe class RuleStage
         bool fails = false;
         foreach (var condition in rules.MonitorFail)
         {
-            fails |= condition.Evaluate(run.Scope) == Verdict.True;
+            fails |= condition.Evaluate(run.Scope) == AclResult.True;
         }
 
         return run.Scope.Failure is null && ErrorPage(c, fails ? 503 : 200).Write(run);
@@ -324,7 +325,7 @@ internal sealed unsafe class RuleStage
 
     private RuleList? BodyWait(Stream* c, ProxyConfig backend)
     {
-        if (!backend.BufferRequest && !(_chooser.LooksAtBody(backend.Index) && c->Has(StreamFlags.PostRequest)))
+        if (!backend.BufferRequest && !(_chooser.ReadsBody(backend.Index) && c->Has(StreamFlags.PostRequest)))
         {
             return null;
         }
@@ -338,11 +339,11 @@ internal sealed unsafe class RuleStage
     {
         var frontend = _config.Proxies[c->Frontend];
         var (rules, index) = (frontend.Rules?.Backends ?? [], frontend.Rules?.BackendIndex);
-        var walk = new ConditionIndex.Walk(index, stackalloc ulong[index?.Room ?? 0]);
+        var walk = new ConditionIndex.Walk(index, stackalloc ulong[index?.ScratchWords ?? 0]);
         for (int i = 0; (i = walk.Next(run.Scope, i)) < rules.Length; i++)
         {
             var rule = rules[i];
-            if (rule.Condition is { } condition && condition.Evaluate(run.Scope) != Verdict.True)
+            if (rule.Condition is { } condition && condition.Evaluate(run.Scope) != AclResult.True)
             {
                 continue;
             }
@@ -441,20 +442,20 @@ internal sealed unsafe class RuleStage
     public bool RewriteHead(HttpMessage m, bool response, ref int have)
     {
         int behind = have - _head.Length;
-        if (m.HeadSize() + RuledHead.Reserve > Math.Min(_work.HeadLimit, _work.ScratchRoom - behind))
+        if (m.HeadSize() + HeaderRewriter.Reserve > Math.Min(_work.HeadLimit, _work.ScratchCapacity - behind))
         {
             return false;
         }
 
-        var w = new HeadWriter(_headOut, _head.IsPacked);
+        var w = new HeaderWriter(_headOut, _head.IsPacked);
         if (response)
         {
-            RuledHead.WriteResponse(ref w, m, hopByHop: true);
+            HeaderRewriter.WriteResponse(ref w, m, hopByHop: true);
             w.End();
         }
         else
         {
-            RuledHead.WriteAsReceived(ref w, m);
+            HeaderRewriter.WriteAsReceived(ref w, m);
         }
 
         return ReplaceHead(w.Length, response, ref have);
@@ -464,12 +465,12 @@ internal sealed unsafe class RuleStage
     public bool ReplaceHead(int length, bool response, ref int have)
     {
         int behind = have - _head.Length;
-        if (length > Math.Min(_work.HeadLimit, _work.ScratchRoom - behind))
+        if (length > Math.Min(_work.HeadLimit, _work.ScratchCapacity - behind))
         {
             return false;
         }
 
-        Buffer.MemoryCopy(_scratch + _head.Length, _scratch + length, _work.ScratchRoom - length, behind);
+        Buffer.MemoryCopy(_scratch + _head.Length, _scratch + length, _work.ScratchCapacity - length, behind);
         Buffer.MemoryCopy(_headOut, _scratch, _work.ScratchSize, length);
         have = length + behind;
         _head.Trusted = true;

@@ -11,7 +11,7 @@ namespace Buoy.Balancer.Engine;
 /// of a TCP stream to HTTP (manual 4, "Proxies"): by switch-mode, or by a backend in HTTP mode.
 /// </summary>
 internal sealed unsafe class TcpRules<TPoller>(
-    ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickMemory sticks,
+    ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickPersistence sticks,
     Deadlines deadlines, RuleStage stage, Wire<TPoller> wire, RunQueue runQueue)
     where TPoller : struct, IPoller
 {
@@ -27,7 +27,7 @@ internal sealed unsafe class TcpRules<TPoller>(
     private readonly byte* _scratch = work.Scratch;
     private readonly RuleStreams _streams = streams;
     private readonly SessionAccounting _accounts = accounts;
-    private readonly StickMemory _sticks = sticks;
+    private readonly StickPersistence _sticks = sticks;
     private readonly Deadlines _deadlines = deadlines;
     private readonly RuleStage _stage = stage;
     private readonly Wire<TPoller> _wire = wire;
@@ -85,9 +85,9 @@ internal sealed unsafe class TcpRules<TPoller>(
     /// </summary>
     private int ReadFirst(Stream* c)
     {
-        if (c->Entrance->Silent > 0)
+        if (c->ListenerContext->Silent > 0)
         {
-            c->Entrance->Silent--;
+            c->ListenerContext->Silent--;
             return 0;
         }
 
@@ -99,7 +99,7 @@ internal sealed unsafe class TcpRules<TPoller>(
         }
 
         // An end is read again when it is told of; a reset can be read only once.
-        c->Entrance->Silent = r == -EAGAIN ? SilentClients : 0;
+        c->ListenerContext->Silent = r == -EAGAIN ? SilentClients : 0;
         c->Client.Flags |= r is 0 or -EAGAIN or -EINTR ? LinkFlags.None : LinkFlags.Error;
         return 0;
     }
@@ -399,7 +399,7 @@ internal sealed unsafe class TcpRules<TPoller>(
                 return Outcome.Drop('I', 'D');
         }
 
-        _sticks.StoreTcpAnswer(c, run, st);
+        _sticks.StoreTcpResponse(c, run, st);
         s->Mode = InMode.Raw;
         int have = s->InLength;
         if (have > 0)

@@ -14,7 +14,7 @@ namespace Buoy.Balancer.Engine;
 /// </para>
 /// </summary>
 internal sealed unsafe class ConnectionPool<TPoller>(
-    ShardContext shard, ClientDestinations destinations, ServerSockets sockets, ServerNames names,
+    ShardContext shard, ClientDestinations destinations, ServerSockets sockets, SniNames names,
     IMultiplexer carriers, Wire<TPoller> wire, TimerWheel wheel)
     where TPoller : struct, IPoller
 {
@@ -32,11 +32,11 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     private readonly int _id = shard.Id;
     private readonly ClientDestinations _destinations = destinations;
     private readonly ServerSockets _sockets = sockets;
-    private readonly ServerNames _names = names;
-    private readonly IMultiplexer _carriers = carriers;
+    private readonly SniNames _names = names;
+    private readonly IMultiplexer _multiplexer = carriers;
     private readonly Wire<TPoller> _wire = wire;
     private readonly TimerWheel _wheel = wheel;
-    private readonly Stack<Loan> _spareLoans = new();
+    private readonly Stack<BorrowRequest> _spareLoans = new();
 
     /// <summary>By server: the first of its list.</summary>
     private readonly nint[] _idle = new nint[shard.Servers.Count];
@@ -51,10 +51,10 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     private long _peakFrom;
 
     /// <summary>Whom kept server connections belong to, by connection, where they serve one client only.</summary>
-    private Belonging[] _belongings = [];
+    private ClientEndpoints[] _belongings = [];
 
     /// <summary>A client's address, and where it went to.</summary>
-    private struct Belonging
+    private struct ClientEndpoints
     {
         public SocketAddressBytes Source;
         public SocketAddressBytes Destination;
@@ -155,7 +155,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         _belongings[s->Index] = BelongingOf(c);
     }
 
-    private Belonging BelongingOf(Stream* c) =>
+    private ClientEndpoints BelongingOf(Stream* c) =>
         new() { Source = c->Address, Destination = _destinations.Kept(c), Bind = c->Bind };
 
     /// <summary>May a kept connection serve this client?</summary>
@@ -172,8 +172,8 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         }
 
         var (owner, client) = (_belongings[s->Index], BelongingOf(c));
-        return new ReadOnlySpan<byte>(&owner, sizeof(Belonging))
-            .SequenceEqual(new ReadOnlySpan<byte>(&client, sizeof(Belonging)));
+        return new ReadOnlySpan<byte>(&owner, sizeof(ClientEndpoints))
+            .SequenceEqual(new ReadOnlySpan<byte>(&client, sizeof(ClientEndpoints)));
     }
 
     /// <summary>
@@ -186,7 +186,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         if (_config.Servers[c->Server] is { Protocol: not null } or { Tls.IsOn: true } or { WebSockets: "h2" }
             && Shares(c) && !(webSocket && _config.Servers[c->Server].WebSocketsInHttp1))
         {
-            var stream = _carriers.Take(c);
+            var stream = _multiplexer.Take(c);
             if (stream != null)
             {
                 return stream;
@@ -364,7 +364,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     /// <summary>The client left, and with it go the connections that nobody else may use.</summary>
     public void CloseOwned(Stream* c)
     {
-        _carriers.CloseOwned(c);
+        _multiplexer.CloseOwned(c);
         foreach (nint first in _idle)
         {
             for (var s = (Link*)first; s != null;)
@@ -391,7 +391,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     /// <summary>Frees descriptors. A connection with a login stays, or its client would be logged out.</summary>
     public void CloseIdle()
     {
-        _carriers.CloseIdleServers();
+        _multiplexer.CloseIdleServers();
         foreach (nint first in _idle)
         {
             for (var s = (Link*)first; s != null;)
@@ -444,7 +444,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
             return false;
         }
 
-        var loan = _spareLoans.TryPop(out var spare) ? spare : new Loan { Borrower = _id };
+        var loan = _spareLoans.TryPop(out var spare) ? spare : new BorrowRequest { Borrower = _id };
         (loan.Stream, loan.Generation, loan.Server, loan.Fd) = (c->Client.Index, c->Client.Generation, c->Server, -1);
         loan.Proven = first && reuse == HttpReuse.Aggressive;
         loan.StaleUntil = StaleUntil(c);
@@ -459,7 +459,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         return true;
     }
 
-    public void Recycle(Loan loan) => _spareLoans.Push(loan);
+    public void Recycle(BorrowRequest loan) => _spareLoans.Push(loan);
 
     /// <summary>
     /// The next shard behind one, and before the borrower, that keeps a connection to a server; -1 = none.
@@ -469,7 +469,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         int shards = _plane.Mailboxes.Length;
         for (int i = (behind + 1) % shards; i != borrower; i = (i + 1) % shards)
         {
-            SharedMemory.Count(SharedAccess.ThreadRead);
+            SharedAccessCounter.Count(SharedAccess.ThreadRead);
             if (Volatile.Read(ref _counters.Block(i, _counters.Server(server))[(int)Counter.IdleConnections]) > 0)
             {
                 return i;
@@ -480,7 +480,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     }
 
     /// <summary>Another shard asks.</summary>
-    public void Lend(Loan loan)
+    public void Lend(BorrowRequest loan)
     {
         int next = Fill(loan) ? -1 : Lender(loan.Server, _id, loan.Borrower);
         _plane.Mailboxes[next >= 0 ? next : loan.Borrower].Post(
@@ -488,13 +488,13 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     }
 
     /// <summary>Gives up a connection that fits. It may run on the borrower's thread, while this shard waits.</summary>
-    public bool Fill(Loan loan)
+    public bool Fill(BorrowRequest loan)
     {
         for (var s = (Link*)_idle[loan.Server]; s != null; s = s->ListNext)
         {
             bool fits = s->Owner == 0 && !_names.HasKey(s) && !_sockets.IsRetired(s)
                 && (!loan.Proven || s->Has(LinkFlags.Reused));
-            bool isUsable = fits && (!TPoller.ReleasesWhileWaiting || Loan.IsQuiet(s->Fd));
+            bool isUsable = fits && (!TPoller.ReleasesWhileWaiting || BorrowRequest.IsQuiet(s->Fd));
             if (!isUsable || !_wire.Release(s))
             {
                 continue;
@@ -511,7 +511,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     }
 
     /// <summary>The answer to what this shard asked for; null = nobody had one that suits the request.</summary>
-    public Link* Borrowed(Loan loan)
+    public Link* Borrowed(BorrowRequest loan)
     {
         if (loan.Fd < 0)
         {

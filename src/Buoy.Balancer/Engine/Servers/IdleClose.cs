@@ -13,8 +13,8 @@ internal static class IdleClose
     /// <param name="hasError">All that a Unix socket tells of a reset.</param>
     /// <param name="hasStreams">A reset means unread bytes, but they may then be another request's.</param>
     public static bool HasCrossed(int fd, long sent, bool hasError, bool hasStreams) =>
-        TcpNumbers.Info(fd, out var tcp)
-            ? HasCrossed(tcp, TcpNumbers.Unacknowledged(fd), sent, hasStreams)
+        TcpSequenceState.Info(fd, out var tcp)
+            ? HasCrossed(tcp, TcpSequenceState.Unacknowledged(fd), sent, hasStreams)
             : hasError && !hasStreams;
 
     public static bool HasCrossed(in TcpInfo tcp, int unacknowledged, long sent, bool hasStreams)

@@ -206,7 +206,7 @@ internal sealed unsafe class PersistenceCookies
     }
 
     /// <summary>Writes the fields of the response in the scratch buffer, with the backend's cookie.</summary>
-    public void WriteFields(ref HeadWriter w, Stream* c)
+    public void WriteFields(ref HeaderWriter w, Stream* c)
     {
         TakeSetCookie(c);
         w.Fields(_head, _scratch, Changed);
@@ -260,7 +260,7 @@ internal sealed unsafe class PersistenceCookies
     }
 
     /// <summary>Adds the persistence cookie to the response where it is due.</summary>
-    private void InsertCookie(ref HeadWriter w, Stream* c)
+    private void InsertCookie(ref HeaderWriter w, Stream* c)
     {
         if (_plans[c->Backend] is not { Config.Mode: CookieMode.Insert } plan || c->ResponseCookie == 'P'
             || c->Server < 0 || (plan.Config.PostOnly && !c->Has(StreamFlags.PostRequest))
@@ -315,7 +315,7 @@ internal sealed unsafe class PersistenceCookies
         KeepFromCaches(ref w, c, plan);
     }
 
-    private void KeepFromCaches(ref HeadWriter w, Stream* c, CookiePlan plan)
+    private void KeepFromCaches(ref HeaderWriter w, Stream* c, CookiePlan plan)
     {
         if (plan.Config.NoCache && Cacheable(c).Response)
         {

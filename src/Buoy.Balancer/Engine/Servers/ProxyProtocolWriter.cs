@@ -39,12 +39,12 @@ internal enum ProxyHeaderOptions
 internal static class ProxyProtocolWriter
 {
     /// <summary>Longest header: IPv6 addresses, checksum, an id, TLS fields.</summary>
-    public const int Longest = 2048;
+    public const int MaxLength = 2048;
 
     /// <summary>Names come from clients: longer ones are left out.</summary>
-    private const int LongestName = 512;
+    private const int MaxName = 512;
 
-    private const int MostId = 128;
+    private const int MaxId = 128;
 
     /// <summary>A line of version 1; without addresses it is UNKNOWN.</summary>
     public static int WriteLine(Span<byte> into, IPEndPoint? source, IPEndPoint? destination)
@@ -104,7 +104,7 @@ internal static class ProxyProtocolWriter
         if ((options & ProxyHeaderOptions.UniqueId) != 0 && uniqueId is not null)
         {
             byte[] id = Encoding.Latin1.GetBytes(uniqueId);
-            at += Value(into[at..], 5, id.AsSpan(0, Math.Min(id.Length, MostId)));
+            at += Value(into[at..], 5, id.AsSpan(0, Math.Min(id.Length, MaxId)));
         }
 
         if ((options & ProxyHeaderOptions.AnyTls) != 0)
@@ -124,12 +124,12 @@ internal static class ProxyProtocolWriter
     /// <summary>The server's own TLVs; null if they cannot be made whole.</summary>
     public static unsafe byte[]? Values(ServerConfig server, SampleScope scope)
     {
-        var all = new TextDraft(scope).Room;
+        var all = new ScratchText(scope).Space;
         int at = 0;
         foreach (var (type, format) in server.ProxyValues)
         {
-            byte* value = TextDraft.Of(scope, format, out int length);
-            if (value == null || at + 3 + length > ushort.MaxValue - Longest)
+            byte* value = ScratchText.Of(scope, format, out int length);
+            if (value == null || at + 3 + length > ushort.MaxValue - MaxLength)
             {
                 _ = scope.Fail("the values of set-proxy-v2-tlv-fmt do not fit into a PROXY header");
                 return null;
@@ -177,7 +177,7 @@ internal static class ProxyProtocolWriter
     }
 
     private static int Text(Span<byte> into, byte type, string? text) =>
-        text is { Length: > 0 and <= LongestName } ? Value(into, type, Encoding.Latin1.GetBytes(text)) : 0;
+        text is { Length: > 0 and <= MaxName } ? Value(into, type, Encoding.Latin1.GetBytes(text)) : 0;
 
     private static int Value(Span<byte> into, byte type, ReadOnlySpan<byte> value)
     {
@@ -203,7 +203,7 @@ internal static class ProxyProtocolWriter
         if (version == 2)
         {
             // Without a source the header's command is LOCAL.
-            Span<byte> header = stackalloc byte[Longest];
+            Span<byte> header = stackalloc byte[MaxLength];
             var source = global.Kept.ContainsKey("pp2-never-send-local") ? from : null;
             return header[..WriteBinary(header, source, to, default, null)].ToArray();
         }

@@ -194,13 +194,13 @@ internal sealed unsafe class ServerChooser
     private uint NextSeed() => _seed = unchecked(_seed + 0x9E3779B9);
 
     /// <summary>Room at a server that persistence wants: itself, a wait, or none where too many wait already.</summary>
-    private int Ask(Stream* c, int server) => _plane.HasRoom(server) ? server
+    private int Ask(Stream* c, int server) => _plane.HasCapacity(server) ? server
         : IsWaitedForTooMuch(server, c) ? ServerPicker.None : ServerPicker.WaitFor(server);
 
     /// <summary>maxqueue; who waits already is not turned away.</summary>
     private bool IsWaitedForTooMuch(int server, Stream* c) =>
-        c->State != StreamState.Queued && _config.Servers[server].MaxQueue is > 0 and var most
-        && Volatile.Read(ref _plane.ServerQueue(server)) >= most;
+        c->State != StreamState.Queued && _config.Servers[server].MaxQueue is > 0 and var max
+        && Volatile.Read(ref _plane.ServerQueue(server)) >= max;
 
     /// <summary>
     /// option prefer-last-server: the server of the request before. As in the original only with http-reuse never: else
@@ -214,7 +214,7 @@ internal sealed unsafe class ServerChooser
                 || c->Has(StreamFlags.Authenticates)) && !c->HasKey
             && _config.Servers[server].Proxy == c->Backend
             && Volatile.Read(ref _servers[server].Eligible) == 1
-            && _plane.HasRoom(server);
+            && _plane.HasCapacity(server);
     }
 
     /// <summary>Takes the key from the request head in the scratch buffer, before it is rewritten.</summary>
@@ -280,7 +280,7 @@ internal sealed unsafe class ServerChooser
     {
         foreach (var rule in backend < 0 ? [] : _config.Proxies[backend].Rules?.Persists ?? [])
         {
-            if (rule.Condition.Evaluate(run.Scope) == Verdict.True)
+            if (rule.Condition.Evaluate(run.Scope) == AclResult.True)
             {
                 st.ForcePersist = rule.Force;
                 st.IgnorePersist = !rule.Force;
@@ -316,7 +316,7 @@ internal sealed unsafe class ServerChooser
 
         foreach (var rule in rules.Servers)
         {
-            if (rule.Condition is { } condition && condition.Evaluate(run.Scope) != Verdict.True)
+            if (rule.Condition is { } condition && condition.Evaluate(run.Scope) != AclResult.True)
             {
                 continue;
             }
@@ -341,7 +341,7 @@ internal sealed unsafe class ServerChooser
     }
 
     /// <summary>Does the choice look at the bodies of requests?</summary>
-    public bool LooksAtBody(int backend) => _keyKinds[backend] == KeyKind.RequestAndBody;
+    public bool ReadsBody(int backend) => _keyKinds[backend] == KeyKind.RequestAndBody;
 
     /// <summary>Can the algorithm choose any server of a backend?</summary>
     public bool HasAny(int backend) => _pickers[backend]!.Any;

@@ -5,7 +5,7 @@ internal enum SocksProgress { Waiting, Granted, Failed, Gone }
 /// <summary>What precedes a stream's bytes on a new connection to a server: SOCKS4 and the PROXY header.</summary>
 internal sealed unsafe class ServerPreambles<TPoller>(
     ShardContext shard, ClientDestinations destinations, SessionAccounting accounts, ServerSockets sockets,
-    ServerNames names, Wire<TPoller> wire)
+    SniNames names, Wire<TPoller> wire)
     where TPoller : struct, IPoller
 {
     /// <summary>Sends the PROXY header before anything else; false where the connection did not survive it.</summary>
@@ -24,8 +24,8 @@ internal sealed unsafe class ServerPreambles<TPoller>(
             return false;
         }
 
-        byte* header = stackalloc byte[ProxyProtocolWriter.Longest + values.Length];
-        var into = new Span<byte>(header, ProxyProtocolWriter.Longest + values.Length);
+        byte* header = stackalloc byte[ProxyProtocolWriter.MaxLength + values.Length];
+        var into = new Span<byte>(header, ProxyProtocolWriter.MaxLength + values.Length);
         var source = Sockets.Read(&c->Address);
         var destination = source is null ? null : destinations.Of(c);
         string? id = (server.ProxyOptions & ProxyHeaderOptions.UniqueId) != 0 ? accounts.UniqueId(c)?.ToString()

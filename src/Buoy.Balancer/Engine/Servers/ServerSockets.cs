@@ -11,7 +11,7 @@ namespace Buoy.Balancer.Engine;
 /// kernel's choice: the client's port or destination (configuration manual 4.2 "server"), and <c>source</c>.
 /// </summary>
 internal sealed unsafe class ServerSockets(
-    ShardContext shard, ClientDestinations destinations, RuleStreams streams, ServerNames names)
+    ShardContext shard, ClientDestinations destinations, RuleStreams streams, SniNames names)
 {
     private readonly ShardContext _shard = shard;
     private readonly Plane _plane = shard.Plane;
@@ -23,7 +23,7 @@ internal sealed unsafe class ServerSockets(
     public const int NoFreePort = int.MinValue;
 
     /// <summary>Ports of a range that are tried for one connection.</summary>
-    private const int MostPorts = 64;
+    private const int MaxPorts = 64;
 
     /// <summary>Next port of ranges, as an offset; shards begin at different ones.</summary>
     private uint _nextPort;
@@ -208,7 +208,7 @@ internal sealed unsafe class ServerSockets(
             if (c->Has(StreamFlags.MayLeave))
             {
                 // Or the floating IP has no route there: the kernel chooses, and the stream stays here.
-                SpliceSources.Withdraw(c, isTaken ? Splice.Unprotected.Full : Splice.Unprotected.NoAnswer);
+                SpliceSources.Withdraw(c, isTaken ? Splice.UnprotectedReason.Full : Splice.UnprotectedReason.NoAnswer);
             }
 
             mayLeave = false;
@@ -226,7 +226,7 @@ internal sealed unsafe class ServerSockets(
 
     /// <summary>Ports that are tried: those of the range, or the one that the kernel chooses.</summary>
     private static int Range(SourceConfig? source) =>
-        source is null || source.Port == 0 ? 1 : Math.Min(MostPorts, source.LastPort - source.Port + 1);
+        source is null || source.Port == 0 ? 1 : Math.Min(MaxPorts, source.LastPort - source.Port + 1);
 
     private SourceConfig? SourceOf(int server)
     {

@@ -67,14 +67,14 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
         SocketAddressBytes local = default;
         _ = Sockets.Write(front.Address, front.Port, &local);
         destinations.Keep(c, local);
-        long age = m.Terms.BegunAt > 0 ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - m.Terms.BegunAt : 0;
+        long age = m.Settings.BegunAt > 0 ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - m.Settings.BegunAt : 0;
 
         // It may be older than this machine's clock, and a time that is not above 0 means "not yet".
         c->Begin = c->IdleFrom = shard.Now - Math.Max(0, age);
         c->RequestAt = c->QueueAt = c->ConnectAt = Math.Max(1, c->Begin);
         c->State = StreamState.Spliced;
         c->Flags |= StreamFlags.InTransaction;
-        var server = ServerOf(m.Terms.ServerKey, to, shard.Config.Proxies[c->Frontend]);
+        var server = ServerOf(m.Settings.ServerKey, to, shard.Config.Proxies[c->Frontend]);
         if (server is not null)
         {
             accounts.EnterBackend(c, server.Proxy);
@@ -96,7 +96,7 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
         // The process before a reload may have accepted for a moment longer.
         if (shard.Config.Global.HardStopAfter is > 0 and var limit && shard.Plane.State.ReloadedAt is { } reload)
         {
-            CloseIf(m.Tag, (long)limit, 'K', () => m.Terms.BegunAt < reload + SettleMs);
+            CloseIf(m.Tag, (long)limit, 'K', () => m.Settings.BegunAt < reload + SettleMs);
         }
     }
 
@@ -113,7 +113,7 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
             if (c != null && reason())
             {
                 c->NoteEnd(cause, '-');
-                shard.Plane.Splices!.Send(new SpliceMessage(SpliceWord.Close, tag));
+                shard.Plane.Splices!.Send(new SpliceMessage(SpliceMessageKind.Close, tag));
             }
         }
 
@@ -142,7 +142,7 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
         }
 
         // Generated lists give a name to another machine, and earlier releases name no server.
-        bool IsThere(ServerConfig s) => at.Equals(SpliceTrials.AddressOf(shard.Servers[s.Index]));
+        bool IsThere(ServerConfig s) => at.Equals(SpliceProbes.AddressOf(shard.Servers[s.Index]));
         return _servers.GetValueOrDefault(key) is { } named
             ? config.Proxies[named.Proxy].Servers.Prepend(named).FirstOrDefault(IsThere, named)
             : all.Where(IsThere).OrderBy(s => s.Proxy != (frontend.DefaultBackend ?? frontend.Index)).FirstOrDefault();

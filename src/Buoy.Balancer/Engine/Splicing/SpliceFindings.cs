@@ -13,7 +13,7 @@ internal sealed class SpliceFindings(
     BalancerConfig config, SpliceSources sources, EventLoop loop, Action<SpliceMessage> send)
 {
     /// <summary>A report reads each trial. So the pause before it grows with their number.</summary>
-    private const int LeastPauseMs = 100, TrialsPerMs = 100;
+    private const int MinPauseMs = 100, ProbesPerMs = 100;
 
     private EventLoop.LoopTimer? _due;
 
@@ -21,11 +21,11 @@ internal sealed class SpliceFindings(
     {
         if (_due is not { Pending: true })
         {
-            _due = loop.Schedule(LeastPauseMs + (config.Servers.Count * sources.Fronts.Count / TrialsPerMs), Report);
+            _due = loop.Schedule(MinPauseMs + (config.Servers.Count * sources.Fronts.Count / ProbesPerMs), Report);
         }
     }
 
-    private void Report() => send(new SpliceMessage(SpliceWord.Findings)
+    private void Report() => send(new SpliceMessage(SpliceMessageKind.Findings)
     {
         ForServer = BackendFinding.Write(sources.Fronts.Count == 0 ? null : Find()),
     });
@@ -37,9 +37,9 @@ internal sealed class SpliceFindings(
         var sections = config.Proxies.Where(static p => p is { Disabled: false, Mode: ProxyMode.Tcp, Udp: null });
         foreach (var section in sections)
         {
-            if (ProtectionObstacles.Of(section) is [_, ..] keywords)
+            if (ProtectionBlockers.Of(section) is [_, ..] keywords)
             {
-                yield return new BackendFinding(section.Name, "", Unprotected.None, string.Join(", ", keywords));
+                yield return new BackendFinding(section.Name, "", UnprotectedReason.None, string.Join(", ", keywords));
                 continue;
             }
 
@@ -49,7 +49,7 @@ internal sealed class SpliceFindings(
                            where binds.Exists(bind => Accepts(bind.EndPoint?.Address, front))
                            from server in servers[section.Index]
                            let found = sources.ObstacleOf(front, server)
-                           where found.Reason != Unprotected.None
+                           where found.Reason != UnprotectedReason.None
                            select new BackendFinding(section.Name, $"{front}", found.Reason, $"{found.Server}");
             foreach (var finding in findings.DistinctBy(static f => f.Reason))
             {

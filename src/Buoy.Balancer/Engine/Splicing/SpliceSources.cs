@@ -22,8 +22,8 @@ internal sealed unsafe class SpliceSources
     private const int BusyRate = 100;
 
     /// <summary>What a socket may hold unsent until the hand-over: a slow reader must take all of it first.</summary>
-    private const int MostUnsent = 1 << 16;
-    private const int MostTries = 8;
+    private const int MaxUnsent = 1 << 16;
+    private const int MaxTries = 8;
 
     /// <summary>A connect is late after so many round trips, but not before so many ms.</summary>
     private const int LateTrips = 3, LateMs = 100;
@@ -31,21 +31,21 @@ internal sealed unsafe class SpliceSources
     /// <summary>The kernel has repeated a lost SYN by then, ms.</summary>
     private const int RepeatedMs = 1100;
     private readonly BalancerState _state;
-    private readonly SpliceTrials _trials;
+    private readonly SpliceProbes _trials;
     private readonly bool[] _sensitive, _kubernetes;
 
     /// <summary>By shard, then by frontend.</summary>
     private readonly (long Second, int Now, int Before)[] _rates;
 
-    private volatile KnownFronts _known = new(SpliceFronts.None, false, 0, null, 0);
+    private volatile KnownFloatingIps _known = new(ProtectionScope.None, false, 0, null, 0);
 
     public SpliceSources(BalancerState state, EventLoop loop)
     {
         var config = state.Config;
         _state = state;
-        _trials = new SpliceTrials(state, loop, NextPort, IsWanted);
-        _sensitive = [.. config.Proxies.Select(p => p.HasBackend && AddressSensitivity.Of(config, p.Index) != null)];
-        _kubernetes = [.. config.Proxies.Select(p => p.HasBackend && AddressSensitivity.IsKubernetes(config, p))];
+        _trials = new SpliceProbes(state, loop, NextPort, IsWanted);
+        _sensitive = [.. config.Proxies.Select(p => p.HasBackend && SourceSensitivity.Of(config, p.Index) != null)];
+        _kubernetes = [.. config.Proxies.Select(p => p.HasBackend && SourceSensitivity.IsKubernetes(config, p))];
         _rates = new (long, int, int)[config.Proxies.Count];
     }
 
@@ -81,34 +81,34 @@ internal sealed unsafe class SpliceSources
     }
 
     /// <summary>What the daemon allows from now on; on the loop.</summary>
-    public void Use(SpliceFronts fronts, bool namesPaths)
+    public void Use(ProtectionScope fronts, bool namesPaths)
     {
         var former = _known;
-        _known = new KnownFronts(fronts, namesPaths, _state.Servers.Count, former, MonotonicMs());
+        _known = new KnownFloatingIps(fronts, namesPaths, _state.Servers.Count, former, MonotonicMs());
         foreach (var front in _known.Own.Except(former.Own))
         {
             _trials.TryAll(front);
         }
     }
 
-    /// <inheritdoc cref="SpliceTrials.Concluded"/>
-    public void OnTrial(Action concluded) => _trials.Concluded = concluded;
+    /// <inheritdoc cref="SpliceProbes.Concluded"/>
+    public void OnProbe(Action concluded) => _trials.Concluded = concluded;
 
     /// <summary>
     /// What a new client of a floating IP would meet on its way to a server. None also where that is not known yet, the
     /// server gets no clients, or the setting leaves its backend out.
     /// </summary>
-    public (Unprotected Reason, IPAddress? Server) ObstacleOf(IPAddress front, int server)
+    public (UnprotectedReason Reason, IPAddress? Server) ObstacleOf(IPAddress front, int server)
     {
         var (known, backend) = (_known, _state.Config.Servers[server].Proxy);
         if (known.Find(WireAddress.Of(front)) is not { } local || LeftOut(local, backend) is not null
             || _state.Servers[server].Eligible == 0 || _trials.TargetOf(server) is not { At: { } at } target)
         {
-            return (Unprotected.None, null);
+            return (UnprotectedReason.None, null);
         }
 
-        var trial = TrialOf(known, local, target, backend);
-        return trial is { Responds: true } or { IsWorthWaiting: true } ? (Unprotected.None, null)
+        var trial = ProbeOf(known, local, target, backend);
+        return trial is { Responds: true } or { IsWorthWaiting: true } ? (UnprotectedReason.None, null)
             : (WhyNot(known, local, target, trial, backend, isClientOnNode: false), at.Address);
     }
 
@@ -124,19 +124,19 @@ internal sealed unsafe class SpliceSources
 
         var address = FrontOf(c);
         return known.Find(address) is not { } local ? known.IsArriving(address, now)
-            : TrialOf(known, local, target, c->Backend) is { } trial && _trials.Await(trial, now);
+            : ProbeOf(known, local, target, c->Backend) is { } trial && _trials.Await(trial, now);
     }
 
     /// <summary>Prepares a stream's socket to its server, and notes in the stream what became of that.</summary>
     public void Bind(Stream* c, int fd, long now)
     {
-        c->Unprotected = !IsPlain(c) ? Unprotected.None : Bind(c, fd);
-        c->Set(StreamFlags.MayLeave, c->Unprotected == Unprotected.Young);
+        c->Unprotected = !IsPlain(c) ? UnprotectedReason.None : Bind(c, fd);
+        c->Set(StreamFlags.MayLeave, c->Unprotected == UnprotectedReason.Young);
         c->Set(StreamFlags.LeavesAtOnce, c->Has(StreamFlags.MayLeave) && !IsBusy(c->Frontend, now) && !IsPaused);
         if (c->Has(StreamFlags.LeavesAtOnce))
         {
-            TcpNumbers.LimitUnsent(c->Client.Fd, MostUnsent);
-            TcpNumbers.LimitUnsent(fd, MostUnsent);
+            TcpSequenceState.LimitUnsent(c->Client.Fd, MaxUnsent);
+            TcpSequenceState.LimitUnsent(fd, MaxUnsent);
         }
     }
 
@@ -151,25 +151,25 @@ internal sealed unsafe class SpliceSources
             && (late >= RepeatedMs || Doubt(c) is not { } trial || !(_trials.Await(trial, now) || trial.Responds));
     }
 
-    /// <inheritdoc cref="SpliceTrials.Doubt"/>
-    public SpliceTrials.Trial? Doubt(Stream* c) =>
-        TrialOf(c) is { } trial ? _trials.Doubt(trial, c->ServerLink->LastActivity) : null;
+    /// <inheritdoc cref="SpliceProbes.Doubt"/>
+    public SpliceProbes.SourceProbe? Doubt(Stream* c) =>
+        ProbeOf(c) is { } trial ? _trials.Doubt(trial, c->ServerLink->LastActivity) : null;
 
-    /// <inheritdoc cref="SpliceTrials.Recheck"/>
+    /// <inheritdoc cref="SpliceProbes.Recheck"/>
     public void Recheck(Stream* c)
     {
-        if (TrialOf(c) is { } trial)
+        if (ProbeOf(c) is { } trial)
         {
             _trials.Recheck(trial, c->ServerLink->LastActivity);
         }
     }
 
     /// <summary>Undoes what was noted in a stream for a connect from the floating IP.</summary>
-    public static void Withdraw(Stream* c, Unprotected reason)
+    public static void Withdraw(Stream* c, UnprotectedReason reason)
     {
         if (c->Has(StreamFlags.LeavesAtOnce))
         {
-            TcpNumbers.LimitUnsent(c->Client.Fd, 0);
+            TcpSequenceState.LimitUnsent(c->Client.Fd, 0);
         }
 
         c->Flags &= ~(StreamFlags.MayLeave | StreamFlags.LeavesAtOnce);
@@ -180,13 +180,13 @@ internal sealed unsafe class SpliceSources
     public Flow PathOf(IPAddress source, IPEndPoint server) =>
         _known.NamesPaths ? Flow.Between(source, server) : default;
 
-    private Unprotected Bind(Stream* c, int fd)
+    private UnprotectedReason Bind(Stream* c, int fd)
     {
         var known = _known;
         if (known.IsEmpty || known.Find(FrontOf(c)) is not { } local)
         {
             // It is only counted if its address gets protection later.
-            return Unprotected.NoAnswer;
+            return UnprotectedReason.NoAnswer;
         }
 
         var front = local.Front.Address;
@@ -194,55 +194,57 @@ internal sealed unsafe class SpliceSources
         bool v6 = front.AddressFamily == AddressFamily.InterNetworkV6;
         if (_state.Config.Servers[c->Server].Tls.IsOn)
         {
-            return Unprotected.Terminated;
+            return UnprotectedReason.Terminated;
         }
 
-        var trial = TrialOf(known, local, target, c->Backend);
-        if (trial is not { Responds: true, Front.Address: var source } || known.Nodes.Contains(AddressOf(&c->Address)))
+        var trial = ProbeOf(known, local, target, c->Backend);
+        if (trial is not { Responds: true, ProbedIp.Address: var source }
+            || known.Nodes.Contains(AddressOf(&c->Address)))
         {
             return WhyNot(known, local, target, trial, c->Backend, known.Nodes.Contains(AddressOf(&c->Address)));
         }
 
-        _ = TcpNumbers.Info(c->Client.Fd, out var client);
-        if (HandoverRules.Forecast(client, target.Info, v6) is not Unprotected.None and var obstacle)
+        _ = TcpSequenceState.Info(c->Client.Fd, out var client);
+        if (HandoverRules.Forecast(client, target.Info, v6) is not UnprotectedReason.None and var obstacle)
         {
             return obstacle;
         }
 
         int one = 1;
         _ = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(int));
-        for (int i = 0; i < MostTries && NextPort(source, target.At!) is > 0 and var port; i++)
+        for (int i = 0; i < MaxTries && NextPort(source, target.At!) is > 0 and var port; i++)
         {
             SocketAddressBytes address;
             uint length = Sockets.Write(source, port, &address);
             if (bind(fd, &address, length) == 0)
             {
                 ClientOptions.Mirror(client, fd, v6, target.Info.AdvertisedMss + target.Info.OptionBytes);
-                return Unprotected.Young;
+                return UnprotectedReason.Young;
             }
         }
 
-        return Unprotected.Full;
+        return UnprotectedReason.Full;
     }
 
     /// <summary>Why a server is not connected from a floating IP.</summary>
-    private Unprotected WhyNot(
-        KnownFronts known, KnownFronts.Local local, SpliceTrials.Target target, SpliceTrials.Trial? trial, int backend,
+    private UnprotectedReason WhyNot(
+        KnownFloatingIps known, KnownFloatingIps.Local local, SpliceProbes.Target target,
+        SpliceProbes.SourceProbe? trial, int backend,
         bool isClientOnNode) =>
-        target.At is null || target.At.AddressFamily != local.Front.Address.AddressFamily ? Unprotected.Source
+        target.At is null || target.At.AddressFamily != local.Front.Address.AddressFamily ? UnprotectedReason.Source
         : LeftOut(local, backend) is { } reason ? reason
-        : IsOnNode(known, target.At.Address) || isClientOnNode ? Unprotected.OnNode
-        : known.IsEncrypted(target.At.Address) ? Unprotected.Encrypted
-        : trial is { IsTranslated: true } ? Unprotected.Unseen
-        : local.IsShared ? Unprotected.NoReturnAddress : Unprotected.NoAnswer;
+        : IsOnNode(known, target.At.Address) || isClientOnNode ? UnprotectedReason.OnNode
+        : known.IsEncrypted(target.At.Address) ? UnprotectedReason.Encrypted
+        : trial is { IsTranslated: true } ? UnprotectedReason.Unseen
+        : local.IsShared ? UnprotectedReason.NoReturnAddress : UnprotectedReason.NoAnswer;
 
-    private SpliceTrials.Trial? TrialOf(Stream* c) =>
+    private SpliceProbes.SourceProbe? ProbeOf(Stream* c) =>
         _known is { IsEmpty: false } known && known.Find(FrontOf(c)) is { } local
-            ? TrialOf(known, local, _trials.TargetOf(c->Server), c->Backend) : null;
+            ? ProbeOf(known, local, _trials.TargetOf(c->Server), c->Backend) : null;
 
     /// <summary>The trial of the address from which a client of a floating IP would be connected to a server.</summary>
-    private SpliceTrials.Trial? TrialOf(
-        KnownFronts known, KnownFronts.Local local, SpliceTrials.Target target, int backend)
+    private SpliceProbes.SourceProbe? ProbeOf(
+        KnownFloatingIps known, KnownFloatingIps.Local local, SpliceProbes.Target target, int backend)
     {
         if (!local.IsShared)
         {
@@ -255,7 +257,7 @@ internal sealed unsafe class SpliceSources
         }
 
         // All nodes have this floating IP, so the server must respond to another one.
-        SpliceTrials.Trial? first = null;
+        SpliceProbes.SourceProbe? first = null;
         foreach (var front in known.Own)
         {
             var trial = _trials.Of(front, target);
@@ -270,17 +272,17 @@ internal sealed unsafe class SpliceSources
         return first;
     }
 
-    private bool IsWanted(SpliceTrials.Front front, int server, IPAddress at) =>
+    private bool IsWanted(SpliceProbes.ProbedIp front, int server, IPAddress at) =>
         _known is var known && known.Find(WireAddress.Of(front.Address)) is { IsShared: false } local
         && local.Front == front && LeftOut(local, _state.Config.Servers[server].Proxy) is null
         && !IsOnNode(known, at) && !known.IsEncrypted(at);
 
     /// <summary>Why a floating IP's setting leaves a backend out; null: it does not.</summary>
-    private Unprotected? LeftOut(KnownFronts.Local local, int backend) =>
-        local.IsForKubernetes && !_kubernetes[backend] ? Unprotected.NotKubernetes
-        : local.IsAuto && _sensitive[backend] ? Unprotected.AddressMatters : null;
+    private UnprotectedReason? LeftOut(KnownFloatingIps.Local local, int backend) =>
+        local.IsForKubernetes && !_kubernetes[backend] ? UnprotectedReason.NotKubernetes
+        : local.IsAuto && _sensitive[backend] ? UnprotectedReason.AddressMatters : null;
 
-    private static bool IsOnNode(KnownFronts known, IPAddress server) =>
+    private static bool IsOnNode(KnownFloatingIps known, IPAddress server) =>
         IPAddress.IsLoopback(server) || known.Nodes.Contains(WireAddress.Of(server));
 
     /// <summary>All threads share the count. It stops at the limit, and a race only loses one.</summary>

@@ -6,8 +6,8 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Streams that only pass bytes leave the shard: the kernel passes them on (<see cref="SpliceDesk"/>). Here stays what
-/// is counted, limited and logged of them, until the node's daemon tells that they are over.
+/// Streams that only pass bytes leave the shard: the kernel passes them on (<see cref="SpliceDaemonClient"/>). Here
+/// stays what is counted, limited and logged of them, until the node's daemon tells that they are over.
 /// </summary>
 internal sealed unsafe class SplicedStreams<TPoller>(
     ShardContext shard, RuleStreams streams, Deadlines deadlines, Wire<TPoller> wire, SessionAccounting accounts,
@@ -15,7 +15,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     where TPoller : struct, IPoller
 {
     /// <summary>What fits into one message to the daemon, for each direction.</summary>
-    private const int MostPending = 80_000;
+    private const int MaxPending = 80_000;
     private readonly ShardContext _shard = shard;
     private readonly RuleStreams _streams = streams;
     private readonly Deadlines _deadlines = deadlines;
@@ -30,13 +30,13 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     {
         var s = c->ServerLink;
         c->Unprotected = Obstacle(c, s);
-        if (c->Unprotected is Unprotected.Terminated or Unprotected.Closing)
+        if (c->Unprotected is UnprotectedReason.Terminated or UnprotectedReason.Closing)
         {
             c->Flags &= ~StreamFlags.MayLeave;
         }
 
         // A TLS hello is kept until the server has answered, for another server.
-        if (c->Unprotected != Unprotected.Young || _shard.Now < SpliceSources.DueOf(c)
+        if (c->Unprotected != UnprotectedReason.Young || _shard.Now < SpliceSources.DueOf(c)
             || (c->HoldLength > 0 && c->BytesOut == 0) || !Rests(&c->Client) || !Rests(s)
             || !(_wire.Settle(&c->Client) & _wire.Settle(s)) || !_wire.Release(&c->Client))
         {
@@ -67,20 +67,21 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     }
 
     /// <summary>Ends one there; what became of it is told as of any other.</summary>
-    public void Close(Stream* c) => _shard.Plane.Splices!.Send(new SpliceMessage(SpliceWord.Close, _adopted.TagOf(c)));
+    public void Close(Stream* c) =>
+        _shard.Plane.Splices!.Send(new SpliceMessage(SpliceMessageKind.Close, _adopted.TagOf(c)));
 
     /// <inheritdoc cref="AdoptedStreams{TPoller}.Forget"/>
     public void Forget() => _adopted.Forget();
 
     /// <summary>The streams that would end with this node, by their address and the reason.</summary>
-    public Dictionary<(WireAddress, Unprotected), int> Census()
+    public Dictionary<(WireAddress, UnprotectedReason), int> Census()
     {
-        var counts = new Dictionary<(WireAddress, Unprotected), int>();
+        var counts = new Dictionary<(WireAddress, UnprotectedReason), int>();
         for (int i = 0; i < _shard.Clients.Capacity; i++)
         {
             var c = (Stream*)_shard.Clients[i];
             if (c->Client.Kind != LinkKind.Client || c->Client.Has(LinkFlags.Dead | LinkFlags.InEnd)
-                || c->State == StreamState.Spliced || c->Unprotected == Unprotected.None)
+                || c->State == StreamState.Spliced || c->Unprotected == UnprotectedReason.None)
             {
                 continue;
             }
@@ -105,10 +106,10 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     /// The daemon tells what became of a stream. It is null where that left meanwhile; the outcome is null where it
     /// simply ended.
     /// </summary>
-    public Stream* Told(SpliceMessage m, out Outcome? next)
+    public Stream* OnMessage(SpliceMessage m, out Outcome? next)
     {
         next = null;
-        if (m.Word == SpliceWord.Adopt)
+        if (m.Kind == SpliceMessageKind.Adopt)
         {
             _adopted.Adopt(m);
             return null;
@@ -117,7 +118,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
         var c = _adopted.Take(m.Tag);
         if (c == null || c->State != StreamState.Spliced)
         {
-            if (m.Word == SpliceWord.Returned)
+            if (m.Kind == SpliceMessageKind.Returned)
             {
                 _ = close(m.ClientFd);
                 _ = close(m.ServerFd);
@@ -142,7 +143,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
                 break;
         }
 
-        next = m is { Word: SpliceWord.Returned, ClientFd: >= 0 } ? TakeBack(c, m) : null;
+        next = m is { Kind: SpliceMessageKind.Returned, ClientFd: >= 0 } ? TakeBack(c, m) : null;
         return c;
     }
 
@@ -157,7 +158,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
         c->Client.Fd = m.ClientFd;
         c->Client.Flags = (c->Client.Flags & ~LinkFlags.ReadReady) | LinkFlags.WriteReady;
         c->Unprotected = m.Reason;
-        c->Set(StreamFlags.MayLeave, m.Reason == Unprotected.Young);
+        c->Set(StreamFlags.MayLeave, m.Reason == UnprotectedReason.Young);
         c->State = StreamState.Joined;
         bool lives = _wire.Watch(&c->Client) && _wire.Watch(s);
         fixed (byte* forServer = m.ForServer, forClient = m.ForClient)
@@ -181,30 +182,30 @@ internal sealed unsafe class SplicedStreams<TPoller>(
         return Next.Wait;
     }
 
-    /// <summary>What keeps it here; <see cref="Unprotected.Young"/>: nothing but time.</summary>
-    private Unprotected Obstacle(Stream* c, Link* s)
+    /// <summary>What keeps it here; <see cref="UnprotectedReason.Young"/>: nothing but time.</summary>
+    private UnprotectedReason Obstacle(Stream* c, Link* s)
     {
         const LinkFlags ends = LinkFlags.InEnd | LinkFlags.OutEnd | LinkFlags.Error | LinkFlags.ReadHangUp;
         var both = c->Client.Flags | s->Flags;
         return (both & (LinkFlags.Channeled | LinkFlags.Filtered)) != 0
-            ? Unprotected.Terminated
-            : (both & ends) != 0 ? Unprotected.Closing
-            : c->BytesIn + c->BytesOut == 0 ? Unprotected.Silent
-            : _shard.Plane.Splices!.Sources.IsPaused ? Unprotected.Successor : Unprotected.Young;
+            ? UnprotectedReason.Terminated
+            : (both & ends) != 0 ? UnprotectedReason.Closing
+            : c->BytesIn + c->BytesOut == 0 ? UnprotectedReason.Silent
+            : _shard.Plane.Splices!.Sources.IsPaused ? UnprotectedReason.Successor : UnprotectedReason.Young;
     }
 
     private SpliceMessage OfferOf(Stream* c, Link* s)
     {
-        var (client, server) = _deadlines.TermsOf(c);
+        var (client, server) = _deadlines.SettingsOf(c);
         long begun = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (_shard.Now - c->Begin);
         ulong key = AdoptedStreams<TPoller>.KeyOf(_shard.Config, _shard.Config.Servers[c->Server]);
-        var ends = Linux.TcpNumbers.EndsOf(s->Fd);
-        return new SpliceMessage(SpliceWord.Offer, _adopted.TagOf(c))
+        var ends = Linux.TcpSequenceState.EndsOf(s->Fd);
+        return new SpliceMessage(SpliceMessageKind.Offer, _adopted.TagOf(c))
         {
             ClientFd = c->Client.Fd, ServerFd = s->Fd, Ports = (ends?.Local.Port ?? 0, 0),
             Path = ends is { } e ? _shard.Plane.Splices!.Sources.PathOf(e.Local.Address, e.Remote) : default,
             ForServer = Pending(s), ForClient = Pending(&c->Client),
-            Terms = new SpliceTerms(client, server, key, begun),
+            Settings = new SpliceSettings(client, server, key, begun),
             End = new SpliceEnd((ulong)c->BytesIn, (ulong)c->BytesOut, default),
         };
     }
@@ -214,5 +215,5 @@ internal sealed unsafe class SplicedStreams<TPoller>(
 
     /// <summary>Nothing of it is on its way here but what a buffer holds.</summary>
     private static bool Rests(Link* l) =>
-        l->Mode == InMode.Raw && l->Parcel == 0 && l->PipeBytes == 0 && l->InLength == 0 && l->OutLength <= MostPending;
+        l->Mode == InMode.Raw && l->Parcel == 0 && l->PipeBytes == 0 && l->InLength == 0 && l->OutLength <= MaxPending;
 }

@@ -54,7 +54,7 @@ internal sealed unsafe class Deadlines
 
     public void Arm(Stream* c)
     {
-        long due = NextLook(c, Of(c, out _));
+        long due = NextCheck(c, Of(c, out _));
         if (due != Never)
         {
             _wheel.FileNoLaterThan(&c->Client, due);
@@ -64,7 +64,7 @@ internal sealed unsafe class Deadlines
     /// <summary>The wheel looked too early: it looks again.</summary>
     public void File(Stream* c, long due)
     {
-        due = NextLook(c, due);
+        due = NextCheck(c, due);
         if (due != Never)
         {
             _wheel.FileNoLaterThan(&c->Client, due);
@@ -80,7 +80,7 @@ internal sealed unsafe class Deadlines
     /// Which side is waited for changes with the traffic, of which the wheel does not hear: it looks again after the
     /// shorter of the two time-outs.
     /// </summary>
-    private long NextLook(Stream* c, long due)
+    private long NextCheck(Stream* c, long due)
     {
         if (c->State != StreamState.Joined)
         {
@@ -172,8 +172,8 @@ internal sealed unsafe class Deadlines
     private long? LastTaken(Link* link)
     {
         int fin = link->Has(LinkFlags.OutEnd) ? 1 : 0;
-        if (link->Has(LinkFlags.Error) || TcpNumbers.Unacknowledged(link->Fd) <= fin
-            || !TcpNumbers.Info(link->Fd, out var info))
+        if (link->Has(LinkFlags.Error) || TcpSequenceState.Unacknowledged(link->Fd) <= fin
+            || !TcpSequenceState.Info(link->Fd, out var info))
         {
             return null;
         }
@@ -188,7 +188,7 @@ internal sealed unsafe class Deadlines
     /// </summary>
     public bool IsOneSided(Stream* c, bool server)
     {
-        var terms = TermsOf(c);
+        var terms = SettingsOf(c);
         var (silent, other) = server ? (terms.Server, terms.Client) : (terms.Client, terms.Server);
         return IsOpenAndEmpty(&c->Client) && IsOpenAndEmpty(c->ServerLink)
             && (server || !_config.Proxies[c->Frontend].NoLinger)
@@ -199,7 +199,7 @@ internal sealed unsafe class Deadlines
     }
 
     /// <summary>The time-outs of a stream that only passes bytes, for whoever goes on with it.</summary>
-    public (Splice.PeerTerms Client, Splice.PeerTerms Server) TermsOf(Stream* c)
+    public (Splice.SplicePeerSettings Client, Splice.SplicePeerSettings Server) SettingsOf(Stream* c)
     {
         var (frontend, backend) = (_config.Proxies[c->Frontend].Timeouts, _config.Proxies[c->Backend].Timeouts);
         var ruled = _streams.Of(c);
@@ -207,7 +207,8 @@ internal sealed unsafe class Deadlines
         return (Of(tunnel ?? ruled?.ClientTimeout ?? frontend.Client, frontend.ClientFin),
             Of(tunnel ?? ruled?.ServerTimeout ?? backend.Server, backend.ServerFin));
 
-        static Splice.PeerTerms Of(int? open, int? halfClosed) => new((uint)(open ?? 0), (uint)(halfClosed ?? 0));
+        static Splice.SplicePeerSettings Of(int? open, int? halfClosed) =>
+            new((uint)(open ?? 0), (uint)(halfClosed ?? 0));
     }
 
     /// <summary>When the stream's patience ends, and whether the server is to blame then.</summary>
@@ -237,7 +238,7 @@ internal sealed unsafe class Deadlines
             case StreamState.Handshake:
                 return After(c->StateSince, client.ClientHandshake ?? client.Client);
             case StreamState.Carrier:
-                return OfCarrier(c, client);
+                return OfMultiplexed(c, client);
             case StreamState.Queued:
                 return After(c->StateSince, _streams.Of(c)?.QueueTimeout ?? backend.Queue ?? backend.Connect);
             case StreamState.Connecting:
@@ -275,11 +276,11 @@ internal sealed unsafe class Deadlines
         }
 
         long idleSince = Math.Max(c->StateSince, c->Client.LastActivity);
-        return Math.Min(due, idleSince + LeavingClients.MaxIdleMs);
+        return Math.Min(due, idleSince + DrainingClients.MaxIdleMs);
     }
 
     /// <summary>While it has streams, those have their own.</summary>
-    private static long OfCarrier(Stream* c, TimeoutsConfig client)
+    private static long OfMultiplexed(Stream* c, TimeoutsConfig client)
     {
         int? idle = c->Client.Has(LinkFlags.CloseAfter) ? FarewellMs
             : c->Has(StreamFlags.NotFirst) ? client.HttpKeepAlive ?? client.HttpRequest ?? client.Client

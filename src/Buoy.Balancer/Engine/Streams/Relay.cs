@@ -6,7 +6,7 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>Where a direction stands after its bytes were moved.</summary>
-internal enum Moved : byte
+internal enum RelayResult : byte
 {
     /// <summary>The source has no more for now, or its message is complete.</summary>
     All,
@@ -45,7 +45,7 @@ internal sealed unsafe class Relay<TPoller>(
     /// Bytes of a request that are held at most, in case its HTTP/2 server refuses it: the headers and a stream's usual
     /// first window, which is all that such a server lets us send.
     /// </summary>
-    private const int MostHeld = 96 * 1024;
+    private const int MaxHeld = 96 * 1024;
 
     /// <summary>Below this a splice costs more than a copy.</summary>
     private const int SpliceMinimum = 8192;
@@ -61,9 +61,9 @@ internal sealed unsafe class Relay<TPoller>(
     private readonly ChannelTable _channels = shard.Channels;
     private readonly FramedBodies _framed = new(shard.Channels, work);
 
-    /// <inheritdoc cref="Hedges{TPoller}.IsFree"/>
+    /// <inheritdoc cref="HedgedConnects{TPoller}.IsFree"/>
     private readonly bool[] _free =
-        [.. shard.Config.Proxies.Select(p => shard.Plane.State.Reach is not null && Hedges<TPoller>.IsFree(p))];
+        [.. shard.Config.Proxies.Select(p => shard.Plane.State.Reach is not null && HedgedConnects<TPoller>.IsFree(p))];
 
     /// <summary>The count towards <see cref="SpliceAfter"/> after a copy's read.</summary>
     /// <param name="first">It was the first read of its turn.</param>
@@ -72,23 +72,23 @@ internal sealed unsafe class Relay<TPoller>(
     /// <summary>Moves what a link has to its peer until one of them has no more to give or to take.</summary>
     /// <param name="src">The link that is read.</param>
     /// <param name="c">The stream.</param>
-    public Moved Move(Link* src, Stream* c)
+    public RelayResult Move(Link* src, Stream* c)
     {
         var dst = src->Peer;
         for (int reads = 0; ;)
         {
             if (dst->OutLength > 0 || src->PipeBytes > 0)
             {
-                var sent = dst->OutLength == 0 ? Delivery.Sent
+                var sent = dst->OutLength == 0 ? SendResult.Sent
                     : src->Has(LinkFlags.Filtered) ? FlushFiltered(c, src) : _wire.Flush(dst);
-                if (sent == Delivery.Sent && src->PipeBytes > 0)
+                if (sent == SendResult.Sent && src->PipeBytes > 0)
                 {
                     sent = _wire.EmptyPipe(src, dst);
                 }
 
-                if (sent != Delivery.Sent)
+                if (sent != SendResult.Sent)
                 {
-                    return sent == Delivery.Gone ? Moved.Gone : Moved.Blocked;
+                    return sent == SendResult.Gone ? RelayResult.Gone : RelayResult.Blocked;
                 }
 
                 // Nobody listened to the source meanwhile: its silence counts from here.
@@ -104,19 +104,19 @@ internal sealed unsafe class Relay<TPoller>(
 
             if (src->Mode is not (InMode.Raw or InMode.Body))
             {
-                return Moved.All;
+                return RelayResult.All;
             }
 
             if (src->Has(LinkFlags.InEnd))
             {
                 if (dst->Parcel == 0)
                 {
-                    return Moved.Ended;
+                    return RelayResult.Ended;
                 }
 
                 if (!_wire.Deliver(dst, last: src->Mode == InMode.Raw))
                 {
-                    return Moved.Gone;
+                    return RelayResult.Gone;
                 }
 
                 continue;
@@ -124,13 +124,13 @@ internal sealed unsafe class Relay<TPoller>(
 
             if (!src->Has(LinkFlags.ReadReady))
             {
-                return Moved.All;
+                return RelayResult.All;
             }
 
             if (++reads > Wire<TPoller>.FairReads)
             {
                 _runQueue.Add(src);
-                return Moved.All;
+                return RelayResult.All;
             }
 
             if (ShouldSplice(src, c))
@@ -140,7 +140,7 @@ internal sealed unsafe class Relay<TPoller>(
             }
 
             var moved = Copy(src, dst, c, first: reads == 1);
-            if (moved != Moved.All)
+            if (moved != RelayResult.All)
             {
                 return moved;
             }
@@ -148,7 +148,7 @@ internal sealed unsafe class Relay<TPoller>(
     }
 
     /// <summary>A side that has timed out counts as half-closed. Gives its link.</summary>
-    public static Link* EndSilentSide(Stream* c, bool server)
+    public static Link* EndTimedOutSide(Stream* c, bool server)
     {
         var side = server ? c->ServerLink : &c->Client;
         side->Flags |= LinkFlags.InEnd;
@@ -177,7 +177,7 @@ internal sealed unsafe class Relay<TPoller>(
             : c->BodyOf(src).Kind == BodyKind.Length && c->BodyOf(src).Left > SpliceFrom;
 
         // What a pipe holds cannot be handed over with the sockets.
-        return wanted && !(c->Has(StreamFlags.MayLeave) && c->Unprotected != Buoy.Splice.Unprotected.Successor
+        return wanted && !(c->Has(StreamFlags.MayLeave) && c->Unprotected != Buoy.Splice.UnprotectedReason.Successor
             && _shard.Now >= SpliceSources.DueOf(c)) && _wire.TakePipe(src);
     }
 
@@ -212,7 +212,7 @@ internal sealed unsafe class Relay<TPoller>(
     }
 
     /// <summary>Socket to scratch to the other socket.</summary>
-    private Moved Copy(Link* src, Link* dst, Stream* c, bool first)
+    private RelayResult Copy(Link* src, Link* dst, Stream* c, bool first)
     {
         nint want = _scratchSize;
         if (src->Mode == InMode.Body && c->BodyOf(src).Kind == BodyKind.Length)
@@ -225,7 +225,7 @@ internal sealed unsafe class Relay<TPoller>(
         if (r <= 0 && r != IMessageChannel.EndOfBody)
         {
             Wire<TPoller>.NoteEnd(src, r);
-            return Moved.All;
+            return RelayResult.All;
         }
 
         r = Math.Max(r, 0);
@@ -239,7 +239,7 @@ internal sealed unsafe class Relay<TPoller>(
 
         if (src->Mode != InMode.Body)
         {
-            return Send(c, src, _scratch, 0, n) ? Moved.All : Moved.Gone;
+            return Send(c, src, _scratch, 0, n) ? RelayResult.All : RelayResult.Gone;
         }
 
         if (_channels.FramingOf(src) == Framing.Ended)
@@ -251,7 +251,7 @@ internal sealed unsafe class Relay<TPoller>(
         n = _work.TakeBody(ref c->BodyOf(src), 0, ref have);
         if (n < 0)
         {
-            return Moved.BadBody;
+            return RelayResult.BadBody;
         }
 
         if (n < have)
@@ -263,7 +263,7 @@ internal sealed unsafe class Relay<TPoller>(
         {
             CountOut(c, -r);
             _ = c->BodyOf(src).TakeFraming();
-            return Moved.All;
+            return RelayResult.All;
         }
 
         if (src == &c->Client && c->Hold != null)
@@ -271,7 +271,7 @@ internal sealed unsafe class Relay<TPoller>(
             HoldMore(c, n);
         }
 
-        return SendPart(c, src, _scratch, 0, n) ? Moved.All : Moved.Gone;
+        return SendPart(c, src, _scratch, 0, n) ? RelayResult.All : RelayResult.Gone;
     }
 
     /// <summary>Reads the rest of a request that has its response. Null once the next request may be read.</summary>
@@ -305,7 +305,7 @@ internal sealed unsafe class Relay<TPoller>(
     /// <summary>A request that may be sent again is held whole, or not at all.</summary>
     private void HoldMore(Stream* c, int length)
     {
-        if (c->HoldLength + length > MostHeld || c->Client.Has(LinkFlags.Filtered))
+        if (c->HoldLength + length > MaxHeld || c->Client.Has(LinkFlags.Filtered))
         {
             _wire.ReleaseHold(c);
         }
@@ -317,7 +317,7 @@ internal sealed unsafe class Relay<TPoller>(
 
     /// <summary>
     /// A client's first bytes are kept until its server speaks, where they are a TLS hello and nothing more: another
-    /// server may be told the same if this one ends without a word (<see cref="Hedges{TPoller}.Repeats"/>).
+    /// server may be told the same if this one ends without a word (<see cref="HedgedConnects{TPoller}.Repeats"/>).
     /// </summary>
     private void KeepHello(Link* src, Stream* c, int length)
     {
@@ -325,7 +325,7 @@ internal sealed unsafe class Relay<TPoller>(
         {
             _wire.ReleaseHold(c);
         }
-        else if (src == &c->Client && _free[c->Backend] && Hedges<TPoller>.IsHello(_scratch, length))
+        else if (src == &c->Client && _free[c->Backend] && HedgedConnects<TPoller>.IsHello(_scratch, length))
         {
             _wire.Hold(c, _scratch, length);
             wheel.FileNoLaterThan(&c->Client, _shard.Now + Deadlines.HelloMs);
@@ -370,7 +370,7 @@ internal sealed unsafe class Relay<TPoller>(
     private ReadOnlySpan<byte> Filter(Stream* c, Link* src, ReadOnlySpan<byte> bytes, ReadOnlySpan<byte> trailers)
     {
         // Filters and the cache keep trailers as they stand in the last chunk.
-        var lines = new HeadWriter(_headOut);
+        var lines = new HeaderWriter(_headOut);
         lines.Fields(new FieldReader(trailers, packed: true));
         var (filters, body) = (FiltersOf(c, src), c->BodyOf(src));
         var output = filters.Take(bytes, body.Done, body.Kind == BodyKind.Chunked, new(_headOut, lines.Length));
@@ -405,7 +405,7 @@ internal sealed unsafe class Relay<TPoller>(
     {
         var trailers = c->Client.Has(LinkFlags.Stream) ? _channels.StreamOf(&c->Client).Trailers : default;
         var output = Filter(c, &c->Client, new(_scratch + at, length), trailers);
-        output.CopyTo(new(_scratch + at, _work.ScratchRoom - at));
+        output.CopyTo(new(_scratch + at, _work.ScratchCapacity - at));
         FiltersOf(c, &c->Client).Spend(output.Length, _shard.Now);
         return output.Length;
     }
@@ -428,21 +428,21 @@ internal sealed unsafe class Relay<TPoller>(
 
         filters.Granted += src->Peer->OutLength - held + headLength;
         _wire.Append(src->Peer, data, length);
-        return FlushFiltered(c, src) != Delivery.Gone;
+        return FlushFiltered(c, src) != SendResult.Gone;
     }
 
-    private Delivery FlushFiltered(Stream* c, Link* src)
+    private SendResult FlushFiltered(Stream* c, Link* src)
     {
-        var (filters, delivery) = (FiltersOf(c, src), Delivery.Sent);
+        var (filters, delivery) = (FiltersOf(c, src), SendResult.Sent);
         var dst = src->Peer;
-        while (delivery == Delivery.Sent && dst->OutLength is > 0 and var held)
+        while (delivery == SendResult.Sent && dst->OutLength is > 0 and var held)
         {
             if (!filters.Grant(held, _shard.Now))
             {
                 // The delay is ours, so it does not count against the receiver's time-out.
                 dst->LastActivity = filters.RetryAt;
                 wheel.FileNoLaterThan(&c->Client, filters.RetryAt);
-                return Delivery.Later;
+                return SendResult.Later;
             }
 
             delivery = _wire.Flush(dst, keep: held - filters.Granted);

@@ -58,7 +58,7 @@ internal sealed unsafe class SessionAccounting
     private Stream* _logged;
 
     /// <summary>Bytes of an id at most, as the original's.</summary>
-    private const int LongestUniqueId = 256;
+    private const int MaxUniqueId = 256;
 
     public SessionAccounting(ShardContext shard, Workspace work, ClientDestinations destinations, RuleStreams streams)
     {
@@ -90,7 +90,7 @@ internal sealed unsafe class SessionAccounting
                 | (p.Formats?.UniqueId is { } id ? id.Needs | LogNeeds.UniqueId : LogNeeds.None);
             needs[p.Index] |= p is { Mode: ProxyMode.Tcp, LogFormat: LogFormatKind.Custom, LogSteps: null }
                 && _profiles[p.Index].Length == 0
-                && !SessionLine.Of(p).TellsTheEnd && p.Formats?.Structured is not { TellsTheEnd: true }
+                && !SessionLine.Of(p).NeedsSessionEnd && p.Formats?.Structured is not { NeedsSessionEnd: true }
                 ? LogNeeds.AtConnect : LogNeeds.None;
             foreach (var format in _profiles[p.Index].SelectMany(static profile => profile.Formats))
             {
@@ -150,7 +150,7 @@ internal sealed unsafe class SessionAccounting
         c->Backend = backend;
         c->BackendCounters = _counters.Block(_id, counts ? _counters.Backend(backend) : _counters.Nowhere);
         c->Flags |= StreamFlags.InBackend;
-        if (c->Entrance->IsForProbes)
+        if (c->ListenerContext->IsForProbes)
         {
             c->BackendCounters[(int)Counter.ProbeSessions]++;
         }
@@ -541,7 +541,7 @@ internal sealed unsafe class SessionAccounting
     /// The id by <c>unique-id-format</c>, made when it is first asked for, from what <paramref name="scope"/> knows of
     /// the request by then; null where there is no format.
     /// </summary>
-    public KeptText? UniqueId(Stream* c, StreamScope? scope = null)
+    public RetainedText? UniqueId(Stream* c, StreamScope? scope = null)
     {
         if ((Needs(c) & LogNeeds.UniqueId) == 0)
         {
@@ -551,10 +551,10 @@ internal sealed unsafe class SessionAccounting
         return _uniqueIds.Of(c) ?? MakeUniqueId(c, scope);
     }
 
-    private KeptText MakeUniqueId(Stream* c, StreamScope? scope)
+    private RetainedText MakeUniqueId(Stream* c, StreamScope? scope)
     {
         var id = _uniqueIds.Set(c, []); // what an id that is part of itself finds
-        Span<byte> buffer = stackalloc byte[LongestUniqueId];
+        Span<byte> buffer = stackalloc byte[MaxUniqueId];
         var text = new LogText(buffer);
         var log = new SessionLog
         {
@@ -635,7 +635,7 @@ internal sealed unsafe class SessionAccounting
     }
 
     /// <summary>A request on its way to a server has its id by now; <c>unique-id-header</c> tells the server.</summary>
-    public void WriteUniqueId(ref Http.HeadWriter w, Stream* c, ProxyConfig frontend)
+    public void WriteUniqueId(ref Http.HeaderWriter w, Stream* c, ProxyConfig frontend)
     {
         NameRequest(c);
         if (frontend.UniqueIdHeader is { } name && UniqueId(c) is { } id)
@@ -669,7 +669,7 @@ internal sealed unsafe class SessionAccounting
 
     private string Written(LogFormat format, SessionLog log)
     {
-        var text = new LogText(_errorLine ??= new byte[SessionLine.Longest]);
+        var text = new LogText(_errorLine ??= new byte[SessionLine.MaxLength]);
         format.Write(ref text, _context, log, 0);
         return ByteText.Of(text.Written);
     }

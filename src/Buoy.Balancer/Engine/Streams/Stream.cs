@@ -40,7 +40,7 @@ internal enum StreamState : byte
     Carrier,
 
     /// <summary>
-    /// Waits a moment to learn from which address it connects (<see cref="SpliceTrials"/>), or for a descriptor.
+    /// Waits a moment to learn from which address it connects (<see cref="SpliceProbes"/>), or for a descriptor.
     /// </summary>
     SourceWait,
 }
@@ -141,7 +141,7 @@ internal enum StreamFlags : uint
 }
 
 /// <summary>What the connections of one listener have in common: in memory once, and as long as their shard.</summary>
-internal unsafe struct Entrance
+internal unsafe struct ListenerContext
 {
     public int Frontend;
     public int Bind;
@@ -164,7 +164,7 @@ internal unsafe struct Entrance
 internal unsafe struct Stream
 {
     public Link Client;
-    public Entrance* Entrance;
+    public ListenerContext* ListenerContext;
     private Extras* _extras;
 
     /// <summary>What is to be logged as termination cause and session state, 0 = none yet.</summary>
@@ -241,9 +241,9 @@ internal unsafe struct Stream
     }
 
     /// <summary>Why it would end with this node; none for those that are not in TCP mode.</summary>
-    public Splice.Unprotected Unprotected
+    public Splice.UnprotectedReason Unprotected
     {
-        readonly get => (Splice.Unprotected)((uint)(Flags & StreamFlags.Reason) >> 24);
+        readonly get => (Splice.UnprotectedReason)((uint)(Flags & StreamFlags.Reason) >> 24);
         set => Flags = (Flags & ~StreamFlags.Reason) | (StreamFlags)((uint)value << 24);
     }
 
@@ -268,13 +268,13 @@ internal unsafe struct Stream
         set => Client.Owner = value;
     }
 
-    public readonly int Frontend => Entrance->Frontend;
+    public readonly int Frontend => ListenerContext->Frontend;
 
-    public readonly int Bind => Entrance->Bind;
+    public readonly int Bind => ListenerContext->Bind;
 
-    public readonly long* FrontendCounters => Entrance->FrontendCounters;
+    public readonly long* FrontendCounters => ListenerContext->FrontendCounters;
 
-    public readonly long* BindCounters => Entrance->BindCounters;
+    public readonly long* BindCounters => ListenerContext->BindCounters;
 
     /// <summary>HTTP: block with the request's bytes until a server is connected.</summary>
     public byte* Hold

@@ -79,10 +79,10 @@ internal static unsafe class StreamCounters
     }
 
     /// <summary>An answer of ours, with its head or a part of its body.</summary>
-    public static void CountOwn(Stream* c, ReadOnlySpan<byte> answer, int beside = 0)
+    public static void CountOwn(Stream* c, ReadOnlySpan<byte> reply, int beside = 0)
     {
-        int size = answer.Length + beside;
-        int end = answer.IndexOf("\r\n\r\n"u8);
+        int size = reply.Length + beside;
+        int end = reply.IndexOf("\r\n\r\n"u8);
         if (end < 0)
         {
             CountOut(c, size);
@@ -92,7 +92,7 @@ internal static unsafe class StreamCounters
         // Of the start line two spaces and its end are no text, of a field its colon, a space and its end.
         const int Separators = 4;
         size += HttpHead.StartLineSize + 1 - Separators - 2;
-        var fields = answer[..end];
+        var fields = reply[..end];
         while (fields.IndexOf((byte)'\n') is >= 0 and var line)
         {
             fields = fields[(line + 1)..];
@@ -155,7 +155,7 @@ internal static unsafe class StreamCounters
     {
         if (c->BytesOut == 0 && bytes > 0 && !c->Has(StreamFlags.Http))
         {
-            c->Entrance->Tally->Answered++;
+            c->ListenerContext->Tally->Answered++;
             ClientCensus.Serve(c);
         }
 
@@ -190,7 +190,7 @@ internal static unsafe class StreamCounters
     public static void CountStatus(Stream* c, int status, bool own = false, bool isMonitor = false)
     {
         var counter = CounterOf(status);
-        c->Entrance->Tally->Answered += !isMonitor && (!own || (char)c->EndCause is '\0' or 'P' or 'L') ? 1 : 0;
+        c->ListenerContext->Tally->Answered += !isMonitor && (!own || (char)c->EndCause is '\0' or 'P' or 'L') ? 1 : 0;
         if (!own)
         {
             ClientCensus.Serve(c);

@@ -144,7 +144,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
                 c = ServerQueue.Behind(c);
             }
 
-            if (server == ServerPicker.None && !(hasRoom ??= _plane.HasRoomForWaiting(backend)))
+            if (server == ServerPicker.None && !(hasRoom ??= _plane.CanServeWaiting(backend)))
             {
                 return server;
             }
@@ -223,7 +223,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
 
         if (c->Client.Has(LinkFlags.Stream))
         {
-            _carriers.Expel(c);
+            _multiplexer.Expel(c);
         }
         else if (!why.Silent)
         {
@@ -268,12 +268,12 @@ internal sealed unsafe partial class StreamFlow<TPoller>
 
     private void OnClosing(Stream* c)
     {
-        switch (c->Client.OutLength > 0 ? _wire.Flush(&c->Client) : Delivery.Sent)
+        switch (c->Client.OutLength > 0 ? _wire.Flush(&c->Client) : SendResult.Sent)
         {
-            case Delivery.Gone:
+            case SendResult.Gone:
                 OnGone(&c->Client);
                 return;
-            case Delivery.Later:
+            case SendResult.Later:
                 _deadlines.Arm(c);
                 return;
         }
@@ -385,7 +385,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     /// <summary>What became of a stream that the kernel passed on.</summary>
     public void OnSpliced(Buoy.Splice.SpliceMessage message)
     {
-        var c = _spliced.Told(message, out var next);
+        var c = _spliced.OnMessage(message, out var next);
         if (c == null)
         {
             return;
@@ -449,7 +449,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
 
             if (c->State == StreamState.Carrier && _shard.Draining)
             {
-                _carriers.BeginLeaving(c);
+                _multiplexer.BeginLeaving(c);
             }
             else if (_shard.Leaving.Dismiss(c))
             {
@@ -463,7 +463,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     {
         if (link->Has(LinkFlags.Carrier))
         {
-            CutCarrier(link);
+            AbortMultiplexed(link);
             return;
         }
 

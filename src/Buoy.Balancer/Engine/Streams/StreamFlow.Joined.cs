@@ -49,10 +49,10 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         var c = (Stream*)(src->Kind == LinkKind.Client ? src : dst);
         switch (_relay.Move(src, c))
         {
-            case Moved.Gone:
+            case RelayResult.Gone:
                 OnGone(dst);
                 return;
-            case Moved.Blocked:
+            case RelayResult.Blocked:
                 if (src == &c->Client && src->Mode == InMode.Raw && src->Has(LinkFlags.Error))
                 {
                     // A client that is gone is not waited for: its session ends, and the server's connection with it.
@@ -61,11 +61,11 @@ internal sealed unsafe partial class StreamFlow<TPoller>
                 }
 
                 return;
-            case Moved.BadBody:
+            case RelayResult.BadBody:
                 Follow(c, RefuseBody(src, c));
                 return;
-            case Moved.Ended when src != &c->Client && c->EndCause == 0 && _path.GoesOnElsewhere(c):
-            case Moved.Ended when OnInEnd(src, dst, c):
+            case RelayResult.Ended when src != &c->Client && c->EndCause == 0 && _path.GoesOnElsewhere(c):
+            case RelayResult.Ended when OnInEnd(src, dst, c):
                 return;
         }
 
@@ -159,10 +159,10 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             {
                 // Its last responses, and which requests it did not process.
                 dst->Flags |= LinkFlags.ReadReady;
-                _carriers.Read(dst);
+                _multiplexer.Read(dst);
             }
 
-            CutCarrier(dst);
+            AbortMultiplexed(dst);
             return;
         }
 
@@ -225,15 +225,15 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     }
 
     /// <summary>A connection of many streams is gone: it is closed once each of them has seen that.</summary>
-    private void CutCarrier(Link* c)
+    private void AbortMultiplexed(Link* c)
     {
-        _carriers.Fail(c);
-        if (!_carriers.IsOver(c))
+        _multiplexer.Fail(c);
+        if (!_multiplexer.IsOver(c))
         {
             return;
         }
 
-        _carriers.Forget(c);
+        _multiplexer.Forget(c);
         if (c->Kind == LinkKind.Client)
         {
             CloseClient((Stream*)c);
@@ -277,7 +277,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     }
 
     /// <summary>An answer of ours is sent.</summary>
-    private void AnswerSent(Stream* c)
+    private void ResponseSent(Stream* c)
     {
         c->NoteEnd('L', 'R');
         EndExchange(c);

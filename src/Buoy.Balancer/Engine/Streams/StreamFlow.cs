@@ -15,7 +15,7 @@ namespace Buoy.Balancer.Engine;
 /// <item><see cref="Http1{TPoller}"/> finds a request's head.</item>
 /// <item><see cref="HttpRules{TPoller}"/> lets it pass, answers it, or waits; for TCP
 /// <see cref="TcpRules{TPoller}"/>.</item>
-/// <item><see cref="ServerPath{TPoller}"/> enters a backend and chooses a server, or a place in the queue.</item>
+/// <item><see cref="ServerConnector{TPoller}"/> enters a backend and chooses a server, or a place in the queue.</item>
 /// <item>It takes a kept connection (<see cref="ConnectionPool{TPoller}"/>), or makes one
 /// (<see cref="ServerSockets"/>).</item>
 /// <item>The request goes to the server, the response's head comes back through steps 2 to 4, and goes to the
@@ -27,11 +27,13 @@ namespace Buoy.Balancer.Engine;
 internal sealed unsafe partial class StreamFlow<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, ServerChooser chooser,
     ServerQueue queue,
-    Deadlines deadlines, AnswerFilters filters, Wire<TPoller> wire, RunQueue runQueue, ConnectionPool<TPoller> pool,
-    Hedges<TPoller> hedges, Relay<TPoller> relay, ServerPath<TPoller> path, Http1<TPoller> http,
+    Deadlines deadlines, ResponseFilterStage filters, Wire<TPoller> wire, RunQueue runQueue,
+    ConnectionPool<TPoller> pool,
+    HedgedConnects<TPoller> hedges, Relay<TPoller> relay, ServerConnector<TPoller> path, Http1<TPoller> http,
     IMultiplexer carriers, TcpRules<TPoller> tcpRules,
     HttpExchange<TPoller> exchange,
-    SessionStart<TPoller> start, Replies<TPoller> replies, LocalAnswers<TPoller> local, SplicedStreams<TPoller> spliced,
+    SessionStart<TPoller> start, Replies<TPoller> replies, LocalResponder<TPoller> local,
+    SplicedStreams<TPoller> spliced,
     Acceptor<TPoller> acceptor)
     where TPoller : struct, IPoller
 {
@@ -47,20 +49,20 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
     private readonly ServerChooser _chooser = chooser;
     private readonly ServerQueue _queue = queue;
     private readonly Deadlines _deadlines = deadlines;
-    private readonly AnswerFilters _filters = filters;
+    private readonly ResponseFilterStage _filters = filters;
     private readonly Wire<TPoller> _wire = wire;
     private readonly RunQueue _runQueue = runQueue;
     private readonly ConnectionPool<TPoller> _pool = pool;
-    private readonly Hedges<TPoller> _hedges = hedges;
+    private readonly HedgedConnects<TPoller> _hedges = hedges;
     private readonly Relay<TPoller> _relay = relay;
-    private readonly ServerPath<TPoller> _path = path;
+    private readonly ServerConnector<TPoller> _path = path;
     private readonly Http1<TPoller> _http = http;
-    private readonly IMultiplexer _carriers = carriers;
+    private readonly IMultiplexer _multiplexer = carriers;
     private readonly TcpRules<TPoller> _tcpRules = tcpRules;
     private readonly HttpExchange<TPoller> _exchange = exchange;
     private readonly SessionStart<TPoller> _start = start;
     private readonly Replies<TPoller> _replies = replies;
-    private readonly LocalAnswers<TPoller> _local = local;
+    private readonly LocalResponder<TPoller> _local = local;
     private readonly SplicedStreams<TPoller> _spliced = spliced;
     private readonly Acceptor<TPoller> _acceptor = acceptor;
 
@@ -74,8 +76,8 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                 case Next.Wait:
                     return;
                 case Next.Multiplex:
-                    _carriers.Begin(c, outcome.Have);
-                    OnCarrier(c);
+                    _multiplexer.Begin(c, outcome.Have);
+                    OnMultiplexed(c);
                     return;
                 case Next.Request: // Steps 3 and 4: a head, and the rules on it.
                     outcome = _exchange.TakeRequest(c, outcome.Have);
@@ -129,14 +131,14 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                     return;
                 case Next.Reply:
                     DetachServer(c, keep: false);
-                    outcome = _replies.SendRuled(
+                    outcome = _replies.SendWithRules(
                         c, _streams.Of(c)!, (char)outcome.Cause, (char)outcome.Phase, outcome.Silent);
                     break;
                 case Next.Answered when c->Client.OutLength > 0:
                     _deadlines.Arm(c);
                     return;
                 case Next.Answered:
-                    AnswerSent(c);
+                    ResponseSent(c);
                     return;
                 case Next.Close:
                     _accounts.End(c);
@@ -197,12 +199,12 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         {
             // The rest of an earlier response. Idle timers start when it has left.
             var delivery = _wire.Flush(&c->Client);
-            if (delivery == Delivery.Sent)
+            if (delivery == SendResult.Sent)
             {
                 Deadlines.NoteProgress(c, _shard.Now);
                 _deadlines.Arm(c);
             }
-            else if (delivery == Delivery.Gone)
+            else if (delivery == SendResult.Gone)
             {
                 OnGone(&c->Client);
                 if (c->Client.Has(LinkFlags.Dead))
@@ -246,7 +248,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                 OnClosing(c);
                 break;
             case StreamState.Carrier:
-                OnCarrier(c);
+                OnMultiplexed(c);
                 break;
             case StreamState.Spliced:
                 break;
@@ -256,41 +258,41 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
     }
 
     /// <summary>A connection that carries many streams has bytes for them, or room; or it is over.</summary>
-    private void OnCarrier(Stream* c)
+    private void OnMultiplexed(Stream* c)
     {
-        if (ReadCarrier(&c->Client))
+        if (ReadMultiplexed(&c->Client))
         {
             CloseGracefully(c);
         }
     }
 
     /// <summary>Likewise a connection to a server.</summary>
-    private void OnServerCarrier(Link* s, uint events)
+    private void OnServerMultiplexed(Link* s, uint events)
     {
-        if ((events & EPOLLOUT) != 0 && s->OutLength > 0 && _wire.Flush(s) == Delivery.Gone)
+        if ((events & EPOLLOUT) != 0 && s->OutLength > 0 && _wire.Flush(s) == SendResult.Gone)
         {
             OnGone(s);
             return;
         }
 
-        if (ReadCarrier(s))
+        if (ReadMultiplexed(s))
         {
             _wire.Close(s);
         }
     }
 
     /// <summary>True where the connection is over, and is left to the caller to close.</summary>
-    private bool ReadCarrier(Link* carrier)
+    private bool ReadMultiplexed(Link* carrier)
     {
-        _carriers.Read(carrier);
-        if (!_carriers.IsOver(carrier))
+        _multiplexer.Read(carrier);
+        if (!_multiplexer.IsOver(carrier))
         {
             return false;
         }
 
         // What it is to read before its end was written in this turn.
         Link* gone;
-        while ((gone = _carriers.SendAll()) != null)
+        while ((gone = _multiplexer.SendAll()) != null)
         {
             OnGone(gone);
         }
@@ -300,7 +302,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
             return false;
         }
 
-        _carriers.Forget(carrier);
+        _multiplexer.Forget(carrier);
         return true;
     }
 
@@ -382,7 +384,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         {
             if (s->Has(LinkFlags.Carrier))
             {
-                OnServerCarrier(s, events);
+                OnServerMultiplexed(s, events);
             }
             else
             {
@@ -464,7 +466,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
     }
 
     /// <summary>Another shard answered whether it has a connection.</summary>
-    public void OnLent(Loan loan)
+    public void OnLent(BorrowRequest loan)
     {
         var c = (Stream*)_clients[loan.Stream];
         var s = _pool.Borrowed(loan);
@@ -500,7 +502,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         if (due > _shard.Now)
         {
             _deadlines.File(c, due);
-            if (_path.Look(c) is { } next)
+            if (_path.OnEarlyTimer(c) is { } next)
             {
                 Follow(c, next);
             }
@@ -520,8 +522,8 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                 OnGone(&c->Client);
                 break;
             case StreamState.Carrier:
-                _carriers.Expire(c);
-                OnCarrier(c);
+                _multiplexer.Expire(c);
+                OnMultiplexed(c);
                 break;
             case StreamState.Queued:
                 c->QueueAt = _shard.Now;
@@ -543,7 +545,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
 
                 break;
             case StreamState.Joined when _deadlines.IsOneSided(c, server):
-                Pump(Relay<TPoller>.EndSilentSide(c, server));
+                Pump(Relay<TPoller>.EndTimedOutSide(c, server));
                 break;
             case StreamState.Joined:
                 Follow(c, _exchange.TimedOut(c, server));

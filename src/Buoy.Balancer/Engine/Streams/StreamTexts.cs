@@ -5,12 +5,12 @@ namespace Buoy.Balancer.Engine;
 /// <summary>One text for each stream that has one. They are pooled, so that an idle connection holds none.</summary>
 internal sealed unsafe class StreamTexts(LinkSlab clients)
 {
-    private readonly Stack<KeptText> _free = new();
-    private KeptText?[] _texts = [];
+    private readonly Stack<RetainedText> _free = new();
+    private RetainedText?[] _texts = [];
 
-    public KeptText? Of(Stream* c) => c->Client.Index < _texts.Length ? _texts[c->Client.Index] : null;
+    public RetainedText? Of(Stream* c) => c->Client.Index < _texts.Length ? _texts[c->Client.Index] : null;
 
-    public KeptText Set(Stream* c, ReadOnlySpan<byte> text)
+    public RetainedText Set(Stream* c, ReadOnlySpan<byte> text)
     {
         if (_texts.Length <= c->Client.Index)
         {

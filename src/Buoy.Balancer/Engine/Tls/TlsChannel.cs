@@ -9,7 +9,7 @@ namespace Buoy.Balancer.Engine.Tls;
 /// not into the socket, are kept here. Both are rare, and a link that is idle holds nothing. Each call leaves the
 /// thread's trays empty: the next connection would take what stays there for its own.
 /// </summary>
-internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISocketBelow below) : IChannel
+internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnderlyingSocket below) : IChannel
 {
     /// <summary>Clear bytes that are encrypted before they are sent.</summary>
     private const int Portion = 65536;
@@ -18,13 +18,13 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     /// Bytes of records that may stand in a row without one clear byte, and of ours that the peer may leave unread.
     /// More are a flood: of renegotiations, say, each of which is refused with an alert.
     /// </summary>
-    private const int MostRecords = 4 * Portion;
+    private const int MaxRecords = 4 * Portion;
 
     private readonly TlsConnection _tls = tls;
     private readonly TlsShard _shard = shard;
-    private ISocketBelow _below = below;
-    private Rest _unread;
-    private Rest _unsent;
+    private IUnderlyingSocket _below = below;
+    private PendingBytes _unread;
+    private PendingBytes _unsent;
 
     /// <summary>
     /// The last of the bytes that were offered is among the records that wait for room: whoever sends is told that it
@@ -37,15 +37,15 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
 
     /// <summary>The socket gave less than was asked for.</summary>
     private bool _isEmpty;
-    private bool _hasSpoken;
-    private bool _hasHeard;
+    private bool _hasSent;
+    private bool _hasReceived;
     private bool _isAgreed;
     private bool _isOpen;
     private bool _isOver;
     private bool _isBroken;
 
     /// <summary>Bytes that wait in memory of their own.</summary>
-    private struct Rest
+    private struct PendingBytes
     {
         private byte* _block;
         private int _at;
@@ -130,11 +130,11 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     public Stack<TlsChannel>? Pool { get; init; }
 
     /// <summary>Makes a closed channel that of a new client.</summary>
-    public void Reopen(TlsEntrance entrance, ISocketBelow socket)
+    public void Reopen(ListenerTlsContext entrance, IUnderlyingSocket socket)
     {
         _ = entrance.Open(_shard, closed: _tls);
         (_below, Failure, IsFlooded) = (socket, ConnectionError.None, false);
-        _holdsOne = _isPartlyRead = _isEmpty = _hasSpoken = _hasHeard = false;
+        _holdsOne = _isPartlyRead = _isEmpty = _hasSent = _hasReceived = false;
         _isAgreed = _isOpen = _isOver = _isBroken = HidesPeersClose = false;
     }
 
@@ -152,8 +152,8 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
         while (!_isAgreed)
         {
             // Who opens a connection speaks first, and has nothing to read then.
-            result = !_hasSpoken && _tls.IsClient ? 1 : Fill(TlsShard.InSize);
-            _hasSpoken = true;
+            result = !_hasSent && _tls.IsClient ? 1 : Fill(TlsShard.InSize);
+            _hasSent = true;
             if (result <= 0)
             {
                 return result == -EAGAIN ? result
@@ -220,20 +220,20 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
             }
 
             nint room = length - got;
-            if ((got == 0 && records >= MostRecords) || _unsent.Length >= MostRecords)
+            if ((got == 0 && records >= MaxRecords) || _unsent.Length >= MaxRecords)
             {
                 (_isBroken, IsFlooded, result) = (true, true, -ECONNRESET);
                 break;
             }
 
-            if (_isEmpty || (got > 0 && (room < 2 * TlsShard.LongestRecord || records >= 2 * length)))
+            if (_isEmpty || (got > 0 && (room < 2 * TlsShard.MaxRecord || records >= 2 * length)))
             {
                 // Nothing is there, or enough: what comes next might not fit, or it is the turn of others.
                 result = -EAGAIN;
                 break;
             }
 
-            result = Fill((int)Math.Clamp(room - TlsShard.LongestRecord, TlsShard.LongestRecord, TlsShard.InSize));
+            result = Fill((int)Math.Clamp(room - TlsShard.MaxRecord, TlsShard.MaxRecord, TlsShard.InSize));
             if (result <= 0)
             {
                 break;
@@ -246,9 +246,9 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
         _unread.PutBack(_shard.TakeUnread());
         HidesPeersClose |= _isBroken || !_shard.Out.IsEmpty;
         _ = Send(more: false);
-        if (got > 0 && !_hasHeard)
+        if (got > 0 && !_hasReceived)
         {
-            _hasHeard = true;
+            _hasReceived = true;
             LeaveSession();
         }
 
@@ -293,7 +293,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     /// <inheritdoc/>
     public void End()
     {
-        SayGoodbye();
+        SendCloseNotify();
         _below.End();
     }
 
@@ -306,13 +306,13 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
             return;
         }
 
-        if (_isBroken && !_hasHeard)
+        if (_isBroken && !_hasReceived)
         {
             Rejected?.Invoke();
         }
 
         LeaveSession();
-        SayGoodbye();
+        SendCloseNotify();
         _tls.Dispose();
         _unread.Drop();
         _unsent.Drop();
@@ -327,7 +327,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
         }
     }
 
-    private void SayGoodbye()
+    private void SendCloseNotify()
     {
         if (_isOpen && !_isBroken && _unsent.Length == 0)
         {
@@ -353,11 +353,11 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
         : _tls.CertificateError != 0 ? ConnectionError.TlsCertificate : ConnectionError.TlsHandshake;
 
     /// <summary>Records into the tray: those that are kept, or what the socket has. As recv(2).</summary>
-    private nint Fill(int most)
+    private nint Fill(int max)
     {
         if (_unread.Length > 0)
         {
-            int n = Math.Min(most, _unread.Length);
+            int n = Math.Min(max, _unread.Length);
             new ReadOnlySpan<byte>(_unread.Start, n).CopyTo(new Span<byte>(_shard.In, n));
             _unread.Skip(n);
             _shard.Fill(n);
@@ -365,8 +365,8 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
             return n;
         }
 
-        nint result = _below.Receive(_shard.In, most);
-        _isEmpty = result < most;
+        nint result = _below.Receive(_shard.In, max);
+        _isEmpty = result < max;
         _shard.Fill((int)Math.Max(0, result));
         return result;
     }

@@ -5,11 +5,11 @@ namespace Buoy.Balancer.Engine.Tls;
 
 /// <summary>The TLS of a data plane. There is none, and OpenSSL is not loaded, where no line says <c>ssl</c>.</summary>
 /// <param name="keepsHellos">Clients' first messages are kept for rules and logs.</param>
-internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDisposable
+internal sealed class TlsChannels(bool keepsHellos = false) : IChannelFactory, IDisposable
 {
     private readonly ThreadLocal<TlsShard> _trays = new(static () => new TlsShard(), trackAllValues: true);
     private readonly ThreadLocal<Stack<TlsChannel>> _closed = new(static () => new());
-    private readonly ServerSessions _sessions = new();
+    private readonly ServerTlsSessions _sessions = new();
 
     /// <summary>What the lines of a configuration need; null = all connections are plain ones.</summary>
     public static TlsChannels? For(BalancerConfig config) =>
@@ -17,7 +17,7 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDispos
         ? new TlsChannels(config.Global.Tuning.CapturedHello > 0) : null;
 
     /// <inheritdoc/>
-    public IChannel? Accept(BindConfig bind, ISocketBelow below, ReadOnlySpan<byte> first)
+    public IChannel? Accept(BindConfig bind, IUnderlyingSocket below, ReadOnlySpan<byte> first)
     {
         if (bind.Tls?.Entrance is not { } entrance)
         {
@@ -40,16 +40,16 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDispos
     }
 
     /// <inheritdoc/>
-    public IChannel? Connect(ServerConfig server, ISocketBelow below, string? name, bool isRetry = false) =>
+    public IChannel? Connect(ServerConfig server, IUnderlyingSocket below, string? name, bool isRetry = false) =>
         server.Tls is { IsOn: true, Context: { } context } ? Connect(server, context, below, name, isRetry) : null;
 
     /// <summary>A method of its own, or a connection without TLS would allocate the closure too.</summary>
     private TlsChannel Connect(
-        ServerConfig server, TlsClientContext context, ISocketBelow below, string? name, bool isRetry)
+        ServerConfig server, TlsClientContext context, IUnderlyingSocket below, string? name, bool isRetry)
     {
         var tls = server.Tls;
         var trays = _trays.Value!;
-        var key = new ServerSessions.Key(server.Index, name, context);
+        var key = new ServerTlsSessions.Key(server.Index, name, context);
         using var earlier = tls.NoReuse || isRetry ? null : _sessions.Find(key);
         var connection = TlsConnection.Connect(context, trays, name, name ?? tls.VerifyName, tls.TrafficWire, earlier);
         return new TlsChannel(connection, trays, below)

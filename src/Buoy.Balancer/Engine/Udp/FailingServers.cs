@@ -9,7 +9,7 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
     private const int PauseMs = 10_000;
 
     /// <summary>A server may ignore a malformed request. So one missing response says little.</summary>
-    private const int MostUnanswered = 3;
+    private const int MaxUnanswered = 3;
 
     private readonly Dictionary<int, Failure> _failures = [];
     private readonly List<int> _others = [];
@@ -22,10 +22,10 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
     public void OnSilence(int server)
     {
         var failure = Of(server);
-        int unanswered = Math.Min(failure.Unanswered + 1, MostUnanswered);
+        int unanswered = Math.Min(failure.Unanswered + 1, MaxUnanswered);
         _failures[server] = failure with
         {
-            Unanswered = unanswered, Until = unanswered == MostUnanswered ? shard.Now + PauseMs : failure.Until,
+            Unanswered = unanswered, Until = unanswered == MaxUnanswered ? shard.Now + PauseMs : failure.Until,
         };
     }
 
@@ -39,7 +39,7 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
 
         int server = IsPaused(picked) && (FindOthers(backups: false) || FindOthers(backups: true))
             ? _others[(int)((hash ?? _turn++) % _others.Count)] : picked;
-        if (Of(server).Unanswered == MostUnanswered)
+        if (Of(server).Unanswered == MaxUnanswered)
         {
             // Silence shows only at the time-out, so a single flow tries it.
             OnSilence(server);
@@ -59,7 +59,7 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
             int server = backend.Servers[i].Index;
             ref var slot = ref context.Servers[server];
             if (slot is { Eligible: 1, Family: not 0, Weight: > 0 } && slot.Backup != 0 == backups && !IsPaused(server)
-                && context.Plane.Limit(server) is var most && (most <= 0 || context.Plane.Connections(server) < most))
+                && context.Plane.Limit(server) is var max && (max <= 0 || context.Plane.Connections(server) < max))
             {
                 _others.Add(server);
             }

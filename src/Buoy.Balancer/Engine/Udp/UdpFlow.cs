@@ -20,7 +20,7 @@ internal struct FlowRecord
 /// </summary>
 internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shard)
 {
-    private const int LongestDatagram = 65536, ReadsPerTurn = 64;
+    private const int MaxDatagram = 65536, ReadsPerTurn = 64;
 
     /// <summary>What the pool has connected it with.</summary>
     public SocketAddressBytes Target;
@@ -41,10 +41,10 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
     public bool HasLostServer =>
         Shard.Context.Servers[Server].Eligible == 0 || Shard.Context.Servers[Server].Epoch != Epoch;
 
-    private bool IsAnswered => _record.Responses >= _record.Requests * _limits.Responses;
+    private bool HasAllResponses => _record.Responses >= _record.Requests * _limits.Responses;
 
     /// <summary>Without <c>proxy-requests</c> a flow ends as soon as no response is due.</summary>
-    private bool IsComplete => IsAnswered && (!_takesRequests || _limits is { Requests: 0, Responses: > 0 });
+    private bool IsComplete => HasAllResponses && (!_takesRequests || _limits is { Requests: 0, Responses: > 0 });
 
     private long Deadline =>
         _activeAt + (_takesRequests ? section.Proxy.Timeouts.Client : section.Proxy.Timeouts.Server)!.Value;
@@ -131,10 +131,10 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
 
     private void ReadResponses()
     {
-        byte* response = stackalloc byte[LongestDatagram];
+        byte* response = stackalloc byte[MaxDatagram];
         for (int i = 0; i < ReadsPerTurn; i++)
         {
-            int length = (int)recv(Descriptor, response, LongestDatagram, 0);
+            int length = (int)recv(Descriptor, response, MaxDatagram, 0);
             if (length < 0)
             {
                 OnError(Shard.Context.Errno);
@@ -193,7 +193,7 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
         {
             WakeAt(Deadline);
         }
-        else if (_limits.Responses is null || IsAnswered)
+        else if (_limits.Responses is null || HasAllResponses)
         {
             End("--");
         }

@@ -12,7 +12,7 @@ internal sealed unsafe class UdpFlowPool(UdpSection section)
 {
     private readonly ShardContext _shard = section.Shard.Context;
     private readonly bool _isOneWay = section.Proxy.Udp!.Responses == 0;
-    private readonly int _mostSpare =
+    private readonly int _maxSpare =
         UdpConfig.SpareSockets(section.Proxy.MaxConn, section.Shard.Context.Counters.Shards);
     private readonly HashSet<UdpFlow> _all = [];
 
@@ -91,7 +91,7 @@ internal sealed unsafe class UdpFlowPool(UdpSection section)
     {
         // A connect to AF_UNSPEC gives the port back.
         SocketAddressBytes nowhere = default;
-        if (_spareCount == _mostSpare
+        if (_spareCount == _maxSpare
             || (!_isOneWay && connect(flow.Descriptor, &nowhere, (uint)sizeof(SocketAddressBytes)) < 0))
         {
             Discard(flow);

@@ -15,7 +15,7 @@ internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, B
     private bool _isLeft;
 
     /// <summary>The flows that take further requests.</summary>
-    public Dictionary<DatagramPath, UdpFlow> Flows { get; } = new(new SeededPaths());
+    public Dictionary<DatagramPath, UdpFlow> Flows { get; } = new(new SeededPathComparer());
 
     /// <summary>An event may be older than the stop. A process that has counted no flow is exiting by then.</summary>
     public override void OnTurn() => _ = _isLeft ? 0 : Receive();
@@ -78,7 +78,7 @@ internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, B
     }
 
     /// <summary>Senders choose their addresses, so they must not know the hash.</summary>
-    private sealed class SeededPaths : IEqualityComparer<DatagramPath>
+    private sealed class SeededPathComparer : IEqualityComparer<DatagramPath>
     {
         public bool Equals(DatagramPath x, DatagramPath y) => x == y;
 

@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Engine;
 /// <summary>What the shards share of all <c>udp-lb</c> sections: bound sockets, and the numbers of flows.</summary>
 internal sealed unsafe class UdpPlane(BalancerState state) : IDisposable
 {
-    private const int Batch = 32, LongestDatagram = 65536;
+    private const int Batch = 32, MaxDatagram = 65536;
 
     private readonly List<(BindConfig Bind, int Fd, int Shard, int Owners)> _sockets = [];
     private readonly DatagramIo?[] _buffers = new DatagramIo?[state.Shards];
@@ -81,7 +81,7 @@ internal sealed unsafe class UdpPlane(BalancerState state) : IDisposable
             var section = new UdpSection(shard, state.Config.Proxies[sockets.Key]);
             foreach (var (bind, fd, _, owners) in sockets)
             {
-                section.Listen(new(section, _buffers[id] ??= new(Batch, LongestDatagram), bind, owners), fd);
+                section.Listen(new(section, _buffers[id] ??= new(Batch, MaxDatagram), bind, owners), fd);
             }
 
             return section;

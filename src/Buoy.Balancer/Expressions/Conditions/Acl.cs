@@ -14,7 +14,7 @@ internal sealed class AclExpression(SampleExpression expression, PatternTest tes
     public string Keyword { get; } = keyword;
 
     /// <summary>True where one of the sample's values matches.</summary>
-    public Verdict Evaluate(SampleScope scope)
+    public AclResult Evaluate(SampleScope scope)
     {
         var sample = default(Sample);
         var mark = scope.Temporary.Mark;
@@ -26,11 +26,11 @@ internal sealed class AclExpression(SampleExpression expression, PatternTest tes
             scope.Temporary.Mark = mark;
             if (matches)
             {
-                return Verdict.True;
+                return AclResult.True;
             }
         }
         while ((sample.Flags & SampleFlags.NotLast) != 0);
-        return (sample.Flags & SampleFlags.MayChange) != 0 && !scope.Final ? Verdict.Maybe : Verdict.False;
+        return (sample.Flags & SampleFlags.MayChange) != 0 && !scope.Final ? AclResult.Maybe : AclResult.False;
     }
 }
 
@@ -46,13 +46,13 @@ internal sealed class Acl(string name)
 
     public void Add(AclExpression line) => _lines = [.. _lines, line];
 
-    public Verdict Evaluate(SampleScope scope)
+    public AclResult Evaluate(SampleScope scope)
     {
-        var all = Verdict.False;
+        var all = AclResult.False;
         foreach (var line in _lines)
         {
             var one = line.Evaluate(scope);
-            if (one == Verdict.True)
+            if (one == AclResult.True)
             {
                 return one;
             }

@@ -19,16 +19,16 @@ internal sealed class Condition(bool unless, IReadOnlyList<ConditionTerm> terms)
     public IReadOnlyList<ConditionTerm> Terms => _terms;
 
     /// <summary>Is the rule to be applied?</summary>
-    public Verdict Evaluate(SampleScope scope)
+    public AclResult Evaluate(SampleScope scope)
     {
-        var result = Verdict.False;
-        var group = Verdict.True;
+        var result = AclResult.False;
+        var group = AclResult.True;
         for (int i = 0; i < _terms.Length; i++)
         {
             ref readonly var term = ref _terms[i];
 
             // A term that waits ends its group too: a later one must neither decide it nor have its side effect.
-            if (group == Verdict.True)
+            if (group == AclResult.True)
             {
                 var one = term.Acl.Evaluate(scope);
                 group = term.Negated ? Not(one) : one;
@@ -39,23 +39,23 @@ internal sealed class Condition(bool unless, IReadOnlyList<ConditionTerm> terms)
                 continue;
             }
 
-            if (group == Verdict.True)
+            if (group == AclResult.True)
             {
-                result = Verdict.True;
+                result = AclResult.True;
                 break;
             }
 
             result |= group;
-            group = Verdict.True;
+            group = AclResult.True;
         }
 
         return Unless ? Not(result) : result;
     }
 
-    private static Verdict Not(Verdict v) => v switch
+    private static AclResult Not(AclResult v) => v switch
     {
-        Verdict.True => Verdict.False,
-        Verdict.False => Verdict.True,
+        AclResult.True => AclResult.False,
+        AclResult.False => AclResult.True,
         _ => v,
     };
 }

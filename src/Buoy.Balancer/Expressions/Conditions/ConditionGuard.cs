@@ -15,7 +15,7 @@ internal sealed record ConditionGuard(string Key, List<AclExpression> Lines, Lis
     public bool IsFirst { get; init; }
 
     /// <summary>A longer list has an index of its own, which is not worth a copy for each rule.</summary>
-    private const int MostPatterns = 64;
+    private const int MaxPatterns = 64;
 
     /// <summary>These change nothing, and give the same values until an action runs.</summary>
     private static readonly HashSet<string> StableFetches =
@@ -68,7 +68,7 @@ internal sealed record ConditionGuard(string Key, List<AclExpression> Lines, Lis
     private static ConditionGuard? Of(Acl acl)
     {
         var sets = acl.Lines.SelectMany(static l => l.Test.Sets);
-        if (sets.Sum(static s => s.Count) > MostPatterns
+        if (sets.Sum(static s => s.Count) > MaxPatterns
             || acl.Lines.Select(KeyOf).Distinct().ToList() is not [{ } key])
         {
             return null;

@@ -11,10 +11,10 @@ namespace Buoy.Balancer.Expressions.Conditions;
 internal sealed class ConditionIndex
 {
     /// <summary>Fewer conditions on one sample are evaluated faster than probed.</summary>
-    private const int LeastProbed = 4;
+    private const int MinProbed = 4;
 
     /// <summary>A walk keeps a bit for each probe in one word, and a bit for each rule on the stack.</summary>
-    private const int MostProbes = 64, MostRules = 1 << 16;
+    private const int MaxProbes = 64, MaxRules = 1 << 16;
 
     /// <summary>By rule; null = it has none.</summary>
     private readonly Probe?[] _probes;
@@ -26,20 +26,20 @@ internal sealed class ConditionIndex
     private ConditionIndex(int count) => _probes = new Probe?[count];
 
     /// <summary>Words of memory that a <see cref="Walk"/> needs.</summary>
-    public int Room => 2 * Words;
+    public int ScratchWords => 2 * Words;
 
     private int Words => (_probes.Length + 63) / 64;
 
     /// <summary>Null where it would not help.</summary>
     public static ConditionIndex? Of(IReadOnlyList<Condition?> conditions)
     {
-        if (conditions.Count < LeastProbed)
+        if (conditions.Count < MinProbed)
         {
             return null;
         }
 
         bool variables = !conditions.Any(ConditionGuard.WritesVariables);
-        var guards = conditions.Take(MostRules).Select(c => ConditionGuard.Of(c, variables)).ToList();
+        var guards = conditions.Take(MaxRules).Select(c => ConditionGuard.Of(c, variables)).ToList();
 
         // Of "host and path", the sample with more different patterns rules out more.
         var variety = guards.SelectMany(static g => g).GroupBy(static g => g.Key).ToDictionary(
@@ -47,7 +47,7 @@ internal sealed class ConditionIndex
             static g => g.SelectMany(static one => one.Literals).DistinctBy(Convert.ToHexString).Count());
         var samples = guards.Index().Where(static g => g.Item.Count > 0)
             .Select(g => (Rule: g.Index, Guard: g.Item.MaxBy(one => variety[one.Key])!))
-            .GroupBy(static g => g.Guard.Key).Where(static g => g.Count() >= LeastProbed).Take(MostProbes).ToList();
+            .GroupBy(static g => g.Guard.Key).Where(static g => g.Count() >= MinProbed).Take(MaxProbes).ToList();
         var index = new ConditionIndex(guards.Count);
         foreach (var (number, sample) in samples.Index())
         {

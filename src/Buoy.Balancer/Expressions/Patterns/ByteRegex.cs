@@ -44,7 +44,7 @@ internal sealed class ByteRegex
             return new(compiled.Match);
         }
 
-        if (ReleasedPatterns.Compile(pattern, ignoreCase, capture, wrong) is { } search)
+        if (LegacyPatterns.Compile(pattern, ignoreCase, capture, wrong) is { } search)
         {
             return new(search);
         }

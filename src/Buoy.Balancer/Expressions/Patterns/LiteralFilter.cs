@@ -12,7 +12,7 @@ internal sealed class LiteralFilter
     public const byte Start = (byte)'A', End = (byte)'Z';
 
     /// <summary>Longer literals are cut. Any part of a required text is required too.</summary>
-    private const int Longest = 64;
+    private const int MaxLength = 64;
 
     /// <summary>In breadth-first order, so that a node's children are neighbours. 0 is the root.</summary>
     private readonly Node[] _nodes;
@@ -72,7 +72,7 @@ internal sealed class LiteralFilter
             }
         }
 
-        ReadOnlySpan<byte> Text(int i) => literals[i].Text.AsSpan(0, Math.Min(Longest, literals[i].Text.Length));
+        ReadOnlySpan<byte> Text(int i) => literals[i].Text.AsSpan(0, Math.Min(MaxLength, literals[i].Text.Length));
     }
 
     /// <summary>Sets the bit of each literal's number that occurs.</summary>
@@ -82,7 +82,7 @@ internal sealed class LiteralFilter
         int state = 0;
         for (int i = -1; i <= text.Length; i++)
         {
-            state = Step(state, (uint)i < (uint)text.Length ? TextFold.Lower(text[i]) : i < 0 ? Start : End);
+            state = Step(state, (uint)i < (uint)text.Length ? AsciiFold.Lower(text[i]) : i < 0 ? Start : End);
             for (int n = nodes[state].Output; n != 0; n = nodes[nodes[n].Fallback].Output)
             {
                 for (int k = nodes[n].FirstId; k < nodes[n].EndId; k++)

@@ -148,7 +148,7 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
     private static bool Suits(SampleType type, MatchMethod method) =>
         method == MatchMethod.Found || SampleCasts.Possible(type, method.Input());
 
-    private bool NeedMethod()
+    private bool RequireMethod()
     {
         if (_method is null)
         {
@@ -162,7 +162,7 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
     private void Load(string file)
     {
         _loaded = true;
-        if (!NeedMethod() || store.Open(file, _values, place, out _error) is not { } reference)
+        if (!RequireMethod() || store.Open(file, _values, place, out _error) is not { } reference)
         {
             return;
         }
@@ -176,7 +176,7 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
     /// <summary>The words in the line itself: a list of their own, also when there are none.</summary>
     private void Words(IReadOnlyList<string> words)
     {
-        if (!NeedMethod())
+        if (!RequireMethod())
         {
             return;
         }

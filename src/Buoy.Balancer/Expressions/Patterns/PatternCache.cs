@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Expressions.Patterns;
 /// </summary>
 internal sealed unsafe class PatternCache(int size)
 {
-    public const int LongestText = 240, MostEntries = 1 << 20;
+    public const int MaxText = 240, MaxEntries = 1 << 20;
 
     /// <summary>A text gets its slot the second time: those that never repeat touch only this small array.</summary>
     private uint[]? _seen;
@@ -41,20 +41,20 @@ internal sealed unsafe class PatternCache(int size)
         }
     }
 
-    [InlineArray(LongestText)]
+    [InlineArray(MaxText)]
     private struct Text
     {
         private byte _first;
     }
 
     /// <summary>Gives the calling thread a cache of so many entries, or none.</summary>
-    public static void Use(int size) => Current = size > 0 ? new(Math.Min(size, MostEntries)) : null;
+    public static void Use(int size) => Current = size > 0 ? new(Math.Min(size, MaxEntries)) : null;
 
     /// <summary>The text's slot, whatever it holds. Empty where the text is too long or new.</summary>
     /// <param name="version">Names one state of one list; never 0.</param>
     public Span<Slot> SlotOf(long version, ReadOnlySpan<byte> text)
     {
-        if (text.Length > LongestText)
+        if (text.Length > MaxText)
         {
             return default;
         }

@@ -49,7 +49,7 @@ internal static class PatternReader
 
                 if (ignoreCase && bytes.AsSpan().ContainsAnyInRange((byte)'A', (byte)'Z'))
                 {
-                    bytes = TextFold.Lower(bytes);
+                    bytes = AsciiFold.Lower(bytes);
                 }
 
                 return bytes == element.Key && !element.HasEntry ? element : new DerivedEntry(element) { Text = bytes };

@@ -96,7 +96,7 @@ internal sealed class PatternReference(string file, SourcePlace place)
     {
         int lines = content.Count((byte)'\n') + 1, number = 0;
         long order = Interlocked.Add(ref _order, lines) - lines;
-        var values = new RecentValues(lines);
+        var values = new MapValueInterner(lines);
         _elements.Capacity = lines;
         foreach (var range in content.Split((byte)'\n'))
         {
@@ -122,7 +122,7 @@ internal sealed class PatternReference(string file, SourcePlace place)
         {
             var set = new PatternSet(this, _sets.Count, method, ignoreCase, output, resolve);
             var entries = new List<PatternEntry>(_elements.Count);
-            var values = new RecentValues(_elements.Count);
+            var values = new MapValueInterner(_elements.Count);
             error = "";
             foreach (var element in _elements.Where(e => !e.Deleted))
             {
@@ -352,7 +352,7 @@ internal sealed class PatternReference(string file, SourcePlace place)
 
     /// <summary>Makes an element ready for a set, with its value.</summary>
     private static PatternEntry? Read(
-        PatternElement element, PatternSet set, bool resolve, RecentValues? values, out string error)
+        PatternElement element, PatternSet set, bool resolve, MapValueInterner? values, out string error)
     {
         var value = element.WrittenValue switch
         {

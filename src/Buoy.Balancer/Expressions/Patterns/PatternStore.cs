@@ -102,13 +102,13 @@ internal sealed class PatternStore
         error = $"failed to open pattern file <{file}>";
         string path = Language.ByteText.ToSystem(kind is "virt" or "file" or "opt" ? file[(at + 1)..] : file);
         path = kind == "virt" ? path : Locate(path);
-        if (kind == "virt" || (kind == "opt" && !NamedFiles.Exists(path)))
+        if (kind == "virt" || (kind == "opt" && !ReferencedFiles.Exists(path)))
         {
             error = "";
             return [];
         }
 
-        if (NamedFiles.IsDirectory(path))
+        if (ReferencedFiles.IsDirectory(path))
         {
             error = $"error encountered while reading  <{file}> : Is a directory";
             return null;
@@ -116,8 +116,8 @@ internal sealed class PatternStore
 
         try
         {
-            NamedFiles.Name(Language.ByteText.ToSystem(file), path);
-            byte[] content = NamedFiles.ReadAllBytes(path);
+            ReferencedFiles.Name(Language.ByteText.ToSystem(file), path);
+            byte[] content = ReferencedFiles.ReadAllBytes(path);
             error = "";
             return content;
         }

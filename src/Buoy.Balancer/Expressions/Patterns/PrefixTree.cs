@@ -138,7 +138,7 @@ internal sealed class PrefixTree(bool fold, bool backwards)
     private byte At(ReadOnlySpan<byte> text, int index)
     {
         byte b = backwards ? text[text.Length - 1 - index] : text[index];
-        return fold ? TextFold.Lower(b) : b;
+        return fold ? AsciiFold.Lower(b) : b;
     }
 
     private byte[] Key(PatternEntry entry)

@@ -13,7 +13,7 @@ internal ref struct RequiredLiterals(ReadOnlySpan<byte> regex)
     /// <summary>Null where none are known.</summary>
     public static List<byte[]>? Of(PatternEntry entry, MatchMethod method)
     {
-        byte[] text = TextFold.Lower(entry.Text);
+        byte[] text = AsciiFold.Lower(entry.Text);
         return method switch
         {
             MatchMethod.Str => [[LiteralFilter.Start, .. text, LiteralFilter.End]],
@@ -62,7 +62,7 @@ internal ref struct RequiredLiterals(ReadOnlySpan<byte> regex)
             best = optional ? best : Better(best, group);
             if (literal != NoLiteral && !optional)
             {
-                run.Add(TextFold.Lower((byte)literal));
+                run.Add(AsciiFold.Lower((byte)literal));
             }
 
             if (literal == NoLiteral || optional || repeated)

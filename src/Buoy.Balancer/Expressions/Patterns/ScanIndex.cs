@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Expressions.Patterns;
 internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIndex
 {
     /// <summary>Fewer patterns are tried faster than filtered. The bits of more would not fit on the stack.</summary>
-    private const int LeastFiltered = 8, MostFiltered = 1 << 16;
+    private const int MinFiltered = 8, MaxFiltered = 1 << 16;
     private static long _versions;
     private volatile State _state = new([], 0, null);
 
@@ -79,15 +79,15 @@ internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIn
         }
 
         PatternEntry[] entries = [.. _state.Entries.Take(_state.Count).OfType<PatternEntry>()];
-        _state = new(entries, entries.Length, entries.Length < LeastFiltered ? null
-            : MakeFilter(entries.AsSpan(0, Math.Min(entries.Length, MostFiltered))));
+        _state = new(entries, entries.Length, entries.Length < MinFiltered ? null
+            : MakeFilter(entries.AsSpan(0, Math.Min(entries.Length, MaxFiltered))));
         _changes = 0;
     }
 
     private void Publish(State state)
     {
         _state = state;
-        if (++_changes >= Math.Max(LeastFiltered, state.Count / 2))
+        if (++_changes >= Math.Max(MinFiltered, state.Count / 2))
         {
             Optimize();
         }
@@ -140,7 +140,7 @@ internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIn
 
     private bool Matches(PatternEntry entry, ReadOnlySpan<byte> text) => method switch
     {
-        MatchMethod.Sub => TextFold.IndexOf(text, entry.Text, ignoreCase) >= 0,
+        MatchMethod.Sub => AsciiFold.IndexOf(text, entry.Text, ignoreCase) >= 0,
         MatchMethod.Reg or MatchMethod.Regm => entry.Regex!.IsMatch(text),
         _ => WordMatch.Find(text, entry.Text, method, ignoreCase),
     };

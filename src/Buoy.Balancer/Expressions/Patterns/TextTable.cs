@@ -11,7 +11,7 @@ internal sealed class TextTable(bool fold)
     private Table _table = new(Least);
     private int _count;
 
-    private struct Place
+    private struct TextSlot
     {
         public uint Hash;
 
@@ -22,7 +22,7 @@ internal sealed class TextTable(bool fold)
     /// <summary>At least a quarter of the places is empty; their number is a power of two.</summary>
     private sealed class Table(int size)
     {
-        public readonly Place[] Places = new Place[size];
+        public readonly TextSlot[] Places = new TextSlot[size];
 
         /// <summary>In the order of their adding, so that the garbage collector reads memory in sequence.</summary>
         public readonly PatternEntry?[] Entries = new PatternEntry?[size / 4 * 3];
@@ -38,7 +38,7 @@ internal sealed class TextTable(bool fold)
         uint hash = Hash(key);
         for (uint i = hash & table.Mask; Volatile.Read(ref places[i].Number) is > 0 and var n; i = (i + 1) & table.Mask)
         {
-            if (places[i].Hash == hash && table.Entries[n - 1] is { } entry && TextFold.Equals(key, entry.Text, fold))
+            if (places[i].Hash == hash && table.Entries[n - 1] is { } entry && AsciiFold.Equals(key, entry.Text, fold))
             {
                 return entry;
             }
@@ -114,7 +114,7 @@ internal sealed class TextTable(bool fold)
         {
             foreach (byte b in key)
             {
-                h = (h ^ TextFold.Lower(b)) * 16777619;
+                h = (h ^ AsciiFold.Lower(b)) * 16777619;
             }
         }
         else

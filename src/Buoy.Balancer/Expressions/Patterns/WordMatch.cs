@@ -35,7 +35,7 @@ internal static class WordMatch
             return text.IsEmpty;
         }
 
-        for (int at = 0; (at = TextFold.IndexOf(text, word, fold, at)) >= 0; at++)
+        for (int at = 0; (at = AsciiFold.IndexOf(text, word, fold, at)) >= 0; at++)
         {
             int end = at + word.Length;
             if ((at == 0 || IsDelimiter(text[at - 1], method))

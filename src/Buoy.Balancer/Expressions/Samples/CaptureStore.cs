@@ -8,12 +8,12 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// </summary>
 internal sealed class CaptureStore
 {
-    private KeptText[] _slots = [];
+    private RetainedText[] _slots = [];
     private int _request, _response;
 
-    public ArraySegment<KeptText> Request => new(_slots, 0, _request);
+    public ArraySegment<RetainedText> Request => new(_slots, 0, _request);
 
-    public ArraySegment<KeptText> Response => new(_slots, _request, _response);
+    public ArraySegment<RetainedText> Response => new(_slots, _request, _response);
 
     /// <summary>Empty slots, as many as the frontend declares.</summary>
     public void Reset(int requestSlots, int responseSlots)

@@ -6,7 +6,7 @@ namespace Buoy.Balancer.Expressions.Samples;
 internal sealed class FetchedSamples
 {
     private readonly List<(SampleExpression Expression, Sample Value)> _samples = [];
-    private readonly List<KeptText> _texts = [];
+    private readonly List<RetainedText> _texts = [];
 
     public void Clear() => _samples.Clear();
 

@@ -89,7 +89,7 @@ internal sealed unsafe class HttpMessage
     /// <summary>
     /// A Connection field says so, one that a rule wrote: of those that came, what is between neighbours is not here.
     /// </summary>
-    public bool SaysClose
+    public bool HasClose
     {
         get
         {
@@ -104,7 +104,8 @@ internal sealed unsafe class HttpMessage
     }
 
     /// <param name="major">2 = the client speaks HTTP/2.</param>
-    public KeptText WriteRequestLine(int major, KeptText into) => into.Set(MethodBytes).Append(" "u8).Append(UriBytes)
+    public RetainedText WriteRequestLine(int major, RetainedText into) =>
+        into.Set(MethodBytes).Append(" "u8).Append(UriBytes)
         .Append(" HTTP/"u8).Append([(byte)('0' + major), (byte)'.', (byte)('0' + (major > 1 ? 0 : Minor))]);
 
     /// <summary>Makes room for heads of that many fields.</summary>

@@ -166,11 +166,11 @@ internal ref struct JsonPath(ReadOnlySpan<byte> json)
             case (byte)'[':
                 return SkipMany((byte)']', depth, names: false) ? JsonKind.Array : JsonKind.None;
             case (byte)'t':
-                return Word("true"u8) ? JsonKind.True : JsonKind.None;
+                return Literal("true"u8) ? JsonKind.True : JsonKind.None;
             case (byte)'f':
-                return Word("false"u8) ? JsonKind.False : JsonKind.None;
+                return Literal("false"u8) ? JsonKind.False : JsonKind.None;
             case (byte)'n':
-                return Word("null"u8) ? JsonKind.Null : JsonKind.None;
+                return Literal("null"u8) ? JsonKind.Null : JsonKind.None;
             default:
                 int start = _at;
                 while (_at < _json.Length && (
@@ -251,7 +251,7 @@ internal ref struct JsonPath(ReadOnlySpan<byte> json)
         }
     }
 
-    private bool Word(ReadOnlySpan<byte> word)
+    private bool Literal(ReadOnlySpan<byte> word)
     {
         bool good = _json[_at..].StartsWith(word);
         _at += good ? word.Length : 0;

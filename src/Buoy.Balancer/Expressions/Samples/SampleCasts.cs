@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// <summary>The implicit conversions between types, as the original does them.</summary>
 internal static unsafe class SampleCasts
 {
-    private const int LongestAddress = 46;
+    private const int MaxAddress = 46;
     private const long MapTag = 0xffff;
 
     private static readonly byte[][] MethodNames =
@@ -101,7 +101,7 @@ internal static unsafe class SampleCasts
     /// <summary>4 or 16 bytes of an address in text; 0 = none.</summary>
     public static int Address(ReadOnlySpan<byte> text, Span<byte> into)
     {
-        if (text.IsEmpty || text.Length >= LongestAddress)
+        if (text.IsEmpty || text.Length >= MaxAddress)
         {
             return 0;
         }
@@ -111,7 +111,7 @@ internal static unsafe class SampleCasts
             return 4;
         }
 
-        Span<char> chars = stackalloc char[LongestAddress];
+        Span<char> chars = stackalloc char[MaxAddress];
         int colons = 0;
         for (int i = 0; i < text.Length; i++)
         {
@@ -258,7 +258,7 @@ internal static unsafe class SampleCasts
 
     private static bool ToText(SampleScope scope, ref Sample s)
     {
-        Span<byte> text = stackalloc byte[LongestAddress];
+        Span<byte> text = stackalloc byte[MaxAddress];
         int n;
         switch (s.Type)
         {

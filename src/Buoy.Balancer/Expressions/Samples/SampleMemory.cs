@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// </summary>
 internal sealed unsafe class SampleMemory(SampleScope scope) : IDisposable
 {
-    private const int BlockSize = 65536, LeastLimit = 64 << 20;
+    private const int BlockSize = 65536, MinLimit = 64 << 20;
     private readonly List<(nint Start, long Size)> _blocks = [];
     private int _block;
     private nint _replaced;
@@ -21,7 +21,7 @@ internal sealed unsafe class SampleMemory(SampleScope scope) : IDisposable
     /// <summary>Bytes that stay until <see cref="Reset"/>. At the limit it is null, and the scope has failed.</summary>
     public byte* Take(int length)
     {
-        if (length < 0 || (_total + length > LeastLimit && _total + length > 64L * scope.BufferSize))
+        if (length < 0 || (_total + length > MinLimit && _total + length > 64L * scope.BufferSize))
         {
             _ = scope.Fail("the rules of one request need more than 64 MB and 64 times tune.bufsize");
             return null;

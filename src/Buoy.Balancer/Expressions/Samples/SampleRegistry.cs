@@ -44,7 +44,7 @@ internal sealed record ConverterEntry(
 /// Tables of the floors above, whose fetches and converters look into what runs (<c>Rules/Fetches</c>). They are set
 /// when the program is loaded, before any keyword is looked up.
 /// </summary>
-internal static class HigherTables
+internal static class UpperLayerTables
 {
     public static Func<IEnumerable<FetchEntry>> Fetches { get; set; } = static () => [];
 
@@ -70,7 +70,7 @@ internal static class SampleRegistry
             .. UrlFetches.Entries(), .. InternalFetches.Entries(), .. BufferFetches.Entries(),
             .. TlsHelloFetches.Entries(),
             .. CaptureFetches.Entries(), .. TlsFetches.Entries(), .. DistccFetches.Entries(),
-            .. HigherTables.Fetches()]);
+            .. UpperLayerTables.Fetches()]);
 
     private static readonly Dictionary<string, ConverterEntry> Converters = BuildConverters(
         [.. BasicConverters.Entries(), .. MapConverters.Entries(), .. NumberConverters.Entries(),
@@ -79,7 +79,7 @@ internal static class SampleRegistry
             .. TimeConverters.Entries(), .. JsonConverters.Entries(), .. CryptoConverters.Entries(),
             .. ProtobufConverters.Entries(), .. MqttConverters.Entries(), .. FixConverters.Entries(),
             .. ForwardedConverters.Entries(), .. ByteConverters.Entries(), .. VerifyErrorConverters.Entries(),
-            .. HigherTables.Converters()]);
+            .. UpperLayerTables.Converters()]);
 
     public static IReadOnlyCollection<FetchEntry> AllFetches => Fetches.Values;
 

@@ -49,7 +49,7 @@ internal unsafe class SampleScope : IDisposable
     /// <summary>Client's address, as PROXY or set-src may have changed it; family 0 = none.</summary>
     public SocketAddressBytes Source;
 
-    /// <summary>The address the client connected to; family 0 = none. See <see cref="NeedDestination"/>.</summary>
+    /// <summary>The address the client connected to; family 0 = none. See <see cref="LoadDestination"/>.</summary>
     public SocketAddressBytes Destination;
 
     /// <summary>The connection's own addresses, whatever PROXY or rules say.</summary>
@@ -98,7 +98,7 @@ internal unsafe class SampleScope : IDisposable
     public HttpMessage Response { get; } = new();
 
     /// <summary>Made for the first TCP rule that looks at HTTP.</summary>
-    public WaitingRequest WaitingRequest => field ??= new();
+    public BufferedRequest WaitingRequest => field ??= new();
 
     /// <summary>
     /// What was received of the client and not yet sent on (TCP content rules); HTTP: the request's body.
@@ -132,13 +132,13 @@ internal unsafe class SampleScope : IDisposable
     public uint RequestNumber { get; set; }
 
     /// <summary>The request's id; made when it is first asked for.</summary>
-    public KeptText? UniqueId
+    public RetainedText? UniqueId
     {
         get => field ??= MakeUniqueId?.Invoke();
         set;
     }
 
-    public Func<KeptText?>? MakeUniqueId { get; set; }
+    public Func<RetainedText?>? MakeUniqueId { get; set; }
 
     public ProcessVariables? ProcessVariables { get; set; }
 
@@ -182,24 +182,24 @@ internal unsafe class SampleScope : IDisposable
     }
 
     /// <summary>Asks the socket for the address the client connected to, once.</summary>
-    public bool NeedDestination()
+    public bool LoadDestination()
     {
         if (Family(Destination) == 0 && ClientFd >= 0)
         {
-            Destination = NeedConnectionDestination();
+            Destination = LoadConnectionDestination();
         }
 
         return Family(Destination) != 0;
     }
 
     /// <summary>Where the connection itself went to, whatever a PROXY header or a rule says.</summary>
-    public SocketAddressBytes NeedConnectionDestination() => Family(ConnectionDestination) != 0 ? ConnectionDestination
+    public SocketAddressBytes LoadConnectionDestination() => Family(ConnectionDestination) != 0 ? ConnectionDestination
         : ClientFd >= 0 ? ConnectionDestination = AskDestination() : Destination;
 
     protected virtual SocketAddressBytes AskDestination() => Sockets.OriginalDestination(ClientFd);
 
     /// <summary>Itself, with the addresses of the server's socket asked for once.</summary>
-    public SampleScope NeedServer()
+    public SampleScope LoadServer()
     {
         if (Family(ServerSource) == 0 && ServerFd >= 0)
         {

@@ -22,10 +22,10 @@ internal readonly record struct VariableName(VariableScope Scope, int Id)
     public bool IsParents { get; init; }
 
     /// <summary>Reads <c>txn.name</c>; null and an error in the original's words where it is not one.</summary>
-    /// <param name="mostNames">Names are kept for ever. Beyond so many, a new one gives null and no error.</param>
+    /// <param name="maxNames">Names are kept for ever. Beyond so many, a new one gives null and no error.</param>
     /// <param name="onlyReads">The scopes of a parent stream are allowed.</param>
     public static VariableName? Parse(
-        string text, out string error, int mostNames = int.MaxValue, bool onlyReads = false)
+        string text, out string error, int maxNames = int.MaxValue, bool onlyReads = false)
     {
         int dot = text.IndexOf('.');
         VariableScope? scope = dot < 0 ? null : text[..dot] switch
@@ -67,7 +67,7 @@ internal readonly record struct VariableName(VariableScope Scope, int Id)
         {
             if (!Ids.TryGetValue(name, out int id))
             {
-                if (Ids.Count >= mostNames)
+                if (Ids.Count >= maxNames)
                 {
                     return null;
                 }

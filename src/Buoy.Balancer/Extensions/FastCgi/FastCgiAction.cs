@@ -75,7 +75,7 @@ internal sealed class FastCgiAction(FastCgiApplication application) : RuleAction
     {
         foreach (var rule in application.Rules)
         {
-            if (rule.When?.Evaluate(run.Scope) is not (null or Verdict.True))
+            if (rule.When?.Evaluate(run.Scope) is not (null or AclResult.True))
             {
                 continue;
             }

@@ -75,7 +75,7 @@ internal sealed class FastCgiApplication(SourcePlace place) : IGateway, IChecked
     /// <summary>
     /// Completes the parameters from the headers as they are forwarded, and writes all before the body.
     /// </summary>
-    public static void WriteStart(ByteQueue into, CgiParameters parameters, StoredHead head)
+    public static void WriteStart(ByteQueue into, CgiParameters parameters, StoredHeaders head)
     {
         parameters.Add("GATEWAY_INTERFACE"u8, "CGI/1.1"u8);
         parameters.Add("SERVER_SOFTWARE"u8, Software);

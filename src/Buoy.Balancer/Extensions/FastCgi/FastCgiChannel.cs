@@ -70,7 +70,7 @@ internal sealed unsafe class FastCgiChannel : IGatewayChannel
     {
         if (_next is { } request)
         {
-            var head = new StoredHead(bytes);
+            var head = new StoredHeaders(bytes);
 
             // The stream's parameters stay as they are, for a retry.
             (_parameters ??= new()).CopyFrom(request.Parameters);

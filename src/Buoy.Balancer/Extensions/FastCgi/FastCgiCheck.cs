@@ -16,7 +16,7 @@ internal sealed class FastCgiCheck(FastCgiApplication application, int bufferSiz
 
     public byte[] Send(ReadOnlySpan<byte> request)
     {
-        var head = new StoredHead(request);
+        var head = new StoredHeaders(request);
         var (parameters, records) = (new CgiParameters(), new ByteQueue());
 
         // Without a script's name the application reports the failure.

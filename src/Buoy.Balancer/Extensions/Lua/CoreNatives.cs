@@ -30,8 +30,8 @@ internal static class CoreNatives
         ("page", static (_, s) => s.Push(StatusTexts.Page((int)s.Integer(1)).Body?.Text)),
         ("getenv", static (call, s) => s.Push(call.State.Runtime.Loading is { } loading ? loading.Variable(s.Text(1))
             : Environment.GetEnvironmentVariable(s.Text(1)) is { } value ? ByteText.FromSystem(value) : null)),
-        ("source", static (_, s) => ByteText.ToSystem(s.Text(1)) is var path && NamedFiles.Exists(path)
-            ? s.Push(LuaRuntime.Source(NamedFiles.ReadAllBytes(path))) : s.PushNil()),
+        ("source", static (_, s) => ByteText.ToSystem(s.Text(1)) is var path && ReferencedFiles.Exists(path)
+            ? s.Push(LuaRuntime.Source(ReferencedFiles.ReadAllBytes(path))) : s.PushNil()),
     ];
 
     /// <summary>Arguments: kind, name, function, and how many arguments a rule gives it.</summary>

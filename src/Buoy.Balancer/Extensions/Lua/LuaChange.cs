@@ -11,7 +11,7 @@ namespace Buoy.Balancer.Extensions.Lua;
 internal sealed class LuaChange(ControlPlane plane, string[] words)
 {
     /// <summary>A fetch cannot yield, so nothing else keeps it from outrunning the control thread.</summary>
-    private const int MostPending = 100_000;
+    private const int MaxPending = 100_000;
     private static int _pending;
     private volatile string? _response;
 
@@ -31,9 +31,9 @@ internal sealed class LuaChange(ControlPlane plane, string[] words)
             return s.Push(change.Run());
         }
 
-        if (Volatile.Read(ref _pending) >= MostPending)
+        if (Volatile.Read(ref _pending) >= MaxPending)
         {
-            throw new LuaFaultException($"{MostPending} changes are waiting for the control thread");
+            throw new LuaFaultException($"{MaxPending} changes are waiting for the control thread");
         }
 
         var (shard, wake) = (call.Shard, call.Wake);

@@ -9,7 +9,7 @@ namespace Buoy.Balancer.Extensions.Lua;
 internal sealed class LuaCommand(ShardServices shard, LuaFunction function, string[] words)
     : LuaApplet(shard, function, function.StateOf(0))
 {
-    private const int PollMs = 2, LongestOutput = 64 << 20;
+    private const int PollMs = 2, MaxOutput = 64 << 20;
     private readonly StringBuilder _text = new();
     private volatile bool _isOver;
 
@@ -52,6 +52,6 @@ internal sealed class LuaCommand(ShardServices shard, LuaFunction function, stri
 
     protected override int Read(LuaStack s) => s.Push(false);
 
-    protected override bool Write(ReadOnlySpan<byte> bytes) => _text.Append(ByteText.Of(bytes)).Length <= LongestOutput
+    protected override bool Write(ReadOnlySpan<byte> bytes) => _text.Append(ByteText.Of(bytes)).Length <= MaxOutput
         ? true : throw new LuaException("a command's output is limited to 64 MB");
 }

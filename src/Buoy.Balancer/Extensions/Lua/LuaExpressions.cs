@@ -13,7 +13,7 @@ namespace Buoy.Balancer.Extensions.Lua;
 internal sealed class LuaExpressions(LuaRuntime runtime)
 {
     /// <summary>Arguments may come from clients.</summary>
-    private const int MostCached = 2048;
+    private const int MaxCached = 2048;
     private readonly Dictionary<string, SampleExpression> _cached = [], _maps = [];
 
     /// <summary>For converters and process variables where there is no stream.</summary>
@@ -75,7 +75,7 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
             throw new LuaException("Cannot load map at runtime");
         }
 
-        if (_cached.Count == MostCached)
+        if (_cached.Count == MaxCached)
         {
             _cached.Clear();
         }

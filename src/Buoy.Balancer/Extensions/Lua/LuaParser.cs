@@ -55,21 +55,21 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
 
     private void Load(string path)
     {
-        string? error = !NamedFiles.Exists(path) ? "there is no such file" : LuaLibrary.Load() ?? _runtime.Load(
-            path, NamedFiles.ReadAllBytes(path), [.. context.Words.Skip(2)], context.Keyword != "lua-load");
+        string? error = !ReferencedFiles.Exists(path) ? "there is no such file" : LuaLibrary.Load() ?? _runtime.Load(
+            path, ReferencedFiles.ReadAllBytes(path), [.. context.Words.Skip(2)], context.Keyword != "lua-load");
         if (error is not null)
         {
             context.Abort($"error in Lua file '{ByteText.FromSystem(path)}': {error}.");
             return;
         }
 
-        foreach (Match use in UnsupportedCall().Matches(ByteText.Of(NamedFiles.ReadAllBytes(path))))
+        foreach (Match use in UnsupportedCall().Matches(ByteText.Of(ReferencedFiles.ReadAllBytes(path))))
         {
             context.Advise($"config : parsing [{context.Place}] : the script uses '{use.Groups[1]}', which is not "
                 + "supported yet. A request that reaches that call gets status 500. A test for it finds nil.");
         }
 
-        _fork ??= ForkingCall().IsMatch(ByteText.Of(NamedFiles.ReadAllBytes(path))) ? context.Place : null;
+        _fork ??= ForkingCall().IsMatch(ByteText.Of(ReferencedFiles.ReadAllBytes(path))) ? context.Place : null;
     }
 
     [GeneratedRegex(@"^(?:(?!--).)*?\b(os\.execute|io\.popen)\b", RegexOptions.Multiline)]

@@ -7,7 +7,7 @@ namespace Buoy.Balancer.Extensions.Lua;
 internal sealed class LuaRegexes
 {
     /// <summary>Patterns may come from clients.</summary>
-    private const int MostCached = 16384;
+    private const int MaxCached = 16384;
     private readonly Dictionary<(string, bool), ByteRegex> _cached = [];
 
     /// <summary>Each takes the pattern, and whether it ignores case.</summary>
@@ -27,7 +27,7 @@ internal sealed class LuaRegexes
             return known;
         }
 
-        if (_cached.Count == MostCached)
+        if (_cached.Count == MaxCached)
         {
             _cached.Clear();
         }

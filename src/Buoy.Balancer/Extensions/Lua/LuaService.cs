@@ -66,7 +66,7 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
             var bytes = new ReadOnlySpan<byte>(data, (int)length);
             if (isHttp && _headers is null)
             {
-                var head = new StoredHead(bytes);
+                var head = new StoredHeaders(bytes);
                 (_headers, _body) = (ByteText.Of(bytes[..head.Length]), new(head));
                 bytes = bytes[head.Length..];
             }

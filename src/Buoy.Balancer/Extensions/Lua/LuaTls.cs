@@ -30,7 +30,7 @@ internal sealed class LuaTls
 
     /// <summary>What makes a connection's channel.</summary>
     /// <param name="host">The name that the server must have; null = it is not verified.</param>
-    public Func<ISocketBelow, IChannel?> For(string? host)
+    public Func<IUnderlyingSocket, IChannel?> For(string? host)
     {
         var context = TlsLibrary.Problem is { } problem ? throw new LuaFaultException(problem)
             : (host is null ? _unverified : _verified).Value;

@@ -107,7 +107,7 @@ internal static unsafe class MessageNatives
         // Rules see a header with an invalid name. It is not sent, because its receiver would read another name.
         var known = name.IsEmpty || name.ContainsAnyExcept(Token) ? KnownField.Dropped
             : HeaderNames.Known(ByteText.Of(new(lower, name.Length)));
-        return message.HeadSize() + name.Length + value.Length + RuledHead.Reserve < call.Scope!.BufferSize
+        return message.HeadSize() + name.Length + value.Length + HeaderRewriter.Reserve < call.Scope!.BufferSize
             && message.Add(lower, name.Length, Keep(call, value), value.Length, known)
             ? known : throw new LuaFaultException($"there is no room for the header '{ByteText.Of(name)}'");
     }
@@ -150,7 +150,7 @@ internal static unsafe class MessageNatives
             "header" or "value" => new ReplaceHeaderAction(s.Text(4),
                 call.State.Regexes.Find(s.Text(5), ignoreCase: false, out string error)
                 ?? throw new LuaException(error), text, values: s.Text(2) == "value"),
-            var part => new LineAction(Enum.Parse<LinePart>(part, ignoreCase: true), null, text),
+            var part => new RequestLineAction(Enum.Parse<LinePart>(part, ignoreCase: true), null, text),
         };
         return action.Run(RulesOf(call)) == RuleResult.Continue ? s.Push(true)
             : throw new LuaFaultException($"there is no room for the new {s.Text(2)}");

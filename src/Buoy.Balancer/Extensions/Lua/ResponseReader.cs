@@ -12,7 +12,7 @@ namespace Buoy.Balancer.Extensions.Lua;
 internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
 {
     /// <summary>The script gets the body as one string. Interim responses count too.</summary>
-    private const int MostBytes = 256 << 20;
+    private const int MaxBytes = 256 << 20;
 
     [ThreadStatic]
     private static HttpHead? _head;
@@ -37,7 +37,7 @@ internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
         }
 
         int before = input.Length;
-        int pushed = _bytes > MostBytes ? throw new LuaFaultException("a response is limited to 256 MB")
+        int pushed = _bytes > MaxBytes ? throw new LuaFaultException("a response is limited to 256 MB")
             : !_hasHeaders ? ReadHeaders(s, input, hasEnded) : input.Length == 0 ? s.PushNil() : ReadBody(s, input);
         _bytes += before - input.Length;
         return pushed;
@@ -88,7 +88,7 @@ internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
     private int ReadBody(LuaStack s, ByteQueue input)
     {
         bool isChunked = _body.Kind == BodyKind.Chunked;
-        byte[] room = ArrayPool<byte>.Shared.Rent(isChunked ? BodyTracker.RoomFor(input.Length) : 0);
+        byte[] room = ArrayPool<byte>.Shared.Rent(isChunked ? BodyTracker.SpaceFor(input.Length) : 0);
         fixed (byte* p = input.Bytes, into = room)
         {
             int framed = 0, length = 0;

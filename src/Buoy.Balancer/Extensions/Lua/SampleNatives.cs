@@ -116,7 +116,7 @@ internal static unsafe class SampleNatives
     }
 
     private static bool IsValidName(string name) =>
-        VariableName.Parse(name, out string error, mostNames: 0) is not null || error.Length == 0;
+        VariableName.Parse(name, out string error, maxNames: 0) is not null || error.Length == 0;
 
     private static int UnsetVariable(LuaCall call, LuaStack s)
     {

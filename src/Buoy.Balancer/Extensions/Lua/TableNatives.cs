@@ -37,7 +37,7 @@ internal static class TableNatives
         var (table, sample, mark) = (TableOf(call, s), s.SampleAt(2), scope.Temporary.Mark);
         var reader = new EntryReader(table, []);
         bool exists = StickKeys.Make(scope, table.Config, ref sample, out var key)
-            && table.Look(key, EventLoop.Now, ref reader);
+            && table.Peek(key, EventLoop.Now, ref reader);
         scope.Temporary.Mark = mark;
         return exists ? s.Push(reader.Fields) : s.PushNil();
     }

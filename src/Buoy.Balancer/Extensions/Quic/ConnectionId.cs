@@ -12,9 +12,9 @@ namespace Buoy.Balancer.Extensions.Quic;
 [StructLayout(LayoutKind.Sequential)]
 internal readonly unsafe record struct ConnectionId
 {
-    public const int OwnLength = 18, Longest = 20;
+    public const int OwnLength = 18, MaxLength = 20;
 
-    private const ulong Mark = 0xB079;
+    private const ulong Magic = 0xB079;
 
     private readonly ulong _first, _second;
     private readonly uint _third;
@@ -25,7 +25,7 @@ internal readonly unsafe record struct ConnectionId
         (_first, _second, _third, _length) = (0, 0, 0, bytes.Length);
         fixed (ulong* p = &_first)
         {
-            bytes.CopyTo(new(p, Longest));
+            bytes.CopyTo(new(p, MaxLength));
         }
     }
 
@@ -33,14 +33,14 @@ internal readonly unsafe record struct ConnectionId
     public ReadOnlySpan<byte> Bytes => MemoryMarshal.AsBytes(new ReadOnlySpan<ConnectionId>(in this))[.._length];
 
     /// <summary>Some Buoy made it. A client's first ID is random.</summary>
-    public bool IsOfBuoy => _length == OwnLength && Owner >> 48 == Mark;
+    public bool IsOfBuoy => _length == OwnLength && Owner >> 48 == Magic;
 
     /// <summary>Mark, node and process.</summary>
     public ulong Owner => BinaryPrimitives.ReverseEndianness(_first);
 
     public int Shard => BinaryPrimitives.ReverseEndianness((ushort)_second);
 
-    public static ulong OwnerOf(uint node, int process) => (Mark << 48) | ((ulong)node << 16) | (ushort)process;
+    public static ulong OwnerOf(uint node, int process) => (Magic << 48) | ((ulong)node << 16) | (ushort)process;
 
     public static ConnectionId Make(ulong owner, int shard)
     {
@@ -56,7 +56,7 @@ internal readonly unsafe record struct ConnectionId
     public Ngtcp2.Cid ToNative()
     {
         var id = new Ngtcp2.Cid { Length = _length };
-        Bytes.CopyTo(new(id.Data, Longest));
+        Bytes.CopyTo(new(id.Data, MaxLength));
         return id;
     }
 

@@ -15,28 +15,28 @@ namespace Buoy.Balancer.Extensions.Quic;
 internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener listener, long number)
     : QuicConnection(shard, listener, number), IChannel
 {
-    /// <summary>For each step of <see cref="Farewell"/>, if the client is silent.</summary>
+    /// <summary>For each step of <see cref="ShutdownPhase"/>, if the client is silent.</summary>
     private const long StepTime = 1000 * QuicShard.Millisecond, DeliveryTime = 4 * StepTime;
 
     /// <summary>For a client that does not take the end of a response, unless there is a 'timeout client'.</summary>
     private const int LingerMs = 30_000;
 
     /// <summary>What a connection may buffer even when the process is at its limit.</summary>
-    private const int LeastWindow = 4096;
+    private const int MinWindow = 4096;
 
-    private const int MostFreeStreams = 1024;
+    private const int MaxFreeStreams = 1024;
 
     private readonly ControlStreams _theirs = new();
     private readonly QuicStream _control = new() { Id = -1 };
     private readonly List<Http3Stream> _waiting = [];
-    private IdleFrames _idle = new(shard.Tools.Limits, shard.Host.Shard.Now);
-    private Farewell _farewell;
+    private FrameFloodBudget _idle = new(shard.Tools.Limits, shard.Host.Shard.Now);
+    private ShutdownPhase _farewell;
     private bool _isAdmitted, _hurries;
     private long _stepEnds, _nextRequest, _requests, _progressAt;
     private int _turn;
 
     /// <summary>How a connection ends without failing a request (RFC 9114, 5.2).</summary>
-    private enum Farewell
+    private enum ShutdownPhase
     {
         None,
 
@@ -53,20 +53,20 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     public Dictionary<long, Http3Stream> Streams { get; } = [];
 
     /// <summary>Null until its rules have accepted it, and after the engine has closed it.</summary>
-    public Stream* Carrier { get; private set; }
+    public Stream* MuxStream { get; private set; }
 
     /// <summary>Requests that the engine works on.</summary>
     public int Live { get; private set; }
 
     public int Glitches { get; private set; }
 
-    public bool IsIdle => Carrier != null && Live == 0 && Streams.Count == 0;
+    public bool IsIdle => MuxStream != null && Live == 0 && Streams.Count == 0;
 
     public bool HasAddressMoved => Shard.Host.Shard.Leaving.HasMoved(Local.Unmapped().ToEndPoint().Address);
 
     public bool IsOver => Native == 0 && Live == 0;
 
-    public bool IsLeaving => _farewell != Farewell.None;
+    public bool IsLeaving => _farewell != ShutdownPhase.None;
 
     /// <summary>Bytes of responses that it can still buffer.</summary>
     public long Room
@@ -77,11 +77,11 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
             long window = Listener.Bind.Quic!.SendWindow ?? settings.SendWindow;
             long free = settings.SendMemory == 0 ? window
                 : (settings.SendMemory / Shard.Service.Shards.Length) - Shard.Blocks.InUse;
-            return Math.Max(Math.Min(window - Buffered, free), LeastWindow - Buffered);
+            return Math.Max(Math.Min(window - Buffered, free), MinWindow - Buffered);
         }
     }
 
-    private CarriedStreams Engine => Shard.Host.Streams;
+    private MultiplexedStreams Engine => Shard.Host.Streams;
 
     private long NowMs => Shard.Host.Shard.Now;
 
@@ -106,8 +106,8 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     /// <summary>The session's rules have accepted it.</summary>
     public void Carry(Stream* carrier)
     {
-        Carrier = carrier;
-        Engine.BeginCarrier(carrier);
+        MuxStream = carrier;
+        Engine.BeginMultiplexing(carrier);
         carrier->FrontendCounters[(int)Counter.Http3Connections]++;
         carrier->FrontendCounters[(int)Counter.Http3ConnectionsOpen]++;
         long id;
@@ -163,7 +163,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         var stream = Streams[id] = Shard.FreeStreams.TryPop(out var free) ? free : new Http3Stream(Shard.Tools);
         stream.Begin(this, id);
         stream.OpenedAt = NowMs;
-        if (_farewell == Farewell.Final && id >= _nextRequest)
+        if (_farewell == ShutdownPhase.Final && id >= _nextRequest)
         {
             stream.Cancel(Http3Error.RequestRejected);
         }
@@ -178,16 +178,16 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     /// <summary>Gives a request to the engine once its headers are here, and wakes it for what follows.</summary>
     private void Offer(Http3Stream stream)
     {
-        if (stream.AwaitsEngine && Carrier != null)
+        if (stream.AwaitsEngine && MuxStream != null)
         {
-            stream.Link = &Engine.Open(Carrier, stream)->Client;
-            Carrier->FrontendCounters[(int)Counter.Http3Streams]++;
+            stream.Link = &Engine.Open(MuxStream, stream)->Client;
+            MuxStream->FrontendCounters[(int)Counter.Http3Streams]++;
             if (Live++ == 0)
             {
                 KeepAlive(true);
             }
 
-            if (Shard.Service.Settings.TotalStreams is > 0 and var most && _requests >= most)
+            if (Shard.Service.Settings.TotalStreams is > 0 and var max && _requests >= max)
             {
                 BeginLeaving(hurries: false);
             }
@@ -231,12 +231,12 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     private bool CountGlitch()
     {
         Shard.Count(QuicCount.ProtocolErrors);
-        if (Carrier != null)
+        if (MuxStream != null)
         {
-            Engine.CountGlitches(Carrier, 1);
+            Engine.CountGlitches(MuxStream, 1);
         }
 
-        return ++Glitches != Shard.Service.Settings.MostGlitches || Overload();
+        return ++Glitches != Shard.Service.Settings.MaxGlitches || Overload();
     }
 
     /// <summary>HTTP/2's budget for frames and resets that make work and bring none.</summary>
@@ -252,9 +252,9 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     private bool EndFlood()
     {
-        if (Carrier != null)
+        if (MuxStream != null)
         {
-            Shard.Host.Shard.ReportGuard(Guard.Http3Frames, &Carrier->Client);
+            Shard.Host.Shard.ReportGuard(Guard.Http3Frames, &MuxStream->Client);
         }
 
         return Overload();
@@ -301,7 +301,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
             ngtcp2_conn_extend_max_streams_bidi(Native, 1);
         }
 
-        return code is null || NowMs - stream?.OpenedAt >= Http2Stream.PatienceMs || Spend(1);
+        return code is null || NowMs - stream?.OpenedAt >= Http2Stream.RapidResetMs || Spend(1);
     }
 
     private void Retire(Http3Stream stream, long? code)
@@ -330,7 +330,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
             ngtcp2_conn_extend_max_streams_bidi(Native, 1);
         }
 
-        if (!stream.IsQueued && Shard.FreeStreams.Count < MostFreeStreams)
+        if (!stream.IsQueued && Shard.FreeStreams.Count < MaxFreeStreams)
         {
             Shard.FreeStreams.Push(stream);
         }
@@ -347,19 +347,19 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
         _progressAt = NowMs;
         Shard.Touch(this);
-        if (--Live > 0 || Carrier == null)
+        if (--Live > 0 || MuxStream == null)
         {
             return;
         }
 
         if (Native == 0)
         {
-            Engine.Wake(&Carrier->Client, LinkFlags.None);
+            Engine.Wake(&MuxStream->Client, LinkFlags.None);
         }
         else
         {
             KeepAlive(false);
-            Engine.Rest(Carrier);
+            Engine.Rest(MuxStream);
         }
     }
 
@@ -434,16 +434,16 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     public void BeginLeaving(bool hurries)
     {
         _hurries |= hurries;
-        if (Native != 0 && _farewell == Farewell.None)
+        if (Native != 0 && _farewell == ShutdownPhase.None)
         {
-            SendGoAway(Farewell.Announced, ControlStreams.AnyRequest);
+            SendGoAway(ShutdownPhase.Announced, ControlStreams.AnyRequest);
 
             // Until GOAWAY has arrived the client may well send requests, and a bad path can lose it a few times.
             _stepEnds += hurries ? 0 : DeliveryTime;
         }
     }
 
-    private void SendGoAway(Farewell step, long firstRefused)
+    private void SendGoAway(ShutdownPhase step, long firstRefused)
     {
         (_farewell, _stepEnds) = (step, QuicShard.Now + StepTime);
         Span<byte> frame = stackalloc byte[16];
@@ -452,19 +452,19 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     protected override long BeforeWrite(long now)
     {
-        if (_farewell == Farewell.Announced && _control.Output.Length == 0)
+        if (_farewell == ShutdownPhase.Announced && _control.Output.Length == 0)
         {
             _stepEnds = Math.Min(_stepEnds, _hurries ? now : now + StepTime);
         }
 
-        if (_farewell == Farewell.Announced && now >= _stepEnds)
+        if (_farewell == ShutdownPhase.Announced && now >= _stepEnds)
         {
-            SendGoAway(Farewell.Final, _nextRequest);
+            SendGoAway(ShutdownPhase.Final, _nextRequest);
         }
 
-        if (_farewell != Farewell.Final || Live > 0)
+        if (_farewell != ShutdownPhase.Final || Live > 0)
         {
-            return _farewell == Farewell.Announced ? _stepEnds : long.MaxValue;
+            return _farewell == ShutdownPhase.Announced ? _stepEnds : long.MaxValue;
         }
 
         // A close would discard responses that are not acknowledged, and requests that a later one has overtaken.
@@ -493,9 +493,9 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         }
 
         Streams.Clear();
-        if (Carrier != null)
+        if (MuxStream != null)
         {
-            Engine.Wake(&Carrier->Client, LinkFlags.None);
+            Engine.Wake(&MuxStream->Client, LinkFlags.None);
         }
         else if (!IsEstablished && error != 0 && Tls is { } tls)
         {
@@ -547,16 +547,16 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     void IChannel.Close()
     {
-        if (Carrier == null)
+        if (MuxStream == null)
         {
             Refuse();
         }
         else
         {
-            Carrier->FrontendCounters[(int)Counter.Http3ConnectionsOpen]--;
+            MuxStream->FrontendCounters[(int)Counter.Http3ConnectionsOpen]--;
         }
 
-        Carrier = null;
+        MuxStream = null;
         Close(Http3Error.NoError);
         Handshake.Dispose();
     }

@@ -11,10 +11,10 @@ namespace Buoy.Balancer.Extensions.Quic;
 /// <summary>
 /// A request and its response, as the channel of a link. It outlives the link until the response is acknowledged.
 /// </summary>
-internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessageChannel
+internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMessageChannel
 {
     /// <summary>Two batches of packets. More would only wait here, and take room from other streams.</summary>
-    private const int MostUnsent = 128 << 10;
+    private const int MaxUnsent = 128 << 10;
 
     private readonly RequestReader _request = new(tools);
     private Http3Connection _connection = null!;
@@ -47,7 +47,7 @@ internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessag
     public LinkFlags Readiness => LinkFlags.ReadReady | (_error == ECONNRESET ? LinkFlags.ReadHangUp | LinkFlags.Error
         : _error == EPROTO || (_request.HasEnded && _request.IsConnect) ? LinkFlags.ReadHangUp : LinkFlags.None);
 
-    public Link* Carrier => &_connection.Carrier->Client;
+    public Link* MuxLink => &_connection.MuxStream->Client;
 
     public StreamPosition Position =>
         new((int)Id, _connection.Live, _connection.Shard.Service.Settings.Streams, _connection.Glitches);
@@ -56,7 +56,7 @@ internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessag
     /// Bytes beyond the client's credit would fill the connection's buffer while it pauses this stream.
     /// </summary>
     public int Room => IsShut ? 0 : (int)Math.Max(0, Math.Min(_connection.Room,
-        Math.Min(MostUnsent, ngtcp2_conn_get_max_stream_data_left(_connection.Native, Id)) - Output.Unsent));
+        Math.Min(MaxUnsent, ngtcp2_conn_get_max_stream_data_left(_connection.Native, Id)) - Output.Unsent));
 
     public Framing Framing { get; private set; }
 
@@ -265,7 +265,7 @@ internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessag
     {
         if (!payload.IsEmpty)
         {
-            Span<byte> header = stackalloc byte[Http3Frames.LongestHeader];
+            Span<byte> header = stackalloc byte[Http3Frames.MaxHeader];
             _connection.Append(this, header[..Http3Frames.WriteHeader(header, type, payload.Length)]);
             _connection.Append(this, payload);
         }
@@ -282,7 +282,7 @@ internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessag
 
         public bool IsUpgrade => false;
 
-        public int Room => stream.Room;
+        public int Space => stream.Room;
 
         public int BeginBlock(Span<byte> into) => Qpack.WritePrefix(into);
 

@@ -13,7 +13,7 @@ namespace Buoy.Balancer.Extensions.Quic;
 internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener listener, long number)
 {
     /// <summary>ngtcp2's largest, after it has probed the path.</summary>
-    private const int LongestSent = 1452;
+    private const int MaxSent = 1452;
 
     /// <summary>Every path that QUIC may use carries this (RFC 9000, 14).</summary>
     private const int SafeLength = 1200;
@@ -25,7 +25,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     /// What clients may send. It still fits a tunnel, which a draining node's packets may take. A client would not
     /// notice in time that its path has become narrower.
     /// </summary>
-    private const int LongestReceived = 1350;
+    private const int MaxReceived = 1350;
 
     private const int HandshakeMs = 10_000, KeepAliveMs = 10_000;
 
@@ -36,7 +36,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     private DatagramAddress _proved, _provedBefore, _reported;
     private ConnectionId _reportedId;
     private bool _hasToken;
-    private int _longest = LongestSent;
+    private int _maxPacket = MaxSent;
     private long _stallCheckAt;
 
     public QuicShard Shard => shard;
@@ -78,7 +78,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     protected bool IsProved => _hasToken || Handshake.ProvesAddress;
 
     /// <param name="original">From a valid Retry token.</param>
-    public void Start(in Arrival first, Header* header, ConnectionId? original)
+    public void Start(in IncomingDatagram first, Header* header, ConnectionId? original)
     {
         var (path, bind, config) = (first.Path, listener.Bind, shard.Host.Shard.Config);
         (Local, _proved, _hasToken, UsedId) = (path.Local, path.Remote, original is not null, shard.NewId());
@@ -124,8 +124,8 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         long window = settings.ReceiveWindow > 0 ? settings.ReceiveWindow : settings.Streams * buffer;
         p.Window = Math.Clamp(window, buffer, 1 << 30);
         p.StreamWindow = Math.Max(1, ((p.Window * settings.StreamPercent / 100) + buffer - 1) / buffer) * buffer;
-        (p.Streams, p.OneWayStreams, p.OneWayWindow) = (settings.Streams, Http.Http3.ControlStreams.Most, buffer);
-        (p.IdleTimeout, p.LongestDatagram, p.ActiveIds) = (settings.IdleMs * QuicShard.Millisecond, LongestReceived, 4);
+        (p.Streams, p.OneWayStreams, p.OneWayWindow) = (settings.Streams, Http.Http3.ControlStreams.MaxStreams, buffer);
+        (p.IdleTimeout, p.MaxDatagram, p.ActiveIds) = (settings.IdleMs * QuicShard.Millisecond, MaxReceived, 4);
         p.HasOriginalId = p.HasResetToken = 1;
         return p;
     }
@@ -153,7 +153,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     public void RemoveId(in ConnectionId id) => _ = _ids.Remove(id) && shard.ById.Remove(id);
 
     /// <summary>Returns ngtcp2's error, by which the connection has ended, or 0.</summary>
-    public int Read(in Arrival arrival)
+    public int Read(in IncomingDatagram arrival)
     {
         var path = arrival.Path;
         if (path.Local != Local)
@@ -204,7 +204,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         }
     }
 
-    private void FollowClient(in Arrival arrival)
+    private void FollowClient(in IncomingDatagram arrival)
     {
         var remote = Remote;
 
@@ -307,7 +307,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     /// </summary>
     private void DetectBlackHole(long nowMs)
     {
-        if (Buffered == 0 || nowMs < _stallCheckAt || _longest == SafeLength)
+        if (Buffered == 0 || nowMs < _stallCheckAt || _maxPacket == SafeLength)
         {
             return;
         }
@@ -317,7 +317,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         _stallCheckAt = nowMs + StallCheckMs;
         if (HasStreamWaitingSince(nowMs - StallMs - (3 * path.SmoothedRtt / QuicShard.Millisecond)))
         {
-            _longest = SafeLength;
+            _maxPacket = SafeLength;
         }
     }
 
@@ -328,9 +328,9 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     {
         DatagramPath path = default, batchPath = default;
         var route = RouteOf(&path);
-        int most = (int)Math.Min(ngtcp2_conn_get_send_quantum(Native), DatagramIo.MostBytes - LongestSent);
+        int max = (int)Math.Min(ngtcp2_conn_get_send_quantum(Native), DatagramIo.MaxBytes - MaxSent);
         int start = 0, end = 0, segment = 0, length = 0;
-        for (int count = 0; end < most && count < DatagramIo.MostSegments; count++)
+        for (int count = 0; end < max && count < DatagramIo.MaxSegments; count++)
         {
             if ((length = WritePacket(&route, shard.Packets + end, now)) <= 0)
             {
@@ -371,8 +371,8 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     private int WritePacket(Route* route, byte* into, long now)
     {
         const uint MayAddMore = 1, Last = 2;
-        const int MostParts = 4;
-        var parts = stackalloc Vector[MostParts];
+        const int MaxParts = 4;
+        var parts = stackalloc Vector[MaxParts];
         while (true)
         {
             while (_writing is not { IsShut: false } && (_writing is not null || _ready.Count > 0))
@@ -383,11 +383,11 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
 
             var stream = _writing;
             bool isAll = false;
-            int count = stream?.Output.Peek(new(parts, MostParts), out isAll) ?? 0;
+            int count = stream?.Output.Peek(new(parts, MaxParts), out isAll) ?? 0;
             uint flags = stream is null ? 0 : isAll && stream.IsFinished ? MayAddMore | Last : MayAddMore;
             nint taken = -1;
             int length = (int)ngtcp2_conn_writev_stream_versioned(
-                Native, route, InfoVersion, 0, into, _longest, &taken, flags, stream?.Id ?? -1, parts, count, now);
+                Native, route, InfoVersion, 0, into, _maxPacket, &taken, flags, stream?.Id ?? -1, parts, count, now);
             if (stream is null)
             {
                 return length;
@@ -437,7 +437,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         DatagramPath path = default;
         var route = RouteOf(&path);
         if (reason is { } told && (int)ngtcp2_conn_write_connection_close_versioned(
-            Native, &route, InfoVersion, 0, shard.Packets, LongestSent, &told, QuicShard.Now) is > 0 and var length)
+            Native, &route, InfoVersion, 0, shard.Packets, MaxSent, &told, QuicShard.Now) is > 0 and var length)
         {
             shard.Send(listener, path, new(shard.Packets, length), length);
         }

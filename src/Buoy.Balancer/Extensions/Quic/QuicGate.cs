@@ -9,7 +9,7 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Extensions.Quic;
 
 /// <summary>A datagram, and what its header says.</summary>
-internal readonly ref struct Arrival(
+internal readonly ref struct IncomingDatagram(
     QuicListener listener, DatagramPath path, ReadOnlySpan<byte> bytes, PacketKind kind, ConnectionId id)
 {
     public readonly QuicListener Listener = listener;
@@ -28,9 +28,9 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
     private const int RepliesPerSecond = 20_000;
 
     /// <summary>Handshakes beyond the Retry threshold. Their clients have proved their addresses.</summary>
-    private const int MostProved = 1000;
+    private const int MaxProved = 1000;
 
-    private readonly SecondRate _replies = new();
+    private readonly PerSecondCounter _replies = new();
     private RuleRun? _rules;
 
     /// <summary>Frontends that take no new connections.</summary>
@@ -41,7 +41,7 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
     private static long WallTime => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
     /// <summary>No living process owns its ID. A reset would otherwise end a healthy connection.</summary>
-    public void Take(in Arrival arrival, bool isLastHop)
+    public void Take(in IncomingDatagram arrival, bool isLastHop)
     {
         Ngtcp2.Header header;
         fixed (byte* p = arrival.Bytes)
@@ -66,7 +66,7 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
         }
     }
 
-    private void TakeInitial(in Arrival arrival, Ngtcp2.Header* header, bool isLastHop)
+    private void TakeInitial(in IncomingDatagram arrival, Ngtcp2.Header* header, bool isLastHop)
     {
         var bind = arrival.Listener.Bind;
         var client = ConnectionId.Of(&header->Source);
@@ -81,18 +81,18 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
         bool returns = QuicTokens.IsOfRetry(token);
         var original = returns ? service.Tokens.Verify(token, arrival.Path, arrival.Id, WallTime) : null;
         long beyond = (long)Volatile.Read(ref service.HalfOpen) - service.Settings.RetryThreshold;
-        switch (!isClosed ? Judge(arrival) : isLastHop ? InitialAction.Drop : InitialAction.Reject)
+        switch (!isClosed ? Judge(arrival) : isLastHop ? QuicInitialAction.Drop : QuicInitialAction.Reject)
         {
-            case InitialAction.Reject:
+            case QuicInitialAction.Reject:
                 Refuse(arrival, client, StatelessPackets.ConnectionRefused, QuicCount.Refused);
                 break;
 
             // At a limit the client tries again by itself, as if it waited in a TCP backlog.
-            case InitialAction.Drop:
-            case var _ when !shard.Host.HasRoom(bind):
+            case QuicInitialAction.Drop:
+            case var _ when !shard.Host.HasCapacity(bind):
                 shard.Count(QuicCount.Dropped);
                 break;
-            case var _ when beyond >= MostProved:
+            case var _ when beyond >= MaxProved:
                 var state = shard.Host.Shard.Plane.State;
                 state.Guards.Report(Guard.QuicHandshakes, state.Config.Proxies[bind.Proxy].Name);
                 shard.Count(QuicCount.Dropped);
@@ -100,7 +100,8 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
             case var _ when returns && original is null:
                 Refuse(arrival, client, StatelessPackets.InvalidToken, QuicCount.InvalidTokens);
                 break;
-            case var action when !returns && (action == InitialAction.Retry || bind.Quic!.ForcesRetry || beyond >= 0):
+            case var action
+                when !returns && (action == QuicInitialAction.Retry || bind.Quic!.ForcesRetry || beyond >= 0):
                 Retry(arrival, client);
                 break;
             default:
@@ -114,7 +115,7 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
         }
     }
 
-    private InitialAction Judge(in Arrival arrival)
+    private QuicInitialAction Judge(in IncomingDatagram arrival)
     {
         var bind = arrival.Listener.Bind;
         foreach (var rule in service.RulesOf(bind))
@@ -123,12 +124,12 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
             if (holds is null)
             {
                 shard.Count(bind, Counter.InternalErrors);
-                return InitialAction.Reject;
+                return QuicInitialAction.Reject;
             }
 
             if (holds.Value)
             {
-                if (rule.Action is InitialAction.Drop or InitialAction.Reject)
+                if (rule.Action is QuicInitialAction.Drop or QuicInitialAction.Reject)
                 {
                     shard.Count(bind, Counter.DeniedConnections);
                 }
@@ -137,11 +138,11 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
             }
         }
 
-        return InitialAction.Accept;
+        return QuicInitialAction.Accept;
     }
 
     /// <summary>Null if it could not be evaluated.</summary>
-    private bool? Holds(Condition condition, in Arrival arrival)
+    private bool? Holds(Condition condition, in IncomingDatagram arrival)
     {
         var context = shard.Host.Shard;
         var scope = (_rules ??= new RuleRun()).Scope;
@@ -154,18 +155,18 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
             Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(arrival.Path.Remote);
         scope.Destination = Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(arrival.Path.Local);
         var verdict = condition.Evaluate(scope);
-        return scope.Failure is null ? verdict == Verdict.True : null;
+        return scope.Failure is null ? verdict == AclResult.True : null;
     }
 
     /// <summary>It has no rate limit: during a flood it is the only way in.</summary>
-    private void Retry(in Arrival arrival, ConnectionId client)
+    private void Retry(in IncomingDatagram arrival, ConnectionId client)
     {
         var next = shard.NewId();
         byte[] token = service.Tokens.RetryToken(arrival.Path, arrival.Id, next, WallTime);
         Reply(arrival, StatelessPackets.Retry(client, arrival.Id, next, token), QuicCount.Retries);
     }
 
-    private void Refuse(in Arrival arrival, ConnectionId client, byte error, QuicCount count)
+    private void Refuse(in IncomingDatagram arrival, ConnectionId client, byte error, QuicCount count)
     {
         if (MayReply())
         {
@@ -179,12 +180,12 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
 
     private bool MayReply()
     {
-        bool may = _replies.Room(shard.Host.Shard.Now, RepliesPerSecond) > 0;
+        bool may = _replies.Remaining(shard.Host.Shard.Now, RepliesPerSecond) > 0;
         _replies.Count();
         return may;
     }
 
-    private void Reply(in Arrival to, byte[] packet, QuicCount count)
+    private void Reply(in IncomingDatagram to, byte[] packet, QuicCount count)
     {
         shard.Count(count);
         shard.Send(to.Listener, to.Path, packet, packet.Length);

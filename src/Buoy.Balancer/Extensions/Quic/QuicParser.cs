@@ -13,7 +13,7 @@ namespace Buoy.Balancer.Extensions.Quic;
 /// </summary>
 internal sealed class QuicParser(LoadingContext context) : ConfigurationExtension
 {
-    private const int MostStreams = 10_000;
+    private const int MaxStreams = 10_000;
 
     private QuicSettings _settings = new();
     private IReadOnlyList<ProxyBuilder> _proxies = [];
@@ -56,9 +56,9 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
         ".fe.tx.pacing" => s with { Paces = IsOn() },
         ".disable-udp-gso" => s with { Segments = false },
         ".fe.tx.udp-gso" => s with { Segments = IsOn() },
-        ".frontend.glitches-threshold" or ".fe.sec.glitches-threshold" => s with { MostGlitches = Number(0) },
+        ".frontend.glitches-threshold" or ".fe.sec.glitches-threshold" => s with { MaxGlitches = Number(0) },
         ".frontend.max-idle-timeout" or ".fe.max-idle-timeout" => s with { IdleMs = Time() },
-        ".frontend.max-streams-bidi" or ".fe.stream.max-concurrent" => s with { Streams = Number(1, MostStreams) },
+        ".frontend.max-streams-bidi" or ".fe.stream.max-concurrent" => s with { Streams = Number(1, MaxStreams) },
         ".fe.stream.max-total" => s with { TotalStreams = Number(0) },
         ".frontend.max-data-size" or ".fe.stream.rxbuf" => s with { ReceiveWindow = Size() },
         ".frontend.stream-data-ratio" or ".fe.stream.data-ratio" => s with { StreamPercent = Number(0, 100) },
@@ -80,9 +80,9 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
     private int Time() => Units.Time(Value, out int ms, out string rest) == Units.TimeError.None && rest.Length == 0
         && Value.Length > 0 ? ms : throw Expected("a time");
 
-    private int Number(int least, int most = int.MaxValue) =>
-        int.TryParse(Value, CultureInfo.InvariantCulture, out int number) && number >= least && number <= most
-            ? number : throw Expected($"a number from {least} to {most}");
+    private int Number(int min, int max = int.MaxValue) =>
+        int.TryParse(Value, CultureInfo.InvariantCulture, out int number) && number >= min && number <= max
+            ? number : throw Expected($"a number from {min} to {max}");
 
     public override bool ParseProxy(RuleSection section)
     {
@@ -91,13 +91,13 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
             return false;
         }
 
-        var rule = context.Quic.Rules[context.Place] = new InitialRule(context.Place);
+        var rule = context.Quic.Rules[context.Place] = new QuicInitialRule(context.Place);
         context.Quic.Resolve(context.Place, () => Read(rule, section));
         section.Settings.InitialRules = [.. section.Settings.InitialRules, rule];
         return true;
     }
 
-    private void Read(InitialRule rule, RuleSection section)
+    private void Read(QuicInitialRule rule, RuleSection section)
     {
         int action = Array.IndexOf(["accept", "dgram-drop", "reject", "send-retry"], context[1]);
         if (!section.HasFrontend)
@@ -114,6 +114,6 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
             : AclParser.Condition(
                 section, context.Words, 2, SamplePlaces.FrontendConnection, context.Keyword, out string error)
             ?? throw new ConfigurationException(error);
-        rule.Action = (InitialAction)action;
+        rule.Action = (QuicInitialAction)action;
     }
 }

@@ -9,7 +9,7 @@ namespace Buoy.Balancer.Extensions.Quic;
 internal static unsafe class QuicReport
 {
     /// <summary>Shards respond within a turn.</summary>
-    private const int PatienceMs = 1000;
+    private const int TimeoutMs = 1000;
 
     private const string Usage = """
         Usage: show quic [help|<format>] [all|<id>]
@@ -51,7 +51,7 @@ internal static unsafe class QuicReport
         var parts = Array.ConvertAll(service.Shards, static _ => new TaskCompletionSource<string>());
         service.OnEachShard(shard => parts[shard.Host.Shard.Id].SetResult(string.Concat(
             shard.Connections.Where(c => only is null || c.Number == only).Select(c => Describe(c, fields)))));
-        return Task.WaitAll([.. parts.Select(static p => p.Task)], PatienceMs)
+        return Task.WaitAll([.. parts.Select(static p => p.Task)], TimeoutMs)
             ? new CliReply((fields.Length == 0 ? Heading : "") + string.Concat(parts.Select(static p => p.Task.Result)))
             : CliReply.Error("A thread did not respond in time.");
     }
@@ -78,11 +78,11 @@ internal static unsafe class QuicReport
             _ = text.Append(field switch
             {
                 "tp" => $"  loc. TPs: midle_timeout={ours.IdleTimeout / QuicShard.Millisecond}ms "
-                    + $"mudp_payload_sz={ours.LongestDatagram} md={ours.Window} msd_bidi_r={ours.StreamWindow} "
+                    + $"mudp_payload_sz={ours.MaxDatagram} md={ours.Window} msd_bidi_r={ours.StreamWindow} "
                     + $"ms_bidi={ours.Streams}\n",
                 "sock" => $"  local_addr={c.Local} foreign_addr={c.Remote}\n",
                 "cc" => $"  srtt={info.SmoothedRtt / QuicShard.Millisecond} "
-                    + $"rttmin={info.LeastRtt / QuicShard.Millisecond} "
+                    + $"rttmin={info.MinRtt / QuicShard.Millisecond} "
                     + $"cwnd={info.Window} in_flight={info.InFlight}\n",
                 _ => $"  hreq={c.Live} glitches={c.Glitches} buffered={c.Buffered}\n" + string.Concat(
                     c.Streams.Values.Select(static s => $"    id={s.Id} buffered={s.Output.Length}\n")),

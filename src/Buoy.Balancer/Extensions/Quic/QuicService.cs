@@ -13,15 +13,15 @@ namespace Buoy.Balancer.Extensions.Quic;
 
 /// <summary>What the shards of a process share of QUIC: settings, sockets, keys and the way to each other.</summary>
 /// <param name="rules">By proxy.</param>
-internal sealed class QuicService(QuicSettings settings, InitialRule[][] rules)
+internal sealed class QuicService(QuicSettings settings, QuicInitialRule[][] rules)
     : ITransport, IControlExtension, IMetricSource
 {
     private const string NodeVariable = "BUOY_NODE_ID", KeyVariable = "BUOY_QUIC_KEY_FILE";
 
     /// <summary>Datagrams that may wait in mailboxes.</summary>
-    private const int MostPosted = 8192;
+    private const int MaxPosted = 8192;
 
-    private const int ShortestKey = 16;
+    private const int MinKey = 16;
 
     private Plane _plane = null!;
     private int _posted, _started;
@@ -35,7 +35,7 @@ internal sealed class QuicService(QuicSettings settings, InitialRule[][] rules)
     /// <summary>Those that have sockets.</summary>
     public List<QuicListener> Listeners { get; private set; } = [];
 
-    public Siblings Siblings { get; private set; } = null!;
+    public SiblingProcesses Siblings { get; private set; } = null!;
 
     public QuicTokens Tokens { get; private set; } = null!;
 
@@ -47,7 +47,7 @@ internal sealed class QuicService(QuicSettings settings, InitialRule[][] rules)
     public IEnumerable<ListeningSocket> Listening =>
         Listeners.SelectMany(static l => l.Sockets.Select(fd => new ListeningSocket(fd, l.Bind.Interface ?? "")));
 
-    public InitialRule[] RulesOf(BindConfig bind) => rules[bind.Proxy];
+    public QuicInitialRule[] RulesOf(BindConfig bind) => rules[bind.Proxy];
 
     public List<(BindConfig Bind, string Error)> Bind(Plane plane, InheritedListeners? inherited)
     {
@@ -55,7 +55,7 @@ internal sealed class QuicService(QuicSettings settings, InitialRule[][] rules)
         var config = plane.State.Config;
         var wanted =
             config.Binds.Where(static b => b.Quic is not null).Select(static b => new QuicListener(b)).ToList();
-        Siblings = new Siblings(this, wanted);
+        Siblings = new SiblingProcesses(this, wanted);
         string? problem = ReadEnvironment(out uint node, out byte[]? key) ?? Siblings.Join(node);
         Tokens = new QuicTokens(key ?? Siblings.RandomKey);
         var failed = new List<(BindConfig, string)>();
@@ -97,8 +97,8 @@ internal sealed class QuicService(QuicSettings settings, InitialRule[][] rules)
         try
         {
             key = File.ReadAllBytes(path);
-            return key.Length >= ShortestKey ? null
-                : $"{KeyVariable}: '{path}' has {key.Length} bytes, expected at least {ShortestKey}";
+            return key.Length >= MinKey ? null
+                : $"{KeyVariable}: '{path}' has {key.Length} bytes, expected at least {MinKey}";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -138,14 +138,14 @@ internal sealed class QuicService(QuicSettings settings, InitialRule[][] rules)
     public void Post(QuicListener listener, DatagramPath path, ReadOnlySpan<byte> datagram, bool isLastHop)
     {
         var kind = StatelessPackets.Classify(datagram, out var id);
-        if (Volatile.Read(ref _posted) < MostPosted)
+        if (Volatile.Read(ref _posted) < MaxPosted)
         {
             byte[] copy = [.. datagram];
             _ = Interlocked.Increment(ref _posted);
             OnShard(ShardOf(id), shard =>
             {
                 _ = Interlocked.Decrement(ref _posted);
-                shard.Deliver(new Arrival(listener, path, copy, kind, id), isLastHop);
+                shard.Deliver(new IncomingDatagram(listener, path, copy, kind, id), isLastHop);
             });
         }
     }

@@ -13,7 +13,7 @@ internal sealed record QuicSettings
     public bool Segments { get; init; } = true;
 
     /// <summary>0 = no limit.</summary>
-    public int MostGlitches { get; init; }
+    public int MaxGlitches { get; init; }
 
     public int IdleMs { get; init; } = 30_000;
 

@@ -18,12 +18,12 @@ namespace Buoy.Balancer.Extensions.Quic;
 /// </summary>
 internal sealed unsafe class QuicShard : IShardTransport
 {
-    public const int LongestDatagram = 2048;
+    public const int MaxDatagram = 2048;
     public const long Millisecond = 1_000_000;
 
     private const int Batch = 64, FirstUnprivilegedPort = 1024;
 
-    private readonly DatagramIo _io = new(Batch, LongestDatagram);
+    private readonly DatagramIo _io = new(Batch, MaxDatagram);
     private readonly Dictionary<int, QuicListener> _sockets = [];
     private readonly Queue<QuicConnection> _touched = new();
     private readonly QuicGate _gate;
@@ -39,7 +39,7 @@ internal sealed unsafe class QuicShard : IShardTransport
     {
         (Service, Host, _gate) = (service, host, new QuicGate(service, this));
         int head = host.Streams.HeadLimit;
-        Tools = new Http2Tools(new Http2Limits { Head = head, Block = Math.Max(65536, 2 * head) });
+        Tools = new Http2Scratch(new Http2Limits { Head = head, Block = Math.Max(65536, 2 * head) });
         foreach (var listener in service.Listeners)
         {
             for (int i = host.Shard.Id; i < listener.Sockets.Length; i += service.Shards.Length)
@@ -56,14 +56,14 @@ internal sealed unsafe class QuicShard : IShardTransport
 
     public TransportHost Host { get; }
 
-    public Http2Tools Tools { get; }
+    public Http2Scratch Tools { get; }
 
     public TlsShard Trays { get; } = new();
 
     public SendBlocks Blocks { get; } = new();
 
     /// <summary>Where a connection writes its packets.</summary>
-    public byte* Packets { get; } = (byte*)NativeMemory.Alloc(DatagramIo.MostBytes);
+    public byte* Packets { get; } = (byte*)NativeMemory.Alloc(DatagramIo.MaxBytes);
 
     public Stack<Http3Stream> FreeStreams { get; } = new();
 
@@ -112,12 +112,12 @@ internal sealed unsafe class QuicShard : IShardTransport
             }
             else
             {
-                Route(new Arrival(listener, _io.PathOf(i), _io[i], kind, id));
+                Route(new IncomingDatagram(listener, _io.PathOf(i), _io[i], kind, id));
             }
         }
     }
 
-    private void Route(in Arrival arrival)
+    private void Route(in IncomingDatagram arrival)
     {
         var id = arrival.Id;
         if (id.IsOfBuoy && id.Owner != Service.Siblings.Owner
@@ -138,7 +138,7 @@ internal sealed unsafe class QuicShard : IShardTransport
     }
 
     /// <summary>The datagram is for this shard.</summary>
-    public void Deliver(in Arrival arrival, bool isLastHop)
+    public void Deliver(in IncomingDatagram arrival, bool isLastHop)
     {
         if (arrival.Kind != PacketKind.OtherVersion && ById.TryGetValue(arrival.Id, out var connection))
         {
@@ -152,7 +152,7 @@ internal sealed unsafe class QuicShard : IShardTransport
 
     /// <summary>Begins a connection. Returns what ngtcp2 says to its first packet.</summary>
     /// <param name="original">From a valid Retry token.</param>
-    public int Accept(in Arrival arrival, Ngtcp2.Header* header, ConnectionId? original)
+    public int Accept(in IncomingDatagram arrival, Ngtcp2.Header* header, ConnectionId? original)
     {
         var connection = new Http3Connection(this, arrival.Listener, (++_accepted << 16) + Host.Shard.Id);
         connection.Start(arrival, header, original);
@@ -249,7 +249,7 @@ internal sealed unsafe class QuicShard : IShardTransport
         WatchSockets();
     }
 
-    public void DrainAddresses() => Connections.Where(static c => c.Carrier != null && c.HasAddressMoved).ToList()
+    public void DrainAddresses() => Connections.Where(static c => c.MuxStream != null && c.HasAddressMoved).ToList()
         .ForEach(static c => c.BeginLeaving(hurries: false));
 
     /// <inheritdoc cref="QuicHooks.Close"/>
@@ -282,7 +282,7 @@ internal sealed unsafe class QuicShard : IShardTransport
     public void BeginLeaving(Stream* c) => Of(&c->Client).BeginLeaving(hurries: false);
 
     public void Expel(Stream* c) =>
-        Of(Host.Shard.Channels.StreamOf(&c->Client).Carrier).Close(Http3Error.ExcessiveLoad);
+        Of(Host.Shard.Channels.StreamOf(&c->Client).MuxLink).Close(Http3Error.ExcessiveLoad);
 
     public void Expire(Stream* c) => Of(&c->Client).BeginLeaving(hurries: true);
 

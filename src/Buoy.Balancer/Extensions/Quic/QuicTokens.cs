@@ -18,7 +18,7 @@ internal sealed class QuicTokens(byte[] key)
     private const int IdAt = 12;
 
     /// <summary>Tells ours from a token that an earlier server at this address gave out for later use.</summary>
-    private static ReadOnlySpan<byte> RetryMark => "BRt1"u8;
+    private static ReadOnlySpan<byte> RetryMagic => "BRt1"u8;
 
     /// <summary>
     /// It depends on the local address. Otherwise anybody could fetch the token of a connection to the floating IP from
@@ -32,18 +32,18 @@ internal sealed class QuicTokens(byte[] key)
     /// <param name="now">Wall time in ms.</param>
     public byte[] RetryToken(in DatagramPath path, in ConnectionId original, in ConnectionId next, long now)
     {
-        byte[] token = [.. RetryMark, .. new byte[sizeof(long)], .. original.Bytes, .. new byte[Length]];
-        BinaryPrimitives.WriteInt64BigEndian(token.AsSpan(RetryMark.Length), now);
+        byte[] token = [.. RetryMagic, .. new byte[sizeof(long)], .. original.Bytes, .. new byte[Length]];
+        BinaryPrimitives.WriteInt64BigEndian(token.AsSpan(RetryMagic.Length), now);
         Sign(path, next, token.AsSpan(..^Length), token.AsSpan(^Length));
         return token;
     }
 
-    public static bool IsOfRetry(ReadOnlySpan<byte> token) => token.StartsWith(RetryMark);
+    public static bool IsOfRetry(ReadOnlySpan<byte> token) => token.StartsWith(RetryMagic);
 
     /// <summary>The client's original ID; null if the token is forged, too old or another client's.</summary>
     public ConnectionId? Verify(ReadOnlySpan<byte> token, in DatagramPath path, in ConnectionId id, long now)
     {
-        if (token.Length - IdAt - Length is < 0 or > ConnectionId.Longest)
+        if (token.Length - IdAt - Length is < 0 or > ConnectionId.MaxLength)
         {
             return null;
         }
@@ -51,7 +51,7 @@ internal sealed class QuicTokens(byte[] key)
         Span<byte> expected = stackalloc byte[Length];
         Sign(path, id, token[..^Length], expected);
         return CryptographicOperations.FixedTimeEquals(expected, token[^Length..])
-            && Math.Abs(now - BinaryPrimitives.ReadInt64BigEndian(token[RetryMark.Length..])) <= RetryLifetimeMs
+            && Math.Abs(now - BinaryPrimitives.ReadInt64BigEndian(token[RetryMagic.Length..])) <= RetryLifetimeMs
             ? new ConnectionId(token[IdAt..^Length]) : null;
     }
 

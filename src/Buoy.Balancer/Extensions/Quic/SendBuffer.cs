@@ -103,7 +103,7 @@ internal unsafe struct SendBlock
 /// <summary>One shard's blocks. Some large ones are kept, or malloc would hand their pages back each time.</summary>
 internal sealed unsafe class SendBlocks : IDisposable
 {
-    private const int Small = 496, Large = 16384, MostKept = 128;
+    private const int Small = 496, Large = 16384, MaxKept = 128;
 
     private readonly Stack<nint> _kept = new();
 
@@ -125,7 +125,7 @@ internal sealed unsafe class SendBlocks : IDisposable
     {
         var next = block->Next;
         InUse -= block->Capacity;
-        if (block->Capacity == Large && _kept.Count < MostKept)
+        if (block->Capacity == Large && _kept.Count < MaxKept)
         {
             _kept.Push((nint)block);
         }

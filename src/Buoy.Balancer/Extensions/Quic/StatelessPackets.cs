@@ -23,18 +23,18 @@ internal static unsafe class StatelessPackets
     public const byte ConnectionRefused = 2, InvalidToken = 11;
 
     /// <summary>Of a datagram that may begin a connection (RFC 9000, 14.1).</summary>
-    private const int LeastInitial = 1200;
+    private const int MinInitial = 1200;
 
     /// <summary>
     /// A valid packet to one of our IDs has at least 39 bytes, which leaves room for a shorter reset. Two servers that
     /// reset each other's resets so stop after a few rounds.
     /// </summary>
-    private const int LeastShort = 1 + ConnectionId.OwnLength + 4 + PacketCipher.TagLength, LongestReset = 43;
+    private const int MinShort = 1 + ConnectionId.OwnLength + 4 + PacketCipher.TagLength, MaxReset = 43;
 
     public static PacketKind Classify(ReadOnlySpan<byte> datagram, out ConnectionId id)
     {
         id = default;
-        if (datagram.Length < LeastShort)
+        if (datagram.Length < MinShort)
         {
             return PacketKind.Junk;
         }
@@ -46,9 +46,9 @@ internal static unsafe class StatelessPackets
         }
 
         uint version = BinaryPrimitives.ReadUInt32BigEndian(datagram[1..]);
-        if (version != 1 || datagram[5] > ConnectionId.Longest)
+        if (version != 1 || datagram[5] > ConnectionId.MaxLength)
         {
-            return version > 1 && datagram.Length >= LeastInitial ? PacketKind.OtherVersion : PacketKind.Junk;
+            return version > 1 && datagram.Length >= MinInitial ? PacketKind.OtherVersion : PacketKind.Junk;
         }
 
         id = new(datagram.Slice(6, datagram[5]));
@@ -66,7 +66,7 @@ internal static unsafe class StatelessPackets
     /// <summary>RFC 9000, 10.3. The caller writes the token over its end.</summary>
     public static byte[] Reset(int causeLength)
     {
-        byte[] packet = RandomNumberGenerator.GetBytes(Math.Min(causeLength - 1, LongestReset));
+        byte[] packet = RandomNumberGenerator.GetBytes(Math.Min(causeLength - 1, MaxReset));
         packet[0] = (byte)((packet[0] & 0x3f) | 0x40);
         return packet;
     }

@@ -9,7 +9,7 @@ namespace Buoy.Balancer.Extensions.Spoe;
 internal sealed class AgentConnection : SideLink
 {
     /// <summary>Some agents serve a connection's frames one after the other.</summary>
-    private const int MostPipelined = 20;
+    private const int MaxPipelined = 20;
     private readonly List<SpoeExchange> _exchanges = [];
     private readonly AgentPool _pool;
     private readonly ServerConfig _server;
@@ -33,8 +33,8 @@ internal sealed class AgentConnection : SideLink
         WakeAt(_connectUntil = Shard.Now + (pool.Backend.Timeouts.Connect ?? int.MaxValue));
     }
 
-    public bool HasRoomFor(int server) => server == _server.Index && !_isRetired
-        && _exchanges.Count < (_session is { IsOpen: true, Pipelines: true } ? MostPipelined : 1)
+    public bool HasCapacityFor(int server) => server == _server.Index && !_isRetired
+        && _exchanges.Count < (_session is { IsOpen: true, Pipelines: true } ? MaxPipelined : 1)
         && _epoch == Volatile.Read(ref Shard.Context.Servers[server].Epoch);
 
     public void Add(SpoeExchange exchange)

@@ -29,7 +29,7 @@ internal sealed unsafe class AgentPool(SpoeAgent agent, ShardServices shard)
     {
         foreach (var connection in _connections)
         {
-            if (connection.HasRoomFor(server))
+            if (connection.HasCapacityFor(server))
             {
                 return connection;
             }

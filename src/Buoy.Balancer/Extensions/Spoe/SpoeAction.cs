@@ -28,7 +28,7 @@ internal sealed class SpoeAction(string subject) : RuleAction
         exchange.Bytes.Clear();
         foreach (var message in Messages)
         {
-            if (!IsEvent || message.Condition?.Evaluate(scope) is null or Verdict.True)
+            if (!IsEvent || message.Condition?.Evaluate(scope) is null or AclResult.True)
             {
                 Write(exchange.Bytes, message, scope);
             }

@@ -123,7 +123,7 @@ internal sealed class SpoeFile(LoadingContext context, ProxyBuilder proxy, strin
                 return isTime ? null : "expects a time, such as 500ms";
             case ["max-frame-size", var size]:
                 agent.FrameSize = context.Number(size);
-                return agent.FrameSize < SpopSession.SmallestFrame ? "expects a size from 256 on" : null;
+                return agent.FrameSize < SpopSession.MinFrame ? "expects a size from 256 on" : null;
             case ["log", ..] when context.Negated:
                 agent.Logs.Clear();
                 return null;
@@ -164,7 +164,7 @@ internal sealed class SpoeFile(LoadingContext context, ProxyBuilder proxy, strin
                 return null;
             case [_, "var-prefix", var prefix] when isOn:
                 agent.Prefix = prefix;
-                _ = VariableName.Parse($"txn.{prefix}", out string error, mostNames: 0);
+                _ = VariableName.Parse($"txn.{prefix}", out string error, maxNames: 0);
                 return error;
             case [_, "set-on-error" or "set-process-time" or "set-total-time", var name] when isOn:
                 _variables.Add((context[1], name, context.Place));

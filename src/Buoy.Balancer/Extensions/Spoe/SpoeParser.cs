@@ -29,14 +29,14 @@ internal sealed class SpoeParser(LoadingContext context) : ConfigurationExtensio
             ["config", var f, "engine", var e] => (e, f),
             _ => ((string?)null, ""),
         };
-        if (!NamedFiles.Exists(path = context.FilePath(path)))
+        if (!ReferencedFiles.Exists(path = context.FilePath(path)))
         {
             context.Alert($"'filter spoe' expects [engine <name>] config <file>, and there is no file '{path}'.");
             return true;
         }
 
         var file = new SpoeFile(context, proxy, engine);
-        file.Read(path, NamedFiles.ReadAllBytes(path));
+        file.Read(path, ReferencedFiles.ReadAllBytes(path));
         if (_files.Exists(f => f.Proxy == proxy && f.Engine == file.Engine))
         {
             context.Alert($"{section.Title} has an SPOE engine '{file.Engine}' already.");

@@ -102,7 +102,7 @@ internal sealed unsafe class CacheBlocks(int count)
 /// <summary>One thread's room for the response that it serves from a cache, in one piece.</summary>
 internal sealed unsafe class CacheBuffer
 {
-    private const int Large = 256 << 10, MostUnsent = 64 << 20;
+    private const int Large = 256 << 10, MaxUnsent = 64 << 20;
     private long _size;
 
     ~CacheBuffer() => NativeMemory.Free(Start);
@@ -115,7 +115,7 @@ internal sealed unsafe class CacheBuffer
     /// <summary>The content is lost if it grows. False without memory, or if too many large hits wait.</summary>
     public bool Reserve(int length)
     {
-        if (length > Large && Unsent?.Invoke() > MostUnsent)
+        if (length > Large && Unsent?.Invoke() > MaxUnsent)
         {
             return false;
         }

@@ -112,13 +112,13 @@ internal sealed class CacheParser(ParseContext context, string name)
             context.WarningTight("'max-secondary-entries' expects a strictly positive number.");
         }
 
-        if (!int.TryParse(a, NumberStyles.None, CultureInfo.InvariantCulture, out int most) || most == 0)
+        if (!int.TryParse(a, NumberStyles.None, CultureInfo.InvariantCulture, out int max) || max == 0)
         {
             Wrong($"max-secondary-entries wrong value '{a}'");
             return;
         }
 
-        _cache = _cache with { MaxSecondaryEntries = most };
+        _cache = _cache with { MaxSecondaryEntries = max };
     }
 
     /// <summary>The section is complete; null where it cannot be used, which is told.</summary>

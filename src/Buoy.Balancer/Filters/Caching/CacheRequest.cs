@@ -11,7 +11,7 @@ namespace Buoy.Balancer.Filters.Caching;
 /// </summary>
 internal sealed unsafe class CacheRequest : IBodyFilter
 {
-    private readonly KeptText _key = new(), _origin = new();
+    private readonly RetainedText _key = new(), _origin = new();
     private CacheEntry* _entry;
     private byte* _lastBlock;
 

@@ -97,7 +97,7 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
         if (_input.Count > CliSession.MaxCommand)
         {
             _closing = true;
-            Say(CliSession.TooBig + "\n");
+            WriteText(CliSession.TooBig + "\n");
         }
 
         Work();
@@ -148,14 +148,14 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
             if (wholeLine && space < 0)
             {
                 _closing = true;
-                Say($"'{prefix}' without a command is not supported. Use '{prefix[1..]}'.\n");
+                WriteText($"'{prefix}' without a command is not supported. Use '{prefix[1..]}'.\n");
                 return;
             }
 
             if (!Find(wholeLine ? prefix[1..] : prefix, out target))
             {
                 _closing = true;
-                Say($"Can't find the target PID matching the prefix '{prefix}'\n");
+                WriteText($"Can't find the target PID matching the prefix '{prefix}'\n");
                 return;
             }
 
@@ -195,7 +195,7 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
                 loop.Post(() => master.Reload(words[0] == "hard-reload", OnReloaded));
                 break;
             default:
-                Prompt(MasterCommands.Answer(master, Level, words) + "\n");
+                Prompt(MasterCommands.Respond(master, Level, words) + "\n");
                 break;
         }
     }
@@ -224,7 +224,7 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
         if (!_closed)
         {
             (_reloading, _closing) = (false, true);
-            Say($"Success={(success ? 1 : 0)}\n--\n{master.StartupLogs}\n");
+            WriteText($"Success={(success ? 1 : 0)}\n--\n{master.StartupLogs}\n");
             Work();
         }
     }
@@ -323,9 +323,9 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
     }
 
     private void Prompt(string text) =>
-        Say(_prompt.IsShown ? text + (_target is { } t ? $"{t.Pid}> " : "master> ") : text);
+        WriteText(_prompt.IsShown ? text + (_target is { } t ? $"{t.Pid}> " : "master> ") : text);
 
-    private void Say(string text)
+    private void WriteText(string text)
     {
         if (text.Length > 0)
         {

@@ -36,7 +36,7 @@ internal static class MasterCommands
     ];
 
     /// <summary>The answer to a command that changes nothing.</summary>
-    public static string Answer(MasterProcess master, CliLevel level, string[] words) => words switch
+    public static string Respond(MasterProcess master, CliLevel level, string[] words) => words switch
     {
         ["show", "proc", ..] => Processes(master),
         ["show", "version", ..] => BalancerVersion.Compatible + "\n",

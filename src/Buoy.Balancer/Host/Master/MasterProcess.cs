@@ -150,10 +150,11 @@ internal sealed class MasterProcess : IDisposable
 
     private bool Start()
     {
-        (_workerMessages, _ownMessagesFrom) = ("", _messages.Said.Length);
+        (_workerMessages, _ownMessagesFrom) = ("", _messages.Written.Length);
         var (ours, theirs) = DescriptorPassing.SocketPair();
         var (read, write) = ProcessControl.Pipe();
-        int former = _workers.Find(w => !w.Former)?.Channel ?? (_served ? WorkerRole.NoFormer : WorkerRole.AsTold);
+        int former = _workers.Find(w => !w.Former)?.Channel
+            ?? (_served ? WorkerRole.NoFormer : WorkerRole.FromCommandLine);
         var role = new WorkerRole(
             Environment.ProcessId, theirs, write, former, Daemon.IsChild, _cli?.InheritedDescriptor ?? -1);
         List<int> keep = [theirs, write];
@@ -165,7 +166,7 @@ internal sealed class MasterProcess : IDisposable
         Worker worker;
         try
         {
-            int pid = ProcessControl.Spawn(OwnProgram.Path, _command, Variables(role), keep, ownSession: false);
+            int pid = ProcessControl.Spawn(CurrentProgram.Path, _command, Variables(role), keep, ownSession: false);
             worker = new Worker(PidFd.Open(pid) ?? throw new LinuxException("pidfd_open", 3), ours, read);
         }
         catch (LinuxException e)
@@ -239,7 +240,7 @@ internal sealed class MasterProcess : IDisposable
         foreach (var w in _workers.Where(w => w != worker))
         {
             w.Former = true;
-            bool tooOld = _maxReloads is { } most && w.Reloads > most;
+            bool tooOld = _maxReloads is { } max && w.Reloads > max;
             w.Process.Signal(tooOld ? ProcessControl.SigTerm : stop);
         }
 
@@ -361,7 +362,7 @@ internal sealed class MasterProcess : IDisposable
 
     private void EndLoading(bool success)
     {
-        StartupLogs = _workerMessages + _messages.Said[_ownMessagesFrom..];
+        StartupLogs = _workerMessages + _messages.Written[_ownMessagesFrom..];
         _loading?.Done?.Invoke(success);
         _loading = null;
     }

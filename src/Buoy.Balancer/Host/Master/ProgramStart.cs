@@ -21,7 +21,7 @@ internal static class ProgramStart
         string identity = string.Create(
             CultureInfo.InvariantCulture, $"{Variable}={program.User ?? -1},{program.Group ?? -1}");
         int pid = ProcessControl.Spawn(
-            OwnProgram.Path, [.. prefix, .. program.Command], [.. environment, identity], [], ownSession: false);
+            CurrentProgram.Path, [.. prefix, .. program.Command], [.. environment, identity], [], ownSession: false);
         return PidFd.Open(pid) ?? throw new LinuxException("pidfd_open", 3);
     }
 

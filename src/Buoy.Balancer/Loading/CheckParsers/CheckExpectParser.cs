@@ -58,8 +58,8 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
                 _options = _options with { Comment = Argument(word, "string") };
                 return true;
             case "min-recv":
-                long least = context.LongNumber(Argument(word, "integer"));
-                _options = least is >= -1 and <= int.MaxValue ? _options with { MinRecv = (int)least }
+                long min = context.LongNumber(Argument(word, "integer"));
+                _options = min is >= -1 and <= int.MaxValue ? _options with { MinRecv = (int)min }
                     : throw new ConfigurationException("'min-recv' expects -1 or an integer from 0 to INT_MAX.");
                 return true;
             case "ok-status":

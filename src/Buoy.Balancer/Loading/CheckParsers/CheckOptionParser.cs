@@ -14,8 +14,8 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
     /// <summary>Reads <c>option NAME …</c>.</summary>
     public void Option(string name)
     {
-        int most = name switch { "httpchk" => 4, "mysql-check" => 3, "pgsql-check" => 2, "smtpchk" => 2, _ => 0 };
-        if (!context.AtMostAfter(1 + most, $"option {name}"))
+        int max = name switch { "httpchk" => 4, "mysql-check" => 3, "pgsql-check" => 2, "smtpchk" => 2, _ => 0 };
+        if (!context.AtMostAfter(1 + max, $"option {name}"))
         {
             return;
         }

@@ -12,7 +12,7 @@ namespace Buoy.Balancer.Loading.CheckParsers;
 /// </summary>
 internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig global)
 {
-    private readonly Dictionary<CheckTls, TlsExit> _made = [];
+    private readonly Dictionary<CheckTls, BackendTlsContext> _made = [];
 
     /// <summary>Gives the servers of a proxy what their checks need.</summary>
     public void Finish(ProxyBuilder proxy)
@@ -83,7 +83,7 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
     private static bool IsRuled(ICheckedSection section) =>
         CheckFinisher.RulesOf(section).Any(static r => r is CheckConnect { Tls: true });
 
-    private TlsExit Make(CheckTls tls, ServerConfig server, string proxy)
+    private BackendTlsContext Make(CheckTls tls, ServerConfig server, string proxy)
     {
         if (TlsLibrary.Problem is { } missing)
         {
@@ -122,7 +122,7 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         };
         int? level = Setting("ssl-security-level") is { } text ? Units.Atoi(text) : null;
         bool keepsSecrets = Setting("tune.ssl.keylog") == "on";
-        return new TlsExit(() => Open(whole, versions, level, keepsSecrets, store));
+        return new BackendTlsContext(() => Open(whole, versions, level, keepsSecrets, store));
     }
 
     /// <summary>A context of the files as the store has them now.</summary>

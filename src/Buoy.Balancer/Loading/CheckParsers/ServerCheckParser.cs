@@ -138,7 +138,7 @@ internal static class ServerCheckParser
 
     private static List<IPNetwork> Networks(LoadingContext context, string a)
     {
-        const int Most = 5;
+        const int MaxCount = 5;
         if (a.Length == 0)
         {
             throw new ConfigurationException("'resolve-net' expects a list of networks..");
@@ -148,7 +148,7 @@ internal static class ServerCheckParser
         foreach (string text in a.Split(','))
         {
             string[] parts = text.Split('/');
-            if (networks.Count == Most || parts.Length > 2 || !IPAddress.TryParse(parts[0], out var address)
+            if (networks.Count == MaxCount || parts.Length > 2 || !IPAddress.TryParse(parts[0], out var address)
                 || (!parts[0].Contains(':') && parts[0].Count(c => c == '.') != 3))
             {
                 throw new ConfigurationException($"'resolve-net' invalid network '{text}'..");

@@ -101,7 +101,7 @@ internal static class ActionTable
             ["sc-set-gpt0"] = (All, StickActionParser.SetTag),
             ["sc-set-gpt"] = (All, StickActionParser.SetElement),
             ["normalize-uri"] = ([Request], StreamActionParser.NormalizeUri),
-            ["disable-l7-retry"] = ([Request], _ => new NoReplayAction()),
+            ["disable-l7-retry"] = ([Request], _ => new DisableL7RetryAction()),
             ["set-priority-class"] = ([Request, Content], r => StreamActionParser.Priority(r, offset: false)),
             ["set-priority-offset"] = ([Request, Content], r => StreamActionParser.Priority(r, offset: true)),
             ["switch-mode"] = ([Content], StreamActionParser.SwitchMode),
@@ -231,7 +231,7 @@ internal static class ActionTable
             return r.Fail("expects exactly 1 argument <format>");
         }
 
-        return r.Format(r.Take()) is { } format ? new LineAction(part, null, format) : null;
+        return r.Format(r.Take()) is { } format ? new RequestLineAction(part, null, format) : null;
     }
 
     private static RuleAction? ReplaceLine(ActionReader r, LinePart part)
@@ -242,7 +242,7 @@ internal static class ActionTable
         }
 
         return r.Regex(r.Take()) is { } regex && r.Format(r.Take()) is { } format
-            ? new LineAction(part, regex, format) : null;
+            ? new RequestLineAction(part, regex, format) : null;
     }
 
     private static RuleAction? Status(ActionReader r)
@@ -521,7 +521,7 @@ internal static class ActionTable
     private static RuleAction? WaitForBody(ActionReader r)
     {
         int? time = null;
-        long least = 0;
+        long min = 0;
         while (!r.Ended)
         {
             string word = r.Take();
@@ -547,11 +547,11 @@ internal static class ActionTable
             }
             else
             {
-                least = r.Section.Context.Size(value);
+                min = r.Section.Context.Size(value);
             }
         }
 
         return time is null ? r.Fail("expects time <time> [ at-least <bytes> ]")
-            : new WaitForBodyAction(time.Value, least);
+            : new WaitForBodyAction(time.Value, min);
     }
 }

@@ -51,8 +51,8 @@ internal sealed class HttpErrorsParser
 
         try
         {
-            byte[] content = NamedFiles.ReadAllBytes(_context.FilePath(path));
-            if (Buoy.Http.ErrorFile.Problem(content, _context.LongestPage) is { } problem)
+            byte[] content = ReferencedFiles.ReadAllBytes(_context.FilePath(path));
+            if (Buoy.Http.ErrorFile.Problem(content, _context.MaxPageSize) is { } problem)
             {
                 _context.Alert($"errorfile : '{path}': {problem}");
                 return;

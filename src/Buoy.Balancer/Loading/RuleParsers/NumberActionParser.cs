@@ -32,25 +32,25 @@ internal static class NumberActionParser
 
     public static RuleAction? ShortReset(ActionReader r) =>
         r.Arguments() is [_, var text] && byte.TryParse(text, out byte hops) && hops > 0
-            ? new ShortResetAction(hops) : r.Fail("'rst-ttl' expects a number from 1 to 255");
+            ? new ResetTtlAction(hops) : r.Fail("'rst-ttl' expects a number from 1 to 255");
 
     /// <summary>Decimal, or hexadecimal behind 0x; null after a failure.</summary>
-    public static RuleNumber? Number(ActionReader r, long most)
+    public static RuleNumber? Number(ActionReader r, long max)
     {
         bool hex = r[0].StartsWith("0x", StringComparison.OrdinalIgnoreCase);
         bool good = ulong.TryParse(r[0].AsSpan(hex ? 2 : 0), hex ? NumberStyles.HexNumber : NumberStyles.None,
-            CultureInfo.InvariantCulture, out ulong value) && value <= (ulong)most;
-        return Take(r, good ? (long)value : null, most, $"a number from 0 to {most}");
+            CultureInfo.InvariantCulture, out ulong value) && value <= (ulong)max;
+        return Take(r, good ? (long)value : null, max, $"a number from 0 to {max}");
     }
 
     private static RuleNumber? Time(ActionReader r) => Take(
         r, r.Ended ? null : r.Section.Context.Duration(r[0], out _), int.MaxValue, "a time");
 
-    private static RuleNumber? Take(ActionReader r, long? value, long most, string what)
+    private static RuleNumber? Take(ActionReader r, long? value, long max, string what)
     {
         if (!r.Ended && r[0] is [>= 'a' and <= 'z', ..])
         {
-            return r.PlacedExpression() is { } expression ? new RuleNumber(0, expression, most) : null;
+            return r.PlacedExpression() is { } expression ? new RuleNumber(0, expression, max) : null;
         }
 
         if (value is null)
@@ -60,7 +60,7 @@ internal static class NumberActionParser
         }
 
         r.At++;
-        return new RuleNumber(value.Value, null, most);
+        return new RuleNumber(value.Value, null, max);
     }
 
     private static SetNumberAction? Set(RuleNumber? number, Action<RuleRun, long> set, bool marks = false) =>

@@ -11,7 +11,7 @@ internal static class ReplyParser
 {
     public static RuleAction? Return(ActionReader r)
     {
-        var p = new Parts { Status = 200, Least = 200, Most = 599 };
+        var p = new Parts { Status = 200, MinStatus = 200, MaxStatus = 599 };
         return Read(r, p) && Build(r, p, always: true, out var reply)
             ? Late(r, p, new ReplyAction(tarpit: false, p.Status, reply, 'L')) : null;
     }
@@ -19,7 +19,7 @@ internal static class ReplyParser
     public static RuleAction? Deny(ActionReader r)
     {
         bool tarpit = r.Name == "tarpit";
-        var p = new Parts { Status = tarpit ? 500 : r.Response ? 502 : 403, Least = 200, Most = 599 };
+        var p = new Parts { Status = tarpit ? 500 : r.Response ? 502 : 403, MinStatus = 200, MaxStatus = 599 };
         if (r[0] == "deny_status")
         {
             r.At++;
@@ -30,7 +30,7 @@ internal static class ReplyParser
             }
 
             p.Status = r.Section.Context.Number(text);
-            if (p.Status < p.Least || p.Status > p.Most)
+            if (p.Status < p.MinStatus || p.Status > p.MaxStatus)
             {
                 return r.Fail($"Unexpected status code '{p.Status}'");
             }
@@ -43,7 +43,7 @@ internal static class ReplyParser
     /// <summary>http-error's: null where the section's page is meant.</summary>
     public static bool Error(ActionReader r, out int status, out Reply? reply, out string? group)
     {
-        var p = new Parts { Status = 0, Least = 200, Most = 599 };
+        var p = new Parts { Status = 0, MinStatus = 200, MaxStatus = 599 };
         reply = null;
         status = 0;
         group = null;
@@ -61,9 +61,9 @@ internal static class ReplyParser
     {
         public int Status { get; set; }
 
-        public required int Least { get; init; }
+        public required int MinStatus { get; init; }
 
-        public required int Most { get; init; }
+        public required int MaxStatus { get; init; }
 
         public string? ContentType { get; set; }
 
@@ -94,7 +94,7 @@ internal static class ReplyParser
                 case "status":
                     p.Status = r.Section.Context.Number(r.Take());
                     p.Any = true;
-                    if (p.Status < p.Least || p.Status > p.Most)
+                    if (p.Status < p.MinStatus || p.Status > p.MaxStatus)
                     {
                         return Wrong(r, $"Unexpected status code '{p.Status}'");
                     }
@@ -164,14 +164,14 @@ internal static class ReplyParser
         byte[] content;
         try
         {
-            content = NamedFiles.ReadAllBytes(r.Section.Context.FilePath(path));
+            content = ReferencedFiles.ReadAllBytes(r.Section.Context.FilePath(path));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
             return Wrong(r, $"error opening file '{path}'{(kind == "errorfile" ? "." : "")}");
         }
 
-        int longest = r.Section.Context.LongestPage;
+        int longest = r.Section.Context.MaxPageSize;
         if (kind == "errorfile")
         {
             p.File = Reply.OfFile(content);

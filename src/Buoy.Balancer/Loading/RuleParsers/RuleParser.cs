@@ -209,7 +209,7 @@ internal sealed partial class RuleParser(RuleSection section)
         var reader = new ActionReader(section, _context.Words, 1, ruleset) { Places = places };
         if (parse(reader) is not { } action)
         {
-            if (reader.Told)
+            if (reader.Reported)
             {
                 return;
             }

@@ -16,7 +16,7 @@ internal static class StreamActionParser
             r.Section.Context.Abort(
                 "'normalize-uri' action is experimental, must be allowed via a global "
                 + "'expose-experimental-directives'");
-            r.Told = true;
+            r.Reported = true;
             return null;
         }
 

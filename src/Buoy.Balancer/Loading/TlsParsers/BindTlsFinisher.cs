@@ -96,7 +96,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         Outdated(entries, proxy.Name, where);
         WarnOfDefaultDh(entries, where);
         int first = certificates.Count > 0 ? certificates[0].First : 1;
-        var entrance = new TlsEntrance(context.Certificates, general, entries, first, strict,
+        var entrance = new ListenerTlsContext(context.Certificates, general, entries, first, strict,
             tls.Tickets ?? context.Tickets) { Forge = tls.MakesCertificates ? Forge(tls, where) : null };
         if (!entrance.Renew(out var wrong))
         {
@@ -114,7 +114,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         return tls with { Entrance = entrance };
     }
 
-    private CertificateForge Forge(BindTls tls, string where)
+    private CertificateGenerator Forge(BindTls tls, string where)
     {
         if (tls.SigningFile is not { } path)
         {
@@ -123,9 +123,9 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
                 + "'ca-sign-file').");
         }
 
-        byte[]? pem = NamedFiles.Exists(path) ? NamedFiles.ReadAllBytes(path) : null;
+        byte[]? pem = ReferencedFiles.Exists(path) ? ReferencedFiles.ReadAllBytes(path) : null;
         context.Certificates.Inspect(path, path, pem);
-        return (pem is null ? null : CertificateForge.Read(pem, tls.SigningPassword))
+        return (pem is null ? null : CertificateGenerator.Read(pem, tls.SigningPassword))
             ?? throw new ConfigurationException(
                 $"cannot enable certificate generation {where}: '{path}' must have a certificate and its key, in PEM.");
     }

@@ -88,7 +88,7 @@ internal static class BindTlsParser
             case "crt-ignore-err":
                 return tls with { Settings = s with { IgnoredErrors = Errors(context, o, Value(o, value)) } };
             case "no-ca-names":
-                return tls with { Settings = s with { TellsNoAuthorities = true } };
+                return tls with { Settings = s with { NoCaNames = true } };
             case "ciphers":
                 return tls with { Settings = s with { Ciphers = Value(o, value) } };
             case "ciphersuites":

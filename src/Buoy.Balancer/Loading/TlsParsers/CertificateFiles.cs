@@ -26,13 +26,13 @@ internal static class CertificateFiles
                 store.DropsExtension = true;
                 return null;
             case "issuers-chain-path":
-                string folder = context.FilePath(context[1]);
-                if (!NamedFiles.IsDirectory(folder))
+                string directory = context.FilePath(context[1]);
+                if (!ReferencedFiles.IsDirectory(directory))
                 {
                     return $"global statement '{k}' expects a directory path as an argument.";
                 }
 
-                store.ChainFolder = folder;
+                store.ChainDirectory = directory;
                 return null;
             default:
                 bool alone = words is ["none"] or ["all"];

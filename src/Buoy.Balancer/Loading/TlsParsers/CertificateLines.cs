@@ -47,7 +47,7 @@ internal static class CertificateLines
     /// <summary>A directory is a list of its files, so that the runtime API can add to it.</summary>
     private static IEnumerable<NamedCertificates> Files(LoadingContext context, string path)
     {
-        if (!NamedFiles.IsDirectory(path))
+        if (!ReferencedFiles.IsDirectory(path))
         {
             return [Find(context, path)];
         }
@@ -65,7 +65,7 @@ internal static class CertificateLines
         string text;
         try
         {
-            text = ByteText.Of(NamedFiles.ReadAllBytes(path));
+            text = ByteText.Of(ReferencedFiles.ReadAllBytes(path));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -113,7 +113,7 @@ internal static class CertificateLines
         }
 
         string path = context.CertificateName(words[0]);
-        if (NamedFiles.IsDirectory(path))
+        if (ReferencedFiles.IsDirectory(path))
         {
             throw new ConfigurationException($"{head}'{path}' is a folder, and a list names files");
         }
@@ -166,7 +166,7 @@ internal static class CertificateLines
             ? load.Load(context, "", context.CertificateBase, null) : path);
         foreach (string name in load.StatusUpdate is null ? [] : found.Paths)
         {
-            StatusUpdateParser.Note(context, name, load.StatusUpdate);
+            OcspUpdateParser.Note(context, name, load.StatusUpdate);
         }
 
         return found with { Options = options, Filters = words[(Math.Max(0, close) + 1)..], Place = place };

@@ -70,27 +70,28 @@ internal sealed class CertificateLoad
 
     /// <summary>Loads it; gives the name that it has among the certificates.</summary>
     /// <param name="store">Its crt-store; empty = it has no name.</param>
-    /// <param name="folder">Where relative names begin; null = as elsewhere.</param>
-    /// <param name="keyFolder">Likewise keys.</param>
-    public string Load(LoadingContext context, string store, string? folder, string? keyFolder)
+    /// <param name="directory">Where relative names begin; null = as elsewhere.</param>
+    /// <param name="keyDirectory">Likewise keys.</param>
+    public string Load(LoadingContext context, string store, string? directory, string? keyDirectory)
     {
         if (File is null)
         {
             throw new ConfigurationException("'crt' is missing: which certificate?");
         }
 
-        string path = context.FilePath(File, folder);
+        string path = context.FilePath(File, directory);
         string name = store.Length > 0 ? $"@{store}/{File}" : path;
         var beside = _beside.ToDictionary(
             static b => b.Key,
-            b => context.FilePath(b.Value, b.Key == ".key" ? keyFolder ?? context.KeyBase ?? folder : folder));
+            b => context.FilePath(b.Value, b.Key == ".key" ? keyDirectory ?? context.KeyBase ?? directory : directory));
         var certificates = context.Certificates;
         if (_acme is not null)
         {
             Order(context, name, path);
 
             // An issued certificate is written with its new key.
-            _ = NamedFiles.Exists(path) && NamedFiles.ReadAllBytes(path).AsSpan().IndexOf("PRIVATE KEY-----"u8) >= 0
+            _ = ReferencedFiles.Exists(path)
+                && ReferencedFiles.ReadAllBytes(path).AsSpan().IndexOf("PRIVATE KEY-----"u8) >= 0
                 && beside.Remove(".key");
         }
 
@@ -99,7 +100,7 @@ internal sealed class CertificateLoad
             throw new ConfigurationException(problem!.TrimEnd('.'));
         }
 
-        StatusUpdateParser.Note(context, name, StatusUpdate);
+        OcspUpdateParser.Note(context, name, StatusUpdate);
         if (Alias is not null)
         {
             certificates.Aliases[$"@{store}/{Alias}"] = name;
@@ -128,7 +129,7 @@ internal sealed class CertificateLoad
         }
 
         context.Ordered.Add((new AcmeCertificate(name, _acme!, _domains) { File = path }, context.Place));
-        if (!NamedFiles.Exists(path))
+        if (!ReferencedFiles.Exists(path))
         {
             context.Certificates.Add(name, new CertificateTexts(CertificateOrders.Temporary(_domains)));
         }

@@ -6,8 +6,8 @@ namespace Buoy.Balancer.Loading.TlsParsers;
 /// <summary>A crt-store section (configuration manual of 3.2, 12.7): certificates, and names for them.</summary>
 internal sealed class CertificateStoreParser(LoadingContext context, string name)
 {
-    private string? _folder = name.Length > 0 ? null : context.CertificateBase;
-    private string? _keyFolder;
+    private string? _directory = name.Length > 0 ? null : context.CertificateBase;
+    private string? _keyDirectory;
 
     public void Parse()
     {
@@ -20,7 +20,7 @@ internal sealed class CertificateStoreParser(LoadingContext context, string name
             }
             else if (context.AtMost(1))
             {
-                (_folder, _keyFolder) = k == "crt-base" ? (context[1], _keyFolder) : (_folder, context[1]);
+                (_directory, _keyDirectory) = k == "crt-base" ? (context[1], _keyDirectory) : (_directory, context[1]);
             }
 
             return;
@@ -49,7 +49,7 @@ internal sealed class CertificateStoreParser(LoadingContext context, string name
                 }
             }
 
-            _ = one.Load(context, name, _folder, _keyFolder);
+            _ = one.Load(context, name, _directory, _keyDirectory);
         }
         catch (ConfigurationException e)
         {

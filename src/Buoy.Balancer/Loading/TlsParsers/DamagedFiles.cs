@@ -15,7 +15,7 @@ internal static class DamagedFiles
         store.InspectAuthorities();
         foreach (string file in context.Patterns.KeyFiles)
         {
-            Inspect(store, file, NamedFiles.ReadAllBytes);
+            Inspect(store, file, ReferencedFiles.ReadAllBytes);
         }
 
         // This one is not among the files that the nodes share.
@@ -39,7 +39,8 @@ internal static class DamagedFiles
         return new(null,
         [
             .. loaded.Diagnostics.Where(d => !messages.Contains(d.Text)),
-            .. messages.Append($"config : {DamagedPem.Advice}").Select(static m => new Diagnostic(Severity.Alert, m)),
+            .. messages.Append($"config : {DamagedPemSetting.Advice}")
+            .Select(static m => new Diagnostic(Severity.Alert, m)),
         ]);
     }
 

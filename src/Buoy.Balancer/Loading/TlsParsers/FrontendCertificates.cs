@@ -42,7 +42,7 @@ internal static class FrontendCertificates
 
             if (context.Certificates.Aliases.TryGetValue(one.File ?? "", out string? name))
             {
-                StatusUpdateParser.Note(context, name, one.StatusUpdate);
+                OcspUpdateParser.Note(context, name, one.StatusUpdate);
             }
 
             name ??= one.Load(context, "", context.CertificateBase, null);

@@ -23,7 +23,7 @@ internal sealed class TicketFiles
         string[] lines;
         try
         {
-            lines = NamedFiles.ReadAllLines(path);
+            lines = ReferencedFiles.ReadAllLines(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -48,8 +48,8 @@ internal sealed class TicketFiles
             keys.Add(key[..length]);
         }
 
-        return keys.Count >= TicketKeys.Most ? _read[path] = new TicketKeys(keys) { File = path }
+        return keys.Count >= TicketKeys.MaxKeys ? _read[path] = new TicketKeys(keys) { File = path }
             : throw new ConfigurationException(
-                $"'{path}' : please supply at least {TicketKeys.Most} keys in the tls-tickets-file");
+                $"'{path}' : please supply at least {TicketKeys.MaxKeys} keys in the tls-tickets-file");
     }
 }

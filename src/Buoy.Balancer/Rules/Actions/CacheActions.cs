@@ -47,7 +47,7 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
             return RuleResult.Continue;
         }
 
-        if (!(get || m.MethodBytes.SequenceEqual("HEAD"u8)) || AsksAnew(m))
+        if (!(get || m.MethodBytes.SequenceEqual("HEAD"u8)) || BypassesCache(m))
         {
             return RuleResult.Continue;
         }
@@ -94,7 +94,7 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
     }
 
     /// <summary>The client wants it from the server itself.</summary>
-    private static bool AsksAnew(HttpMessage m)
+    private static bool BypassesCache(HttpMessage m)
     {
         bool controlled = false;
         for (int i = m.Find("cache-control"u8); i >= 0; i = m.Find("cache-control"u8, i + 1))

@@ -20,7 +20,7 @@ internal sealed unsafe class AddressAction(SampleExpression expression, bool sou
 
         if (!source)
         {
-            scope.NeedDestination();
+            scope.LoadDestination();
         }
 
         var address = source ? scope.Source : scope.Destination;
@@ -146,7 +146,7 @@ internal sealed class WaitForBodyAction(int? time, long atLeast) : RuleAction, I
         m.BodyAwaited = true;
         if (!run.Scope.IsResponse)
         {
-            AnswerExpect(run, m);
+            ReplyToExpect(run, m);
         }
 
         if (m.BodyComplete || (atLeast > 0 && m.BodyLength >= atLeast))
@@ -165,7 +165,7 @@ internal sealed class WaitForBodyAction(int? time, long atLeast) : RuleAction, I
     /// Who waits for the body tells the client to send it, also where it is here already; the server is not asked any
     /// more (RFC 9110, 10.1.1).
     /// </summary>
-    private static void AnswerExpect(RuleRun run, HttpMessage m)
+    private static void ReplyToExpect(RuleRun run, HttpMessage m)
     {
         if (m.Minor > 0 && m.HasBody && m.Find("expect"u8) is >= 0 and var expect
             && System.Text.Ascii.EqualsIgnoreCase(m.Lines[expect].ValueBytes, "100-continue"u8))

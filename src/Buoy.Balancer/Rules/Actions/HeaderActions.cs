@@ -30,7 +30,7 @@ internal sealed unsafe class HeaderAction(string name, IFormatString format, boo
         }
 
         int size = m.HeadSize() + _name.Length + length + ": \r\n".Length;
-        return size + Math.Max(RuledHead.Reserve, HeldBody(run, m)) <= run.Scope.BufferSize
+        return size + Math.Max(HeaderRewriter.Reserve, HeldBody(run, m)) <= run.Scope.BufferSize
             && m.Add(_name.Data, _name.Length, value, length, _known)
             && (_known != KnownField.Host || HeaderNames.FollowHost(run, new ReadOnlySpan<byte>(value, length)))
             ? RuleResult.Continue : run.Failed();
@@ -127,7 +127,7 @@ internal sealed unsafe class ReplaceHeaderAction(string name, ByteRegex regex, I
     private byte* Values(RuleRun run, in HeaderLine line, out int length)
     {
         length = 0;
-        var draft = new TextDraft(run.Scope);
+        var draft = new ScratchText(run.Scope);
         Span<ByteGroup> groups = stackalloc ByteGroup[ByteRegex.MaxGroups];
         var value = line.ValueBytes;
         int at = 0;
@@ -157,7 +157,7 @@ internal sealed unsafe class ReplaceHeaderAction(string name, ByteRegex regex, I
                 lead = 0;
             }
 
-            var into = draft.Room[length..];
+            var into = draft.Space[length..];
             if (into.Length < item.Length - bare.Length + replaced.Length + 1)
             {
                 length = -1;
@@ -173,7 +173,7 @@ internal sealed unsafe class ReplaceHeaderAction(string name, ByteRegex regex, I
                 break;
             }
 
-            draft.Room[length++] = (byte)',';
+            draft.Space[length++] = (byte)',';
             at = end + 1;
         }
 
@@ -189,10 +189,10 @@ internal static unsafe class Replacement
     public static byte* Make(
         RuleRun run, IFormatString format, ReadOnlySpan<byte> subject, ReadOnlySpan<ByteGroup> groups, out int length)
     {
-        var draft = new TextDraft(run.Scope);
+        var draft = new ScratchText(run.Scope);
         var template = run.FormatOnce(format);
         bool isValid = Substitution.IsValid(template);
-        byte* text = draft.Keep(length = isValid ? Substitution.Write(template, subject, groups, draft.Room) : 0);
+        byte* text = draft.Keep(length = isValid ? Substitution.Write(template, subject, groups, draft.Space) : 0);
         length = isValid && text != null ? length : -1;
         return length < 0 ? null : text;
     }

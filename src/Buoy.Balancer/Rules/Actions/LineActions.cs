@@ -17,7 +17,7 @@ internal enum LinePart : byte
 /// <summary>
 /// set-method, set-path, set-pathq, set-query, set-uri; with a regex, replace-path, replace-pathq, replace-uri.
 /// </summary>
-internal sealed unsafe class LineAction(LinePart part, ByteRegex? regex, IFormatString format) : RuleAction
+internal sealed unsafe class RequestLineAction(LinePart part, ByteRegex? regex, IFormatString format) : RuleAction
 {
     public override RuleResult Run(RuleRun run)
     {
@@ -81,8 +81,8 @@ internal sealed unsafe class LineAction(LinePart part, ByteRegex? regex, IFormat
             _ => uri[..start],
         };
         var after = part == LinePart.Path ? pathq[pathLength..] : default;
-        bool question = part == LinePart.Query && (text.IsEmpty ? mark >= 0 : text[0] != '?');
-        int length = before.Length + text.Length + after.Length + (question ? 1 : 0);
+        bool query = part == LinePart.Query && (text.IsEmpty ? mark >= 0 : text[0] != '?');
+        int length = before.Length + text.Length + after.Length + (query ? 1 : 0);
         if (length > run.Scope.BufferSize || (part == LinePart.Uri && text.StartsWith((byte)'?')))
         {
             return false;
@@ -97,7 +97,7 @@ internal sealed unsafe class LineAction(LinePart part, ByteRegex? regex, IFormat
         var into = new Span<byte>(made, length);
         before.CopyTo(into);
         int n = before.Length;
-        if (question)
+        if (query)
         {
             into[n++] = (byte)'?';
         }

@@ -4,11 +4,11 @@ using Buoy.Balancer.StickTables;
 namespace Buoy.Balancer.Rules.Actions;
 
 /// <summary>An action's number: written out, or an expression.</summary>
-internal sealed record RuleNumber(long Fixed, SampleExpression? Expression, long Most)
+internal sealed record RuleNumber(long Fixed, SampleExpression? Expression, long MaxCount)
 {
-    /// <summary>Null where the expression gives nothing from 0 to <see cref="Most"/>.</summary>
+    /// <summary>Null where the expression gives nothing from 0 to <see cref="MaxCount"/>.</summary>
     public long? Of(RuleRun run) => Expression is null ? Fixed
-        : Expression.Evaluate(run.Scope, SampleType.Sint, out var sample) && (ulong)sample.Integer <= (ulong)Most
+        : Expression.Evaluate(run.Scope, SampleType.Sint, out var sample) && (ulong)sample.Integer <= (ulong)MaxCount
         ? sample.Integer : null;
 }
 
@@ -51,7 +51,7 @@ internal sealed class AddCounterAction(int tracked, int index, RuleNumber number
 }
 
 /// <summary>silent-drop rst-ttl: a reset that reaches only the routers and firewalls nearby.</summary>
-internal sealed class ShortResetAction(int hops) : RuleAction
+internal sealed class ResetTtlAction(int hops) : RuleAction
 {
     public override RuleResult Run(RuleRun run)
     {

@@ -155,10 +155,10 @@ internal sealed unsafe class RedirectAction(
             into[n++] = (byte)'/';
         }
 
-        return Answer(run, location, n);
+        return Respond(run, location, n);
     }
 
-    private RuleResult Answer(RuleRun run, byte* location, int length)
+    private RuleResult Respond(RuleRun run, byte* location, int length)
     {
         int cookieLength = 0;
         byte* cookie = setCookie is null ? null : run.Format(setCookie, out cookieLength);

@@ -16,7 +16,7 @@ internal sealed class ResolveAction(VariableName variable, string resolvers, boo
     public string Resolvers => resolvers;
 
     /// <summary>How long a resolution takes at most, ms; known when all sections are read.</summary>
-    public int Patience { get; set; }
+    public int TimeoutMs { get; set; }
 
     public override RuleResult Run(RuleRun run)
     {
@@ -28,7 +28,7 @@ internal sealed class ResolveAction(VariableName variable, string resolvers, boo
 
         var lookup = new Lookup(variable, run.Waker);
         resolve(resolvers, ByteText.Of(name.Bytes), ipv4, lookup.Complete);
-        return run.Wait(lookup, Patience + Spare);
+        return run.Wait(lookup, TimeoutMs + Spare);
     }
 
     private sealed class Lookup(VariableName variable, StreamWaker waker) : IPendingAction

@@ -4,7 +4,7 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Rules.Actions;
 
 /// <summary>disable-l7-retry: no further attempt once the request was sent.</summary>
-internal sealed class NoReplayAction : RuleAction
+internal sealed class DisableL7RetryAction : RuleAction
 {
     public override RuleResult Run(RuleRun run)
     {

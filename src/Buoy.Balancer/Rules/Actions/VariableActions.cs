@@ -78,8 +78,8 @@ internal sealed class CaptureAction(SampleExpression expression, int slot, Captu
         // A listen section's own slot does not exist in a stream that has come from another frontend.
         if (Slot < slots?.Count && (own is null || ReferenceEquals(own, Declared(run.Scope))))
         {
-            int most = Declared(run.Scope)?.Length ?? int.MaxValue;
-            slots.Value[Slot].Set(sample.Bytes[..Math.Min(sample.Length, most)]);
+            int max = Declared(run.Scope)?.Length ?? int.MaxValue;
+            slots.Value[Slot].Set(sample.Bytes[..Math.Min(sample.Length, max)]);
         }
 
         return RuleResult.Continue;

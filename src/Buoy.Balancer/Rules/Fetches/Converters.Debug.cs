@@ -12,10 +12,10 @@ internal static class DebugConverters
 
     public static IEnumerable<ConverterEntry> Entries() =>
     [
-        new("debug", "[string,string]", SampleType.Any, SampleType.Any, Tell),
+        new("debug", "[string,string]", SampleType.Any, SampleType.Any, Log),
     ];
 
-    private static bool Tell(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    private static bool Log(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         var copy = sample;
         string text = SampleCasts.Apply(scope, ref copy, SampleType.Str) ? ByteText.Of(copy.Bytes) : "";

@@ -51,7 +51,7 @@ internal static class StickConverters
         int index = keyword.Indexed ? (int)Math.Clamp(arguments.Integer(0, 0), 0, int.MaxValue) : 0;
         var operation = keyword.Operation(index, table);
         bool there = keyword.Query is StickQuery.Increment or StickQuery.Clear
-            ? table.Change(key, scope.Now, ref operation) : table.Look(key, scope.Now, ref operation);
+            ? table.Change(key, scope.Now, ref operation) : table.Peek(key, scope.Now, ref operation);
         sample.SetInteger(there ? operation.Value : otherwise ?? 0);
         return there ? operation.Found : otherwise is not null;
     }
@@ -65,7 +65,7 @@ internal static class StickConverters
         }
 
         var any = new StickKeyword("", StickData.ConnCnt, StickQuery.Trackers).Operation(0, table);
-        sample.SetBool(table.Look(key, scope.Now, ref any));
+        sample.SetBool(table.Peek(key, scope.Now, ref any));
         return true;
     }
 }

@@ -15,14 +15,14 @@ internal static class FetchTables
         "Usage", "CA2255", Justification = "A registry below asks for tables above it, whoever looks first.")]
     internal static void Register()
     {
-        HigherTables.Fetches = static () =>
+        UpperLayerTables.Fetches = static () =>
         [
             .. ConnectionFetches.Entries(), .. StateFetches.Entries(), .. SideFetches.Entries(),
             .. AuthenticationFetches.Entries(),
             .. StickFetches.Entries(), .. StreamFetches.Entries(), .. KernelFetches.Entries(), .. RateFetches.Entries(),
-            .. ProgressFetches.Entries(), .. ConditionFetches.Entries(), .. ProxyValueFetches.Entries(),
+            .. ProgressFetches.Entries(), .. ConditionFetches.Entries(), .. ProxyTlvFetches.Entries(),
         ];
-        HigherTables.Converters = static () =>
+        UpperLayerTables.Converters = static () =>
         [
             .. DebugConverters.Entries(), .. StateFetches.Converters(), .. StickConverters.Entries(),
             .. ConditionFetches.Converters(),

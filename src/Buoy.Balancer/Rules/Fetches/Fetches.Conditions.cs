@@ -47,24 +47,24 @@ internal static class ConditionFetches
         for (int i = 0; all && arguments[i] is { } one; i++)
         {
             var verdict = Evaluate((Acl)one.Resolved!, scope);
-            if (verdict == Verdict.Maybe)
+            if (verdict == AclResult.Maybe)
             {
                 sample.Flags |= SampleFlags.MayChange;
                 return false;
             }
 
-            all = verdict == (IsNegated(one) ? Verdict.False : Verdict.True);
+            all = verdict == (IsNegated(one) ? AclResult.False : AclResult.True);
         }
 
         sample.SetBool(all);
         return true;
     }
 
-    private static Verdict Evaluate(Acl acl, SampleScope scope)
+    private static AclResult Evaluate(Acl acl, SampleScope scope)
     {
         if (!(_open ??= []).Add(acl))
         {
-            return Verdict.False;
+            return AclResult.False;
         }
 
         try
@@ -88,7 +88,7 @@ internal static class ConditionFetches
             ("processed", 1) => static c => c.Server >= 0 || IsLocal(c),
             ("stopping", 1) => static c => c.State is { Stopping: true },
             ("acl", 2) when context.FindAcl?.Invoke(arguments[1]!.Text) is { } acl =>
-                c => Evaluate(acl, c) == Verdict.True,
+                c => Evaluate(acl, c) == AclResult.True,
             _ => null,
         };
         arguments.Data = holds;

@@ -29,10 +29,10 @@ internal static unsafe class ConnectionFetches
         SocketSamples.Port(scope.Source, ref sample);
 
     private static bool Dst(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        scope.NeedDestination() && SocketSamples.Address(scope.Destination, ref sample);
+        scope.LoadDestination() && SocketSamples.Address(scope.Destination, ref sample);
 
     private static bool DstPort(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        scope.NeedDestination() && SocketSamples.Port(scope.Destination, ref sample);
+        scope.LoadDestination() && SocketSamples.Port(scope.Destination, ref sample);
 
     private static bool FcSrc(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         SocketSamples.Address(scope.ConnectionSource, ref sample);

@@ -23,9 +23,9 @@ internal static unsafe class KernelFetches
         new("fc_src_is_local", "", SampleType.Bool, SampleSource.ClientAddress,
             (SampleScope c, SampleArguments _, ref Sample s) => IsLocal(c.ConnectionSource, ref s)),
         new("dst_is_local", "", SampleType.Bool, SampleSource.ClientAddress,
-            (SampleScope c, SampleArguments _, ref Sample s) => c.NeedDestination() && IsLocal(c.Destination, ref s)),
+            (SampleScope c, SampleArguments _, ref Sample s) => c.LoadDestination() && IsLocal(c.Destination, ref s)),
         new("fc_dst_is_local", "", SampleType.Bool, SampleSource.ClientAddress,
-            (SampleScope c, SampleArguments _, ref Sample s) => c.NeedConnectionDestination() is var destination
+            (SampleScope c, SampleArguments _, ref Sample s) => c.LoadConnectionDestination() is var destination
                 && SampleScope.Family(destination) != 0 && IsLocal(destination, ref s)),
         new("fc_rcvd_proxy", "", SampleType.Bool, SampleSource.ClientAddress, ReceivedProxy),
         new("fc_pp_authority", "", SampleType.Str, SampleSource.ClientAddress,

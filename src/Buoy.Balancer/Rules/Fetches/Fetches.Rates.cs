@@ -81,9 +81,9 @@ internal static class RateFetches
 
     private static long Free(BalancerState state, int server)
     {
-        int most = state.ServerLimit?.Invoke(server) ?? state.Servers[server].MaxConn;
-        return most == 0 ? -1
-            : Math.Max(0, most - state.Counters.Sum(state.Counters.Server(server), Counter.SessionsCurrent));
+        int max = state.ServerLimit?.Invoke(server) ?? state.Servers[server].MaxConn;
+        return max == 0 ? -1
+            : Math.Max(0, max - state.Counters.Sum(state.Counters.Server(server), Counter.SessionsCurrent));
     }
 
     private static bool ServerFree(SampleScope scope, SampleArguments arguments, ref Sample sample)

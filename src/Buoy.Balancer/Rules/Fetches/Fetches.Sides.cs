@@ -20,15 +20,15 @@ internal static unsafe class SideFetches
             (SampleScope c, SampleArguments _, ref Sample s) => c.Server >= 0 && Major(c.ServerMajor, ref s)),
         new("bc_src", "", SampleType.Sint, SampleSource.ServerAddress,
             (SampleScope c, SampleArguments _, ref Sample s) =>
-                SocketSamples.Address(c.NeedServer().ServerSource, ref s)),
+                SocketSamples.Address(c.LoadServer().ServerSource, ref s)),
         new("bc_src_port", "", SampleType.Sint, SampleSource.ServerAddress,
-            (SampleScope c, SampleArguments _, ref Sample s) => SocketSamples.Port(c.NeedServer().ServerSource, ref s)),
+            (SampleScope c, SampleArguments _, ref Sample s) => SocketSamples.Port(c.LoadServer().ServerSource, ref s)),
         new("bc_dst", "", SampleType.Sint, SampleSource.ServerAddress,
             (SampleScope c, SampleArguments _, ref Sample s) =>
-                SocketSamples.Address(c.NeedServer().ServerDestination, ref s)),
+                SocketSamples.Address(c.LoadServer().ServerDestination, ref s)),
         new("bc_dst_port", "", SampleType.Sint, SampleSource.ServerAddress,
             (SampleScope c, SampleArguments _, ref Sample s) =>
-                SocketSamples.Port(c.NeedServer().ServerDestination, ref s)),
+                SocketSamples.Port(c.LoadServer().ServerDestination, ref s)),
         new("fe_client_timeout", "", SampleType.Sint, SampleSource.Frontend, ClientTimeout),
         new("be_server_timeout", "", SampleType.Sint, SampleSource.Backend, ServerTimeout),
         new("be_tunnel_timeout", "", SampleType.Sint, SampleSource.Backend, TunnelTimeout),
@@ -39,7 +39,7 @@ internal static unsafe class SideFetches
             (SampleScope c, SampleArguments _, ref Sample s) => c.Stream?.Line is { Present: true } line
                 ? Version(c, line.Minor, ref s) : Version(c, c.Request, ref s)) { NeedsStream = true },
         new("capture.res.ver", "", SampleType.Str, SampleSource.Request,
-            (SampleScope c, SampleArguments _, ref Sample s) => c.Stream?.AnswerMinor is >= 0 and var minor
+            (SampleScope c, SampleArguments _, ref Sample s) => c.Stream?.ResponseMinor is >= 0 and var minor
                 ? Version(c, minor, ref s) : Version(c, c.Response, ref s)) { NeedsStream = true },
     ];
 
@@ -48,10 +48,10 @@ internal static unsafe class SideFetches
 
     /// <summary>The address the connection itself came to.</summary>
     private static bool ClientDestination(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        SocketSamples.Address(scope.NeedConnectionDestination(), ref sample);
+        SocketSamples.Address(scope.LoadConnectionDestination(), ref sample);
 
     private static bool ClientDestinationPort(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        SocketSamples.Port(scope.NeedConnectionDestination(), ref sample);
+        SocketSamples.Port(scope.LoadConnectionDestination(), ref sample);
 
     /// <summary>Files make Alt-Svc depend on it, so a bind that was skipped must not count.</summary>
     private static bool QuicEnabled(SampleScope scope, SampleArguments arguments, ref Sample sample)

@@ -112,7 +112,7 @@ internal static class StickFetches
 
         // Another table: the tracked key is looked up there, and no entry is made.
         var elsewhere = keyword.Operation(index, table);
-        bool there = table.Config.Type == tracked.Config.Type && table.Look(entry.Key, scope.Now, ref elsewhere);
+        bool there = table.Config.Type == tracked.Config.Type && table.Peek(entry.Key, scope.Now, ref elsewhere);
         sample.SetInteger(elsewhere.Value);
         return !there || elsewhere.Found;
     }
@@ -129,7 +129,7 @@ internal static class StickFetches
         int index = keyword.Indexed ? (int)Math.Clamp(arguments.Integer(0, 0), 0, int.MaxValue) : 0;
         var operation = keyword.Operation(index, table);
         bool there = keyword.Query is StickQuery.Increment or StickQuery.Clear or StickQuery.CountConnection
-            ? table.Change(key, scope.Now, ref operation) : table.Look(key, scope.Now, ref operation);
+            ? table.Change(key, scope.Now, ref operation) : table.Peek(key, scope.Now, ref operation);
         sample.SetInteger(operation.Value);
         return !there || operation.Found;
     }

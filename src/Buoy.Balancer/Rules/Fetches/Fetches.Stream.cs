@@ -93,11 +93,11 @@ internal static class StreamFetches
             return false;
         }
 
-        const int LongestLength = 10;
+        const int MaxLength = 10;
         int size = 2;
         for (int i = 0; i < m.Count; i++)
         {
-            size += m.Lines[i].NameLength + m.Lines[i].ValueLength + (2 * LongestLength);
+            size += m.Lines[i].NameLength + m.Lines[i].ValueLength + (2 * MaxLength);
         }
 
         byte* start = scope.Temporary.Take(size);

@@ -7,7 +7,7 @@ namespace Buoy.Cluster.Controller.Alerts;
 /// <summary>
 /// Alerts: each event becomes calls of the configured agents on this node; the host runs them beside all else.
 /// </summary>
-internal sealed class AlertSender(ControllerDesk desk)
+internal sealed class AlertSender(ControllerContext context)
 {
     private const string FenceNotification = "st_notify_fence";
     private const int NoDevice = -19;
@@ -17,9 +17,9 @@ internal sealed class AlertSender(ControllerDesk desk)
     /// <param name="kind">What it is about.</param>
     /// <param name="attribute">Of an attribute's alert: its name.</param>
     /// <param name="values">CRM_alert_NAME and its value.</param>
-    private void Tell(AlertKind kind, string? attribute, params ReadOnlySpan<(string Name, string Value)> values)
+    private void Notify(AlertKind kind, string? attribute, params ReadOnlySpan<(string Name, string Value)> values)
     {
-        AlertCall[] calls = [.. AlertPlan.Calls(desk.Cib.Configuration, kind, attribute)];
+        AlertCall[] calls = [.. AlertPlan.Calls(context.Cib.Configuration, kind, attribute)];
         if (calls.Length == 0)
         {
             return;
@@ -37,14 +37,14 @@ internal sealed class AlertSender(ControllerDesk desk)
 
             environment["CRM_alert_kind"] = kind.ToString().ToLowerInvariant();
             environment["CRM_alert_node_sequence"] = sequence;
-            environment["CRM_alert_version"] = desk.Options.DcVersion.Split('-')[0];
-            desk.Effects.Add(new RunAlert(call with { Environment = environment }, desk.Now.Wall));
+            environment["CRM_alert_version"] = context.Options.DcVersion.Split('-')[0];
+            context.Effects.Add(new RunAlert(call with { Environment = environment }, context.Now.Wall));
         }
     }
 
     /// <summary>A member came or went; every member tells.</summary>
-    public void Node(uint id, string name, bool here) => Tell(
-        AlertKind.Node, null, ("node", name), ("nodeid", ControllerDesk.NodeKey(id)),
+    public void Node(uint id, string name, bool here) => Notify(
+        AlertKind.Node, null, ("node", name), ("nodeid", ControllerContext.NodeKey(id)),
         ("desc", here ? "member" : "lost"));
 
     /// <summary>An operation ended here. A probe that found what was expected is no news.</summary>
@@ -56,7 +56,7 @@ internal sealed class AlertSender(ControllerDesk desk)
         }
 
         string Text(long n) => n.ToString(CultureInfo.InvariantCulture);
-        Tell(AlertKind.Resource, null, ("node", r.Node), ("rsc", r.Resource.Id), ("task", r.Task),
+        Notify(AlertKind.Resource, null, ("node", r.Node), ("rsc", r.Resource.Id), ("task", r.Task),
             ("interval", Text(r.IntervalMs)), ("target_rc", Text(r.TargetRc)), ("rc", Text(r.Rc)), ("status",
                 Text((int)r.Status)),
             ("exec_time", Text(r.ExecMs)), ("desc", r.Status switch
@@ -72,16 +72,16 @@ internal sealed class AlertSender(ControllerDesk desk)
         bool nobody = !d.Ok && d.Reason.Contains("no device can fence", StringComparison.Ordinal);
         string result = d.Ok ? "OK" : nobody ? "No fence device" : "Error occurred";
         int rc = d.Ok ? 0 : nobody ? NoDevice : NoData;
-        Tell(AlertKind.Fencing, null, ("node", d.Target), ("task", FenceNotification),
+        Notify(AlertKind.Fencing, null, ("node", d.Target), ("task", FenceNotification),
             ("rc", rc.ToString(CultureInfo.InvariantCulture)),
             ("desc", $"Operation {d.Action} of {d.Target} by {d.Delegate ?? "the cluster"} for "
-                + $"{d.Client}@{desk.NameOf(d.Origin)}: {result} (ref={d.Id})"));
+                + $"{d.Client}@{context.NameOf(d.Origin)}: {result} (ref={d.Id})"));
     }
 
     /// <summary>A value came into the CIB; the DC tells.</summary>
     public void Attribute(string id, string node, string name, string value)
     {
-        Tell(AlertKind.Attribute, name, ("node", node), ("nodeid", id), ("attribute_name", name),
+        Notify(AlertKind.Attribute, name, ("node", node), ("nodeid", id), ("attribute_name", name),
             ("attribute_value", value));
     }
 }

@@ -23,7 +23,7 @@ internal interface IAttributeCluster
 /// The attribute manager: transient attributes reach the CIB's status at once, or at the end of their dampening, which
 /// the DC times; private ones never do.
 /// </summary>
-internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, IAttributeCluster cluster)
+internal sealed class AttributeManager(ControllerContext context, AlertSender alerts, IAttributeCluster cluster)
 {
     /// <summary>Names of its deadlines begin so.</summary>
     public const string Deadline = "attribute ";
@@ -31,7 +31,7 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
     private readonly AttributeTable _attributes = new();
 
     /// <summary>What this node tells of its own attributes in a new view.</summary>
-    public AttributeState Own => _attributes.Of(desk.Options.NodeName);
+    public AttributeState Own => _attributes.Of(context.Options.NodeName);
 
     /// <summary>What all members of a new view know.</summary>
     public void Merge(IEnumerable<AttributeState> told) => _attributes.Merge(told);
@@ -41,7 +41,7 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
         string? name = r.Arguments.GetValueOrDefault("name");
         if (r.Command == AttributeCommand.Refresh)
         {
-            desk.Send(new AttributeWriteMessage(null, desk.Options.NodeId, id));
+            context.Send(new AttributeWriteMessage(null, context.Options.NodeId, id));
             return;
         }
 
@@ -49,13 +49,13 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
         name = pattern ?? name;
         if (string.IsNullOrEmpty(name))
         {
-            desk.Refuse(id, ControlStatus.Usage, $"{r.Command} expects the argument name");
+            context.Refuse(id, ControlStatus.Usage, $"{r.Command} expects the argument name");
             return;
         }
 
         if (r.Command == AttributeCommand.Query)
         {
-            Answer(id, name);
+            Respond(id, name);
             return;
         }
 
@@ -66,7 +66,7 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
         {
             if (!long.TryParse(delay, NumberStyles.None, CultureInfo.InvariantCulture, out long n))
             {
-                desk.Refuse(id, ControlStatus.Usage, $"delay is '{delay}', expected milliseconds");
+                context.Refuse(id, ControlStatus.Usage, $"delay is '{delay}', expected milliseconds");
                 return;
             }
 
@@ -75,12 +75,12 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
         }
 
         string? value = r.Arguments.GetValueOrDefault("value");
-        string node = r.Arguments.GetValueOrDefault("node", desk.Options.NodeName);
-        node = desk.Names.Values.FirstOrDefault(n => n.Equals(node, StringComparison.OrdinalIgnoreCase), node);
+        string node = r.Arguments.GetValueOrDefault("node", context.Options.NodeName);
+        node = context.Names.Values.FirstOrDefault(n => n.Equals(node, StringComparison.OrdinalIgnoreCase), node);
         var m = new AttributeMessage(
             StatusWriter.XmlText(name), node,
             value is null ? null : StatusWriter.XmlText(value), r.Arguments.ContainsKey("keep"), ms,
-            r.Arguments.ContainsKey("private"), r.Arguments.GetValueOrDefault("set"), desk.Options.NodeId, id);
+            r.Arguments.ContainsKey("private"), r.Arguments.GetValueOrDefault("set"), context.Options.NodeId, id);
         if (pattern is not null)
         {
             UpdateMatching(pattern, m);
@@ -91,7 +91,7 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
         for (int i = 0; i < counts.Count; i++)
         {
             // Failures are counted by operation. Who sets the resource's count means their sum.
-            desk.Send(m with
+            context.Send(m with
             {
                 Name = counts[i], Value = i == 0 || value is null ? m.Value : "0",
                 RequestId = i == counts.Count - 1 ? id : 0,
@@ -100,7 +100,7 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
 
         if (counts.Count == 0)
         {
-            desk.Send(m);
+            context.Send(m);
         }
     }
 
@@ -108,25 +108,25 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
     {
         if (PosixRegex.Problem(pattern) is { } problem)
         {
-            desk.Refuse(m.RequestId, ControlStatus.Usage, problem);
+            context.Refuse(m.RequestId, ControlStatus.Usage, problem);
             return;
         }
 
         // Names with # are the cluster's own.
-        var names = desk.Cib.Status.Descendants("transient_attributes").Descendants("nvpair").Attributes("name")
+        var names = context.Cib.Status.Descendants("transient_attributes").Descendants("nvpair").Attributes("name")
             .Select(static a => a.Value).Union(Own.Rules.Select(static r => r.Name))
             .Where(name => !name.StartsWith('#') && PosixRegex.Match(pattern, [name]) is [not null]).ToList();
-        names.ForEach(name => desk.Send(m with { Name = name, RequestId = name == names[^1] ? m.RequestId : 0 }));
+        names.ForEach(name => context.Send(m with { Name = name, RequestId = name == names[^1] ? m.RequestId : 0 }));
         if (names.Count == 0)
         {
-            desk.Respond(m.RequestId);
+            context.Respond(m.RequestId);
         }
     }
 
-    private void Answer(long id, string name)
+    private void Respond(long id, string name)
     {
         var values = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        foreach (var node in desk.Cib.Status.Elements("node_state"))
+        foreach (var node in context.Cib.Status.Elements("node_state"))
         {
             if (StatusWriter.Attribute(node, name) is { } value)
             {
@@ -141,18 +141,19 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
 
         if (values.Count == 0 && _attributes.Rule(name) is null)
         {
-            desk.Refuse(id, ControlStatus.NoSuchObject, "attribute does not exist");
+            context.Refuse(id, ControlStatus.NoSuchObject, "attribute does not exist");
             return;
         }
 
-        desk.Effects.Add(new AnswerControl(id, new ControlResponse(ControlStatus.Ok, JsonSerializer.Serialize(
+        context.Effects.Add(new RespondToControl(id, new ControlResponse(ControlStatus.Ok, JsonSerializer.Serialize(
             [.. values.Select(v => new AttributeValue(v.Key, v.Value))], AttributeJson.Default.ListAttributeValue))));
     }
 
     /// <summary>The value as all see it: one that waits goes before the CIB's.</summary>
     private string? ValueOf(string name, string node) => _attributes.Held(name).TryGetValue(node, out string? held)
         ? held
-        : StatusWriter.FindNodeByName(desk.Cib.Status, node) is { } state ? StatusWriter.Attribute(state, name) : null;
+        : StatusWriter.FindNodeByName(context.Cib.Status, node) is { } state
+            ? StatusWriter.Attribute(state, name) : null;
 
     /// <summary>
     /// Names of the fail counts of a resource's operations on a node, where an attribute's name means the whole
@@ -160,7 +161,7 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
     /// </summary>
     private List<string> FailCounts(string name, string node) =>
         !name.StartsWith("fail-count-", StringComparison.Ordinal) || name.Contains('#')
-            || StatusWriter.FindNodeByName(desk.Cib.Status, node) is not { } state ? []
+            || StatusWriter.FindNodeByName(context.Cib.Status, node) is not { } state ? []
             : [.. StatusWriter.Attributes(state).Select(static p => (string?)p.Attribute("name") ?? "")
                 .Where(n => n.StartsWith(name + "#", StringComparison.Ordinal))];
 
@@ -179,7 +180,7 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
             else if (!rule.Private && cluster.IsDc)
             {
                 // Each change begins the time anew, as Pacemaker's does.
-                desk.Deadlines[Deadline + m.Name] = (desk.Now.Ms + rule.DampenMs);
+                context.Deadlines[Deadline + m.Name] = (context.Now.Ms + rule.DampenMs);
             }
         }
         else if (m.DampenMs is not null)
@@ -233,10 +234,10 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
         string? cause = null;
         foreach (var (node, value) in _attributes.Held(name))
         {
-            if (StatusWriter.FindNodeByName(desk.Cib.Status, node) is { } state
+            if (StatusWriter.FindNodeByName(context.Cib.Status, node) is { } state
                 && NodeState.Set(state, name, value, rule.Set))
             {
-                cause = LackText.Change(desk.Cib.Root, node, name, value) ?? $"attribute {name} changed";
+                cause = ImpairmentText.Change(context.Cib.Root, node, name, value) ?? $"attribute {name} changed";
                 if (cluster.IsDc)
                 {
                     alerts.Attribute((string)state.Attribute("id")!, node, name, value ?? "");
@@ -245,10 +246,10 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
         }
 
         _attributes.Written(name);
-        desk.Deadlines.Remove(Deadline + name);
+        context.Deadlines.Remove(Deadline + name);
         if (cause is not null)
         {
-            desk.Cib.BumpUpdates();
+            context.Cib.BumpUpdates();
             cluster.StatusChanged($"attribute {name} changed", cause);
         }
     }
@@ -257,7 +258,7 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
     {
         if (cluster.IsDc)
         {
-            desk.Send(new AttributeWriteMessage(name, desk.Options.NodeId, 0));
+            context.Send(new AttributeWriteMessage(name, context.Options.NodeId, 0));
         }
     }
 
@@ -269,20 +270,20 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
         {
             if (cluster.IsDc)
             {
-                desk.Deadlines[Deadline + name] = (desk.Now.Ms + _attributes.Rule(name)!.DampenMs);
+                context.Deadlines[Deadline + name] = (context.Now.Ms + _attributes.Rule(name)!.DampenMs);
             }
             else
             {
-                desk.Deadlines.Remove(Deadline + name);
+                context.Deadlines.Remove(Deadline + name);
             }
         }
     }
 
     private void Done(uint origin, long request)
     {
-        if (request != 0 && origin == desk.Options.NodeId)
+        if (request != 0 && origin == context.Options.NodeId)
         {
-            desk.Effects.Add(new AnswerControl(request, new ControlResponse(ControlStatus.Ok)));
+            context.Effects.Add(new RespondToControl(request, new ControlResponse(ControlStatus.Ok)));
         }
     }
 }

@@ -36,7 +36,8 @@ internal interface IFencingCluster
 /// and levels (<see cref="FencingRun"/>), any member calls the agents, and all record the end in the same order: then
 /// the node is down for the scheduler, and what it ran may start elsewhere.
 /// </summary>
-internal sealed class FencingManager(ControllerDesk desk, ViewState state, AlertSender alerts, IFencingCluster cluster)
+internal sealed class FencingManager(
+    ControllerContext context, ViewState state, AlertSender alerts, IFencingCluster cluster)
 {
     private const int MaxFencingHistory = 500;
     private const int MaxFencedRuns = 64;
@@ -57,9 +58,9 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
     private readonly Dictionary<string, (int Count, bool Held)> _fenceFailures = new(StringComparer.Ordinal);
 
     /// <summary>What is counted on where no device fences.</summary>
-    public WatchdogRules Watchdogs { get; } = new(desk, state);
+    public WatchdogRules Watchdogs { get; } = new(context, state);
 
-    public FencingOutlooks Outlooks => field ??= new(desk, Watchdogs);
+    public FencingForecasts Outlooks => field ??= new(context, Watchdogs);
 
     /// <summary>A fencing that a transition began has not ended. It outlives a transition that is aborted.</summary>
     public bool IsUnderWay => _fencings.Values.Any(static f => f.Wish.RequestId == 0);
@@ -68,7 +69,7 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
     public IReadOnlyList<FencingReport> History =>
     [
         .. _fencings.Values.Select(f => f.Wish).OrderByDescending(f => f.At).Select(f =>
-            new FencingReport(f.Id, f.Target, f.Action, desk.NameOf(f.Origin), f.Client, null, "pending", f.At)),
+            new FencingReport(f.Id, f.Target, f.Action, context.NameOf(f.Origin), f.Client, null, "pending", f.At)),
         .. Enumerable.Reverse(_fenceHistory),
     ];
 
@@ -79,40 +80,40 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
         switch (r.Command)
         {
             case FencingCommand.History:
-                desk.Effects.Add(new AnswerControl(id, new ControlResponse(
+                context.Effects.Add(new RespondToControl(id, new ControlResponse(
                     ControlStatus.Ok,
                     JsonSerializer.Serialize([.. History], FencingJson.Default.ListFencingReport))));
                 return;
             case FencingCommand.Forget:
-                desk.Send(new FenceForgetMessage(desk.Options.NodeId, id, node));
+                context.Send(new FenceForgetMessage(context.Options.NodeId, id, node));
                 return;
             case FencingCommand.Devices:
-                var devices = node is null ? FenceDevices.Read(desk.Cib.Root, desk.Now.Wall, PosixRegex.Match)
+                var devices = node is null ? FenceDevices.Read(context.Cib.Root, context.Now.Wall, PosixRegex.Match)
                     .Select(d => d.Id)
                     : PlanFor(node).Levels.SelectMany(l => l.Devices).Select(d => d.Id);
-                desk.Effects.Add(
-                    new AnswerControl(id, new ControlResponse(ControlStatus.Ok, string.Join('\n', devices))));
+                context.Effects.Add(
+                    new RespondToControl(id, new ControlResponse(ControlStatus.Ok, string.Join('\n', devices))));
                 return;
         }
 
         if (string.IsNullOrEmpty(node))
         {
-            desk.Refuse(id, ControlStatus.Usage, $"{r.Command} expects the argument node");
+            context.Refuse(id, ControlStatus.Usage, $"{r.Command} expects the argument node");
             return;
         }
 
         if (r.Command == FencingCommand.Confirm)
         {
-            desk.Send(new FenceDoneMessage(
-                $"{desk.Options.TransitionUuid}/{id}", node, "off", true, "a human", "manual_ack", "",
-                desk.Options.NodeId, client, id, desk.WallSeconds, RunOf(node)));
+            context.Send(new FenceDoneMessage(
+                $"{context.Options.TransitionUuid}/{id}", node, "off", true, "a human", "manual_ack", "",
+                context.Options.NodeId, client, id, context.WallSeconds, RunOf(node)));
             return;
         }
 
         string action = r.Arguments.GetValueOrDefault("action", "reboot");
         if (action is not "reboot" and not "off" and not "on")
         {
-            desk.Refuse(id, ControlStatus.Usage, $"action is '{action}', expected reboot, off or on");
+            context.Refuse(id, ControlStatus.Usage, $"action is '{action}', expected reboot, off or on");
             return;
         }
 
@@ -123,9 +124,10 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
                 : otherwise;
         }
 
-        desk.Send(new FenceMessage($"{desk.Options.TransitionUuid}/{id}", node, action, desk.Options.NodeId, client, id,
+        context.Send(
+            new FenceMessage($"{context.Options.TransitionUuid}/{id}", node, action, context.Options.NodeId, client, id,
             (int)Math.Clamp(Ms("timeout", DefaultFencingTimeoutMs), 1, int.MaxValue / 4), Ms("delay", 0),
-            Ms("tolerance", 0), desk.WallSeconds));
+            Ms("tolerance", 0), context.WallSeconds));
     }
 
     /// <summary>The DC's transition fences: the same on every member.</summary>
@@ -133,28 +135,28 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
     {
         long Meta(string name) => long.TryParse(m.Action.Attributes.GetValueOrDefault(name), out long n) ? n : 0;
         string action = m.Action.Attributes.GetValueOrDefault("CRM_meta_stonith_action", "reboot");
-        OnWish(new FenceMessage(
+        OnFenceRequest(new FenceMessage(
             m.TransitionKey, m.Action.Node ?? "", action, dc, "pacemaker-controld", 0,
-            (int)Math.Min(int.MaxValue / 4, desk.Duration("fencing-timeout", DefaultFencingTimeoutMs)),
-            Meta("CRM_meta_priority_fencing_delay") * 1000, 0, desk.WallSeconds));
+            (int)Math.Min(int.MaxValue / 4, context.Duration("fencing-timeout", DefaultFencingTimeoutMs)),
+            Meta("CRM_meta_priority_fencing_delay") * 1000, 0, context.WallSeconds));
     }
 
-    public void OnWish(FenceMessage f)
+    public void OnFenceRequest(FenceMessage f)
     {
         if (f.ToleranceMs > 0 && _fenceHistory.LastOrDefault(h => h.Target == f.Target && h.Action == f.Action
             && h.State == "success" && h.At * 1000 + f.ToleranceMs >= f.At * 1000) is { } recent)
         {
-            Answer(f.Origin, f.RequestId, true, $"{f.Target} was fenced by {recent.Delegate} already");
+            Respond(f.Origin, f.RequestId, true, $"{f.Target} was fenced by {recent.Delegate} already");
             return;
         }
 
         var other = _fencings.Values.FirstOrDefault(o => o.Wish.Target == f.Target && o.Wish.Action == f.Action);
         var pending = new PendingFencing(f, other?.Coordinator ?? Coordinator(f), RunOf(f.Target));
         _fencings[f.Id] = pending;
-        desk.Log(LogTopic.Fencing, $"{f.Client} on {desk.NameOf(f.Origin)} wants {f.Target} fenced ({f.Action})"
+        context.Log(LogTopic.Fencing, $"{f.Client} on {context.NameOf(f.Origin)} wants {f.Target} fenced ({f.Action})"
             + (other is null ? "" : ", which is under way"));
         cluster.OpenRecord($"{f.Target} is to be {(f.Action == "on" ? "let in" : "fenced")}");
-        if (other is null && pending.Coordinator == desk.Options.NodeId)
+        if (other is null && pending.Coordinator == context.Options.NodeId)
         {
             Begin(pending);
         }
@@ -165,25 +167,26 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
 
     /// <summary>Who asked, unless that is the target itself and others are here.</summary>
     private uint Coordinator(FenceMessage f) =>
-        desk.Names.ContainsKey(f.Origin) && (desk.NameOf(f.Origin) != f.Target || desk.Names.Count == 1) ? f.Origin
-            : desk.Names.Where(n => n.Value != f.Target).Select(n => n.Key).FirstOrDefault(f.Origin);
+        context.Names.ContainsKey(f.Origin) && (context.NameOf(f.Origin) != f.Target || context.Names.Count == 1)
+            ? f.Origin
+            : context.Names.Where(n => n.Value != f.Target).Select(n => n.Key).FirstOrDefault(f.Origin);
 
     private FencingPlan PlanFor(string target) =>
-        FencingPlan.For(desk.Cib.Root, desk.Now.Wall, target, desk.Names.Values, Watchdogs.Ms(target));
+        FencingPlan.For(context.Cib.Root, context.Now.Wall, target, context.Names.Values, Watchdogs.Ms(target));
 
     private void Begin(PendingFencing pending)
     {
         var f = pending.Wish;
-        var plan = (f.Action == "on" ? FencingPlan.ForUnfencing(desk.Cib.Root, desk.Now.Wall, f.Target) : null)
+        var plan = (f.Action == "on" ? FencingPlan.ForUnfencing(context.Cib.Root, context.Now.Wall, f.Target) : null)
             ?? PlanFor(f.Target);
         foreach (string missing in plan.Missing)
         {
-            desk.Log(LogTopic.Problem, $"fencing {f.Target}: {missing}");
+            context.Log(LogTopic.Problem, $"fencing {f.Target}: {missing}");
         }
 
         var run = new FencingRun(plan, f.Target, f.Action, f.TimeoutMs, f.DelayMs);
         _fencingRuns[f.Id] = run;
-        run.Start(desk.Now.Ms);
+        run.Start(context.Now.Ms);
         Continue(pending, run);
     }
 
@@ -192,24 +195,24 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
     {
         var f = pending.Wish;
         run.Wait = null;
-        desk.Deadlines.Remove(Deadline + f.Id);
+        context.Deadlines.Remove(Deadline + f.Id);
         if (run.Verdict is { } v)
         {
             // The run stays until its end is told: a view that comes between must not make another one.
-            desk.Send(new FenceDoneMessage(f.Id, f.Target, f.Action, v.Ok, v.Delegate, v.Device, v.Reason, f.Origin,
+            context.Send(new FenceDoneMessage(f.Id, f.Target, f.Action, v.Ok, v.Delegate, v.Device, v.Reason, f.Origin,
                 f.Client,
-                f.RequestId, desk.WallSeconds, pending.Run));
+                f.RequestId, context.WallSeconds, pending.Run));
             return;
         }
 
         if (run.DueMs is { } due)
         {
-            desk.Deadlines[Deadline + f.Id] = (due);
+            context.Deadlines[Deadline + f.Id] = (due);
         }
 
         if (run.Current is { } o)
         {
-            desk.Send(new FenceOrderMessage(
+            context.Send(new FenceOrderMessage(
                 f.Id, o.Step, f.Target, o.Device, o.Agent, o.Task, o.Node, o.TimeoutMs, o.DelayMs));
         }
     }
@@ -222,21 +225,21 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
             return;
         }
 
-        if (o.Node != desk.Options.NodeName || !_fencings.ContainsKey(o.Id))
+        if (o.Node != context.Options.NodeName || !_fencings.ContainsKey(o.Id))
         {
             return;
         }
 
-        var device = FenceDevices.Read(desk.Cib.Root, desk.Now.Wall, PosixRegex.Match)
+        var device = FenceDevices.Read(context.Cib.Root, context.Now.Wall, PosixRegex.Match)
             .FirstOrDefault(d => d.Id == o.Device);
         if (device is null)
         {
-            desk.Send(new FenceStepMessage(o.Id, o.Step, 1, "the device is not configured any more"));
+            context.Send(new FenceStepMessage(o.Id, o.Step, 1, "the device is not configured any more"));
             return;
         }
 
         var attributes = new Dictionary<string, string>(
-            device.Nodes.GetValueOrDefault(desk.Options.NodeName) ?? new Dictionary<string, string>())
+            device.Nodes.GetValueOrDefault(context.Options.NodeName) ?? new Dictionary<string, string>())
         {
             [FenceTask.Device] = o.Device,
             [FenceTask.Target] = o.Target,
@@ -245,25 +248,26 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
         };
         long call = cluster.NextCall();
         _fenceCalls[call] = (o.Id, o.Step);
-        desk.Log(LogTopic.Fencing, $"{o.Task} of {o.Target} with {o.Device} ({o.Agent})");
-        desk.Effects.Add(new ExecuteOperation(call, new AgentRequest(
+        context.Log(LogTopic.Fencing, $"{o.Task} of {o.Target} with {o.Device} ({o.Agent})");
+        context.Effects.Add(new ExecuteOperation(call, new AgentRequest(
             new AgentName("stonith", null, o.Agent), $"{o.Device} for {o.Target}", o.Task, 0, o.TimeoutMs, 0,
                 attributes)));
     }
 
     private void OnWatchdogOrder(FenceOrderMessage o, PendingFencing pending)
     {
-        if (o.Target == desk.NodeName)
+        if (o.Target == context.NodeName)
         {
             // A later run of the daemon is probed like any node that joins.
-            bool isMeant = pending.Run == desk.Options.TransitionUuid;
+            bool isMeant = pending.Run == context.Options.TransitionUuid;
             Watchdogs.IsTarget |= isMeant;
-            desk.Send(new FenceStepMessage(o.Id, o.Step, isMeant ? 0 : 1, isMeant ? "" : "the node has joined again"));
+            context.Send(
+                new FenceStepMessage(o.Id, o.Step, isMeant ? 0 : 1, isMeant ? "" : "the node has joined again"));
         }
 
         if (_fencingRuns.TryGetValue(o.Id, out var run) && run.Current?.Step == o.Step)
         {
-            run.Wait = new WatchdogWait(o.TimeoutMs, desk.Now.Ms, desk.IsMember(o.Target), state.Quorate);
+            run.Wait = new WatchdogWait(o.TimeoutMs, context.Now.Ms, context.IsMember(o.Target), state.Quorate);
             JudgeWait(pending, run);
         }
     }
@@ -271,14 +275,14 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
     private void JudgeWait(PendingFencing pending, FencingRun run)
     {
         var f = pending.Wish;
-        bool isAlive = desk.IsMember(f.Target) && RunOf(f.Target) == pending.Run;
-        if (run.Wait!.Judge(desk.Now.Ms, isAlive, state.Quorate) is not { } failure)
+        bool isAlive = context.IsMember(f.Target) && RunOf(f.Target) == pending.Run;
+        if (run.Wait!.Judge(context.Now.Ms, isAlive, state.Quorate) is not { } failure)
         {
-            desk.SetDeadline(Deadline + f.Id, run.Wait.DueMs);
+            context.SetDeadline(Deadline + f.Id, run.Wait.DueMs);
             return;
         }
 
-        run.OnResult(run.Current!.Step, failure == "" ? 0 : 1, failure, desk.Now.Ms);
+        run.OnResult(run.Current!.Step, failure == "" ? 0 : 1, failure, context.Now.Ms);
         Continue(pending, run);
     }
 
@@ -291,7 +295,7 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
         }
 
         int rc = e.Result.Status == OperationStatus.Done ? e.Result.Rc : e.Result.Rc == 0 ? 1 : e.Result.Rc;
-        desk.Send(new FenceStepMessage(call.Id, call.Step, rc, StatusWriter.XmlText(e.Result.ExitReason)));
+        context.Send(new FenceStepMessage(call.Id, call.Step, rc, StatusWriter.XmlText(e.Result.ExitReason)));
         return true;
     }
 
@@ -304,12 +308,12 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
 
         if (s.Rc != 0 || run.Current.Node != FencingPlan.NoNode)
         {
-            run.OnResult(s.Step, s.Rc, s.Reason, desk.Now.Ms);
+            run.OnResult(s.Step, s.Rc, s.Reason, context.Now.Ms);
             Continue(_fencings[s.Id], run);
         }
         else if (run.Wait is { } wait)
         {
-            wait.Confirm(desk.Now.Ms);
+            wait.Confirm(context.Now.Ms);
             JudgeWait(_fencings[s.Id], run);
         }
     }
@@ -322,7 +326,7 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
         }
         else if (run is { Verdict: null })
         {
-            run.OnDeadline(desk.Now.Ms);
+            run.OnDeadline(context.Now.Ms);
             Continue(_fencings[id], run);
         }
     }
@@ -343,19 +347,19 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
         {
             _fencings.Remove(f.Id);
             _fencingRuns.Remove(f.Id);
-            desk.Deadlines.Remove(Deadline + f.Id);
-            Answer(f.Origin, f.RequestId, d.Ok, d.Reason);
+            context.Deadlines.Remove(Deadline + f.Id);
+            Respond(f.Origin, f.RequestId, d.Ok, d.Reason);
         }
 
         if (confirmed)
         {
-            Answer(d.Origin, d.RequestId, true, "");
+            Respond(d.Origin, d.RequestId, true, "");
         }
 
-        Remember(new FencingReport(d.Id, d.Target, d.Action, desk.NameOf(d.Origin), d.Client, d.Delegate,
+        Remember(new FencingReport(d.Id, d.Target, d.Action, context.NameOf(d.Origin), d.Client, d.Delegate,
             d.Ok ? "success" : "failed", d.At, d.Device, d.Ok ? null : StatusWriter.XmlText(d.Reason)));
         string how = d.Ok ? $"by {d.Delegate} with {d.Device}" : $"failed: {d.Reason}";
-        desk.Log(d.Ok ? LogTopic.Fencing : LogTopic.Problem, $"{d.Action} of {d.Target} for {d.Client} {how}");
+        context.Log(d.Ok ? LogTopic.Fencing : LogTopic.Problem, $"{d.Action} of {d.Target} for {d.Client} {how}");
         cluster.Step(d.Ok ? $"{d.Target} fenced" : $"fencing of {d.Target} failed");
         alerts.Fencing(d);
         if (d.Ok)
@@ -365,7 +369,7 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
             {
                 OnUnfenced(d);
             }
-            else if (!desk.IsMember(d.Target) || d.Run == RunOf(d.Target))
+            else if (!context.IsMember(d.Target) || d.Run == RunOf(d.Target))
             {
                 // One that is back already is another life: it was fenced before it came.
                 OnFenced(d.Target, d.Run, d.Delegate ?? "somebody");
@@ -373,15 +377,16 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
         }
         else
         {
-            string? limit = desk.Cib.Option("fencing-max-attempts");
-            int most = limit is "INFINITY" or "+INFINITY" ? int.MaxValue
+            string? limit = context.Cib.Option("fencing-max-attempts");
+            int max = limit is "INFINITY" or "+INFINITY" ? int.MaxValue
                 : int.TryParse(limit, out int n) && n > 0 ? n : DefaultMaxAttempts;
             string attempts = AttemptsOf(d.Target, d.Action);
             int count = _fenceFailures.GetValueOrDefault(attempts).Count + 1;
-            _fenceFailures[attempts] = (count, count >= most);
-            if (count >= most)
+            _fenceFailures[attempts] = (count, count >= max);
+            if (count >= max)
             {
-                desk.Log(LogTopic.Problem, $"fencing {d.Target} failed {count} times; next attempt after a membership "
+                context.Log(
+                    LogTopic.Problem, $"fencing {d.Target} failed {count} times; next attempt after a membership "
                     + "or configuration change");
             }
         }
@@ -406,7 +411,7 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
     /// </summary>
     private void OnUnfenced(FenceDoneMessage d)
     {
-        if (StatusWriter.FindNodeByName(desk.Cib.Status, d.Target) is not { } node || !desk.IsMember(d.Target))
+        if (StatusWriter.FindNodeByName(context.Cib.Status, d.Target) is not { } node || !context.IsMember(d.Target))
         {
             return;
         }
@@ -414,7 +419,7 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
         bool changed = NodeState.Set(node, "#node-unfenced", d.At.ToString(CultureInfo.InvariantCulture));
         if (changed)
         {
-            desk.Cib.BumpUpdates();
+            context.Cib.BumpUpdates();
         }
     }
 
@@ -430,29 +435,29 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
             }
         }
 
-        if (target == desk.Options.NodeName)
+        if (target == context.Options.NodeName)
         {
             EndAsFenced(by);
             return;
         }
 
-        foreach (uint id in desk.Names.Where(n => n.Value == target).Select(n => n.Key).ToList())
+        foreach (uint id in context.Names.Where(n => n.Value == target).Select(n => n.Key).ToList())
         {
             cluster.NodeLost(id);
         }
 
-        var node = StatusWriter.FindNodeByName(desk.Cib.Status, target);
-        if (node is null && desk.Cib.Configuration.Element("nodes")!.Elements("node")
+        var node = StatusWriter.FindNodeByName(context.Cib.Status, target);
+        if (node is null && context.Cib.Configuration.Element("nodes")!.Elements("node")
             .FirstOrDefault(n => (string?)n.Attribute("uname") == target) is { } configured)
         {
             // Never seen since the start: now its state is known.
-            StatusWriter.Member(desk.Cib.Status, (string)configured.Attribute("id")!, target);
-            node = StatusWriter.FindNodeByName(desk.Cib.Status, target);
+            StatusWriter.Member(context.Cib.Status, (string)configured.Attribute("id")!, target);
+            node = StatusWriter.FindNodeByName(context.Cib.Status, target);
         }
 
         if (node is not null && StatusWriter.Fenced(node))
         {
-            desk.Cib.BumpUpdates();
+            context.Cib.BumpUpdates();
         }
     }
 
@@ -461,16 +466,16 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
     /// </summary>
     public void EndAsFenced(string by)
     {
-        desk.Log(LogTopic.Problem, $"this node was fenced by {by}, but still runs: the daemon exits at once");
-        string reaction = desk.Cib.Option("fencing-reaction") ?? "stop";
-        desk.Effects.Add(new EndFenced(WatchdogRules.FencedStatus, reaction == "panic"));
+        context.Log(LogTopic.Problem, $"this node was fenced by {by}, but still runs: the daemon exits at once");
+        string reaction = context.Cib.Option("fencing-reaction") ?? "stop";
+        context.Effects.Add(new ExitFenced(WatchdogRules.FencedStatus, reaction == "panic"));
     }
 
-    private void Answer(uint origin, long request, bool ok, string reason)
+    private void Respond(uint origin, long request, bool ok, string reason)
     {
-        if (request != 0 && origin == desk.Options.NodeId)
+        if (request != 0 && origin == context.Options.NodeId)
         {
-            desk.Effects.Add(new AnswerControl(request, ok ? new ControlResponse(ControlStatus.Ok, reason)
+            context.Effects.Add(new RespondToControl(request, ok ? new ControlResponse(ControlStatus.Ok, reason)
                 : new ControlResponse(ControlStatus.Error, "", reason)));
         }
     }
@@ -490,7 +495,7 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
     public void OnForget(FenceForgetMessage f)
     {
         _fenceHistory.RemoveAll(h => f.Node is null || h.Target == f.Node);
-        Answer(f.Origin, f.RequestId, true, "");
+        Respond(f.Origin, f.RequestId, true, "");
     }
 
     /// <summary>News: a node that could not be fenced may be tried again.</summary>
@@ -503,9 +508,9 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
     }
 
     public FencingState OwnState() => new(
-        desk.Options.TransitionUuid, desk.Options.WatchdogMs > 0, [.. _fencings.Values], [.. _fenceHistory],
+        context.Options.TransitionUuid, context.Options.WatchdogMs > 0, [.. _fencings.Values], [.. _fenceHistory],
         [.. _fencedRuns],
-        desk.Options.WatchdogMs);
+        context.Options.WatchdogMs);
 
     /// <summary>
     /// Members of the new view that were fenced in this very life: they must end, and count for nothing until they
@@ -542,18 +547,19 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
         foreach (var p in pending.Where(p => history.All(h => h.Id != p.Wish.Id)))
         {
             var f = p.Wish;
-            if (desk.Names.ContainsKey(p.Coordinator))
+            if (context.Names.ContainsKey(p.Coordinator))
             {
                 _fencings[f.Id] = p;
             }
-            else if (desk.Names.ContainsKey(f.Origin))
+            else if (context.Names.ContainsKey(f.Origin))
             {
                 _fencings[f.Id] = p with { Coordinator = Coordinator(f) };
             }
             else
             {
                 // Who asked is gone. The DC asks anew where it is still to be done.
-                Remember(new FencingReport(f.Id, f.Target, f.Action, ControllerDesk.NodeKey(f.Origin), f.Client, null,
+                Remember(new FencingReport(
+                    f.Id, f.Target, f.Action, ControllerContext.NodeKey(f.Origin), f.Client, null,
                     "failed", f.At,
                     null,
                     "the node that asked for it was lost"));
@@ -563,19 +569,19 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
         foreach (string id in _fencingRuns.Keys.Where(k => !_fencings.ContainsKey(k)).ToList())
         {
             _fencingRuns.Remove(id);
-            desk.Deadlines.Remove(Deadline + id);
+            context.Deadlines.Remove(Deadline + id);
         }
 
         foreach (var (id, run) in _fencingRuns.Where(r => r.Value.Verdict is null).ToList())
         {
             var before = run.Current;
-            foreach (string lost in Watchdogs.States.Keys.Where(n => !desk.IsMember(n)))
+            foreach (string lost in Watchdogs.States.Keys.Where(n => !context.IsMember(n)))
             {
-                run.OnNodeLost(lost, desk.Now.Ms);
+                run.OnNodeLost(lost, context.Now.Ms);
             }
 
             if (run.Current != before || run.Verdict is not null
-                || run.Wait?.IsVoid(desk.IsMember(_fencings[id].Wish.Target)) == true)
+                || run.Wait?.IsVoid(context.IsMember(_fencings[id].Wish.Target)) == true)
             {
                 Continue(_fencings[id], run);
             }
@@ -591,7 +597,7 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
         {
             bool led = _fencingRuns.Keys.Any(k => _fencings[k].Wish.Target == first.Wish.Target
                 && _fencings[k].Wish.Action == first.Wish.Action);
-            if (first.Coordinator == desk.Options.NodeId && !led)
+            if (first.Coordinator == context.Options.NodeId && !led)
             {
                 Begin(first);
             }

@@ -6,7 +6,7 @@ namespace Buoy.Cluster.Controller.Fencing;
 /// <summary>
 /// Watchdogs that end nodes which have lost the others: how long that takes, and whether it is certain.
 /// </summary>
-internal sealed class WatchdogRules(ControllerDesk desk, ViewState view)
+internal sealed class WatchdogRules(ControllerContext context, ViewState view)
 {
     /// <summary>
     /// Exit status of a daemon that was fenced: whoever starts daemons leaves it stopped (CRM_EX_FATAL).
@@ -14,18 +14,18 @@ internal sealed class WatchdogRules(ControllerDesk desk, ViewState view)
     public const int FencedStatus = 100;
 
     /// <summary>The others may be waiting for this node's reset. Ends when it has joined them again.</summary>
-    private bool _isCutOff = desk.Options.WatchdogWasLeftArmed;
+    private bool _isCutOff = context.Options.WatchdogWasLeftArmed;
 
     /// <summary>This node was told that it is fenced by its watchdog.</summary>
     public bool IsTarget { get; set; }
 
-    public WatchdogDuty Duty => IsTarget ? WatchdogDuty.Reset : Timeout(desk.Cib) == 0 ? WatchdogDuty.Off
+    public WatchdogDuty Duty => IsTarget ? WatchdogDuty.Reset : Timeout(context.Cib) == 0 ? WatchdogDuty.Off
         : _isCutOff && EndsWithoutQuorum ? WatchdogDuty.Starve : WatchdogDuty.Feed;
 
     /// <summary>How long the others wait for a watchdog.</summary>
-    public long WaitMs => Timeout(desk.Cib) switch { < 0 => 2 * LongestMs, var set => set };
+    public long WaitMs => Timeout(context.Cib) switch { < 0 => 2 * MaxMs, var set => set };
 
-    private long LongestMs => States.Values.Select(static s => s.WatchdogMs).Append(desk.Options.WatchdogMs).Max();
+    private long MaxMs => States.Values.Select(static s => s.WatchdogMs).Append(context.Options.WatchdogMs).Max();
 
     /// <summary>Both of two nodes keep their quorum when they are cut apart, and with "ignore" all go on.</summary>
     public bool EndsWithoutQuorum => ExpectedVotes != 2 && !view.IgnoresQuorum;
@@ -43,17 +43,17 @@ internal sealed class WatchdogRules(ControllerDesk desk, ViewState view)
     public long? Ms(string target)
     {
         bool armed = !States.TryGetValue(target, out var state) || state.Watchdog;
-        return EndsWithoutQuorum && WaitMs > LongestMs && armed && desk.Options.WatchdogMs > 0 ? WaitMs : null;
+        return EndsWithoutQuorum && WaitMs > MaxMs && armed && context.Options.WatchdogMs > 0 ? WaitMs : null;
     }
 
     /// <summary>After each event.</summary>
     public void NoteQuorum() => _isCutOff = view.Quorate ? _isCutOff && view.Syncing
-        : view.HadQuorum || desk.Options.WatchdogWasLeftArmed;
+        : view.HadQuorum || context.Options.WatchdogWasLeftArmed;
 
     /// <summary>A node that left before stonith-watchdog-timeout was set has not armed its watchdog.</summary>
     public void NoteAbsentNodes()
     {
-        foreach (string node in States.Keys.Where(n => !desk.IsMember(n) && Timeout(desk.Cib) == 0).ToList())
+        foreach (string node in States.Keys.Where(n => !context.IsMember(n) && Timeout(context.Cib) == 0).ToList())
         {
             States[node] = States[node] with { Watchdog = false };
         }
@@ -91,12 +91,12 @@ internal sealed class WatchdogRules(ControllerDesk desk, ViewState view)
     public string? Shortens(XElement next, IEnumerable<string> nodes)
     {
         var changed = new CibReplica(new XElement(next));
-        return Timeout(changed) == Timeout(desk.Cib) ? null : TooShort(changed, nodes);
+        return Timeout(changed) == Timeout(context.Cib) ? null : TooShort(changed, nodes);
     }
 
     /// <summary>
     /// Why this node must not take part, as Pacemaker's where its watchdog is slower than the others wait: it would go
     /// on after they have started what it runs. Null: it may.
     /// </summary>
-    public string? KeepsOut() => TooShort(desk.Cib, [desk.Options.NodeName]);
+    public string? KeepsOut() => TooShort(context.Cib, [context.Options.NodeName]);
 }

@@ -9,7 +9,7 @@ namespace Buoy.Cluster.Controller.Transitions;
 /// changes the status in the same way everywhere.
 /// </summary>
 internal sealed class ActionReceiver(
-    ControllerDesk desk, ViewState state, InFlightOperations inFlight, OperationRunner runner,
+    ControllerContext context, ViewState state, InFlightOperations inFlight, OperationRunner runner,
     TransitionDispatcher dispatcher, FencingManager fencing, NodeShutdown shutdown, FailoverHistory failovers)
 {
     /// <summary>An order of the DC, in its place in the total order.</summary>
@@ -20,18 +20,18 @@ internal sealed class ActionReceiver(
             return;
         }
 
-        state.SaidIdle = false;
+        state.ReportedIdle = false;
         failovers.OnScheduled(isStop: m.Action.Task == "stop");
         var a = m.Action;
         if (TransitionDispatcher.IsAgentOperation(a))
         {
-            if (a.Node is null || !desk.IsMember(a.Node))
+            if (a.Node is null || !context.IsMember(a.Node))
             {
                 return;
             }
 
             inFlight.Add(new InFlight(m.TransitionKey, a.Node, a));
-            if (a.Node == desk.NodeName)
+            if (a.Node == context.NodeName)
             {
                 runner.Execute(m);
             }
@@ -62,7 +62,7 @@ internal sealed class ActionReceiver(
             dispatcher.Drop(f.TransitionKey);
         }
 
-        if (node == desk.NodeName)
+        if (node == context.NodeName)
         {
             runner.Forget(resource, key);
         }
@@ -71,9 +71,9 @@ internal sealed class ActionReceiver(
     /// <summary>What the cluster does by itself: the same on every member.</summary>
     private bool CarryOut(GraphAction a)
     {
-        var node = a.Node is null ? null : StatusWriter.FindNodeByName(desk.Cib.Status, a.Node);
+        var node = a.Node is null ? null : StatusWriter.FindNodeByName(context.Cib.Status, a.Node);
         string resource = a.Resource?.Id ?? "";
-        bool here = a.Node == desk.NodeName;
+        bool here = a.Node == context.NodeName;
         switch (a.Task)
         {
             case "cancel":
@@ -82,7 +82,7 @@ internal sealed class ActionReceiver(
                     : a.IntervalMs;
                 if (here)
                 {
-                    desk.Effects.Add(new CancelOperation(resource, operation, interval));
+                    context.Effects.Add(new CancelOperation(resource, operation, interval));
                 }
 
                 string cancelled = $"{resource}_{operation}_{interval.ToString(CultureInfo.InvariantCulture)}";
@@ -92,7 +92,7 @@ internal sealed class ActionReceiver(
             case "delete" or "lrm_delete":
                 if (here)
                 {
-                    desk.Effects.Add(new CancelAllOperations(resource));
+                    context.Effects.Add(new CancelAllOperations(resource));
                 }
 
                 VoidRecurring(a.Node ?? "", resource, null);
@@ -105,13 +105,13 @@ internal sealed class ActionReceiver(
                     && (StatusWriter.ClearFailCounts(node, resource) | StatusWriter.ClearLastFailure(node, resource)))
                 {
                     // The plan still counts the failure, and might promote a node that the next one demotes.
-                    desk.Cib.BumpUpdates();
+                    context.Cib.BumpUpdates();
                     dispatcher.Abort($"the failures of {resource} on {a.Node} are cleared");
                 }
 
                 return true;
             case "do_shutdown":
-                Bump(StatusWriter.ExpectDown(desk.Cib.Status, a.Node ?? ""));
+                Bump(StatusWriter.ExpectDown(context.Cib.Status, a.Node ?? ""));
                 if (here)
                 {
                     shutdown.Leave("the DC has ordered the shutdown");
@@ -119,7 +119,7 @@ internal sealed class ActionReceiver(
 
                 return true;
             default:
-                desk.Log(LogTopic.Problem, $"{a.Key} on {a.Node}: this program has no {a.Task}");
+                context.Log(LogTopic.Problem, $"{a.Key} on {a.Node}: this program has no {a.Task}");
                 return false;
         }
 
@@ -127,7 +127,7 @@ internal sealed class ActionReceiver(
         {
             if (changed)
             {
-                desk.Cib.BumpUpdates();
+                context.Cib.BumpUpdates();
             }
         }
     }

@@ -6,7 +6,7 @@ namespace Buoy.Cluster.Controller.Transitions;
 /// Has a floating IP probed again whose address has changed. A passive node knows the parameters only from its last
 /// operation, and would otherwise stand by for the former address.
 /// </summary>
-internal sealed class AddressChanges(ControllerDesk desk)
+internal sealed class AddressChanges(ControllerContext context)
 {
     private static readonly string[] Place = ["ip", "cidr_netmask", "nic", "port_map", "announce"];
     private Dictionary<string, string> _known = [];
@@ -15,16 +15,16 @@ internal sealed class AddressChanges(ControllerDesk desk)
     public void OnIdle()
     {
         var before = _known;
-        _known = new CibResources(desk.Cib.Root).Primitives.Where(static p => p.IsBuiltInFloatingIp)
+        _known = new CibResources(context.Cib.Root).Primitives.Where(static p => p.IsBuiltInFloatingIp)
             .DistinctBy(static p => p.Id).ToDictionary(static p => p.Id,
                 static p => string.Join(' ', Place.SelectMany(p.Values, static (name, v) => $"{name}={v.Value}")));
         foreach (var (id, place) in _known)
         {
             if (before.GetValueOrDefault(id, place) != place
-                && StatusWriter.FindNodeByName(desk.Cib.Status, desk.NodeName) is { } own
+                && StatusWriter.FindNodeByName(context.Cib.Status, context.NodeName) is { } own
                 && !LrmHistory.RanLast(own, id) && !StatusWriter.CannotStop(own, id))
             {
-                desk.Send(new CleanupMessage(0, 0, id, desk.NodeName));
+                context.Send(new CleanupMessage(0, 0, id, context.NodeName));
             }
         }
     }

@@ -5,34 +5,34 @@ namespace Buoy.Cluster.Controller.Transitions;
 
 /// <summary>Forgets failures of resources: at an operator's request, or when their cause is gone.</summary>
 internal sealed class FailureCleanup(
-    ControllerDesk desk, ViewState state, ActionReceiver actions, TransitionPlanner planner)
+    ControllerContext context, ViewState state, ActionReceiver actions, TransitionPlanner planner)
 {
     public void Ask(long id, ControlRequest r)
     {
         string? resource = r.Arguments.GetValueOrDefault("resource");
         string? node = r.Arguments.GetValueOrDefault("node");
-        if (node is not null && StatusWriter.FindNodeByName(desk.Cib.Status, node) is null)
+        if (node is not null && StatusWriter.FindNodeByName(context.Cib.Status, node) is null)
         {
-            desk.Refuse(id, ControlStatus.NoSuchObject, $"there is no node '{node}'");
+            context.Refuse(id, ControlStatus.NoSuchObject, $"there is no node '{node}'");
             return;
         }
 
-        if (resource is not null && desk.Cib.Status.Descendants("lrm_resource").All(x =>
+        if (resource is not null && context.Cib.Status.Descendants("lrm_resource").All(x =>
             !BelongsTo((string)x.Attribute("id")!, resource))
-            && desk.Cib.Configuration.Element("resources")!.Descendants()
+            && context.Cib.Configuration.Element("resources")!.Descendants()
                 .All(x => (string?)x.Attribute("id") != resource))
         {
-            desk.Refuse(id, ControlStatus.NoSuchObject, $"there is no resource '{resource}'");
+            context.Refuse(id, ControlStatus.NoSuchObject, $"there is no resource '{resource}'");
             return;
         }
 
-        desk.Send(new CleanupMessage(desk.NodeId, id, resource, node));
+        context.Send(new CleanupMessage(context.NodeId, id, resource, node));
     }
 
     public void OnCleanup(CleanupMessage c)
     {
         bool changed = false;
-        foreach (var node in desk.Cib.Status.Elements("node_state"))
+        foreach (var node in context.Cib.Status.Elements("node_state"))
         {
             string uname = (string?)node.Attribute("uname") ?? "";
             if (c.Node is not null && c.Node != uname)
@@ -40,7 +40,7 @@ internal sealed class FailureCleanup(
                 continue;
             }
 
-            bool here = desk.IsMember(uname);
+            bool here = context.IsMember(uname);
             var ids = (node.Element("lrm")?.Element("lrm_resources")?.Elements("lrm_resource") ?? [])
                 .Select(r => (string)r.Attribute("id")!)
                 .Concat(FailedResources(node))
@@ -54,9 +54,9 @@ internal sealed class FailureCleanup(
                     history.Remove();
                     changed = true;
                     actions.VoidRecurring(uname, id, null);
-                    if (uname == desk.NodeName)
+                    if (uname == context.NodeName)
                     {
-                        desk.Effects.Add(new CancelAllOperations(id));
+                        context.Effects.Add(new CancelAllOperations(id));
                     }
                 }
             }
@@ -64,14 +64,14 @@ internal sealed class FailureCleanup(
 
         if (changed)
         {
-            desk.Cib.BumpUpdates();
+            context.Cib.BumpUpdates();
             planner.Abort("a clean-up");
             planner.Changed();
         }
 
-        if (c.Origin == desk.NodeId)
+        if (c.Origin == context.NodeId)
         {
-            desk.Respond(c.RequestId);
+            context.Respond(c.RequestId);
         }
     }
 
@@ -79,13 +79,13 @@ internal sealed class FailureCleanup(
     {
         if (state.AllKnow)
         {
-            desk.Send(new FailureOverMessage(desk.NodeName, f.ResourceId, !f.IsKnown));
+            context.Send(new FailureOverMessage(context.NodeName, f.ResourceId, !f.IsKnown));
         }
-        else if (f.IsKnown && StatusWriter.FindNodeByName(desk.Cib.Status, desk.NodeName) is { } node
-            && Retries.MayBeForgotten(node, f.ResourceId))
+        else if (f.IsKnown && StatusWriter.FindNodeByName(context.Cib.Status, context.NodeName) is { } node
+            && StartRetries.MayBeForgotten(node, f.ResourceId))
         {
             // A member of the first release only knows the clean-up by hand.
-            desk.Send(new CleanupMessage(0, 0, f.ResourceId, desk.NodeName));
+            context.Send(new CleanupMessage(0, 0, f.ResourceId, context.NodeName));
         }
     }
 
@@ -95,8 +95,8 @@ internal sealed class FailureCleanup(
     /// </summary>
     public void OnFailureOver(FailureOverMessage m)
     {
-        if (StatusWriter.FindNodeByName(desk.Cib.Status, m.Node) is not { } node
-            || !Retries.MayBeForgotten(node, m.Resource))
+        if (StatusWriter.FindNodeByName(context.Cib.Status, m.Node) is not { } node
+            || !StartRetries.MayBeForgotten(node, m.Resource))
         {
             return;
         }
@@ -107,7 +107,7 @@ internal sealed class FailureCleanup(
             return;
         }
 
-        desk.Log(LogTopic.Operation,
+        context.Log(LogTopic.Operation,
             $"{m.Resource} may be tried on {m.Node} again: the reason of its failure there is gone");
         if (!StatusWriter.IsKnownSinceFailure(node, m.Resource))
         {
@@ -116,7 +116,7 @@ internal sealed class FailureCleanup(
         }
 
         _ = StatusWriter.ClearFailCounts(node, m.Resource) | StatusWriter.ClearLastFailure(node, m.Resource);
-        desk.Cib.BumpUpdates();
+        context.Cib.BumpUpdates();
         planner.Abort($"{m.Resource} may be tried on {m.Node} again");
         planner.Changed();
     }
@@ -136,7 +136,7 @@ internal sealed class FailureCleanup(
             return true;
         }
 
-        var outer = desk.Cib.Configuration.Element("resources")!.Descendants()
+        var outer = context.Cib.Configuration.Element("resources")!.Descendants()
             .FirstOrDefault(r => (string?)r.Attribute("id") == resource);
         return outer is not null && outer.Name.LocalName is "group" or "clone" or "master" or "bundle"
             && outer!.Descendants("primitive").Any(p => (string?)p.Attribute("id") == plain);

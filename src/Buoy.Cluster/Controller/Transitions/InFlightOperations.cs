@@ -7,7 +7,7 @@ namespace Buoy.Cluster.Controller.Transitions;
 /// Operations that were ordered and have no result yet, by transition key. Every member keeps them, so that the next DC
 /// knows what to wait for. On the DC each has a deadline, whose name is its key.
 /// </summary>
-internal sealed class InFlightOperations(ControllerDesk desk, ViewState state)
+internal sealed class InFlightOperations(ControllerContext context, ViewState state)
 {
     private const long ClusterDelayMs = 60_000;
 
@@ -22,7 +22,7 @@ internal sealed class InFlightOperations(ControllerDesk desk, ViewState state)
     /// <summary>True: it was in flight.</summary>
     public bool Remove(string key)
     {
-        desk.Deadlines.Remove(key);
+        context.Deadlines.Remove(key);
         return _byKey.Remove(key);
     }
 
@@ -38,7 +38,7 @@ internal sealed class InFlightOperations(ControllerDesk desk, ViewState state)
 
     public void OnNodeLost(uint id)
     {
-        string name = desk.NameOf(id);
+        string name = context.NameOf(id);
         foreach (var lost in All.Where(f => f.Node == name).ToList())
         {
             Remove(lost.TransitionKey);
@@ -46,15 +46,16 @@ internal sealed class InFlightOperations(ControllerDesk desk, ViewState state)
     }
 
     /// <summary>What the node itself does not report in its time is reported for it.</summary>
-    public void Watch(string key, GraphAction action) => desk.SetDeadline(
-        key, desk.Now.Ms + StartDelayMs(action) + action.TimeoutMs + desk.Duration("cluster-delay", ClusterDelayMs));
+    public void Watch(string key, GraphAction action) => context.SetDeadline(
+        key, context.Now.Ms + StartDelayMs(action) + action.TimeoutMs
+            + context.Duration("cluster-delay", ClusterDelayMs));
 
     /// <summary>
     /// What a new view must wait for on this node. A monitor with a start delay would hold up a failover for that
     /// long, so it is left out, and planned again.
     /// </summary>
     public IEnumerable<InFlight> Own =>
-        All.Where(f => f.Node == desk.NodeName && (f.Action.IntervalMs == 0 || StartDelayMs(f.Action) == 0));
+        All.Where(f => f.Node == context.NodeName && (f.Action.IntervalMs == 0 || StartDelayMs(f.Action) == 0));
 
     private static long StartDelayMs(GraphAction action) =>
         long.TryParse(action.Attributes.GetValueOrDefault("CRM_meta_start_delay"), out long ms) ? Math.Max(0, ms) : 0;
@@ -62,10 +63,10 @@ internal sealed class InFlightOperations(ControllerDesk desk, ViewState state)
     public void DropStaleDeadlines()
     {
         // Of deadlines only those of actions have a transition key as their name.
-        foreach (string key in desk.Deadlines.Keys.Where(k => k.Contains(':') && !k.Contains(' ') && !Contains(k))
+        foreach (string key in context.Deadlines.Keys.Where(k => k.Contains(':') && !k.Contains(' ') && !Contains(k))
             .ToList())
         {
-            desk.Deadlines.Remove(key);
+            context.Deadlines.Remove(key);
         }
     }
 
@@ -78,8 +79,8 @@ internal sealed class InFlightOperations(ControllerDesk desk, ViewState state)
         }
 
         var a = f.Action;
-        desk.Log(LogTopic.Problem, $"{a.Key} on {f.Node}: no result in time");
-        desk.Send(new ResultMessage
+        context.Log(LogTopic.Problem, $"{a.Key} on {f.Node}: no result in time");
+        context.Send(new ResultMessage
         {
             Node = f.Node,
             TransitionKey = transitionKey,
@@ -92,8 +93,8 @@ internal sealed class InFlightOperations(ControllerDesk desk, ViewState state)
             Rc = 1,
             Status = OperationStatus.Timeout,
             ExitReason = "the node gave no result in time",
-            Started = desk.WallSeconds,
-            At = desk.WallSeconds,
+            Started = context.WallSeconds,
+            At = context.WallSeconds,
             ExecMs = a.TimeoutMs,
             QueueMs = 0,
             Digest = RecordedDigest.Of(a.Attributes, a.IntervalMs),

@@ -6,10 +6,10 @@ using Buoy.Scheduler;
 namespace Buoy.Cluster.Controller.Transitions;
 
 /// <summary>Runs the operations that are ordered for this node, and multicasts their results.</summary>
-internal sealed class OperationRunner(ControllerDesk desk, InFlightOperations inFlight, AlertSender alerts)
+internal sealed class OperationRunner(ControllerContext context, InFlightOperations inFlight, AlertSender alerts)
 {
     private readonly Dictionary<long, Call> _executing = [];
-    private readonly RunningParameters _running = new(desk);
+    private readonly RunningParameters _running = new(context);
     private long _callId;
 
     /// <summary>The last start or monitor of each resource: a stop that nobody ordered is made from it.</summary>
@@ -29,18 +29,18 @@ internal sealed class OperationRunner(ControllerDesk desk, InFlightOperations in
         var r = a.Resource;
         if (r is null)
         {
-            desk.Log(LogTopic.Problem, $"{a.Key}: an operation without a resource");
+            context.Log(LogTopic.Problem, $"{a.Key}: an operation without a resource");
             return;
         }
 
         if (a.IntervalMs > 0)
         {
-            desk.Effects.Add(new CancelOperation(r.Id, a.Task, a.IntervalMs));
+            context.Effects.Add(new CancelOperation(r.Id, a.Task, a.IntervalMs));
             Forget(r.Id, a.KeyOnNode());
         }
         else if (EndsMonitors(a))
         {
-            desk.Effects.Add(new CancelAllOperations(r.Id));
+            context.Effects.Add(new CancelAllOperations(r.Id));
             Forget(r.Id, null);
         }
 
@@ -119,9 +119,9 @@ internal sealed class OperationRunner(ControllerDesk desk, InFlightOperations in
         _running.OnCall(a);
         var attributes = new Dictionary<string, string>(a.Attributes);
         attributes.TryAdd("crm_feature_set", CibDocument.FeatureSet);
-        attributes.TryAdd("CRM_meta_on_node", desk.NodeName);
-        attributes.TryAdd("CRM_meta_on_node_uuid", ControllerDesk.NodeKey(desk.NodeId));
-        desk.Effects.Add(new ExecuteOperation(id, new AgentRequest(
+        attributes.TryAdd("CRM_meta_on_node", context.NodeName);
+        attributes.TryAdd("CRM_meta_on_node_uuid", ControllerContext.NodeKey(context.NodeId));
+        context.Effects.Add(new ExecuteOperation(id, new AgentRequest(
             new AgentName(r.Class, r.Provider, r.Type), r.Id, a.Task, a.IntervalMs, a.TimeoutMs, a.TargetRc,
                 attributes)));
     }
@@ -184,7 +184,7 @@ internal sealed class OperationRunner(ControllerDesk desk, InFlightOperations in
             ? definition.NotReloadable : null;
         var result = new ResultMessage
         {
-            Node = desk.NodeName,
+            Node = context.NodeName,
             TransitionKey = order.TransitionKey,
             Resource = a.Resource!,
             Task = task,
@@ -196,7 +196,7 @@ internal sealed class OperationRunner(ControllerDesk desk, InFlightOperations in
             Status = r.Status,
             ExitReason = StatusWriter.XmlText(r.ExitReason),
             Started = r.Started.ToUnixTimeSeconds(),
-            At = desk.WallSeconds,
+            At = context.WallSeconds,
             ExecMs = r.ExecMs,
             QueueMs = r.QueueMs,
             Digest = task == "demote" && r.Rc == 0 && _running.IsOutdated(a, definition.NotReloadable)
@@ -216,12 +216,12 @@ internal sealed class OperationRunner(ControllerDesk desk, InFlightOperations in
         }
 
         alerts.Operation(result);
-        desk.Send(result);
-        if (a.Task == "start" && r.LeftNothing && !desk.Options.Broken.HasFlag(BrokenRules.StopsWhatNeverStarted))
+        context.Send(result);
+        if (a.Task == "start" && r.LeftNothing && !context.Options.Broken.HasFlag(BrokenRules.StopsWhatNeverStarted))
         {
             // Else whoever meets this node before it was told to stop holds the resource for active here too, and
             // stops it where it runs.
-            desk.Send(result with
+            context.Send(result with
             {
                 Task = "stop", Key = $"{a.Resource!.Id}_stop_0", CallId = NextCall(), Rc = 0,
                 Status = OperationStatus.Done, ExitReason = "", ExecMs = 0, QueueMs = 0,
@@ -236,7 +236,7 @@ internal sealed class OperationRunner(ControllerDesk desk, InFlightOperations in
     /// </summary>
     private string TaskOfReload(string resource, AgentResult result) =>
         result.Status != OperationStatus.Done ? "monitor"
-        : result.Rc == 0 && StatusWriter.FindNodeByName(desk.Cib.Status, desk.NodeName) is { } node
+        : result.Rc == 0 && StatusWriter.FindNodeByName(context.Cib.Status, context.NodeName) is { } node
             && StatusWriter.IsPromoted(node, resource) ? "promote" : "start";
 
     /// <summary>Names between blanks, as the history has them.</summary>

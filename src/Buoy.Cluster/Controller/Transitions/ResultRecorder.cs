@@ -5,7 +5,7 @@ namespace Buoy.Cluster.Controller.Transitions;
 
 /// <summary>On every member: writes an operation's result into the status. A failure makes the DC plan again.</summary>
 internal sealed class ResultRecorder(
-    ControllerDesk desk, ViewState state, InFlightOperations inFlight, TransitionDispatcher dispatcher,
+    ControllerContext context, ViewState state, InFlightOperations inFlight, TransitionDispatcher dispatcher,
     TransitionPlanner planner, ShutdownLocks locks, FailoverHistory failovers)
 {
     private readonly Dictionary<string, long> _released = new(StringComparer.Ordinal);
@@ -15,7 +15,7 @@ internal sealed class ResultRecorder(
 
     public void OnResult(ResultMessage r)
     {
-        var node = StatusWriter.FindNodeByName(desk.Cib.Status, r.Node);
+        var node = StatusWriter.FindNodeByName(context.Cib.Status, r.Node);
         if (node is null)
         {
             return;
@@ -37,13 +37,13 @@ internal sealed class ResultRecorder(
         if (failed)
         {
             StatusWriter.CountFailure(node, r,
-                !CibBoolean.IsFalse(desk.Cib.Option("start-failure-is-fatal")));
+                !CibBoolean.IsFalse(context.Cib.Option("start-failure-is-fatal")));
         }
 
-        desk.Cib.BumpUpdates();
+        context.Cib.BumpUpdates();
         string text = $"{r.Resource.Id} {r.Task} on {r.Node}: {r.Outcome()}"
             + $" ({r.ExecMs} ms{(r.ExitReason.Length > 0 ? ", " + r.ExitReason : "")})";
-        desk.Log(
+        context.Log(
             (failed && !probe) || (r.Task == "notify" && r.Rc != 0) ? LogTopic.OperationFailed : LogTopic.Operation,
             text);
         if (failed && !probe)
@@ -67,7 +67,7 @@ internal sealed class ResultRecorder(
         }
         else if (state.WasChosenDc)
         {
-            desk.RequestTurn();
+            context.RequestTurn();
         }
     }
 
@@ -79,9 +79,9 @@ internal sealed class ResultRecorder(
     {
         string id = r.Resource.Id;
         if (r.Task == "stop" && !failed && StatusWriter.IsKnownSinceFailure(node, id)
-            && desk.Cib.Status.Elements("node_state").Where(n => LrmHistory.RanLast(n, id)).SequenceEqual([node]))
+            && context.Cib.Status.Elements("node_state").Where(n => LrmHistory.RanLast(n, id)).SequenceEqual([node]))
         {
-            _released[id] = desk.Now.Ms;
+            _released[id] = context.Now.Ms;
         }
         else if (r.Task == "start")
         {

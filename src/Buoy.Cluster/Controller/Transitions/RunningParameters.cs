@@ -28,9 +28,9 @@ public sealed record ParameterSet(GraphResource Resource, IReadOnlyDictionary<st
 /// address or process, and leave this one behind. A set counts from the moment it is tried or seen running, until a
 /// stop or a probe with that set shows that it is gone, or a reload replaces it.
 /// </summary>
-internal sealed class RunningParameters(ControllerDesk desk)
+internal sealed class RunningParameters(ControllerContext context)
 {
-    private readonly Dictionary<string, List<ParameterSet>> _sets = desk.Options.RunningParameters
+    private readonly Dictionary<string, List<ParameterSet>> _sets = context.Options.RunningParameters
         .GroupBy(static s => s.Resource.Id).ToDictionary(static g => g.Key, static g => g.ToList());
 
     /// <summary>A started fence device is only monitored.</summary>
@@ -94,7 +94,7 @@ internal sealed class RunningParameters(ControllerDesk desk)
         if (!sets.SequenceEqual(SetsOf(a)))
         {
             _sets[a.Resource!.Id] = sets;
-            desk.Effects.Add(new StoreParameters(a.Resource.Id, sets));
+            context.Effects.Add(new StoreParameters(a.Resource.Id, sets));
         }
     }
 
@@ -110,7 +110,7 @@ internal sealed class RunningParameters(ControllerDesk desk)
 
     /// <summary>A monitor with a parameter of its own still watches the instance that was started.</summary>
     private bool BelongsToOperation(string resource, string name) => name is "OCF_CHECK_LEVEL" or "crm_feature_set"
-        || desk.Cib.Configuration.Element("resources")!.Descendants()
+        || context.Cib.Configuration.Element("resources")!.Descendants()
             .Where(e => e.Name == "template" || (string?)e.Attribute("id") == resource.Split(':')[0])
             .Elements("operations").Descendants("instance_attributes").Elements("nvpair")
             .Any(p => (string?)p.Attribute("name") == name);

@@ -10,7 +10,7 @@ namespace Buoy.Cluster.Controller.Transitions;
 /// <summary>On the DC: sends out the actions of one transition as their turn comes, and ticks off their results.
 /// </summary>
 internal sealed class TransitionDispatcher(
-    ControllerDesk desk, ViewState state, InFlightOperations inFlight, FencingManager fencing)
+    ControllerContext context, ViewState state, InFlightOperations inFlight, FencingManager fencing)
 {
     private TransitionRun? _run;
     private int _transitionNumber;
@@ -24,9 +24,9 @@ internal sealed class TransitionDispatcher(
 
     public void Start(Transition t)
     {
-        int forAddresses = desk.Cib.Option("node-action-limit") is null or "0" ? 12 : 0;
+        int forAddresses = context.Cib.Option("node-action-limit") is null or "0" ? 12 : 0;
         _run = new TransitionRun(NextNumber(), t, new RunLimits(ActionLimit, t.MigrationLimit, forAddresses));
-        desk.Log(LogTopic.Decision, $"transition {_run.Number}: {t.Synapses.Count} actions"
+        context.Log(LogTopic.Decision, $"transition {_run.Number}: {t.Synapses.Count} actions"
             + string.Concat(t.Summary.Select(s => $"; {s.Trim()}")));
         Fire();
     }
@@ -48,7 +48,7 @@ internal sealed class TransitionDispatcher(
         _run = null;
         if (done.Aborted is null && done.Left > 0 && !done.Held)
         {
-            desk.Log(LogTopic.Problem, $"transition {done.Number}: {done.Left} actions could never be fired");
+            context.Log(LogTopic.Problem, $"transition {done.Number}: {done.Left} actions could never be fired");
         }
 
         return !done.Held || done.Aborted is not null;
@@ -60,7 +60,7 @@ internal sealed class TransitionDispatcher(
         if (_run is { Aborted: null } run)
         {
             run.Abort(why);
-            desk.Log(LogTopic.Decision, $"transition {run.Number} aborted: {why}");
+            context.Log(LogTopic.Decision, $"transition {run.Number} aborted: {why}");
             foreach (int id in run.Waiting.Where(w => w.Value.Task == "stonith").Select(w => w.Key).ToList())
             {
                 // A fencing goes on by itself; the next transition's request for the same joins it.
@@ -87,7 +87,7 @@ internal sealed class TransitionDispatcher(
             _run!.Retract(lost.Id);
         }
 
-        foreach (var f in inFlight.All.Where(f => !desk.Deadlines.ContainsKey(f.TransitionKey)))
+        foreach (var f in inFlight.All.Where(f => !context.Deadlines.ContainsKey(f.TransitionKey)))
         {
             inFlight.Watch(f.TransitionKey, f.Action);
         }
@@ -97,7 +97,7 @@ internal sealed class TransitionDispatcher(
     /// <param name="failure">Null: it succeeded.</param>
     public void Settle(ActionMessage m, string? failure)
     {
-        if (state.WasChosenDc && _run?.Number == m.Transition && m.Uuid == desk.Options.TransitionUuid)
+        if (state.WasChosenDc && _run?.Number == m.Transition && m.Uuid == context.Options.TransitionUuid)
         {
             Settle(m.Action.Id, failure);
         }
@@ -126,7 +126,7 @@ internal sealed class TransitionDispatcher(
     /// <summary>The id of the action with this key, if this node's transition waits for it.</summary>
     private int? Awaited(string key) =>
         state.WasChosenDc && _run is { } run && key.Split(':', 4) is [var action, var number, _, var uuid]
-        && uuid == desk.Options.TransitionUuid && number == run.Number.ToString(CultureInfo.InvariantCulture)
+        && uuid == context.Options.TransitionUuid && number == run.Number.ToString(CultureInfo.InvariantCulture)
         && int.TryParse(action, out int id) && run.Waiting.ContainsKey(id) ? id : null;
 
     private void Fire()
@@ -148,17 +148,18 @@ internal sealed class TransitionDispatcher(
                 continue;
             }
 
-            if (action.Node is { } node && !desk.IsMember(node)
+            if (action.Node is { } node && !context.IsMember(node)
                 && action.Task is not "clear_failcount" and not "lrm_delete" and not "stonith")
             {
                 _run.Drop(action.Id);
                 _run.Abort($"{action.Key}: {node} is not here");
-                desk.RequestTurn();
-                desk.Log(LogTopic.Problem, $"{action.Key} cannot be carried out: {node} is no member");
+                context.RequestTurn();
+                context.Log(LogTopic.Problem, $"{action.Key} cannot be carried out: {node} is no member");
                 continue;
             }
 
-            desk.Send(new ActionMessage(state.View!.RingId.Seq, state.View.RingId.Rep, desk.Options.TransitionUuid,
+            context.Send(
+                new ActionMessage(state.View!.RingId.Seq, state.View.RingId.Rep, context.Options.TransitionUuid,
                 _run.Number, WithSuccessor(action), RecordedDigest.Of(action.Attributes, action.IntervalMs)));
             if (IsAgentOperation(action))
             {
@@ -168,24 +169,25 @@ internal sealed class TransitionDispatcher(
 
         if (_run.Over)
         {
-            desk.RequestTurn();
+            context.RequestTurn();
         }
     }
 
     /// <summary>Operations at once on a node: node-action-limit, or what the node said of itself.</summary>
     private int ActionLimit(string node) =>
-        int.TryParse(desk.Cib.Option("node-action-limit"), NumberStyles.None, CultureInfo.InvariantCulture, out int n)
+        int.TryParse(
+            context.Cib.Option("node-action-limit"), NumberStyles.None, CultureInfo.InvariantCulture, out int n)
             && n > 0
             ? n : state.ActionLimits.GetValueOrDefault(node);
 
-    private string KeyOf(GraphAction a) => $"{a.Id}:{_run!.Number}:{a.TargetRc}:{desk.Options.TransitionUuid}";
+    private string KeyOf(GraphAction a) => $"{a.Id}:{_run!.Number}:{a.TargetRc}:{context.Options.TransitionUuid}";
 
     /// <summary>
     /// Tells the agents of a moving address where it goes: what they do until it is there is their matter.
     /// </summary>
     private GraphAction WithSuccessor(GraphAction action) =>
         (_run!.SuccessorOf(action) ?? (AwaitsQuorum(action) || OnlyDrains(action) ? action.Node : null)) is not { } to
-        || FittestNode.LeavesSickService(desk.Cib.Root, action.Resource!.Id, action.Node, to)
+        || HealthScores.LeavesSickService(context.Cib.Root, action.Resource!.Id, action.Node, to)
         ? action : action with
         {
             Attributes = new Dictionary<string, string>(action.Attributes) { [AddressMove.Successor] = to },
@@ -197,8 +199,9 @@ internal sealed class TransitionDispatcher(
     /// </summary>
     private bool OnlyDrains(GraphAction action) =>
         action is { Task: "stop", Resource: { Provider: "heartbeat", Type: "haproxy" } } && !_run!.StartsAgain(action)
-        && LrmHistory.HoldersOf(desk.Cib.Root, action.Resource.Id).Count() > 1
-        && !EarlyPolicy.Addresses(desk.Cib.Root).SelectMany(address => LrmHistory.HoldersOf(desk.Cib.Root, address))
+        && LrmHistory.OwnersOf(context.Cib.Root, action.Resource.Id).Count() > 1
+        && !EarlyTakeoverPolicy.Addresses(context.Cib.Root)
+            .SelectMany(address => LrmHistory.OwnersOf(context.Cib.Root, address))
             .Any(node => (string?)node.Attribute("uname") == action.Node);
 
     /// <summary>
@@ -207,5 +210,5 @@ internal sealed class TransitionDispatcher(
     /// </summary>
     private bool AwaitsQuorum(GraphAction action) => !state.Quorate && !state.KeepsWithoutQuorum
         && action is { Task: "stop", Resource: { Provider: "heartbeat", Type: "IPaddr2" or "haproxy" } resource }
-        && EarlyRules.Refusal(desk.Cib.Root, resource.Id.Split(':')[0], out _) is null;
+        && EarlyTakeoverRules.Refusal(context.Cib.Root, resource.Id.Split(':')[0], out _) is null;
 }

@@ -1,5 +1,5 @@
-using Buoy.Cluster.Controller.Containment;
 using Buoy.Cluster.Controller.Fencing;
+using Buoy.Cluster.Controller.Validation;
 using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller.Transitions;
@@ -9,7 +9,7 @@ namespace Buoy.Cluster.Controller.Transitions;
 /// most. It hands the transition to the dispatcher, or reports that the cluster is idle.
 /// </summary>
 internal sealed class TransitionPlanner(
-    ControllerDesk desk, ViewState state, TransitionDispatcher dispatcher, InFlightOperations inFlight,
+    ControllerContext context, ViewState state, TransitionDispatcher dispatcher, InFlightOperations inFlight,
     FencingManager fencing)
 {
     public const string Deadline = "recheck";
@@ -22,8 +22,8 @@ internal sealed class TransitionPlanner(
     /// </summary>
     private const int LoopLimit = 10;
     private const long LoopWindowMs = 1000;
-    private const long LongestBackOffMs = 60_000;
-    private readonly Retries _retries = new(desk.Options.Scheduler);
+    private const long MaxBackOffMs = 60_000;
+    private readonly StartRetries _retries = new(context.Options.Scheduler);
     private bool _dirty;
     private bool _idleSent;
     private string? _lastSignature;
@@ -38,10 +38,10 @@ internal sealed class TransitionPlanner(
     public void Changed()
     {
         _dirty = true;
-        state.SaidIdle = false;
+        state.ReportedIdle = false;
         if (state.IsDc)
         {
-            desk.RequestTurn();
+            context.RequestTurn();
         }
     }
 
@@ -58,14 +58,14 @@ internal sealed class TransitionPlanner(
             fencing.Release();
         }
 
-        desk.RequestTurn();
+        context.RequestTurn();
     }
 
     public void OnDeadline()
     {
         fencing.Release();
         _dirty = true;
-        desk.RequestTurn();
+        context.RequestTurn();
     }
 
     /// <summary>The last report of idleness was overtaken by another message.</summary>
@@ -74,7 +74,7 @@ internal sealed class TransitionPlanner(
         _idleSent = false;
         if (state.IsDc)
         {
-            desk.RequestTurn();
+            context.RequestTurn();
         }
     }
 
@@ -106,7 +106,7 @@ internal sealed class TransitionPlanner(
         {
             Decide();
         }
-        else if (!_dirty && !state.SaidIdle && !_idleSent)
+        else if (!_dirty && !state.ReportedIdle && !_idleSent)
         {
             SendIdle();
         }
@@ -114,9 +114,9 @@ internal sealed class TransitionPlanner(
 
     private void Decide()
     {
-        if (desk.Now.Ms < _holdUntilMs)
+        if (context.Now.Ms < _holdUntilMs)
         {
-            desk.SetDeadline(Deadline, _holdUntilMs);
+            context.SetDeadline(Deadline, _holdUntilMs);
             return;
         }
 
@@ -124,14 +124,14 @@ internal sealed class TransitionPlanner(
         Transition t;
         try
         {
-            t = desk.Options.Scheduler.Compute(desk.Cib.Root, desk.Now.Wall);
+            t = context.Options.Scheduler.Compute(context.Cib.Root, context.Now.Wall);
             Failure = null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // A fault of the scheduler must not take the node's running resources with it.
             // What was to be decided stays to be decided, so nobody is told that the cluster is idle.
-            desk.Fault(Control.FaultReport.Scheduler, e, "the scheduler failed");
+            context.Fault(Control.FaultReport.Scheduler, e, "the scheduler failed");
             Failure = e.Message;
             _dirty = true;
             ProbeOrWait();
@@ -140,13 +140,13 @@ internal sealed class TransitionPlanner(
 
         foreach (string problem in t.Problems)
         {
-            desk.Log(LogTopic.Problem, problem);
+            context.Log(LogTopic.Problem, problem);
         }
 
-        long recheck = desk.Duration("cluster-recheck-interval", RecheckIntervalMs);
-        long due = t.RecheckBy is { } by ? (long)Math.Max(1, Math.Ceiling((by - desk.Now.Wall).TotalMilliseconds))
+        long recheck = context.Duration("cluster-recheck-interval", RecheckIntervalMs);
+        long due = t.RecheckBy is { } by ? (long)Math.Max(1, Math.Ceiling((by - context.Now.Wall).TotalMilliseconds))
             : long.MaxValue;
-        desk.SetDeadline(Deadline, desk.Now.Ms + Math.Min(due, recheck > 0 ? recheck : RecheckIntervalMs));
+        context.SetDeadline(Deadline, context.Now.Ms + Math.Min(due, recheck > 0 ? recheck : RecheckIntervalMs));
 
         // Pseudo actions change nothing, so the next plan would be the same. A blocked group has such a plan.
         if (t.Synapses.All(static s => s.Action.Kind == ActionKind.Pseudo))
@@ -167,17 +167,17 @@ internal sealed class TransitionPlanner(
             return;
         }
 
-        state.SaidIdle = false;
+        state.ReportedIdle = false;
         _idleSent = false;
         dispatcher.Start(t);
     }
 
     private void ProbeOrWait()
     {
-        if (AdoptionProbes.Plan(desk.Cib.Root) is not { Synapses.Count: > 0 } probes)
+        if (AdoptionProbes.Plan(context.Cib.Root) is not { Synapses.Count: > 0 } probes)
         {
-            _holdUntilMs = desk.Now.Ms + LongestBackOffMs;
-            desk.SetDeadline(Deadline, _holdUntilMs);
+            _holdUntilMs = context.Now.Ms + MaxBackOffMs;
+            context.SetDeadline(Deadline, _holdUntilMs);
         }
         else if (!Loops(probes))
         {
@@ -186,13 +186,13 @@ internal sealed class TransitionPlanner(
     }
 
     private bool IsOrderedAlready(GraphAction action) => action.Task == "do_shutdown"
-        && (string?)StatusWriter.FindNodeByName(desk.Cib.Status, action.Node ?? "")?.Attribute("expected") == "down";
+        && (string?)StatusWriter.FindNodeByName(context.Cib.Status, action.Node ?? "")?.Attribute("expected") == "down";
 
     private void TryAgain()
     {
-        foreach (var (node, resource) in _retries.Due(desk.Cib, desk.Now.Wall))
+        foreach (var (node, resource) in _retries.Due(context.Cib, context.Now.Wall))
         {
-            desk.Send(new FailureOverMessage(node, resource));
+            context.Send(new FailureOverMessage(node, resource));
         }
     }
 
@@ -206,35 +206,35 @@ internal sealed class TransitionPlanner(
 
         TryAgain();
         _idleSent = true;
-        desk.Send(new IdleMessage(
-            state.View!.RingId.Seq, state.View.RingId.Rep, state.Applied, desk.Cib.Version, desk.Cib.Digest()));
+        context.Send(new IdleMessage(
+            state.View!.RingId.Seq, state.View.RingId.Rep, state.Applied, context.Cib.Version, context.Cib.Digest()));
     }
 
     private bool Loops(Transition t)
     {
         string signature = string.Join(' ', t.Synapses.Select(s => $"{s.Action.Key}@{s.Action.Node}"));
-        bool same = signature == _lastSignature && desk.Now.Ms - _lastComputedMs < LoopWindowMs + (_holdUntilMs > 0
-            ? LongestBackOffMs : 0);
+        bool same = signature == _lastSignature && context.Now.Ms - _lastComputedMs < LoopWindowMs + (_holdUntilMs > 0
+            ? MaxBackOffMs : 0);
         _repeats = same ? _repeats + 1 : 0;
         _lastSignature = signature;
-        _lastComputedMs = desk.Now.Ms;
+        _lastComputedMs = context.Now.Ms;
         if (_repeats < LoopLimit)
         {
             _holdUntilMs = 0;
             return false;
         }
 
-        long wait = Math.Min(LongestBackOffMs, 1000L << Math.Min(6, _repeats - LoopLimit));
-        bool waited = _holdUntilMs > 0 && desk.Now.Ms >= _holdUntilMs;
-        _holdUntilMs = desk.Now.Ms + wait;
+        long wait = Math.Min(MaxBackOffMs, 1000L << Math.Min(6, _repeats - LoopLimit));
+        bool waited = _holdUntilMs > 0 && context.Now.Ms >= _holdUntilMs;
+        _holdUntilMs = context.Now.Ms + wait;
         if (waited)
         {
             return false;
         }
 
-        desk.Log(LogTopic.Loop, $"the same transition {_repeats + 1} times on end: waiting {wait} ms ({signature})");
+        context.Log(LogTopic.Loop, $"the same transition {_repeats + 1} times on end: waiting {wait} ms ({signature})");
         _dirty = true;
-        desk.SetDeadline(Deadline, _holdUntilMs);
+        context.SetDeadline(Deadline, _holdUntilMs);
         return true;
     }
 }

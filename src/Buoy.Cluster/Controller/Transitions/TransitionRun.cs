@@ -194,7 +194,7 @@ internal sealed class TransitionRun
                 // What it released may stand before it in the graph.
                 from = 0;
             }
-            else if (HasRoom(action, limits))
+            else if (HasCapacity(action, limits))
             {
                 _ready.Remove(position);
                 _fired++;
@@ -296,7 +296,7 @@ internal sealed class TransitionRun
     }
 
     /// <param name="limits">Those of the nodes that were looked up already: hundreds of actions may wait.</param>
-    private bool HasRoom(GraphAction a, Dictionary<string, int> limits)
+    private bool HasCapacity(GraphAction a, Dictionary<string, int> limits)
     {
         if (_transition.BatchLimit > 0 && _waiting.Count >= _transition.BatchLimit)
         {
@@ -308,9 +308,9 @@ internal sealed class TransitionRun
             return true;
         }
 
-        int most = limits.TryGetValue(a.Node, out int known) ? known : limits[a.Node] = _limits.OnNode(a.Node);
-        int least = a.Resource?.Type == "IPaddr2" ? _limits.ForAddresses : 0;
-        return (most <= 0 || _onNode.GetValueOrDefault(a.Node) < Math.Max(most, least))
+        int max = limits.TryGetValue(a.Node, out int known) ? known : limits[a.Node] = _limits.OnNode(a.Node);
+        int min = a.Resource?.Type == "IPaddr2" ? _limits.ForAddresses : 0;
+        return (max <= 0 || _onNode.GetValueOrDefault(a.Node) < Math.Max(max, min))
             && (_limits.Migrations < 0 || !Migrates(a) || _onNode.GetValueOrDefault(Migration(a)) < _limits.Migrations);
     }
 

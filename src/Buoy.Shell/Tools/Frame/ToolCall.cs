@@ -117,7 +117,7 @@ internal sealed class ToolCall
         }
         catch (CibException e)
         {
-            foreach (string line in ToolFrame.Words(tool, e).TrimEnd('\n').Split('\n'))
+            foreach (string line in ToolFrame.ErrorText(tool, e).TrimEnd('\n').Split('\n'))
             {
                 result.Error(line);
             }

@@ -18,13 +18,13 @@ internal static class ToolFrame
         }
         catch (CibException e)
         {
-            error.Write(Words(tool, e));
+            error.Write(ErrorText(tool, e));
             return e.Status;
         }
     }
 
     /// <summary>A failure in a tool's own words, each line with its end.</summary>
-    public static string Words(string tool, CibException e) => e.Status switch
+    public static string ErrorText(string tool, CibException e) => e.Status switch
     {
         ControlStatus.NotConnected => NotConnected(tool, ControlClient.ConnectError()),
         ControlStatus.NoSuchObject when e.Message.StartsWith("Could not map", StringComparison.Ordinal) =>

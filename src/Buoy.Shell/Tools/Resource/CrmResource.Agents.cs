@@ -147,7 +147,7 @@ internal sealed partial class CrmResource
 
     private int Act(ToolCall c, string agent, string? rsc, string action, Dictionary<string, string> parameters)
     {
-        AgentAnswer a = services.Agents.Run(agent, action, rsc, parameters, TimeSpan.FromSeconds(
+        AgentRunResult a = services.Agents.Run(agent, action, rsc, parameters, TimeSpan.FromSeconds(
             double.TryParse(Seconds(c), out double s) ? s : 20));
         string[] parts = agent.Split(':');
         string word = action == "validate-all" ? "validate" : action == "monitor" ? "force-check" : "force-" + action;

@@ -57,7 +57,7 @@ public sealed class HpackTests
     /// <summary>Null where the block is broken.</summary>
     internal static string? Read(HpackDecoder decoder, ReadOnlySpan<byte> block)
     {
-        byte[] scratch = new byte[(block.Length * 13 / 8) + HpackTable.Most];
+        byte[] scratch = new byte[(block.Length * 13 / 8) + HpackTable.SizeLimit];
         var fields = new List<string>();
         decoder.Begin();
         while (true)
@@ -159,7 +159,7 @@ public sealed class HpackTests
             foreach (byte[] block in blocks)
             {
                 _ = Read(decoder, block);
-                Assert.InRange(decoder.Table.Size, 0, HpackTable.Most);
+                Assert.InRange(decoder.Table.Size, 0, HpackTable.SizeLimit);
             }
         });
 

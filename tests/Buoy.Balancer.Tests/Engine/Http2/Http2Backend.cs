@@ -17,7 +17,7 @@ internal sealed class Http2Backend : IDisposable
     public Http2Backend(Func<string, string> answer, int streams = 100)
     {
         _answer = answer;
-        _server = new Backend(s => Serve(s, new Http2Tools(new Http2Limits { Streams = streams })));
+        _server = new Backend(s => Serve(s, new Http2Scratch(new Http2Limits { Streams = streams })));
     }
 
     public int Port => _server.Port;
@@ -37,7 +37,7 @@ internal sealed class Http2Backend : IDisposable
         public int Sent { get; set; }
     }
 
-    private void Serve(Socket socket, Http2Tools tools)
+    private void Serve(Socket socket, Http2Scratch tools)
     {
         var connection = new Http2Connection(tools, static () => new Exchange(), 1, 0);
         byte[] buffer = new byte[1 << 18];

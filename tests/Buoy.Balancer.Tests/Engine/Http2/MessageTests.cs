@@ -9,15 +9,15 @@ namespace Buoy.Balancer.Tests.Engine.Http2;
 public sealed class MessageTests
 {
     /// <summary>One for each connection: samples run side by side.</summary>
-    private static Http2Tools Tools => new(new Http2Limits { Block = 20_000 });
+    private static Http2Scratch Tools => new(new Http2Limits { Block = 20_000 });
 
     /// <summary>A packed request as an HTTP/1.1 server gets it.</summary>
     internal static unsafe string LinesOf(ReadOnlySpan<byte> request)
     {
         fixed (byte* lines = new byte[request.Length])
         {
-            var w = new HeadWriter(lines);
-            w.Request(new StoredHead(request));
+            var w = new HeaderWriter(lines);
+            w.Request(new StoredHeaders(request));
             return Encoding.Latin1.GetString(lines, w.Length);
         }
     }
@@ -292,7 +292,7 @@ public sealed class MessageTests
             {
                 events.Append($"{met.Kind} {met.Stream?.Id} {Convert.ToHexString(met.Bytes)}\n");
                 Assert.True(
-                    met.Kind != Http2EventKind.Request || new StoredHead(met.Bytes).Length == met.Bytes.Length);
+                    met.Kind != Http2EventKind.Request || new StoredHeaders(met.Bytes).Length == met.Bytes.Length);
                 if (met.Kind == Http2EventKind.Failed)
                 {
                     break;

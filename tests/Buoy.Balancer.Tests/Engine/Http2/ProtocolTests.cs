@@ -43,7 +43,7 @@ public sealed class ProtocolTests
     [Fact]
     public void Upload_ThatIsLeftAfterItsResponse_IsResetWithoutAnError()
     {
-        var connection = new Http2Connection(new Http2Tools(new Http2Limits()), static () => new Http2Stream(), 1, 0);
+        var connection = new Http2Connection(new Http2Scratch(new Http2Limits()), static () => new Http2Stream(), 1, 0);
         var text = new FrameText();
         ReadOnlySpan<byte> input =
             (byte[])[.. Http2Connection.Preface, .. text.Write("SETTINGS"), .. text.Write("HEADERS 1 post")];
@@ -59,7 +59,7 @@ public sealed class ProtocolTests
     [Fact]
     public void Window_OfTheConnection_IsAnnouncedWithTheFirstUpload()
     {
-        var connection = new Http2Connection(new Http2Tools(new Http2Limits()), static () => new Http2Stream(), 1, 0);
+        var connection = new Http2Connection(new Http2Scratch(new Http2Limits()), static () => new Http2Stream(), 1, 0);
         Assert.Equal(FrameHeader.Size + FrameHeader.Read(connection.Output.Bytes).Length, connection.Output.Length);
         var text = new FrameText();
         string[] frames = ["SETTINGS", "HEADERS 1 post", "DATA 1 zeros=1"];
@@ -75,7 +75,7 @@ public sealed class ProtocolTests
     public void Client_ThatBreaksARule_IsTold(string name)
     {
         var one = ProtocolCase.All().Single(c => c.Name == name);
-        var tools = new Http2Tools(new Http2Limits
+        var tools = new Http2Scratch(new Http2Limits
         {
             Streams = one.Setting("limit", 100), StreamWindow = one.Setting("window", 16384),
             Idle = one.Setting("idle", 1000) + 2, // the settings of the beginning, and their answer

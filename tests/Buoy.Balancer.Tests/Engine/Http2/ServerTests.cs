@@ -59,7 +59,7 @@ public sealed class ServerTests
         }
 
         table.Use(1001);
-        Assert.Equal((StreamPast.ResetByUs, StreamPast.Ended), (table.PastOf(1), table.PastOf(1001)));
+        Assert.Equal((StreamCloseState.ResetByUs, StreamCloseState.Ended), (table.PastOf(1), table.PastOf(1001)));
     }
 
     [Fact]

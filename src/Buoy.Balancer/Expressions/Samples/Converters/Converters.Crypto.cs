@@ -69,12 +69,12 @@ internal static unsafe class CryptoConverters
         string path = Language.ByteText.ToSystem(text);
         try
         {
-            if (path.Length == 0 || !NamedFiles.Exists(path))
+            if (path.Length == 0 || !ReferencedFiles.Exists(path))
             {
                 return null;
             }
 
-            string pem = NamedFiles.ReadAllText(path);
+            string pem = ReferencedFiles.ReadAllText(path);
             context.Patterns.KeyFiles.Add(path);
             if (!pem.Contains(" PUBLIC KEY-----", StringComparison.Ordinal))
             {

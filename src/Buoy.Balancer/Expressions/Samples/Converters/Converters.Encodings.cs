@@ -6,7 +6,7 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// <summary>Base64, hexadecimal, URL and JSON encodings (manual 7.3.1).</summary>
 internal static unsafe class EncodingConverters
 {
-    private const int LongestNumber = 20;
+    private const int MaxNumber = 20;
 
     public static IEnumerable<ConverterEntry> Entries() =>
     [
@@ -123,7 +123,7 @@ internal static unsafe class EncodingConverters
         int size = (int)Math.Min(arguments.Integer(1, int.MaxValue), int.MaxValue);
         bool truncate = arguments.Integer(2, 0) == 1;
         int count = (sample.Length / size) + 1;
-        int room = (sample.Length * 2) + (count * (separator.Length + (hex ? 0 : LongestNumber)));
+        int room = (sample.Length * 2) + (count * (separator.Length + (hex ? 0 : MaxNumber)));
         byte* p = scope.Temporary.Take(room);
         if (p == null)
         {

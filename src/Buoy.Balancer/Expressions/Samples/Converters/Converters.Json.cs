@@ -55,7 +55,7 @@ internal static unsafe class JsonConverters
         double number = 0;
         foreach (byte b in text[(radix == 16 ? 2 : 0)..])
         {
-            int digit = "0123456789abcdef"u8[..radix].IndexOf(Patterns.TextFold.Lower(b));
+            int digit = "0123456789abcdef"u8[..radix].IndexOf(Patterns.AsciiFold.Lower(b));
             if (digit < 0)
             {
                 break;

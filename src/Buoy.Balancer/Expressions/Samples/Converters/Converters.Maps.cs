@@ -38,7 +38,7 @@ internal static unsafe class MapConverters
             MapOutput.Address => SampleType.Address,
             _ => SampleType.Str,
         },
-        Look, (arguments, context) => Check(arguments, context, method, output));
+        Lookup, (arguments, context) => Check(arguments, context, method, output));
 
     private static string? Check(
         SampleArguments arguments, SampleContext context, MatchMethod method, MapOutput output)
@@ -68,7 +68,7 @@ internal static unsafe class MapConverters
     private static bool Key(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         ((Map)arguments.Data!).Set.Find(sample) is { } entry && sample.SetCopy(scope, entry.Element.Key);
 
-    private static bool Look(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    private static bool Lookup(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         var map = (Map)arguments.Data!;
         var entry = map.Set.Find(sample);
@@ -103,7 +103,7 @@ internal static unsafe class MapConverters
             return false;
         }
 
-        var draft = new TextDraft(scope);
-        return draft.Keep(Substitution.Write(value.Text, sample.Bytes, groups[..count], draft.Room), ref sample);
+        var draft = new ScratchText(scope);
+        return draft.Keep(Substitution.Write(value.Text, sample.Bytes, groups[..count], draft.Space), ref sample);
     }
 }

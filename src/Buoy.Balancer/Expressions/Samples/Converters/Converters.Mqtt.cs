@@ -25,7 +25,7 @@ internal static unsafe class MqttConverters
             [17, 33, 36, 37, 39, 18, 34, 31, 40, 41, 42, 19, 26, 28, 21, 22]];
 
     /// <param name="Name">Lower-case; empty where a property is asked for.</param>
-    private sealed record Wanted(int Packet, string Name, int Property);
+    private sealed record FieldSelector(int Packet, string Name, int Property);
 
     public static IEnumerable<ConverterEntry> Entries() =>
     [
@@ -47,14 +47,14 @@ internal static unsafe class MqttConverters
         var names = packet == Connect ? ConnectFields : AckFields;
         if (names.Contains(name))
         {
-            arguments.Data = new Wanted(packet, name, 0);
+            arguments.Data = new FieldSelector(packet, name, 0);
             return null;
         }
 
         if (int.TryParse(name, System.Globalization.NumberStyles.None, null, out int property)
             && Properties[packet - 1].Contains(property))
         {
-            arguments.Data = new Wanted(packet, "", property);
+            arguments.Data = new FieldSelector(packet, "", property);
             return null;
         }
 
@@ -133,7 +133,7 @@ internal static unsafe class MqttConverters
     private static bool FieldValue(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         var found = sample;
-        if (!Parse(sample.Bytes, (Wanted)arguments.Data!, ref found, out bool any) || !any)
+        if (!Parse(sample.Bytes, (FieldSelector)arguments.Data!, ref found, out bool any) || !any)
         {
             return false;
         }
@@ -143,7 +143,7 @@ internal static unsafe class MqttConverters
     }
 
     /// <summary>Is it a good packet? What is wanted of it is set in <paramref name="into"/>.</summary>
-    private static bool Parse(ReadOnlySpan<byte> packet, Wanted? wanted, ref Sample into, out bool any)
+    private static bool Parse(ReadOnlySpan<byte> packet, FieldSelector? wanted, ref Sample into, out bool any)
     {
         any = false;
         var r = new Reader(packet);
@@ -169,7 +169,8 @@ internal static unsafe class MqttConverters
         return good && !body.Failed && body.Ended;
     }
 
-    private static void Text(Wanted? wanted, string name, ReadOnlySpan<byte> value, ref Sample into, ref bool any)
+    private static void Text(
+        FieldSelector? wanted, string name, ReadOnlySpan<byte> value, ref Sample into, ref bool any)
     {
         if (wanted?.Name == name)
         {
@@ -182,7 +183,7 @@ internal static unsafe class MqttConverters
         }
     }
 
-    private static void Number(Wanted? wanted, string name, long value, ref Sample into, ref bool any)
+    private static void Number(FieldSelector? wanted, string name, long value, ref Sample into, ref bool any)
     {
         if (wanted?.Name == name)
         {
@@ -191,7 +192,7 @@ internal static unsafe class MqttConverters
         }
     }
 
-    private static bool ReadConnect(ref Reader r, Wanted? wanted, ref Sample into, ref bool any)
+    private static bool ReadConnect(ref Reader r, FieldSelector? wanted, ref Sample into, ref bool any)
     {
         const int Reserved = 1;
         const int Will = 4;
@@ -241,7 +242,7 @@ internal static unsafe class MqttConverters
         return true;
     }
 
-    private static bool ReadAck(ref Reader r, int size, Wanted? wanted, ref Sample into, ref bool any)
+    private static bool ReadAck(ref Reader r, int size, FieldSelector? wanted, ref Sample into, ref bool any)
     {
         const int SizeOf3 = 2;
         int flags = (int)r.Number(1);
@@ -257,7 +258,7 @@ internal static unsafe class MqttConverters
         return size == SizeOf3 || ReadProperties(ref r, wanted, ref into, ref any);
     }
 
-    private static bool ReadProperties(ref Reader r, Wanted? wanted, ref Sample into, ref bool any)
+    private static bool ReadProperties(ref Reader r, FieldSelector? wanted, ref Sample into, ref bool any)
     {
         var list = new Reader(r.Take(r.Variable()));
         while (!r.Failed && !list.Ended)

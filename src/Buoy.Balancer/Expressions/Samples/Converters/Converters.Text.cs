@@ -250,9 +250,9 @@ internal static unsafe class TextConverters
     private static bool Replace(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         var replacement = (Replacement)arguments.Data!;
-        var draft = new TextDraft(scope);
+        var draft = new ScratchText(scope);
         return draft.Keep(
-            replacement.Regex.Replace(sample.Bytes, replacement.Text, replacement.All, draft.Room), ref sample);
+            replacement.Regex.Replace(sample.Bytes, replacement.Text, replacement.All, draft.Space), ref sample);
     }
 
     /// <summary>Where the port's colon stands in a Host value, -1 = there is no port.</summary>
@@ -269,7 +269,7 @@ internal static unsafe class TextConverters
         byte* p = scope.Temporary.Take(length);
         for (int i = 0; p != null && i < length; i++)
         {
-            p[i] = TextFold.Lower(sample.Data[i]);
+            p[i] = AsciiFold.Lower(sample.Data[i]);
         }
 
         sample.SetText(p, length);
@@ -289,7 +289,7 @@ internal static unsafe class TextConverters
         return true;
     }
 
-    private static bool Capture(ArraySegment<KeptText>? slots, SampleArguments arguments, ref Sample sample)
+    private static bool Capture(ArraySegment<RetainedText>? slots, SampleArguments arguments, ref Sample sample)
     {
         long slot = arguments.Integer(0, 0);
         if (slots is null || slot < 0 || slot >= slots.Value.Count)

@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Expressions.Samples;
 internal static unsafe class BufferFetches
 {
     /// <summary>Bytes of a length field at most.</summary>
-    private const int LongestLength = 4;
+    private const int MaxLength = 4;
 
     public static IEnumerable<FetchEntry> Entries() =>
     [
@@ -70,7 +70,7 @@ internal static unsafe class BufferFetches
             return "payload offset1 can't be negative";
         }
 
-        if (arguments.Integer(1, 0) is <= 0 or > LongestLength)
+        if (arguments.Integer(1, 0) is <= 0 or > MaxLength)
         {
             return "payload length must be > 0";
         }

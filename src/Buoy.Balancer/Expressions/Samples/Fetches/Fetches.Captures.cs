@@ -18,7 +18,7 @@ internal static unsafe class CaptureFetches
     private static bool ResponseSlot(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         Slot(scope, scope.Captures?.Response, arguments.Integer(0, 0), ref sample);
 
-    private static bool Slot(SampleScope scope, ArraySegment<KeptText>? slots, long index, ref Sample sample) =>
+    private static bool Slot(SampleScope scope, ArraySegment<RetainedText>? slots, long index, ref Sample sample) =>
         index >= 0 && index < slots?.Count && slots.Value[(int)index].IfSet is { } text
             && sample.SetCopy(scope, text.Bytes);
 

@@ -61,7 +61,7 @@ internal static class InternalFetches
     private static string? CheckEnvironment(SampleArguments arguments, SampleContext context)
     {
         string name = arguments[0]?.Text ?? "";
-        string? value = Linux.NamedFiles.Variable(name, Environment.GetEnvironmentVariable(name));
+        string? value = Linux.ReferencedFiles.Variable(name, Environment.GetEnvironmentVariable(name));
         return value is null ? null : Keep(arguments, Language.ByteText.FromSystem(value));
     }
 

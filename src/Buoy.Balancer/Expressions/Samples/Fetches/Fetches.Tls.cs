@@ -20,7 +20,7 @@ internal static class TlsFetches
         .. Certificate("f", SampleSource.ClientConnection, static t => t.OwnCertificate),
         .. Certificate("s", SampleSource.ServerConnection, static t => t.PeerCertificate),
         .. Clients(),
-        .. HelloFetches.Entries(),
+        .. TlsCaptureFetches.Entries(),
     ];
 
     /// <summary>What both sides have.</summary>
@@ -77,7 +77,7 @@ internal static class TlsFetches
     }
 
     private static IEnumerable<FetchEntry> Certificate(
-        string side, SampleSource source, Func<TlsConnection, CertificateFacts?> of)
+        string side, SampleSource source, Func<TlsConnection, CertificateInfo?> of)
     {
         yield return Binary($"{side}_der", source, t => of(t)?.Der);
         yield return Binary($"{side}_serial", source, t => of(t)?.Serial);
@@ -124,7 +124,7 @@ internal static class TlsFetches
         {
             text = arguments[2]?.Text == "rfc2253"
                 ? string.Join(',', name.Reverse().Select(p => $"{p.Type}={Escaped(p.Value)}"))
-                : CertificateFacts.OnOneLine(name);
+                : CertificateInfo.OnOneLine(name);
         }
 
         // A server could take "admin\0x" for "admin".

@@ -9,7 +9,7 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// Fetches on what is only kept of a client's handshake where the configuration asks for it (manual 7.3.4): its hello
 /// (tune.ssl.capture-buffer-size), and secrets (tune.ssl.keylog).
 /// </summary>
-internal static class HelloFetches
+internal static class TlsCaptureFetches
 {
     private const int Groups = 10, PointFormats = 11, Signatures = 13, Versions = 43;
 
@@ -59,9 +59,9 @@ internal static class HelloFetches
     /// <summary>Numbers: as many as are kept; without those that mean nothing (RFC 8701) if asked.</summary>
     private static byte[] Kept(ReadOnlySpan<byte> all, SampleArguments arguments, SampleScope scope)
     {
-        int most = scope.Settings?.CapturedHello ?? all.Length;
+        int max = scope.Settings?.CapturedHello ?? all.Length;
         var kept = new List<byte>(all.Length);
-        for (int i = 0; i + 1 < Math.Min(all.Length, most); i += 2)
+        for (int i = 0; i + 1 < Math.Min(all.Length, max); i += 2)
         {
             bool meaningless = (all[i] & 0x0F) == 0x0A && all[i] == all[i + 1];
             if (!meaningless || arguments.Integer(0, 0) != 1)

@@ -1,0 +1,80 @@
+using Buoy.Replication;
+
+namespace Buoy.Agents.Balancer;
+
+/// <summary>Why clients that verify the running certificates would refuse those of an apply. Pure.</summary>
+public static class CertificateWarnings
+{
+    private const int MaxNamed = 5;
+
+    /// <param name="output">The lines of the check of the next files. Only an apply's lists certificates.</param>
+    /// <param name="now">Seconds since 1970.</param>
+    public static List<string> Of(Inventory? running, IEnumerable<string> output, long now)
+    {
+        if (running is not { Offers.Length: > 0 } || TlsOffer.ListedIn(output) is not { Length: > 0 } listed)
+        {
+            return [];
+        }
+
+        if (listed.AsSpan().SequenceEqual(running.Offers))
+        {
+            return [];
+        }
+
+        var (before, next) = (TlsOffer.Read(running.Offers), TlsOffer.Read(listed));
+        var warnings = Flaws(CertificatesOf(before), CertificatesOf(next), now)
+            .Concat(before.SelectMany(listener => LostNames(listener, next, now)));
+        return ReloadWarnings.Limited(MaxNamed, warnings.Select(static w => $"{w}; to go back: buoy apply --undo"),
+            "more warnings about certificates");
+    }
+
+    private static List<OfferedCertificate> CertificatesOf(IEnumerable<TlsOffer> listeners) =>
+        [.. listeners.SelectMany(static l => l.Certificates)];
+
+    private static IEnumerable<string> LostNames(TlsOffer listener, List<TlsOffer> next, long now)
+    {
+        // A port that closes or loses TLS has its own warning.
+        var successors = next.FindAll(l => l.Ports.Any(listener.Ports.Contains));
+        if (successors.Count == 0)
+        {
+            return [];
+        }
+
+        var offered = CertificatesOf(successors);
+        var names = offered.SelectMany(static c => c.Names).ToHashSet();
+        bool staysSelfSigned = offered.Exists(static c => c is { Chain: ChainKind.SelfSigned, IsManaged: false });
+        return from c in listener.Certificates
+               let wasPlaceholder = c.Chain == ChainKind.SelfSigned && !staysSelfSigned
+               where c.NotAfter >= now && !wasPlaceholder
+               from name in c.Names
+               where !TlsOffer.Covers(names, name)
+               select $"{name} loses its certificate, which was in {c.File}";
+    }
+
+    private static IEnumerable<string> Flaws(List<OfferedCertificate> before, List<OfferedCertificate> next, long now)
+    {
+        var known = before.Select(static c => (c.File, c.NotBefore, c.NotAfter)).ToHashSet();
+
+        // Clients have done without an intermediate for these issuers, as with a private root.
+        var trusted = before.Where(static c => c.Chain != ChainKind.Intermediate).Select(c => c.Issuer).ToHashSet();
+        foreach (var c in next.Where(static c => !c.IsManaged))
+        {
+            bool isNew = !known.Contains((c.File, c.NotBefore, c.NotAfter));
+            if (isNew && now > c.NotAfter)
+            {
+                yield return $"a certificate in {c.File} expired at {Time(c.NotAfter)}";
+            }
+            else if (isNew && now < c.NotBefore)
+            {
+                yield return $"the certificate {c.File} is not valid before {Time(c.NotBefore)}";
+            }
+
+            if (c.Chain == ChainKind.Missing && !trusted.Contains(c.Issuer))
+            {
+                yield return $"the certificate {c.File} lacks its chain, so clients fail unless they trust {c.Issuer}";
+            }
+        }
+    }
+
+    private static string Time(long seconds) => $"{DateTimeOffset.FromUnixTimeSeconds(seconds):yyyy-MM-dd HH:mm} UTC";
+}

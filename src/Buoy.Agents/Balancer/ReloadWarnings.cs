@@ -1,0 +1,73 @@
+using Buoy.Replication;
+
+namespace Buoy.Agents.Balancer;
+
+/// <summary>What an operator should know of a reload with valid files. Pure.</summary>
+public static class ReloadWarnings
+{
+    private const int MaxWarnings = 20, MaxNamed = 5;
+
+    /// <summary>Of one kind. This runs on the daemon's loop, and a journal can have 100,000 entries.</summary>
+    private const int MaxEntries = 10_000;
+
+    private static readonly string[] Settings = ["server", "frontend", "maxconn", "rate-limit"];
+
+    /// <summary>Their commands can hold secrets, so only the object is named.</summary>
+    private static readonly string[] Contents = ["cert", "ca-file", "crl-file", "crt-list", "list", "var"];
+
+    /// <summary>Those that a check has written. Its only notice about a file is that of an expired certificate.
+    /// </summary>
+    public static List<string> OfCheck(IEnumerable<string> output) => Limited(MaxWarnings,
+        from line in output
+        let isAboutFiles = line.Contains(") : config : ", StringComparison.Ordinal)
+        where line.StartsWith("[WARNING]", StringComparison.Ordinal)
+            || (isAboutFiles && line.StartsWith("[NOTICE]", StringComparison.Ordinal))
+        select StartupErrorParser.Plain(line), "more warnings, which haproxy -c prints");
+
+    /// <summary>What the clients of the running balancer would miss in the checked files.</summary>
+    public static List<string> OfPorts(Inventory? running, IEnumerable<string> output)
+    {
+        string? line = output.FirstOrDefault(static l => l.StartsWith(PortSettings.Prefix, StringComparison.Ordinal));
+        if (running is null || line is null || line == running.Ports)
+        {
+            return [];
+        }
+
+        var next = PortSettings.Read(line).ToLookup(static p => p.Port);
+        return Limited(MaxNamed,
+            from port in PortSettings.Read(running.Ports)
+            let loss = port.LossIn([.. next[port.Port]])
+            where loss is not null
+            select $"port {port.Port} {loss}", "more ports change");
+    }
+
+    public static List<string> OfState(Journal journal, params IEnumerable<ServerStateOverride> held)
+    {
+        var lasting = held.Select(static s => $"set server {s.Name} state {s.State}");
+        var commands = from entry in Entries(Settings)
+                       where JournalCommand.IsTyped(entry.Body.Span)
+                       select Describe(JournalCommand.Read(entry.Body).Words);
+        var objects = from entry in Entries(Contents)
+                      select $"the changes of {entry.Key.Split(Journal.Separator, 3)[1]}";
+        var all = Limited(MaxNamed, commands.OfType<string>().Except(lasting).Concat(objects), "more");
+        return all is [] ? []
+            : [$"a reload forgets this runtime state, unless the files have it too: {string.Join("; ", all)}"];
+
+        IEnumerable<Frame> Entries(string[] kinds) =>
+            kinds.SelectMany(kind => journal.Below(Journal.KeyOf(kind)).Take(MaxEntries));
+    }
+
+    /// <summary>Null: the command only ends what an earlier one has set.</summary>
+    private static string? Describe(string[] words) => words switch
+    {
+        [.., "state", "ready"] or ["enable", ..] => null,
+        ["_server", var id, var name, ..] => $"{(id == "0" ? "del" : "add")} server {name}",
+        _ => string.Join(' ', words),
+    };
+
+    internal static List<string> Limited(int max, IEnumerable<string> lines, string more)
+    {
+        var all = lines.Distinct().ToList();
+        return all.Count <= max ? all : [.. all[..max], $"{all.Count - max} {more}"];
+    }
+}

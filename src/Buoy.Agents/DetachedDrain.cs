@@ -1,0 +1,110 @@
+using System.Globalization;
+using System.Net;
+using Buoy.Linux;
+
+namespace Buoy.Agents;
+
+/// <summary>
+/// Old connections that a stopped daemon left to a <see cref="DrainKeeper"/>, as tools see them. The next daemon
+/// takes them over at its first probe.
+/// </summary>
+public sealed class DetachedDrain
+{
+    /// <summary>Longer than a keeper takes to notice the end and to remove its rules.</summary>
+    private const int EndMs = 15_000;
+
+    private readonly string _pidFile, _balancers;
+    private readonly int _pid;
+    private readonly long _limitMs;
+
+    private DetachedDrain(
+        string pidFile, int pid, string resource, IPAddress address, long limitMs, string balancers) =>
+        (_pidFile, _pid, Resource, Address, _limitMs, _balancers) =
+        (pidFile, pid, resource, address, limitMs, balancers);
+
+    public string Resource { get; }
+
+    public IPAddress Address { get; }
+
+    /// <summary>Numbers of the processes that have the connections.</summary>
+    internal IReadOnlyList<int> Balancers => [.. _balancers.Split(',', StringSplitOptions.RemoveEmptyEntries)
+        .Select(static n => int.Parse(n, CultureInfo.InvariantCulture))];
+
+    /// <summary>When the connections are closed at the latest.</summary>
+    public long LeftMs => Math.Max(0, DrainDeadlines.Read(_pidFile) is { } settings ? settings.Until - EventLoop.Now
+        : _limitMs - (long)(DateTime.UtcNow - File.GetLastWriteTimeUtc(_pidFile)).TotalMilliseconds);
+
+    /// <summary>From when on idle connections are closed, in the loop's clock.</summary>
+    internal long IdleFrom => DrainDeadlines.Read(_pidFile)?.IdleFrom ?? long.MaxValue;
+
+    /// <summary>Those of the daemon's run folder whose keepers are alive.</summary>
+    public static IEnumerable<DetachedDrain> All(string directory)
+    {
+        foreach (string file in Directory.Exists(directory) ? Directory.GetFiles(directory, "drain-*.pid") : [])
+        {
+            if (int.TryParse(TextOf(file), out int pid)
+                && ProcessArguments.Of(pid) is [.., var resource, var ip, _, var limit, _, var balancers]
+                && DrainKeeper.PathOf(directory, resource) == file && IPAddress.TryParse(ip, out var address)
+                && long.TryParse(limit, CultureInfo.InvariantCulture, out long limitMs))
+            {
+                yield return new DetachedDrain(file, pid, resource, address, limitMs, balancers);
+            }
+        }
+    }
+
+    /// <summary>Brings the end forward. False: the keeper is of an older release, which takes no new terms.</summary>
+    /// <param name="limitMs">Null: the limit stays.</param>
+    /// <param name="idle">Idle connections are closed from now on.</param>
+    public bool Shorten(long? limitMs, bool idle)
+    {
+        if (DrainDeadlines.Read(_pidFile) is not { } settings)
+        {
+            return false;
+        }
+
+        long now = EventLoop.Now;
+        new DrainDeadlines(idle ? now : settings.IdleFrom, Math.Min(settings.Until, now + limitMs ?? settings.Until))
+            .Write(_pidFile);
+        return true;
+    }
+
+    /// <summary>Waits until the keeper has cleaned up. False: it still runs, well past the limit.</summary>
+    public bool AwaitEnd()
+    {
+        using var keeper = PidFd.Open(_pid);
+        return keeper?.WaitForEnd((int)LeftMs + EndMs) ?? true;
+    }
+
+    /// <summary>Closes the connections and waits until the keeper has cleaned up. False: it still runs.</summary>
+    public bool End()
+    {
+        using var keeper = PidFd.Open(_pid);
+        foreach (int pid in Balancers)
+        {
+            // The number may be another program's by now.
+            using var balancer = PidFd.Open(pid);
+            if (balancer is not null
+                && ProcessArguments.Of(balancer.Pid).Take(2)
+                    .Any(static w => Path.GetFileName(w) is "haproxy" or "balancer"))
+            {
+                balancer.Signal(ProcessControl.SigTerm);
+            }
+        }
+
+        _ = Shorten(0, idle: false);
+        return keeper?.WaitForEnd(EndMs) ?? true;
+    }
+
+    /// <summary>Empty where the file or its process has just gone.</summary>
+    internal static string TextOf(string file)
+    {
+        try
+        {
+            return File.ReadAllText(file);
+        }
+        catch (IOException)
+        {
+            return "";
+        }
+    }
+}

@@ -1,0 +1,35 @@
+using System.Globalization;
+using Buoy.Linux;
+
+namespace Buoy.Agents;
+
+/// <summary>
+/// When a <see cref="DrainKeeper"/> closes idle connections and when all, in ms of the machine's monotonic clock. They
+/// stand in a file beside its pid file, where <c>buoy drain</c> reads and shortens them.
+/// </summary>
+internal readonly record struct DrainDeadlines(long IdleFrom, long Until)
+{
+    /// <summary>Null: there are none, as with the keeper of an older release.</summary>
+    public static DrainDeadlines? Read(string pidFile)
+    {
+        try
+        {
+            return File.ReadAllText(PathOf(pidFile)).Split(' ') is [var first, var second]
+                && long.TryParse(first, CultureInfo.InvariantCulture, out long idleFrom)
+                && long.TryParse(second, CultureInfo.InvariantCulture, out long until) ? new(idleFrom, until) : null;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
+    public static void Delete(string pidFile) => File.Delete(PathOf(pidFile));
+
+    public void Write(string pidFile)
+    {
+        AtomicFile.Write(PathOf(pidFile), FormattableString.Invariant($"{IdleFrom} {Until}"));
+    }
+
+    private static string PathOf(string pidFile) => Path.ChangeExtension(pidFile, "terms");
+}

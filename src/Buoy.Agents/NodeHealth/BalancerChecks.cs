@@ -1,0 +1,75 @@
+using System.Net;
+using Buoy.Network.Floating;
+using Buoy.Network.GuardHost;
+using Buoy.Network.NodeHealth;
+using Buoy.Replication;
+
+namespace Buoy.Agents.NodeHealth;
+
+/// <summary>Turns what one balancer reports of its checks into needs of this node.</summary>
+internal sealed class BalancerChecks(AddressNode node)
+{
+    /// <summary>A check that ends so soon after a move may still have used the floating IP.</summary>
+    private const int MovedMs = 3000;
+
+    /// <summary>Backends that this node has reached without a floating IP.</summary>
+    private readonly HashSet<string> _reachedAsStandby = [];
+    private long _standbyFrom;
+
+    /// <inheritdoc cref="NodeHealthTracker.SetLoaded"/>
+    public void NoteFiles(string resource, string? digest) => node.Health.SetLoaded(resource, digest);
+
+    public void Note(string resource, Frame frame, bool isActive)
+    {
+        var (fitness, now) = (node.Health, node.Clock.Now);
+        _standbyFrom = isActive || node.HoldsAny ? now + MovedMs : _standbyFrom;
+        fitness.Note(new(resource, HealthRequirement.Descriptors),
+            frame.Stamp == 1 ? "the balancer is out of descriptors" : null);
+        fitness.Unchecked[resource] = [];
+        foreach (var (backend, health, ageMs) in CheckOutcome.Read(frame.Body))
+        {
+            var requirement = new HealthRequirement(resource, HealthRequirement.Servers, backend);
+            if (health == BackendHealth.Passed)
+            {
+                _ = now >= _standbyFrom && _reachedAsStandby.Add(backend);
+                fitness.Pass(requirement);
+            }
+            else if (health == BackendHealth.Unchecked)
+            {
+                fitness.Unchecked[resource].Add(requirement);
+            }
+            else if (isActive || _reachedAsStandby.Contains(backend) || !MayNeedFloatingIp(frame.Key, backend))
+            {
+                fitness.Fail(requirement, $"no server of backend {backend} passes its check", health switch
+                {
+                    BackendHealth.AllDown => Certainty.Certain,
+                    BackendHealth.Down or BackendHealth.NoneUp => Certainty.Relative,
+                    _ => Certainty.Suspected,
+                }, ageMs, servesSome: health is not (BackendHealth.AllDown or BackendHealth.NoneUp));
+            }
+        }
+    }
+
+    /// <summary>Releases skipped QUIC on all nodes, so that alone is no fault.</summary>
+    /// <param name="problem">Empty: all QUIC binds listen.</param>
+    public void NoteQuic(string resource, string problem)
+    {
+        if (problem.Length == 0)
+        {
+            node.Health.Pass(new(resource, HealthRequirement.Quic));
+        }
+        else
+        {
+            node.Health.Fail(new(resource, HealthRequirement.Quic), problem, Certainty.Relative);
+        }
+    }
+
+    /// <summary>The servers may be on a segment where only the active node has an address.</summary>
+    /// <param name="servers">A line for each failing backend: its name, and its servers' addresses.</param>
+    private bool MayNeedFloatingIp(string servers, string backend) => node.Hosts.Any(h =>
+        h.Kernel is LinuxAddressKernel { HasOwnAddress: false, Info: var floating }
+        && servers.Split('\n').Select(static line => line.Split(' ')).Where(words => words[0] == backend)
+            .SelectMany(static words => words.Skip(1)).DefaultIfEmpty().Any(word =>
+                !IPAddress.TryParse(word, out var server)
+                || new IPNetwork(floating.Address, floating.PrefixLength).Contains(server)));
+}

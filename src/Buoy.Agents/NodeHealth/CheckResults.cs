@@ -1,0 +1,63 @@
+using System.Text.RegularExpressions;
+
+namespace Buoy.Agents.NodeHealth;
+
+/// <summary>Makes a check's state from the results of its runs. Pure.</summary>
+internal sealed partial class CheckResults
+{
+    /// <summary>How long the last result stands while runs get no answer.</summary>
+    public const int StandsMs = 15_000;
+
+    /// <summary>Results in a row that contradict <see cref="IsGood"/>.</summary>
+    private int _contrary;
+
+    private long? _unansweredSince;
+
+    /// <summary>Null: no run has had a result yet.</summary>
+    public bool? IsGood { get; private set; }
+
+    /// <summary>Not yet known to be good, and no run has failed. That can last with init_fail.</summary>
+    public bool IsUndecided { get; private set; } = true;
+
+    /// <summary>
+    /// Whether a run says nothing about the service. Either it could not be started, or it only asked systemd, which
+    /// did not answer. systemctl exits with 1 while systemd executes itself again, and with 3 for an inactive unit.
+    /// </summary>
+    public static bool IsUnanswered(Outcome outcome, string? script)
+    {
+        if (outcome.Transient is { IsGuess: true })
+        {
+            return true;
+        }
+
+        bool gotNoReply = outcome is { Rc: 1, Status: OperationStatus.Done } or { Status: OperationStatus.Timeout };
+        return gotNoReply && script is not null && script.Split("&&").All(AsksSystemd().IsMatch);
+    }
+
+    /// <summary>A run got no answer. False: that has lasted too long, so it must count as a failure.</summary>
+    /// <param name="began">When that run began.</param>
+    public bool Excuse(long began, long now)
+    {
+        _unansweredSince ??= began;
+        return now - _unansweredSince < StandsMs;
+    }
+
+    /// <summary>A run got an answer.</summary>
+    public void OnResponse() => _unansweredSince = null;
+
+    public void Count(bool succeeded, int rise, int fall, bool beginsFailed)
+    {
+        IsGood ??= succeeded && !beginsFailed;
+        _contrary = succeeded == IsGood ? 0 : _contrary + 1;
+        if (_contrary >= (succeeded ? rise : fall))
+        {
+            (IsGood, _contrary) = (succeeded, 0);
+        }
+
+        IsUndecided &= succeeded && IsGood == false;
+    }
+
+    [GeneratedRegex(@"\A\s*([\w./-]*/)?systemctl( +-[\w=-]+)* +(is-active|status)( +[\w.:@=-]+)+"
+        + @"( *[12]?>(&[12]| */dev/null))*\s*\z")]
+    private static partial Regex AsksSystemd();
+}

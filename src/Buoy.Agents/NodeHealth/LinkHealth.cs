@@ -1,0 +1,134 @@
+using System.Net.Sockets;
+using Buoy.Linux;
+using Buoy.Network;
+using Buoy.Network.Announcing;
+using Buoy.Network.Floating;
+using Buoy.Network.NodeHealth;
+
+namespace Buoy.Agents.NodeHealth;
+
+/// <summary>Watches the interfaces of floating IPs, and decides when a lost carrier is a failure.</summary>
+/// <param name="lookAgain"><see cref="IsUsable"/> may have changed.</param>
+internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, NetworkStack stack, Action lookAgain)
+    : IDisposable
+{
+    /// <summary>The ports of a switch that restarts come back within this time of each other.</summary>
+    private const int SpreadMs = 5000;
+
+    /// <summary>How long a network manager may take between removing an interface's addresses and adding them.
+    /// </summary>
+    private const int ConfigureMs = 2000;
+
+    private readonly Dictionary<string, long> _bareSince = [];
+    private readonly Dictionary<int, (long Since, bool WasAlone)> _carrierLost = [];
+    private readonly Dictionary<(int Link, AddressFamily Family), SegmentWatch> _segments = [];
+    private readonly List<(int Link, IDisposable Watch)> _others = [];
+    private EventLoop.LoopTimer? _pollTimer;
+
+    public void Watch(LinkInfo link, AddressFamily family)
+    {
+        if (!_segments.ContainsKey((link.Index, family)))
+        {
+            _segments[(link.Index, family)] = new(loop, stack, options.Addresses!, link.Index, family);
+            _others.Add((link.Index, new PortWatch(loop, stack, options.Addresses!, new(link.Index, family))));
+        }
+    }
+
+    public void OnLinkChanged(LinkInfo link, bool gone)
+    {
+        if (gone || link.HasCarrier)
+        {
+            _carrierLost.Remove(link.Index);
+        }
+
+        foreach (var (place, watch) in _segments.Where(s => s.Key.Link == link.Index).ToList())
+        {
+            watch.OnLinkChanged(link);
+            if (gone && _segments.Remove(place))
+            {
+                watch.Dispose();
+                _others.FindAll(o => o.Link == link.Index).ForEach(static o => o.Watch.Dispose());
+                _ = _others.RemoveAll(o => o.Link == link.Index);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Whether an interface has its carrier, or lost it just now. Where no other node has one, this node waits for it:
+    /// a stop would only end the connections.
+    /// </summary>
+    public bool IsUsable(string resource, IpAddressParameters p, LinkInfo link)
+    {
+        if (link is { IsUp: true, HasCarrier: true })
+        {
+            _carrierLost.Remove(link.Index);
+            return true;
+        }
+
+        bool isAlone = options.Addresses?.Nodes.Count == 1;
+        if (!_carrierLost.TryGetValue(link.Index, out var lost))
+        {
+            _carrierLost[link.Index] = lost = (EventLoop.Now, isAlone);
+            _ = loop.Schedule(options.FlapMs, lookAgain);
+        }
+
+        return EventLoop.Now - lost.Since < options.FlapMs
+            || (link.IsUp && ((lost.WasAlone && isAlone) || HasOtherUplink(p))) || AwaitsLink(resource, link);
+    }
+
+    /// <summary>Somebody has set it down under a floating IP. A start must not undo that: its routes are gone.
+    /// </summary>
+    public bool WasSetDown(LinkInfo link) => !link.IsUp && _carrierLost.ContainsKey(link.Index);
+
+    /// <summary>Whether a resource goes on waiting for an interface that a network manager has cleared.</summary>
+    public bool AwaitsConfiguration(string resource, IpAddressParameters p, LinkInfo link)
+    {
+        if (link is not { IsUp: true, HasCarrier: true })
+        {
+            EndWait(resource);
+            return (link.IsUp && !p.CheckLink) || IsUsable(resource, p, link);
+        }
+
+        if (_bareSince.TryAdd(resource, EventLoop.Now))
+        {
+            _ = loop.Schedule(ConfigureMs, lookAgain);
+        }
+
+        return EventLoop.Now - _bareSince[resource] < ConfigureMs;
+    }
+
+    public void EndWait(string resource) => _bareSince.Remove(resource);
+
+    /// <summary>A routed address needs no particular interface. Its BGP sessions show whether it is reached.</summary>
+    public bool HasOtherUplink(IpAddressParameters p) => p is { Announce.Kind: AnnounceKind.Route, Nic: null }
+        && stack.DefaultRoute(p.Address.AddressFamily) is { } route
+        && stack.Link(route.Interface) is { HasCarrier: true };
+
+    public void Dispose()
+    {
+        _pollTimer?.Cancel();
+        _segments.Values.ToList().ForEach(static s => s.Dispose());
+        _others.ForEach(static o => o.Watch.Dispose());
+    }
+
+    private bool AwaitsLink(string resource, LinkInfo link)
+    {
+        if (options.Addresses is not { } node || node.Find(resource) is not { Machine: not null } host
+            || !(node.Plans.GetValueOrDefault(resource).HasNoSuccessor || (link.IsUp && IsSwitchDown(node, host))))
+        {
+            return false;
+        }
+
+        _pollTimer?.Cancel();
+        _pollTimer = loop.Schedule(options.FlapMs, lookAgain);
+        return true;
+    }
+
+    /// <summary>Each other node has no carrier either, or is out of contact and takes over by itself if it can.
+    /// </summary>
+    private static bool IsSwitchDown(AddressNode node, AddressHost host) => host.Peers.Count > 0
+        && node.Plans.GetValueOrDefault(host.Resource) is { NoEarly: null } or { Balancer: not null }
+        && host.Peers.All(
+            peer => !peer.IsInView || (node.SendsHeartbeats ? peer.IsSuspect(EventLoop.Now) : node.Suspicious)
+            || node.Health.HasFailed(peer.Node, new(host.Resource, HealthRequirement.Carrier), SpreadMs));
+}

@@ -1,0 +1,74 @@
+using System.Globalization;
+using System.Text;
+using Buoy.Linux;
+
+namespace Buoy.Agents;
+
+/// <summary>
+/// An operation that a former daemon of this node began and that still runs: an agent is a process of its own, and
+/// outlives a daemon that is killed. Nothing else may be done with its resource before it has ended, or a start would
+/// meet a start. It is known by a mark in its environment; services that it started have that mark too, but not its
+/// command line.
+/// </summary>
+/// <param name="Pid">The agent's process, leader of its group.</param>
+/// <param name="Deadline">When its timeout is over.</param>
+internal sealed record OrphanedOperation(int Pid, string ResourceId, string Task, DateTimeOffset Deadline)
+{
+    private const string Variable = "BUOY_OPERATION";
+    private const string Network = "/ns/net";
+    private const char Between = '|';
+
+    /// <summary>The mark of an operation: NAME=VALUE of its environment.</summary>
+    public static KeyValuePair<string, string> Marker(AgentRequest r, string stateDirectory, string path,
+        DateTimeOffset now) => new(
+        Variable, string.Join(Between, now.AddMilliseconds(r.TimeoutMs).ToUnixTimeMilliseconds().ToString(
+            CultureInfo.InvariantCulture), r.Task, path, stateDirectory, r.ResourceId));
+
+    /// <summary>Those of the daemon that had this state directory.</summary>
+    public static IReadOnlyList<OrphanedOperation> Find(string stateDirectory)
+    {
+        var found = new List<OrphanedOperation>();
+        foreach (string directory in Directory.EnumerateDirectories("/proc"))
+        {
+            if (int.TryParse(Path.GetFileName(directory.AsSpan()), CultureInfo.InvariantCulture, out int pid)
+                && Read(directory, pid, stateDirectory) is { } leftover)
+            {
+                found.Add(leftover);
+            }
+        }
+
+        return found;
+    }
+
+    private static OrphanedOperation? Read(string directory, int pid, string stateDirectory)
+    {
+        try
+        {
+            // A daemon in another network namespace is another node, on the same kernel.
+            if (new FileInfo(directory + Network).LinkTarget != new FileInfo("/proc/thread-self" + Network).LinkTarget)
+            {
+                return null;
+            }
+
+            string? mark = ReadStrings(directory + "/environ").FirstOrDefault(static w =>
+                w.StartsWith(Variable + "=", StringComparison.Ordinal));
+            if (mark?[(Variable.Length + 1)..].Split(Between, 5) is not [var deadline, var task, var path, var state,
+                var resource]
+                || state != stateDirectory || !long.TryParse(deadline, CultureInfo.InvariantCulture, out long ms))
+            {
+                return null;
+            }
+
+            string[] command = ProcessArguments.Of(pid);
+            return command.Contains(path) && command.Contains(task)
+                ? new OrphanedOperation(pid, resource, task, DateTimeOffset.FromUnixTimeMilliseconds(ms)) : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // It ended meanwhile, or is none of ours.
+            return null;
+        }
+    }
+
+    private static string[] ReadStrings(string file) => Encoding.UTF8.GetString(File.ReadAllBytes(file)).Split('\0');
+}

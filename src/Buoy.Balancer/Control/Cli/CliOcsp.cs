@@ -1,0 +1,90 @@
+using System.Text;
+using Buoy.Tls;
+
+namespace Buoy.Balancer.Control.Cli;
+
+/// <summary>What issuers say of certificates (OCSP), at run time (management manual 9.3).</summary>
+internal static class CliOcsp
+{
+    /// <summary>The answers by the certificates that they are about, or one of them in words.</summary>
+    public static CliReply Show(CliContext c, string[] w)
+    {
+        var all = CliCertificates.Store(c).Certificates.Values.Select(static o => o.Status).OfType<OcspResponse>()
+            .DistinctBy(static s => Convert.ToHexString(s.Certificate)).ToList();
+        if (w.Length > 3)
+        {
+            var one = CliCertificates.Store(c).Certificates.GetValueOrDefault(w[^1])?.Status
+                ?? all.Find(s => Convert.ToHexStringLower(s.Certificate) == w[^1]);
+            return one is null ? CliReply.Error("Certificate ID does not match any certificate.")
+                : new CliReply(w[3] == "base64" ? Convert.ToBase64String(one.Der) + "\n" : Text(one));
+        }
+
+        var s = new StringBuilder("# Certificate IDs\n");
+        foreach (var status in all)
+        {
+            // The hash of the issuer's name, that of its key, the serial number: each behind its head.
+            string id = Convert.ToHexString(status.Certificate);
+            s.Append("Certificate ID key : ").Append(id.ToLowerInvariant()).Append("\n Certificate ID:\n")
+                .Append("   Issuer Name Hash: ").Append(id.AsSpan(NameAt, HashLength))
+                .Append("\n   Issuer Key Hash: ").Append(id.AsSpan(KeyAt, HashLength))
+                .Append("\n   Serial Number: ").Append(id.AsSpan(KeyAt + HashLength + 4)).Append('\n');
+        }
+
+        return new CliReply(s.ToString());
+    }
+
+    private const int NameAt = 30, HashLength = 40, KeyAt = NameAt + HashLength + 4;
+
+    /// <summary>A new answer for the certificate that it is about.</summary>
+    public static CliReply Set(CliContext c, string[] w)
+    {
+        string? text = c.Session.Payload ?? w.ElementAtOrDefault(3);
+        if (text is not { Length: > 0 })
+        {
+            return CliReply.Error("'set ssl ocsp-response' expects response in base64 encoding.");
+        }
+
+        byte[] reply = new byte[text.Length];
+        if (!Convert.TryFromBase64String(text, reply, out int length))
+        {
+            return CliReply.Error("'set ssl ocsp-response' received invalid base64 encoded response.");
+        }
+
+        if (OcspResponse.Read(reply[..length]) is { } status
+            && (status.IsUnknown || status.Until <= DateTimeOffset.UtcNow))
+        {
+            return CliReply.Error(
+                $"OCSP single response: {(status.IsUnknown ? "certificate status is unknown" : "no longer valid")}.");
+        }
+
+        return CliCertificates.Store(c).SetStatus(reply[..length]) ? CliReply.Note("OCSP Response updated!")
+            : CliReply.Error("OCSP single response: Certificate ID does not match any certificate or issuer.");
+    }
+
+    /// <summary>How <c>ocsp-update</c> fares, the next to be asked for first.</summary>
+    public static CliReply Updates(CliContext c, string[] _) => new(
+        "OCSP Certid | Path | Next Update | Last Update | Successes | Failures | Last Update Status | "
+        + "Last Update Status (str)\n" + string.Concat(c.Plane.Statuses.All.OrderBy(static u => u.Next).Select(
+            static u => $"{Convert.ToHexStringLower(u.Query!.Id)} | {u.Path} | {Time(u.Next)} | {Time(u.Last)} | "
+                + $"{u.Successes} | {u.Failures} | {u.Result.Code} | {u.Result.Text}\n")));
+
+    private static string Time(DateTimeOffset? time) => time is { } known
+        ? Expressions.Samples.StrfTime.Format("%d/%b/%Y:%T %z", Linux.LocalTime.At(known), "") : "-";
+
+    /// <summary>Asks the issuer now; the log tells what came of it.</summary>
+    public static CliReply Update(CliContext c, string[] w)
+    {
+        if (w.Length < 4)
+        {
+            return CliReply.Error("'update ssl ocsp-response' expects a filename");
+        }
+
+        string? problem = CliCertificates.Store(c).Certificates.ContainsKey(w[3]) ? c.Plane.Statuses.Update(w[3])
+            : "Unknown certificate! 'update ssl ocsp-response' expects an already known certificate file name";
+        return problem is null ? CliReply.Done : CliReply.Error($"{problem}.\nCan't send ocsp request for {w[3]}!");
+    }
+
+    /// <summary>In words; an empty line would end the answer.</summary>
+    internal static string Text(OcspResponse? status) =>
+        status?.Print().Replace("\n\n", "\n \n", StringComparison.Ordinal) ?? "";
+}

@@ -1,0 +1,253 @@
+using System.Text;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Rules;
+using Buoy.Balancer.State;
+using Buoy.Http;
+using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// Requests that the balancer answers itself: body collected, answered off the shard, reply by mailbox.
+/// </summary>
+internal sealed unsafe class LocalResponder<TPoller>(
+    ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, Deadlines deadlines,
+    RuleStage stage, ResponseFilterStage filters, Wire<TPoller> wire)
+    where TPoller : struct, IPoller
+{
+    private readonly ShardContext _shard = shard;
+    private readonly Plane _plane = shard.Plane;
+    private readonly BalancerConfig _config = shard.Config;
+    private readonly Workspace _work = work;
+    private readonly HttpHead _head = work.Head;
+    private readonly byte* _scratch = work.Scratch;
+    private readonly byte* _headOut = work.HeadOut;
+    private readonly RuleStreams _streams = streams;
+    private readonly SessionAccounting _accounts = accounts;
+    private readonly Deadlines _deadlines = deadlines;
+    private readonly RuleStage _stage = stage;
+    private readonly ResponseFilterStage _filters = filters;
+    private readonly Wire<TPoller> _wire = wire;
+
+    /// <summary>By connection.</summary>
+    private readonly Dictionary<int, Pending> _pending = [];
+
+    private sealed record Pending(LocalRequest Request)
+    {
+        public int Filled { get; set; }
+    }
+
+    /// <summary>A request's head stands in the scratch buffer.</summary>
+    /// <param name="c">The stream.</param>
+    /// <param name="have">Bytes there.</param>
+    /// <param name="proxy">Whose page it asks for.</param>
+    public Outcome Begin(Stream* c, int have, int proxy)
+    {
+        if (proxy != c->Frontend)
+        {
+            _accounts.EnterBackend(c, proxy);
+        }
+
+        var headers = new List<KeyValuePair<string, string>>(_head.Count);
+        for (int i = 0; i < _head.Count; i++)
+        {
+            headers.Add(new(
+                Encoding.Latin1.GetString(HttpHead.Name(_scratch, _head.Fields[i])),
+                Encoding.Latin1.GetString(HttpHead.Value(_scratch, _head.Fields[i]))));
+        }
+
+        c->FrontendCounters[(int)Counter.Intercepted] += proxy == c->Frontend ? 1 : 0;
+        c->State = StreamState.Local;
+        if (_head.Chunked || _head.IsUnsized || _head.ContentLength > _work.HeadLimit)
+        {
+            return Outcome.Fail(413, 'P', 'R');
+        }
+
+        int length = (int)Math.Max(0, _head.ContentLength);
+        var request = new LocalRequest(
+            proxy,
+            Encoding.Latin1.GetString(_scratch + _head.Method, _head.MethodLength),
+            Encoding.Latin1.GetString(_scratch + _head.Target, _head.TargetLength),
+            headers,
+            new byte[length],
+            Sockets.Read(&c->Address))
+        {
+            Admin = _streams.Of(c) is { StatsAdmin: true }, Old = c->Has(StreamFlags.Http10),
+        };
+        int behind = have - _head.Length;
+        int body = Math.Min(length, behind);
+        new ReadOnlySpan<byte>(_scratch + _head.Length, body).CopyTo(request.Body);
+        if (behind > body)
+        {
+            _wire.KeepBeyond(&c->Client, _scratch + _head.Length + body, behind - body);
+        }
+
+        _pending[c->Client.Index] = new Pending(request) { Filled = body };
+        c->Client.Mode = body < length ? InMode.Collect : InMode.Done;
+        var next = OnEvent(c);
+        if (next.Next == Next.Wait && body == length)
+        {
+            Ask(c, request);
+        }
+
+        return next;
+    }
+
+    /// <summary>A client whose request is answered here is readable or writable.</summary>
+    public Outcome OnEvent(Stream* c)
+    {
+        if (c->Client.OutLength > 0)
+        {
+            return _wire.Flush(&c->Client) switch
+            {
+                SendResult.Sent => Next.Answered,
+                SendResult.Gone => Next.ClientGone,
+                _ => Next.Wait,
+            };
+        }
+
+        if (c->Client.Has(LinkFlags.Error))
+        {
+            return new Outcome(Next.Abort, phase: 'D');
+        }
+
+        while (c->Client.Mode == InMode.Collect && c->Client.Has(LinkFlags.ReadReady))
+        {
+            var pending = _pending[c->Client.Index];
+            nint r = _wire.Read(&c->Client, _scratch, pending.Request.Body.Length - pending.Filled);
+            if (r == -EAGAIN)
+            {
+                break;
+            }
+
+            if (r <= 0)
+            {
+                return new Outcome(Next.Abort, phase: 'R');
+            }
+
+            CountIn(c, r);
+            new ReadOnlySpan<byte>(_scratch, (int)r).CopyTo(pending.Request.Body.AsSpan(pending.Filled));
+            pending.Filled += (int)r;
+            if (pending.Filled == pending.Request.Body.Length)
+            {
+                c->Client.Mode = InMode.Done;
+                Ask(c, pending.Request);
+                return Next.Wait;
+            }
+        }
+
+        _deadlines.Arm(c);
+        return Next.Wait;
+    }
+
+    private void Ask(Stream* c, LocalRequest request)
+    {
+        int index = c->Client.Index;
+        int generation = c->Client.Generation;
+        var local = _plane.Local!;
+        var mailbox = _plane.Mailboxes[_shard.Id];
+        ThreadPool.UnsafeQueueUserWorkItem(
+            _ => local.Respond(
+                request,
+                (bytes, close) => mailbox.Post(new Command(CommandKind.Reply, index, generation, close, bytes))),
+            null);
+    }
+
+    /// <summary>The stream that still waits for its answer; null = it is gone.</summary>
+    public Stream* Asker(int index, int generation)
+    {
+        var c = (Stream*)_shard.Clients[index];
+        return c->Client.Kind != LinkKind.Client || c->Client.Generation != generation || c->Client.Has(LinkFlags.Dead)
+            || c->State != StreamState.Local || c->Has(StreamFlags.Answered) || c->Client.Mode == InMode.Collect
+            ? null : c;
+    }
+
+    public Outcome Send(Stream* c, byte[] reply, bool close)
+    {
+        _pending.Remove(c->Client.Index);
+        if (_streams.Of(c) is { } st && !RunAfter(c, st, ref reply))
+        {
+            return Outcome.Fail(500, 'P', 'R');
+        }
+
+        if (reply.Length > 12 && int.TryParse(reply.AsSpan(9, 3), out int status))
+        {
+            c->Status = (short)status;
+            CountStatus(c, status);
+        }
+
+        bool isLeaving = _shard.Draining || _shard.Leaving.Contains(c);
+        if (isLeaving && !close && c->Client.Has(LinkFlags.CloseAfter) && !c->Client.Has(LinkFlags.Stream))
+        {
+            reply = WithCloseField(reply);
+        }
+
+        c->Flags |= StreamFlags.Answered;
+        c->Client.Flags |= close ? LinkFlags.CloseAfter : LinkFlags.None;
+        c->QueueAt = c->ConnectAt = c->RequestAt;
+        c->ResponseAt = _shard.Now;
+        CountOwn(c, reply);
+        fixed (byte* p = reply)
+        {
+            return _wire.Send(&c->Client, p, reply.Length) ? Next.Answered : Next.ClientGone;
+        }
+    }
+
+    /// <summary>A client that is not told of the close would send its next request into it.</summary>
+    private static byte[] WithCloseField(byte[] reply)
+    {
+        int end = reply.AsSpan().IndexOf("\r\n\r\n"u8);
+        if (end < 0 || reply.AsSpan(0, end).IndexOf("connection: close"u8) >= 0)
+        {
+            return reply;
+        }
+
+        return [.. reply.AsSpan(0, end), .. "\r\nconnection: close"u8, .. reply.AsSpan(end)];
+    }
+
+    /// <summary>
+    /// http-after-response rules and compression apply to the built-in pages too. False where a rule fails.
+    /// </summary>
+    private bool RunAfter(Stream* c, StreamRules st, ref byte[] reply)
+    {
+        bool wanted = st.Compression != Filters.CompressionAlgorithm.None
+            || _config.Proxies[c->Frontend].Rules is { AfterResponse.Length: > 0 }
+            || (c->Backend >= 0 && _config.Proxies[c->Backend].Rules is { AfterResponse.Length: > 0 });
+        int length = reply.AsSpan().IndexOf("\r\n\r\n"u8) + 4;
+        if (!wanted || length < 4 || length > _work.HeadLimit)
+        {
+            return true;
+        }
+
+        reply.AsSpan(0, length).CopyTo(new Span<byte>(_scratch, _work.ScratchSize));
+        if (_head.ParseResponse(_scratch, length) != ParseResult.Complete)
+        {
+            return true;
+        }
+
+        var run = _streams.FillScope(c, st);
+        run.Scope.Response.LoadResponse(_head, _scratch);
+        if (!_stage.RunAfterResponse(c, run, st)
+            || run.Scope.Response.HeadSize() + HeaderRewriter.Reserve > _work.ScratchSize)
+        {
+            return false;
+        }
+
+        var body = _filters.EncodePage(c, run, st, reply.AsSpan(length));
+        var w = new HeaderWriter(_headOut);
+        HeaderRewriter.WriteResponse(ref w, run.Scope.Response, hopByHop: true);
+        w.End();
+        reply = [.. new ReadOnlySpan<byte>(_headOut, w.Length), .. body];
+        return true;
+    }
+
+    /// <summary>A client left.</summary>
+    public void Forget(Stream* c)
+    {
+        if (c->State == StreamState.Local)
+        {
+            _pending.Remove(c->Client.Index);
+        }
+    }
+}

@@ -1,0 +1,471 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Balance;
+using Buoy.Balancer.State;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// Connects to other servers beside the one that does not answer. A machine that vanished says nothing, and whoever
+/// waits for it waits as long as <c>timeout connect</c>. Where the balancing is free to choose, a connect without an
+/// answer after a few round trips (<see cref="ServerLatency"/>) is joined by one to the next server. Who answers first
+/// has the stream, which counts as a redispatch. A hedge saves time and decides nothing: a slow connect is no failure.
+/// <code>
+///   the stream's own ──── answers ────► Connected; the others are closed
+///        │ silent, or refuses
+///        └► another one ── answers ──► the stream's own; the former is late
+///                                        └─ answers, or never does ─► closed: so a far server is told from a dead one
+/// </code>
+/// Attempts beside <see cref="Stream.ServerLink"/> are chained at the client's <see cref="Link.ListNext"/>, the last
+/// one first. Each has a place at its server, also a late one.
+/// </summary>
+internal sealed unsafe class HedgedConnects<TPoller>(
+    ShardContext shard, ServerChooser chooser, ServerSockets sockets, SniNames names, Wire<TPoller> wire,
+    TimerWheel wheel, RuleStreams streams)
+    where TPoller : struct, IPoller
+{
+    /// <summary>The kernel asks a late server once more, and gives up two seconds after that.</summary>
+    private const int LateRepeats = 1;
+
+    /// <summary>The other servers are full: one may have a place by then, ms.</summary>
+    private const int FullMs = 30;
+
+    /// <summary>What depends on the address from which an attempt comes.</summary>
+    private const StreamFlags Protection = StreamFlags.MayLeave | StreamFlags.Reason;
+
+    private readonly ShardContext _shard = shard;
+    private readonly Plane _plane = shard.Plane;
+    private readonly BalancerConfig _config = shard.Config;
+    private readonly ServerLatency? _reach = shard.Plane.State.Reach;
+    private readonly ServerChooser _chooser = chooser;
+    private readonly ServerSockets _sockets = sockets;
+    private readonly SniNames _names = names;
+    private readonly Wire<TPoller> _wire = wire;
+    private readonly TimerWheel _wheel = wheel;
+    private readonly RuleStreams _streams = streams;
+    private readonly HedgeServerLoad _others = new(shard);
+
+    /// <summary>By server: is the answer to a late attempt awaited? One tells enough.</summary>
+    private readonly bool[] _late = new bool[shard.Servers.Count];
+
+    /// <summary>The backends of these can be chosen from freely, by proxy.</summary>
+    private readonly bool[] _free = [.. shard.Config.Proxies.Select(IsFree)];
+
+    /// <summary>
+    /// Nobody minds which server it is, an attempt may be repeated, and what is to be sent names none of them. With
+    /// <c>balance first</c> it matters: people use that to keep all clients on one database.
+    /// </summary>
+    public static bool IsFree(ProxyConfig proxy) => proxy is { HasBackend: true, SendNameHeader: null, Retries: > 0 }
+        && proxy.Balance is { TakesTurns: true, Algorithm: not "first" }
+        && (proxy.RetryOn & RetryOn.ConnectFailure) != 0;
+
+    /// <summary>The load of servers as a picker sees it that is to pass over those that are of no use now.</summary>
+    private sealed class HedgeServerLoad(ShardContext shard) : IServerLoad
+    {
+        private Stream* _for;
+
+        /// <summary>One that could take the stream has no place for it.</summary>
+        public bool AreFull { get; private set; }
+
+        public void Begin(Stream* c)
+        {
+            _for = c;
+            AreFull = false;
+        }
+
+        public int Connections(int server) =>
+            Math.Max(shard.Plane.Connections(server), IsOut(server) ? 1 : 0);
+
+        public long LastChange(int server) => shard.Plane.LastChange(server);
+
+        public int NextTurn(int backend, int length, int loop) => shard.Plane.NextTurn(backend, length, loop);
+
+        public ref uint Turn(int backend) => ref shard.Plane.Turn(backend);
+
+        public int Limit(int server)
+        {
+            if (IsOut(server))
+            {
+                return 1;
+            }
+
+            int limit = shard.Plane.Limit(server);
+            AreFull |= limit > 0 && shard.Plane.Connections(server) >= limit;
+            return limit;
+        }
+
+        private bool IsOut(int server)
+        {
+            if (server == _for->Server || server == _for->Avoid
+                || shard.Config.Servers[server] is { Socks4: not null } or { Redirect: not null }
+                || shard.Plane.State.Reach!.IsUnresponsive(server, shard.Now))
+            {
+                return true;
+            }
+
+            for (var s = _for->Client.ListNext; s != null; s = s->ListNext)
+            {
+                if (s->Server == server)
+                {
+                    return true;
+                }
+            }
+
+            return false;
+        }
+    }
+
+    /// <summary>A stream has begun to connect to its server.</summary>
+    public void Begin(Stream* c)
+    {
+        if (MayMove(c))
+        {
+            _wheel.FileNoLaterThan(&c->Client, _shard.Now + _reach!.HedgeDelay(c->Server, _shard.Now));
+        }
+    }
+
+    /// <summary>
+    /// Neither persistence nor a rule wants this server, and it is asked itself: the silence of a proxy on the way to
+    /// it says nothing of it.
+    /// </summary>
+    private bool MayMove(Stream* c) => _reach is not null && _free[c->Backend] && c->Persist < 0
+        && _streams.RetriesOf(c) > 0 && _config.Servers[c->Server].Socks4 is null
+        && !(c->LastServer > 0 && _config.Proxies[c->Backend].PreferLastServer);
+
+    /// <summary>A stream that connects waits already: is it time to ask another server?</summary>
+    public void Check(Stream* c)
+    {
+        if (c->ServerLink == null || !MayMove(c))
+        {
+            return;
+        }
+
+        var last = c->Client.ListNext != null ? c->Client.ListNext : c->ServerLink;
+        long due = last->LastActivity + _reach!.HedgeDelay(last->Server, _shard.Now);
+        if (_shard.Now < due)
+        {
+            _wheel.FileNoLaterThan(&c->Client, due);
+            return;
+        }
+
+        if (!Sockets.IsConnecting(last->Fd))
+        {
+            // It answered. Where much happens at once the event is still on its way.
+            return;
+        }
+
+        if (!_reach.IsUnresponsive(last->Server, _shard.Now))
+        {
+            _reach.Missed(last->Server, _shard.Now);
+        }
+
+        // A second attempt is optional, so it takes no descriptor that another client needs.
+        if (_shard.IsShortOfDescriptors || (!AskAnother(c) && _others.AreFull))
+        {
+            _wheel.FileNoLaterThan(&c->Client, _shard.Now + FullMs);
+        }
+    }
+
+    /// <summary>Begins to connect to the next server that is of use; false where there is none, or no place.</summary>
+    private bool AskAnother(Stream* c)
+    {
+        // Those in the queue came later than it did: it takes a place before them.
+        int server;
+        while ((server = Next(c)) >= 0 && _plane.TakePlace(server))
+        {
+            if (Connect(c, server))
+            {
+                _wheel.FileNoLaterThan(&c->Client, _shard.Now + _reach!.HedgeDelay(server, _shard.Now));
+                return true;
+            }
+
+            _reach!.Missed(server, _shard.Now);
+            GiveBack(server);
+        }
+
+        return false;
+    }
+
+    private int Next(Stream* c)
+    {
+        _others.Begin(c);
+        return _chooser.Another(c, _others);
+    }
+
+    private bool Connect(Stream* c, int server)
+    {
+        // The socket is made for the stream at that server; the stream stays where it is.
+        int own = c->Server;
+        var flags = c->Flags;
+        c->Server = server;
+        int fd = _sockets.Open(c, out _);
+        var leaves = c->Flags & Protection;
+        c->Server = own;
+        c->Flags = flags;
+        if (fd < 0)
+        {
+            return false;
+        }
+
+        var s = _wire.TakeServer(fd, server, kept: c->Has(StreamFlags.Http));
+        _sockets.SetEpoch(s, _sockets.LastEpoch);
+        s->Peer = &c->Client;
+        s->OwnerFlags = (uint)leaves;
+        if (!_wire.Watch(s, connecting: true))
+        {
+            _wire.Close(s);
+            return false;
+        }
+
+        s->ListNext = c->Client.ListNext;
+        c->Client.ListNext = s;
+        _plane.State.Counters.Block(_shard.Id, _plane.State.Counters.Server(server))[(int)Counter.ConnectAttempts]++;
+        c->BackendCounters[(int)Counter.ConnectAttempts]++;
+        return true;
+    }
+
+    /// <summary>
+    /// An event of an attempt that is not its stream's own. True: it answered first, and is its stream's own from now
+    /// on.
+    /// </summary>
+    public bool Takes(Link* s, uint events)
+    {
+        bool failed = (events & (EPOLLERR | EPOLLHUP)) != 0;
+        if (!failed && (events & EPOLLOUT) == 0)
+        {
+            return false;
+        }
+
+        if (failed)
+        {
+            _reach!.Missed(s->Server, _shard.Now);
+        }
+
+        var c = (Stream*)s->Peer;
+        if (c == null)
+        {
+            if (!failed)
+            {
+                _reach!.OnConnected(s->Server, _shard.Now - s->LastActivity);
+            }
+
+            if (s->OwnerFlags != 0)
+            {
+                Report(s, failed);
+            }
+
+            _late[s->Server] = false;
+            Drop(s);
+            return false;
+        }
+
+        Unchain(c, s);
+        if (failed || Volatile.Read(ref _shard.Servers[s->Server].Eligible) != 1)
+        {
+            Drop(s);
+            Check(c);
+            return false;
+        }
+
+        var former = c->ServerLink;
+
+        // The server may ignore only the floating IP. It would then lose every race, and be blamed for that.
+        bool wasFloating = c->Has(StreamFlags.MayLeave);
+        _ = wasFloating ? _plane.Splices!.Sources.Doubt(c) : null;
+        Replace(c, s);
+        if (wasFloating || !KeepForObserver(former))
+        {
+            Leave(former);
+        }
+
+        return true;
+    }
+
+    /// <summary>
+    /// <c>observe</c> must see what it would have seen without a hedge, so the attempt goes on until
+    /// <c>timeout connect</c>. Its <see cref="Link.OwnerFlags"/> mark it.
+    /// </summary>
+    private bool KeepForObserver(Link* s)
+    {
+        var server = _config.Servers[s->Server];
+        int timeout = _config.Proxies[server.Proxy].Timeouts.Connect ?? 0;
+        if (server.Observe == ObserveMode.None
+            || setsockopt(s->Fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout, sizeof(int)) != 0)
+        {
+            return false;
+        }
+
+        s->Peer = null;
+        s->OwnerFlags = 1;
+        return true;
+    }
+
+    private void Report(Link* s, bool failed)
+    {
+        if (failed)
+        {
+            bool timedOut = Linux.TcpSequenceState.Option(s->Fd, SOL_SOCKET, SO_ERROR) == ETIMEDOUT;
+            _plane.State.Observer?.ConnectFailed(s->Server, timedOut);
+        }
+        else
+        {
+            _plane.State.Observer?.Connected(s->Server);
+        }
+    }
+
+    /// <summary>
+    /// The stream's own attempt was refused, and is closed. True where another server is asked: the stream is there
+    /// now. With option redispatch it goes to one as well, and the original's way.
+    /// </summary>
+    public bool Replaces(Stream* c)
+    {
+        if (!MayMove(c))
+        {
+            return false;
+        }
+
+        int server = c->Server;
+        _reach!.Missed(server, _shard.Now);
+        if (c->Client.ListNext == null && (_config.Proxies[c->Backend].Redispatch != 0 || !AskAnother(c)))
+        {
+            return false;
+        }
+
+        var s = c->Client.ListNext;
+        Unchain(c, s);
+        Replace(c, s);
+        GiveBack(server);
+        return true;
+    }
+
+    /// <summary>A ClientHello and nothing after it: a server may have acted on early data (RFC 8446, 8).</summary>
+    public static bool IsHello(byte* data, int length)
+    {
+        const byte Handshake = 22, ClientHello = 1, RecordHeader = 5;
+        return length > RecordHeader && data[0] == Handshake && data[1] == 3 && data[RecordHeader] == ClientHello
+            && length <= RecordHeader + ((data[3] << 8) | data[4]);
+    }
+
+    /// <summary>What was held for the server may have to be said to another one.</summary>
+    public bool Keeps(Stream* c) => _reach is not null && !c->Has(StreamFlags.Http) && _free[c->Backend]
+        && IsHello(c->Hold, c->HoldLength);
+
+    /// <summary>
+    /// The server took the connection and ended it without a word: its process stops or died. Nobody has acted on a TLS
+    /// hello, so another server gets it. True: the stream waits for that one, and its former connection is closed.
+    /// </summary>
+    public bool Repeats(Stream* c)
+    {
+        var s = c->ServerLink;
+        if (c->HoldLength == 0 || c->BytesOut > 0 || c->Has(StreamFlags.Http | StreamFlags.Logged) || s == null
+            || c->Client.Mode != InMode.Raw || c->Client.Has(LinkFlags.InEnd | LinkFlags.Error)
+            || c->Retries >= _streams.RetriesOf(c) || !MayMove(c))
+        {
+            return false;
+        }
+
+        int server = c->Server;
+        if (!AskAnother(c))
+        {
+            return false;
+        }
+
+        c->Retries++;
+        c->ServerLink = null;
+        s->Peer = null;
+        _wire.Close(s);
+        var next = c->Client.ListNext;
+        Unchain(c, next);
+        Move(c, next);
+        GiveBack(server);
+        return true;
+    }
+
+    /// <summary>The stream's own attempt was answered.</summary>
+    public void OnResponse(Stream* c)
+    {
+        _reach?.OnConnected(c->Server, _shard.Now - c->ServerLink->LastActivity);
+        End(c);
+    }
+
+    /// <summary>The stream connects no more, or anew: nobody else is asked for it.</summary>
+    public void End(Stream* c)
+    {
+        while (c->Client.ListNext != null)
+        {
+            var s = c->Client.ListNext;
+            Unchain(c, s);
+            Leave(s);
+        }
+    }
+
+    /// <summary>It uses up no retry: those must last as long as without a hedge while all servers restart.</summary>
+    private void Replace(Stream* c, Link* s)
+    {
+        c->Hedged++;
+        _reach!.CountReplacement();
+        Move(c, s);
+    }
+
+    private void Move(Stream* c, Link* s)
+    {
+        StreamCounters.CountRedispatch(c, c->ServerCounters);
+        StreamCounters.Depart(c);
+        c->Server = s->Server;
+        c->ServerLink = s;
+        c->ServerCounters = _plane.State.Counters.Block(_shard.Id, _plane.State.Counters.Server(s->Server));
+        c->Flags = (c->Flags & ~Protection) | (StreamFlags)s->OwnerFlags;
+        s->OwnerFlags = 0;
+        StreamCounters.Arrive(c);
+        _names.Choose(c, c->Hold, c->HoldLength);
+        c->ServerCounters[(int)Counter.Selected]++;
+        c->BackendCounters[(int)Counter.Selected]++;
+    }
+
+    private static void Unchain(Stream* c, Link* s)
+    {
+        var at = &c->Client;
+        while (at->ListNext != s)
+        {
+            at = at->ListNext;
+        }
+
+        at->ListNext = s->ListNext;
+        s->ListNext = null;
+    }
+
+    /// <summary>An attempt that its stream has no use for: closed, or late.</summary>
+    private void Leave(Link* s)
+    {
+        s->Peer = null;
+        s->OwnerFlags = 0;
+        int repeats = LateRepeats;
+        if (!_late[s->Server] && _reach!.IsUnresponsive(s->Server, _shard.Now)
+            && setsockopt(s->Fd, IPPROTO_TCP, TCP_SYNCNT, &repeats, sizeof(int)) == 0)
+        {
+            _late[s->Server] = true;
+            return;
+        }
+
+        Drop(s);
+    }
+
+    private void Drop(Link* s)
+    {
+        // The server may have taken it by now: a connection that ends at once without a word looks like a client's.
+        Sockets.ResetAtClose(s->Fd);
+        s->Peer = null;
+        _wire.Close(s);
+        GiveBack(s->Server);
+    }
+
+    private void GiveBack(int server)
+    {
+        _plane.RemoveConnection(server);
+        int backend = _config.Servers[server].Proxy;
+        if (Volatile.Read(ref _plane.Waiting[backend]) > 0)
+        {
+            _plane.Mailboxes[_shard.Id].Post(new Command(CommandKind.Serve, backend));
+        }
+    }
+}

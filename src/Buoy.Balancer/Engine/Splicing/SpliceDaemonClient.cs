@@ -1,0 +1,229 @@
+using System.Globalization;
+using Buoy.Balancer.Configuration;
+using Buoy.Linux;
+using Buoy.Splice;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// The balancer's end of the channel to the node's daemon, which has the kernel pass streams on and keeps them alive
+/// when this process or the node is not (<see cref="Buoy.Splice"/>). Shared by all shards, with a thread of its own.
+/// </summary>
+internal sealed unsafe class SpliceDaemonClient : IDisposable
+{
+    private const string Variable = "BUOY_SPLICE_FD";
+    private const int FirstMessageMs = 250, IsListening = 30;
+    private readonly Plane _plane;
+    private readonly int _listener;
+    private readonly EventLoop _loop = new();
+    private readonly SpliceFindings _findings;
+    private readonly Thread _thread;
+    private readonly byte[] _buffer = new byte[SpliceChannel.BufferBytes];
+
+    /// <summary>Shards send offers themselves, and must not meet a descriptor that was closed meanwhile.</summary>
+    private readonly Lock _sending = new();
+    private int _channel = -1;
+    private SpliceOutbox? _outbox;
+    private SpliceEntry[] _binds = [];
+
+    /// <summary>Until when streams wait for the daemon to name its addresses; 0: it has, or there is none.</summary>
+    private long _untoldUntil;
+
+    private SpliceDaemonClient(Plane plane, int listener)
+    {
+        (_plane, _listener) = (plane, listener);
+        Sources = new SpliceSources(plane.State, _loop);
+        _findings = new SpliceFindings(plane.State.Config, Sources, _loop, message => _outbox?.Send(message));
+        Sources.OnProbe(_findings.ReportSoon);
+        _loop.Add(listener, PollEvents.Readable, _ => Accept());
+        Accept();
+        _untoldUntil = _channel >= 0 ? MonotonicMs() + FirstMessageMs : 0;
+        _thread = new Thread(_loop.Run, 256 * 1024) { IsBackground = true, Name = "buoy-splice" };
+        _thread.Start();
+    }
+
+    /// <summary>From where streams connect to their servers.</summary>
+    public SpliceSources Sources { get; }
+
+    /// <summary>Where a daemon started this process; null: streams stay here.</summary>
+    public static SpliceDaemonClient? Open(Plane plane)
+    {
+        if (!int.TryParse(Environment.GetEnvironmentVariable(Variable), CultureInfo.InvariantCulture, out int fd)
+            || fd <= 2)
+        {
+            return null;
+        }
+
+        // A daemon of release 0.1.0 gives a connected socket, and speaks another version.
+        if (TcpSequenceState.Option(fd, SOL_SOCKET, IsListening) == 0 || ControlSocket.Adopt(fd) != 0)
+        {
+            return null;
+        }
+
+        if (plane.State.Config.Proxies.Any(static p => p is { HasBackend: true, Mode: ProxyMode.Tcp, Udp: null }))
+        {
+            return new SpliceDaemonClient(plane, fd);
+        }
+
+        _ = close(fd);
+        return null;
+    }
+
+    /// <summary>The stream had better connect in a moment: then it is known whether it can leave.</summary>
+    public bool IsAboutToKnow(Stream* c, long now) => SpliceSources.IsPlain(c)
+        && (now < Volatile.Read(ref _untoldUntil) || Sources.IsPending(c, now));
+
+    /// <summary>Hands two sockets over; the caller closes its own descriptors then. False: the stream stays.</summary>
+    public bool Offer(SpliceMessage offer)
+    {
+        if (!Sources.Ports.Reserve(offer.Path, offer.Ports.First))
+        {
+            return false;
+        }
+
+        lock (_sending)
+        {
+            if (_channel >= 0 && SpliceChannel.Send(_channel, offer) == 0)
+            {
+                return true;
+            }
+        }
+
+        Sources.Ports.Free(offer.Path, offer.Ports.First);
+        return false;
+    }
+
+    /// <summary>Tells the daemon something; from any thread.</summary>
+    public void Send(SpliceMessage message) => _loop.Post(() => _outbox?.Send(message));
+
+    /// <summary>This balancer adopts the connections of its ports, or it leaves them to the next one.</summary>
+    public void Serve(bool serves) => _loop.Post(() =>
+    {
+        var config = _plane.State.Config;
+        _binds = !serves ? [] :
+        [
+            .. config.Binds.Where(static b => b.EndPoint is not null)
+                .Where(b => config.Proxies[b.Proxy] is { Disabled: false, Mode: ProxyMode.Tcp })
+                .Select(static b => new SpliceEntry(WireAddress.Of(b.EndPoint!.Address), b.EndPoint.Port)),
+        ];
+        _outbox?.Send(new SpliceMessage(SpliceMessageKind.Serving) { Entries = _binds });
+    });
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        Send(new SpliceMessage(SpliceMessageKind.Leaving));
+        _loop.Post(_loop.Stop);
+        _thread.Join();
+        _loop.Dispose();
+        _ = close(_channel);
+        _ = close(_listener);
+    }
+
+    private void Accept()
+    {
+        while (_loop.Accept(_listener) is >= 0 and var fd)
+        {
+            // The end of the former daemon may be unread.
+            ReceiveMessages();
+            if (_channel >= 0)
+            {
+                _ = close(fd);
+                continue;
+            }
+
+            _outbox = new SpliceOutbox(
+                fd, room => _loop.Modify(fd, PollEvents.Readable | (room ? PollEvents.Writable : 0)));
+            _loop.Add(fd, PollEvents.Readable, _ => ReceiveMessages());
+            _outbox.Send(new SpliceMessage(SpliceMessageKind.Serving) { Entries = _binds });
+            Sources.Ports.FreeAll();
+            _channel = fd;
+        }
+    }
+
+    private void ReceiveMessages()
+    {
+        bool closed = false;
+        _outbox?.Flush();
+        while (_channel >= 0 && SpliceChannel.Receive(_channel, _buffer, out closed) is { } message)
+        {
+            switch (message.Kind)
+            {
+                case SpliceMessageKind.Fronts:
+                    Use(message.ReadFronts(), message.NamesPaths);
+                    break;
+                case SpliceMessageKind.Port when message.Flag:
+                    _ = Sources.Ports.Reserve(message.Path, message.Ports.First);
+                    break;
+                case SpliceMessageKind.Port:
+                    Sources.Ports.Free(message.Path, message.Ports.First);
+                    break;
+                case SpliceMessageKind.Census:
+                    PostAll(new Command(CommandKind.SpliceCensus, Payload: new SpliceTally(this, _plane.State.Shards)));
+                    break;
+                case SpliceMessageKind.Adopt or SpliceMessageKind.Ended or SpliceMessageKind.Returned:
+                    // Adopted streams carry no traffic here, so the first shard has them all.
+                    int shard = (message.Tag & SpliceMessage.Adopted) != 0 ? 0 : SessionList.ShardOf((long)message.Tag);
+                    _plane.Mailboxes.ElementAtOrDefault(shard)
+                        ?.Post(new Command(CommandKind.Spliced, Payload: message));
+                    break;
+            }
+        }
+
+        if (closed)
+        {
+            Lose();
+        }
+    }
+
+    /// <summary>The streams go on in the kernel. The next daemon has them adopted again.</summary>
+    private void Lose()
+    {
+        _loop.Remove(_channel);
+        _outbox!.Dispose();
+        _outbox = null;
+        lock (_sending)
+        {
+            _ = close(_channel);
+            _channel = -1;
+        }
+
+        Use(ProtectionScope.None, namesPaths: false);
+        PostAll(new Command(CommandKind.SpliceLost));
+    }
+
+    private void Use(ProtectionScope fronts, bool namesPaths)
+    {
+        Sources.Use(fronts, namesPaths);
+        _findings.ReportSoon();
+        Volatile.Write(ref _untoldUntil, 0);
+    }
+
+    private void PostAll(in Command command)
+    {
+        foreach (var mailbox in _plane.Mailboxes)
+        {
+            mailbox.Post(command);
+        }
+    }
+}
+
+/// <summary>Unprotected streams by address and reason. The last shard that adds its own tells the daemon.</summary>
+internal sealed class SpliceTally(SpliceDaemonClient desk, int shards)
+{
+    private readonly List<SpliceEntry> _entries = [];
+    private int _missing = shards;
+
+    public void Add(Dictionary<(WireAddress Front, UnprotectedReason Reason), int> counts)
+    {
+        lock (_entries)
+        {
+            _entries.AddRange(counts.Select(static c => new SpliceEntry(c.Key.Front, c.Value, (int)c.Key.Reason)));
+            if (--_missing == 0)
+            {
+                desk.Send(new SpliceMessage(SpliceMessageKind.Census) { Entries = [.. _entries] });
+            }
+        }
+    }
+}

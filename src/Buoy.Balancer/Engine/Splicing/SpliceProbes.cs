@@ -1,0 +1,281 @@
+using System.Net;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.State;
+using Buoy.Linux;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// Finds out, with one short connection each, which servers respond to which floating IP. A stream that connects
+/// without that knowledge ends with its node, and many come just when it is missing: after a start or a failover, and
+/// when a server is back. There may be thousands of trials. So they are paced, and a stream's own trial goes first.
+/// </summary>
+/// <param name="loop">Where the trials run. Any thread may ask for them.</param>
+/// <param name="nextPort">A port that this node may give away.</param>
+/// <param name="isWanted">Whether a server, by index and address, may still be connected from a floating IP.</param>
+internal sealed unsafe class SpliceProbes(
+    BalancerState state, EventLoop loop, Func<IPAddress, IPEndPoint, int> nextPort,
+    Func<SpliceProbes.ProbedIp, int, IPAddress, bool> isWanted)
+{
+    /// <summary>How long streams wait for a response, ms. A firewall that drops it costs that once.</summary>
+    private const int WaitMs = 50;
+
+    /// <summary>How long they wait in all, if the loop is late.</summary>
+    private const int MaxWaitMs = 250;
+
+    /// <summary>Only the route to an address of this node has so large an MTU.</summary>
+    private const int LoopbackMtu = 65_535;
+
+    private const int ProbeMs = 1000, FirstPauseMs = 250, MaxPauseMs = 30_000, BatchSize = 16, BatchMs = 16;
+    private readonly Target?[] _targets = new Target?[state.Servers.Count];
+    private readonly Queue<SourceProbe> _due = [];
+    private EventLoop.LoopTimer? _nextBatch;
+
+    /// <summary>Called on the loop when a trial has a result.</summary>
+    public Action? Concluded { get; set; }
+
+    /// <summary>A floating IP, from its arrival on this node until it leaves.</summary>
+    public sealed class ProbedIp(IPAddress address, int servers)
+    {
+        public IPAddress Address => address;
+
+        /// <summary>By server.</summary>
+        public SourceProbe?[] Trials { get; } = new SourceProbe?[servers];
+    }
+
+    /// <summary>A server, while it keeps its address.</summary>
+    public sealed class Target(int server, IPEndPoint? at)
+    {
+        /// <summary>Changes with the server's state.</summary>
+        public volatile int Generation;
+
+        /// <summary>The last trial's connection: the server's TCP options and MSS.</summary>
+        public TcpInfo Info;
+
+        public int Server => server;
+
+        /// <summary>Null: its streams never leave.</summary>
+        public IPEndPoint? At => at;
+    }
+
+    /// <summary>Whether one server responds to one floating IP. It is repeated until the server does.</summary>
+    public sealed class SourceProbe(ProbedIp front, Target target)
+    {
+        public volatile bool Responds;
+        public volatile bool IsWorthWaiting = true;
+
+        /// <summary>NAT leads from an address of this node to the server, as to a container's published port.</summary>
+        public volatile bool IsTranslated;
+
+        /// <summary>When a stream first waited for it; 0: none has.</summary>
+        public long AwaitedSince;
+
+        /// <summary>When the server responded.</summary>
+        public long RespondedAt;
+
+        /// <summary>It follows a connect without a response, so it may fail only because the server is down.</summary>
+        public bool FollowsSilence { get; init; }
+
+        public ProbedIp ProbedIp => front;
+
+        public Target Target => target;
+
+        public int Generation { get; } = target.Generation;
+
+        public bool IsDue { get; set; } = true;
+
+        public int PauseMs { get; set; } = FirstPauseMs;
+    }
+
+    /// <summary>A server's address; null: it has none that is fixed.</summary>
+    public static IPEndPoint? AddressOf(ServerSlot slot) =>
+        slot is { Family: AF_INET or AF_INET6, MapPort: 0, AnyAddress: 0 }
+            ? new IPEndPoint(
+                new IPAddress(new ReadOnlySpan<byte>(slot.Address, slot.Family == AF_INET ? 4 : 16)), slot.Port)
+            : null;
+
+    /// <summary>Tries all servers from a floating IP that has arrived.</summary>
+    public void TryAll(ProbedIp front)
+    {
+        for (int server = 0; server < Math.Min(_targets.Length, state.Config.Servers.Count); server++)
+        {
+            _ = Of(front, TargetOf(server));
+        }
+    }
+
+    /// <summary>Whether a stream should wait for a trial. If so, the trial begins at once.</summary>
+    public bool Await(SourceProbe trial, long now)
+    {
+        if (!trial.IsWorthWaiting)
+        {
+            return false;
+        }
+
+        if (Interlocked.CompareExchange(ref trial.AwaitedSince, now, 0) == 0)
+        {
+            Hurry(trial);
+        }
+
+        return now - Volatile.Read(ref trial.AwaitedSince) < MaxWaitMs;
+    }
+
+    public Target TargetOf(int server)
+    {
+        var target = Volatile.Read(ref _targets[server]);
+        int generation = Volatile.Read(ref state.Servers[server].Generation);
+        if (target?.Generation == generation)
+        {
+            return target;
+        }
+
+        var at = AddressOf(server);
+        if (target is not null && Equals(target.At, at))
+        {
+            target.Generation = generation;
+            return target;
+        }
+
+        _ = Interlocked.CompareExchange(ref _targets[server], new(server, at) { Generation = generation }, target);
+        return Volatile.Read(ref _targets[server])!;
+    }
+
+    /// <summary>What is known now; null: the server is not to be connected from that floating IP.</summary>
+    public SourceProbe? Of(ProbedIp front, Target target)
+    {
+        if (target.At?.Address is not { } at || at.AddressFamily != front.Address.AddressFamily
+            || !isWanted(front, target.Server, at))
+        {
+            return null;
+        }
+
+        var old = Volatile.Read(ref front.Trials[target.Server]);
+        return old?.Target == target && (old.Responds || old.Generation == target.Generation) ? old
+            : Renew(old, new SourceProbe(front, target));
+    }
+
+    /// <summary>A connect from the floating IP has no response. An older result is void.</summary>
+    /// <param name="since">When that connect began.</param>
+    public SourceProbe? Doubt(SourceProbe trial, long since) => trial.Responds && trial.RespondedAt <= since
+        ? Renew(trial, new SourceProbe(trial.ProbedIp, trial.Target) { FollowsSilence = true }) : trial;
+
+    /// <summary>The server has accepted the node's address in place of the floating IP, so it is up.</summary>
+    /// <param name="since">When that connect began.</param>
+    public void Recheck(SourceProbe trial, long since)
+    {
+        if (trial.Responds ? trial.RespondedAt <= since : trial.FollowsSilence)
+        {
+            _ = Renew(trial, new SourceProbe(trial.ProbedIp, trial.Target));
+        }
+    }
+
+    private SourceProbe? Renew(SourceProbe? old, SourceProbe next)
+    {
+        if (Interlocked.CompareExchange(ref next.ProbedIp.Trials[next.Target.Server], next, old) is var other
+            && other != old)
+        {
+            return other?.Target == next.Target ? other : null;
+        }
+
+        loop.Post(() => Enqueue(next));
+        return next;
+    }
+
+    /// <summary>A method of its own, so that only this call allocates the closure.</summary>
+    private void Hurry(SourceProbe trial) => loop.Post(() => Begin(trial));
+
+    private IPEndPoint? AddressOf(int index)
+    {
+        var server = state.Config.Servers[index];
+        return state.Config.Proxies[server.Proxy] is { Mode: ProxyMode.Tcp, Source: null, Udp: null }
+            && server is { Source: null, Namespace: null, Socks4: null, Tls.IsOn: false }
+            ? AddressOf(state.Servers[index]) : null;
+    }
+
+    private void Enqueue(SourceProbe trial)
+    {
+        _due.Enqueue(trial);
+        _nextBatch ??= loop.Schedule(0, BeginBatch);
+    }
+
+    private void BeginBatch()
+    {
+        int begun = 0;
+        while (begun < BatchSize && _due.TryDequeue(out var trial))
+        {
+            begun += Begin(trial) ? 1 : 0;
+        }
+
+        _nextBatch = begun > 0 ? loop.Schedule(BatchMs, BeginBatch) : null;
+    }
+
+    /// <summary>False: it has begun already, or is not needed any more.</summary>
+    private bool Begin(SourceProbe trial)
+    {
+        if (!trial.IsDue || trial.Responds || trial.IsTranslated)
+        {
+            return false;
+        }
+
+        trial.IsDue = false;
+        if (Of(trial.ProbedIp, TargetOf(trial.Target.Server)) != trial)
+        {
+            // Nobody repeats this trial. If it is wanted again, a new one is made.
+            _ = Interlocked.CompareExchange(ref trial.ProbedIp.Trials[trial.Target.Server], null, trial);
+            return false;
+        }
+
+        Connect(trial);
+        _ = loop.Schedule(trial.PauseMs, () =>
+        {
+            (trial.IsDue, trial.PauseMs) = (true, Math.Min(trial.PauseMs * 2, MaxPauseMs));
+            Enqueue(trial);
+        });
+        return true;
+    }
+
+    private void Connect(SourceProbe trial)
+    {
+        var (from, to) = (trial.ProbedIp.Address, trial.Target.At!);
+        int port = nextPort(from, to);
+        int fd = ControlSocket.ConnectTcp(to, null, new SourceBinding(from, port, port, null), out _);
+        if (fd < 0)
+        {
+            trial.IsWorthWaiting = false;
+            Concluded?.Invoke();
+            return;
+        }
+
+        EventLoop.LoopTimer? patience = null;
+        patience = loop.Schedule(WaitMs, () =>
+        {
+            // A busy loop may not have seen a response that is there.
+            Conclude();
+            patience = loop.Schedule(ProbeMs - WaitMs, End);
+        });
+        loop.Add(fd, PollEvents.Writable, _ => End());
+
+        void Conclude()
+        {
+            if (TcpSequenceState.Info(fd, out var info) && info.State is TcpInfo.Established or TcpInfo.CloseWait)
+            {
+                trial.Target.Info = info;
+                trial.RespondedAt = MonotonicMs();
+                trial.IsTranslated = info.PathMtu >= LoopbackMtu && Sockets.Local(fd) is { } local
+                    && !LocalSockets.HasConnection(to, local);
+                trial.Responds = !trial.IsTranslated;
+            }
+
+            trial.IsWorthWaiting = false;
+            Concluded?.Invoke();
+        }
+
+        void End()
+        {
+            patience?.Cancel();
+            loop.Remove(fd);
+            Conclude();
+            _ = close(fd);
+        }
+    }
+}

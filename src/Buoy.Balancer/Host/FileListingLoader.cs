@@ -1,0 +1,38 @@
+using Buoy.Balancer.Loading;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Host;
+
+/// <summary>Loads a configuration, and leaves the list of its files for the cluster daemon if that asks.</summary>
+internal static class FileListingLoader
+{
+    public static LoadResult Run(IReadOnlyList<string> paths, LoadOptions options)
+    {
+        if (Environment.GetEnvironmentVariable(ReferencedFiles.ListVariable) is not { Length: > 0 } target)
+        {
+            return ConfigurationLoader.Load(paths, options);
+        }
+
+        var list = new FileList();
+        var loaded = ReferencedFiles.Record(list, Environment.GetEnvironmentVariable(ReferencedFiles.StagingVariable),
+            () => ConfigurationLoader.Load(paths, options));
+
+        // ACME shares its certificates itself. A device has no content to follow.
+        foreach (string path in (loaded.Config?.Acme ?? []).Select(static c => c.File).Append("/dev/null"))
+        {
+            list.Remove(Path.GetFullPath(path));
+        }
+
+        try
+        {
+            list.Write(target);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A full /run must not keep a balancer from serving. The daemon reports that it has no list.
+        }
+
+        return loaded.Config is not { } config ? loaded
+            : loaded with { Config = config with { Files = new LoadedFiles(list, paths) } };
+    }
+}

@@ -1,0 +1,163 @@
+using System.Net;
+using Buoy.Balancer.Configuration;
+using Buoy.Tls;
+
+namespace Buoy.Balancer.Outbound;
+
+/// <summary>How it stands with one certificate's status.</summary>
+/// <param name="query">Null where nobody can be asked.</param>
+internal sealed class OcspUpdateState(string path, TlsCertificate certificate, OcspRequest? query)
+{
+    public string Path => path;
+    public TlsCertificate Certificate => certificate;
+    public OcspRequest? Query => query;
+    public DateTimeOffset Next { get; set; }
+    public DateTimeOffset? Last { get; set; }
+    public int Successes { get; set; }
+    public int Failures { get; set; }
+    public int FailuresInARow { get; set; }
+
+    /// <summary>The numbers and texts are the original's.</summary>
+    public (int Code, string Text) Result { get; set; } = (0, "Unknown");
+}
+
+/// <summary>
+/// <c>ocsp-update</c>: asks issuers for the status of their certificates, on the control thread. After a failure
+/// clients get the status that there is, until it expires.
+/// </summary>
+/// <param name="log">Gets a line for each answer.</param>
+internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, Action<string> log)
+{
+    /// <summary>One responder that is silent must not hold up the others.</summary>
+    private const int AtOnce = 8;
+
+    private readonly OcspUpdateSettings _settings = new(config.Global.Kept);
+    private readonly CertificateStore _store = config.Certificates;
+    private readonly Dictionary<string, OcspUpdateState> _known = new(StringComparer.Ordinal);
+    private readonly HashSet<OcspUpdateState> _open = [];
+    private Queue<OcspUpdateState> _due = [];
+
+    /// <summary>Does any line ask for it?</summary>
+    public bool IsOn => !_settings.IsDisabled && (_settings.IsUsual || _store.UpdatesStatus.ContainsValue(true))
+        && _store.Certificates.Count > 0;
+
+    /// <summary>The certificates that are looked after, as the store has them now.</summary>
+    public IEnumerable<OcspUpdateState> All => !IsOn ? [] : _store.Certificates.Keys
+        .Where(path => _store.UpdatesStatus.GetValueOrDefault(path, _settings.IsUsual))
+        .Select(Of).Where(static u => u.Query is not null);
+
+    /// <summary>Asks for what is due; to be called again and again.</summary>
+    public void Poll()
+    {
+        if (_due.Count > 0 || !IsOn)
+        {
+            return;
+        }
+
+        foreach (string gone in _known.Keys.Where(path => !_store.Certificates.ContainsKey(path)))
+        {
+            _known.Remove(gone);
+        }
+
+        var now = DateTimeOffset.UtcNow;
+        _due = new(All.Where(u => u.Next <= now && !_open.Contains(u)));
+        AskDue();
+    }
+
+    /// <summary>Asks now for a certificate of the store; else why not.</summary>
+    public string? Update(string path)
+    {
+        if (_settings.IsDisabled)
+        {
+            return "'ocsp-update.disable' is on";
+        }
+
+        if (OcspRequest.Of(_store.Certificates[path], out string? problem) is not null)
+        {
+            Ask(Of(path));
+        }
+
+        return problem;
+    }
+
+    /// <summary>A certificate that took another's place begins anew.</summary>
+    private OcspUpdateState Of(string path)
+    {
+        var certificate = _store.Certificates[path];
+        if (_known.TryGetValue(path, out var known) && known.Certificate == certificate)
+        {
+            return known;
+        }
+
+        var now = DateTimeOffset.UtcNow;
+        var query = OcspRequest.Of(certificate, out _);
+        bool has = certificate.Status?.Until > now && certificate.Status.Certificate.SequenceEqual(query?.Id ?? []);
+        return _known[path] = new OcspUpdateState(path, certificate, query)
+        {
+            Next = has ? now + _settings.Delay(certificate.Status!.Until - now) : now.AddSeconds(-1),
+        };
+    }
+
+    private void AskDue()
+    {
+        while (_open.Count < AtOnce && _due.TryDequeue(out var update))
+        {
+            Ask(update);
+        }
+    }
+
+    private void Ask(OcspUpdateState update)
+    {
+        if (_open.Add(update))
+        {
+            var (http, request) = (client.Through(_settings.Proxy), Request(update.Query!));
+            client.Run(() => Fetch(http, request), fetched => End(update, fetched));
+        }
+    }
+
+    /// <summary>A short one is a GET, which the issuer's caches can answer (RFC 5019, 5).</summary>
+    private static HttpRequestMessage Request(OcspRequest query)
+    {
+        byte[] der = query.Write();
+        string url = $"{query.Url.AbsoluteUri.TrimEnd('/')}/{Uri.EscapeDataString(Convert.ToBase64String(der))}";
+        return url.Length <= 255 ? new(HttpMethod.Get, url) : new(HttpMethod.Post, query.Url)
+        {
+            Content = new ByteArrayContent(der) { Headers = { ContentType = new("application/ocsp-request") } },
+        };
+    }
+
+    /// <summary>The OCSP response; null if the body is of another type.</summary>
+    private static async Task<byte[]?> Fetch(HttpClient http, HttpRequestMessage request)
+    {
+        using var response = await http.SendAsync(request);
+        string? type = response.Content.Headers.ContentType?.MediaType;
+        return response.StatusCode != HttpStatusCode.OK ? throw new IOException($"status {(int)response.StatusCode}")
+            : "application/ocsp-response".Equals(type, StringComparison.OrdinalIgnoreCase)
+            ? await response.Content.ReadAsByteArrayAsync() : null;
+    }
+
+    private void End(OcspUpdateState update, Task<byte[]?> fetched)
+    {
+        var now = DateTimeOffset.UtcNow;
+        _open.Remove(update);
+        var (code, text) = update.Result = !fetched.IsCompletedSuccessfully
+            ? (2, $"HTTP error ({update.Query!.Url}: {OutboundClient.Problem(fetched.Exception)})")
+            : fetched.Result is not { } body ? (3, "Missing \"ocsp-response\" header")
+            : update.Query!.Take(body, now) is { } wrong ? (4, $"OCSP response check failure ({wrong})")
+            : (1, "Update successful");
+        if (code == 1)
+        {
+            (update.Last, update.FailuresInARow) = (now, 0);
+            update.Successes++;
+            update.Next = now + _settings.Delay(update.Certificate.Status!.Until - now);
+        }
+        else
+        {
+            update.Failures++;
+            update.Next = now + _settings.Retry(++update.FailuresInARow);
+        }
+
+        log($"<OCSP-UPDATE> {update.Path} {code} \"{text}\" {update.Failures} {update.Successes}");
+        AskDue();
+    }
+}

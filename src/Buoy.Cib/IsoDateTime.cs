@@ -1,0 +1,124 @@
+using System.Globalization;
+
+namespace Buoy.Cib;
+
+/// <summary>
+/// ISO 8601 dates and times as Pacemaker takes them: calendar, ordinal and week dates, basic and extended, with or
+/// without time and zone. A time without zone is local, a date without time begins at midnight UTC.
+/// </summary>
+public static class IsoDateTime
+{
+    /// <summary>Null where the text is none.</summary>
+    /// <param name="text">What was written.</param>
+    /// <param name="now">Its offset is that of local times; it gives the day where only a time is said.</param>
+    public static DateTimeOffset? Parse(string? text, DateTimeOffset now)
+    {
+        string s = text?.Trim() ?? "";
+        if (s.Length == 0 || s == "epoch")
+        {
+            return s.Length == 0 ? null : DateTimeOffset.UnixEpoch;
+        }
+
+        int split = s.IndexOfAny(['T', 't', ' ']);
+        string date = split < 0 ? s : s[..split], time = split < 0 ? "" : s[(split + 1)..].TrimStart();
+        if (split < 0 && s.IndexOf(':') is 1 or 2)
+        {
+            (date, time) = ("", s);
+        }
+
+        // A zone after a date alone changes nothing: days are those of UTC.
+        if (time.Length == 0 && (date.EndsWith('Z') || date.Contains('+')))
+        {
+            date = date.Split('Z', '+')[0];
+        }
+
+        try
+        {
+            return (date.Length == 0 ? now.Date : Day(date)) is { } day
+                && (time.Length == 0 ? (TimeSpan.Zero, TimeSpan.Zero) : Clock(time, now.Offset)) is { } clock
+                ? new DateTimeOffset(day + clock.Time, clock.Offset) : null;
+        }
+        catch (ArgumentException)
+        {
+            // Before year 1 or after 9999 in UTC, or a zone with seconds.
+            return null;
+        }
+    }
+
+    private static DateTime? Day(string date)
+    {
+        string[] p = date.Split('-');
+        if (p is [{ Length: 8 } basic])
+        {
+            p = [basic[..4], basic[4..6], basic[6..]];
+        }
+
+        if (p.Length is < 2 or > 3 || p[0].Length != 4 || Number(p[0]) is not (>= 1 and var year))
+        {
+            return null;
+        }
+
+        if (p is [_, ['W', .. var w], var weekday])
+        {
+            return Number(w) is >= 1 and var week && week <= ISOWeek.GetWeeksInYear(year)
+                && Number(weekday) is >= 1 and <= 7 and var wd
+                ? ISOWeek.ToDateTime(year, week, (DayOfWeek)(wd % 7)) : null;
+        }
+
+        if (p.Length == 2)
+        {
+            return Number(p[1]) is >= 1 and var ordinal && ordinal <= (DateTime.IsLeapYear(year) ? 366 : 365)
+                ? new DateTime(year, 1, 1).AddDays(ordinal - 1) : null;
+        }
+
+        return Number(p[1]) is >= 1 and <= 12 and var month
+            && Number(p[2]) is >= 1 and var d && d <= DateTime.DaysInMonth(year, month)
+            ? new DateTime(year, month, d) : null;
+    }
+
+    private static (TimeSpan Time, TimeSpan Offset)? Clock(string text, TimeSpan local)
+    {
+        int zone = text.IndexOfAny(['Z', 'z', '+', '-']);
+        string clock = (zone < 0 ? text : text[..zone]).TrimEnd();
+        int fraction = clock.IndexOfAny(['.', ',']);
+        if (fraction > 0 && clock[(fraction + 1)..].All(char.IsAsciiDigit))
+        {
+            clock = clock[..fraction];
+        }
+
+        if (Span(clock) is not { } time)
+        {
+            return null;
+        }
+
+        if (zone < 0)
+        {
+            return (time, local);
+        }
+
+        if (text[zone] is 'Z' or 'z')
+        {
+            return zone == text.Length - 1 ? (time, TimeSpan.Zero) : null;
+        }
+
+        return Span(text[(zone + 1)..]) is { TotalHours: <= 14 } away ? (time, text[zone] == '-' ? -away : away) : null;
+    }
+
+    /// <summary>HH, HH:MM, HH:MM:SS, HHMM, HHMMSS; 24:00:00 is the day's end.</summary>
+    private static TimeSpan? Span(string text)
+    {
+        string[] p = text.Contains(':') ? text.Split(':')
+            : text.Length is 2 or 4 or 6 ? [.. text.Chunk(2).Select(c => new string(c))] : [""];
+        if (p.Length > 3 || p.Any(n => n.Length is 0 or > 2 || Number(n) is null))
+        {
+            return null;
+        }
+
+        int[] n = [.. p.Select(x => Number(x)!.Value), 0, 0];
+        return n[0] <= 24 && n[1] < 60 && n[2] < 60 && (n[0] < 24 || n[1] + n[2] == 0)
+            ? new TimeSpan(n[0], n[1], n[2]) : null;
+    }
+
+    private static int? Number(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int n) ? n : null;
+}

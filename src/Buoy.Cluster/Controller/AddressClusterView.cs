@@ -1,0 +1,225 @@
+using System.Globalization;
+using Buoy.Cib;
+using Buoy.Membership;
+using Buoy.Network.Floating;
+using Buoy.Network.Guard;
+using Buoy.Network.NodeHealth;
+using Buoy.Service.Placing;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>What the ring says beside its views.</summary>
+/// <param name="HasDevice">A quorum device votes.</param>
+/// <param name="IsQuorateWithout">Whether the other members keep quorum when a node is lost.</param>
+internal readonly record struct RingVotes(bool HasDevice, Func<uint, bool> IsQuorateWithout);
+
+/// <summary>
+/// What the floating IPs are told of the cluster: the view, the members' releases, whether leases may be renewed, and
+/// each address's plan. No I/O and no clock of its own: the daemon and the simulator run the same code.
+/// </summary>
+internal sealed class AddressClusterView
+{
+    /// <summary>A cluster that does not come to rest is planned for no more often, ms.</summary>
+    private const int PlanMs = 1000;
+
+    private readonly ClusterController _controller;
+    private readonly AddressNode _node;
+    private readonly NodeMacTable _macs;
+    private readonly IClusterScheduler _scheduler;
+    private readonly Func<RingVotes> _votes;
+    private readonly ResponsivenessGauge _awake;
+
+    /// <summary>
+    /// By address, <see cref="EarlyTakeoverPolicy.MayMoveTo"/> this node. It costs a run of the scheduler.
+    /// </summary>
+    private readonly Dictionary<string, bool> _mayMoveHere = [];
+    private ClusterView? _view;
+    private (CibVersion Version, bool HasWitness, int TokenMs)? _configured;
+    private CibVersion? _foreseen;
+    private long _foreseenAt, _viewAt;
+    private bool _quorate, _awaitsReleases;
+
+    public AddressClusterView(
+        ClusterController controller, AddressNode node, NodeMacTable macs, IClusterScheduler scheduler,
+        Func<RingVotes> votes)
+    {
+        (_controller, _node, _macs, _scheduler, _votes) = (controller, node, macs, scheduler, votes);
+        _awake = new ResponsivenessGauge(node.Clock.Now, AddressTimes.LeaseMs);
+    }
+
+    /// <summary>
+    /// What waited in the sockets while this daemon stalled is old news. So is a stop from before this view: its node
+    /// may have served on until its daemon was killed. A node outside the view may answer whatever was stopped.
+    /// </summary>
+    public bool WasReleased(string resource, long now) =>
+        _awake.IsAwake(now) && _node.Members.Values.All(static m => m.InView)
+        && _controller.WasReleased(resource, now, (int)Math.Min(AddressTimes.ReleasedMs, now - _viewAt - 1));
+
+    /// <summary>A new view.</summary>
+    public void OnView(ClusterView view)
+    {
+        (_view, _viewAt) = (view, _node.Clock.Now);
+        if (view.Came.Any(id => id != _node.Node))
+        {
+            _node.HasNewMemberUntil = _viewAt + AddressTimes.LeaseMs;
+        }
+
+        OnMacsChanged();
+        uint[] members = [.. view.Members.Select(static m => m.NodeId)];
+        uint[] leftInOrder = [.. _controller.Cib.Descendants("node_state")
+            .Where(static n => (string?)n.Attribute("expected") == "down")
+            .Select(static n => uint.TryParse((string?)n.Attribute("id"), out uint id) ? id : 0)
+            .Where(id => !members.Contains(id))];
+        OnQuorum(view.Quorate);
+        if (members.Intersect(view.Left).Any())
+        {
+            // Started again before its loss was seen: it knows nothing of what it had.
+            _node.SetNodes([.. members.Except(view.Left)], leftInOrder);
+        }
+
+        _node.SetNodes(members, leftInOrder);
+        _awaitsReleases = true;
+        var votes = _votes();
+        if (!_node.HasWitness && members.Any(id => id != _node.Node && !votes.IsQuorateWithout(id)))
+        {
+            // The plans may count on a vote that is gone, and a further loss would keep the CIBs' exchange from ending.
+            Foresee();
+        }
+
+        if (members.All(id => id == _node.Node || _macs.Knows(id)))
+        {
+            _node.SendStatuses();
+        }
+    }
+
+    /// <summary>Another verdict on quorum.</summary>
+    public void OnQuorum(bool quorate)
+    {
+        _node.Yield.MayBeOutvoted = !quorate
+            && (_node.Yield.MayBeOutvoted || (_quorate && ClusterProperties.AlwaysServesAlone(_controller.Cib)));
+        _quorate = quorate;
+        Judge();
+    }
+
+    /// <summary>A node told other MAC addresses.</summary>
+    public void OnMacsChanged() => _node.SetView(
+        _macs.Members([.. _view?.Members.Select(static m => m.NodeId) ?? []]), _view?.RingId.Seq ?? 0);
+
+    /// <summary>After each event of the controller. What a change forbids holds before it is answered.</summary>
+    public void OnTurn()
+    {
+        if (_view is null || _controller.Syncing)
+        {
+            return;
+        }
+
+        if (_awaitsReleases)
+        {
+            _awaitsReleases = false;
+            _node.SetReleases(_controller.AllKnow, _controller.AllExchangeStatuses);
+        }
+
+        var configured = (_controller.Version with { NumUpdates = 0 }, _node.HasWitness, _node.TokenMs);
+        if (configured != _configured)
+        {
+            (_configured, _foreseen) = (configured, null);
+            Configure();
+        }
+
+        if (_controller.Version != _foreseen && (_controller.Idle || _node.Clock.Now - _foreseenAt >= PlanMs))
+        {
+            (_foreseen, _foreseenAt) = (_controller.Version, _node.Clock.Now);
+            _mayMoveHere.Clear();
+            _node.SetPlans(WithBars(_node.Plans));
+            Foresee();
+        }
+    }
+
+    /// <summary>Several times a second: no-quorum-policy and the balancer's health change without an event.</summary>
+    public void Poll()
+    {
+        _awake.Tick(_node.Clock.Now);
+        Judge();
+        OnTurn();
+        if (!_controller.Syncing && _node.Plans.Any(p => p.Value.ChecksServers != ChecksServers(p.Key, p.Value)))
+        {
+            _node.SetPlans(_node.Plans.ToDictionary(
+                static p => p.Key, p => p.Value with { ChecksServers = ChecksServers(p.Key, p.Value) }));
+        }
+    }
+
+    private bool ChecksServers(string address, AddressPlan plan) =>
+        IsAskedForProof(address, plan) || IsWithdrawn(plan) || IsReturning(address, plan);
+
+    /// <summary>It needs a balancer to pass its checks. One floating IP asks for it, to save runs of the scheduler.
+    /// </summary>
+    private bool IsReturning(string address, AddressPlan plan) =>
+        plan is { Balancer: { } balancer } and not { IsShared: false, HasStandby: true, NotNext: null }
+        && _node is { Nodes.Count: > 1, Denied: null } && _node.Health.Returning.Contains(balancer)
+        && _node.Plans.FirstOrDefault(p => p.Value.Balancer == balancer && !p.Value.IsBarred).Key == address
+        && MayMoveHere(address);
+
+    /// <summary>A constraint may stop the balancer with the route. Without checks the node would return unrepaired.
+    /// </summary>
+    private bool IsWithdrawn(AddressPlan plan) => plan is { IsShared: true, MovesToHealthiest: true, IsBarred: false }
+        && _node.Health.Healthier().Any(static f => f.Resource.Length > 0);
+
+    /// <summary>
+    /// Only a balancer can prove that this node reaches the servers, and only the next in line has one anyway. That
+    /// node may lack them too, and with one of three nodes down there is none.
+    /// </summary>
+    private bool IsAskedForProof(string address, AddressPlan plan) =>
+        plan is { MovesToHealthiest: true, Balancer: { } balancer } and not { HasStandby: true, NotNext: null }
+        && _node.Nodes.Any(
+            n => _node.Health.Fails(n, balancer, HealthRequirement.Servers) && n == _node.ServerOf(address))
+        && MayMoveHere(address);
+
+    private bool MayMoveHere(string address) => _mayMoveHere.TryGetValue(address, out bool may) ? may
+        : _mayMoveHere[address] =
+            EarlyTakeoverPolicy.MayMoveTo(_controller.Cib, address, _controller.NodeName, _scheduler, _controller.Wall);
+
+    private void Judge() => _node.SetDenied(_quorate || _controller.KeepsWithoutQuorum
+        ? _node.Balancers?.Fault ?? _node.Yield.Reason : "this node has no quorum");
+
+    private void Configure()
+    {
+        var cib = _controller.Cib;
+        string? other = _votes().HasDevice || (WitnessCoordinator.HostOf(cib) is not null && !_node.HasWitness)
+            ? "a quorum device decides who may have it" : null;
+        _node.SetPlans(WithBars(EarlyTakeoverPolicy.Plans(cib, _node.TokenMs, _node.HasWitness).ToDictionary(
+            static p => p.Key, p => p.Value with
+            {
+                NoEarly = p.Value.NoEarly ?? other,
+                IsRingFaster = p.Value.IsRingFaster && other is null,
+                NotNext = _node.Plans.TryGetValue(p.Key, out var before) ? before.NotNext : "it runs nowhere",
+                ChecksServers = before.ChecksServers,
+            })));
+    }
+
+    private Dictionary<string, AddressPlan> WithBars(IReadOnlyDictionary<string, AddressPlan> plans)
+    {
+        var bars = new BannedNodes(_controller.Cib);
+        string[] others = [.. bars.All.Except([_controller.NodeName])];
+        return plans.Select(p => (p.Key, Plan: p.Value, Barred: bars.Of(p.Key))).ToDictionary(static p => p.Key,
+            p => p.Plan with
+            {
+                IsBarred = p.Barred.Contains(_controller.NodeName),
+                HasNoSuccessor = others.Length > 0 && p.Barred.IsSupersetOf(others),
+            });
+    }
+
+    private void Foresee()
+    {
+        if (_node.Plans.Values.All(static p => !p.HasStandby))
+        {
+            return;
+        }
+
+        var votes = _votes();
+        var choices = EarlyTakeoverPolicy.Of(_controller.Cib, _controller.NodeName, _scheduler, _controller.Wall, id =>
+            _node.HasWitness || (uint.TryParse(id, CultureInfo.InvariantCulture, out uint lost)
+                && votes.IsQuorateWithout(lost))).ToDictionary(static c => c.Address, static c => c.Denied);
+        _node.SetPlans(_node.Plans.ToDictionary(static p => p.Key,
+            p => p.Value with { NotNext = choices.GetValueOrDefault(p.Key, p.Value.NotNext) }));
+    }
+}

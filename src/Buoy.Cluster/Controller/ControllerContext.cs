@@ -1,0 +1,79 @@
+using System.Globalization;
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Control;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>
+/// What the parts of a controller have in common: the replica, the members, the moment, and where they put what is to
+/// be done.
+/// </summary>
+internal sealed class ControllerContext(ControllerOptions options)
+{
+    public ControllerOptions Options => options;
+
+    public uint NodeId => options.NodeId;
+
+    public string NodeName => options.NodeName;
+
+    public CibReplica Cib { get; } = new(new XElement(options.InitialCib));
+
+    /// <summary>Of the event that is being handled.</summary>
+    public List<ControllerEffect> Effects { get; } = [];
+
+    /// <summary>When that event came.</summary>
+    public ControllerTime Now { get; set; }
+
+    /// <summary>The members' names.</summary>
+    public SortedDictionary<uint, string> Names { get; } = [];
+
+    /// <summary>A name each, so that setting one again moves it; ms.</summary>
+    public SortedDictionary<string, long> Deadlines { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>A <see cref="TurnEnded"/> event is on its way.</summary>
+    public bool IsTurnRequested { get; set; }
+
+    public long WallSeconds => Now.Wall.ToUnixTimeSeconds();
+
+    public static string NodeKey(uint id) => id.ToString(CultureInfo.InvariantCulture);
+
+    public string NameOf(uint id) => Names.TryGetValue(id, out string? n) ? n : NodeKey(id);
+
+    public bool IsMember(string name) => Names.ContainsValue(name);
+
+    /// <summary>To every member, in the total order.</summary>
+    public void Send(ClusterMessage m) => Effects.Add(new Multicast(ClusterJson.Encode(m)));
+
+    public void Log(LogTopic topic, string text) => Effects.Add(new LogRecord(topic, text));
+
+    /// <summary>Logs and counts an unexpected exception.</summary>
+    public void Fault(string part, Exception e, string? what = null) => Effects.Add(
+        new LogRecord(LogTopic.Problem, $"{what ?? $"internal error in a {part}"}: {e}") { Fault = (part, e.Message) });
+
+    /// <summary>Logs a message that cannot be used.</summary>
+    public void Drop(string why) => Log(LogTopic.MessageDropped, why);
+
+    public void SetDeadline(string name, long dueMs) => Deadlines[name] = dueMs;
+
+    /// <summary>Asks for one <see cref="TurnEnded"/>, after the events that are waiting.</summary>
+    public void RequestTurn()
+    {
+        if (!IsTurnRequested)
+        {
+            IsTurnRequested = true;
+            Effects.Add(new RequestTurn());
+        }
+    }
+
+    /// <summary>A local request has succeeded.</summary>
+    public void Respond(long id, string text = "") =>
+        Effects.Add(new RespondToControl(id, new ControlResponse(ControlStatus.Ok, text)));
+
+    public void Refuse(long id, int status, string text) =>
+        Effects.Add(new RespondToControl(id, new ControlResponse(status, "", text)));
+
+    /// <summary>A duration of the CIB (Pacemaker Explained: number and unit, bare = seconds) in ms, or the
+    /// default.</summary>
+    public long Duration(string option, long defaultMs) => CibTime.Milliseconds(Cib.Option(option)) ?? defaultMs;
+}

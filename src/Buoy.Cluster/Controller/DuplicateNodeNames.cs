@@ -1,0 +1,41 @@
+using System.Xml.Linq;
+using Buoy.Membership;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>
+/// Keeps one node for each name. Without a node list an id comes from the address, so a node with a new address, or a
+/// clone of its disk, has a known name and a new id.
+/// </summary>
+internal static class DuplicateNodeNames
+{
+    public static bool AreHandledBy(IEnumerable<StateMessage> members) =>
+        members.All(static s => s.Protocol > ClusterProtocol.Fifth);
+
+    /// <summary>The members that have the name of one that was there before them.</summary>
+    public static List<uint> Clones(ClusterView view, IReadOnlyDictionary<uint, StateMessage> states) =>
+        !AreHandledBy(states.Values) ? [] : [.. view.Members.OrderBy(static m => (m.Joined, m.NodeId))
+            .GroupBy(m => states[m.NodeId].Name, static m => m.NodeId).SelectMany(static same => same.Skip(1))];
+
+    /// <summary>Removes the absent nodes' entries that have a member's name. True: there was one.</summary>
+    /// <param name="section">The status, or the configuration's nodes.</param>
+    /// <param name="inherits">The member gets their attributes, unless it has some of its own.</param>
+    public static bool RemoveAbsent(XElement section, IReadOnlyDictionary<uint, string> members, bool inherits)
+    {
+        var replaced = (from entry in section.Elements()
+                        join member in members on (string?)entry.Attribute("uname") equals member.Value
+                        where uint.TryParse((string?)entry.Attribute("id"), out uint id) && !members.ContainsKey(id)
+                        select (entry, ControllerContext.NodeKey(member.Key))).ToList();
+        foreach (var (entry, key) in replaced)
+        {
+            entry.Remove();
+            var successor = section.Elements().First(e => (string?)e.Attribute("id") == key);
+            if (inherits && !successor.HasElements)
+            {
+                successor.Add(entry.Elements());
+            }
+        }
+
+        return replaced.Count > 0;
+    }
+}

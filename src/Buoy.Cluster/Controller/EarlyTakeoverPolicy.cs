@@ -1,0 +1,152 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Network.Announcing;
+using Buoy.Network.Floating;
+using Buoy.Scheduler;
+using Buoy.Service.Placing;
+using static Buoy.Service.Placing.EarlyTakeoverRules;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>An address with early_takeover, as one node sees it.</summary>
+/// <param name="Address">Its resource.</param>
+/// <param name="Balancer">The balancer's resource; empty: there is none, or there are several.</param>
+/// <param name="Denied">Why this node may not answer before the cluster has decided; null: it may.</param>
+public readonly record struct EarlyTakeoverChoice(string Address, string Balancer, string? Denied);
+
+/// <summary>
+/// Which addresses may be answered for early, and by whom. The configuration says whether. The scheduler alone says
+/// who: the node on which it would start address and balancer if their present one were lost.
+/// </summary>
+public static class EarlyTakeoverPolicy
+{
+    /// <summary>What the configuration says of each address. Who is next in line is left open.</summary>
+    public static Dictionary<string, AddressPlan> Plans(XElement cib, int tokenMs, bool hasWitness)
+    {
+        var plans = new Dictionary<string, AddressPlan>();
+        var (resources, ties) = (new CibResources(cib), new ResourceDependencies(cib));
+        foreach (var together in resources.Primitives.Where(static p => p.IsBuiltInFloatingIp)
+            .GroupBy(p => ties.Of(p.Id)))
+        {
+            var tied = together.Key.Select(resources.Find).ToList();
+            var balancers = tied.FindAll(static p => p is { IsBalancer: true });
+            bool isAlone = tied.TrueForAll(static p => p is { IsBuiltInFloatingIp: true } or { IsCloudAgent: true });
+            string? mayWrite = Refusal(cib, resources, together.Key, out _);
+            var common = new AddressPlan(
+                balancers is [{ } one] && IsBuiltInBalancer(one) ? one.Id : null,
+                balancers.Count > 0 || (tied.Exists(IsStateless) && mayWrite is null)
+                    || (isAlone && resources.Primitives.Any(static p => p.IsBalancer)),
+                mayWrite, null)
+            {
+                HasCloudAgent = tied.Exists(static p => p is { IsCloudAgent: true }),
+            };
+            foreach (var address in together)
+            {
+                string? refusal = IsWanted(address) ? common.NoEarly : $"its parameter {Parameter} is false";
+                bool isRingFaster = refusal is null && WaitMs(address, hasWitness) >= tokenMs;
+                plans[address.Id] = common with
+                {
+                    NoEarly = isRingFaster ? "the token time-out is no longer than that wait" : refusal,
+                    Ip = address.Value("ip"),
+                    IsRingFaster = isRingFaster,
+                    IsDisabled = address.IsDisabled,
+                    IsShared = address.IsSharedFloatingIp,
+                    ResetDelayMs = Agents.Interval.Parse(address.Value("reset_delay") ?? "", 1000),
+                    MovesToHealthiest = refusal is null && IsOn(address, HealthScores.Parameter),
+                };
+            }
+        }
+
+        return plans;
+    }
+
+    /// <summary>The silence before an early takeover of a floating IP.</summary>
+    public static int WaitMs(CibPrimitive? address, bool hasWitness) => TakeoverWatch.WaitMs(
+        hasWitness, AnnounceKinds.Parse(address?.Value(AnnounceKinds.Parameter))?.LeastWaitMs() ?? 0);
+
+    /// <summary>The floating IPs for which neither their parameter nor the configuration forbids it.</summary>
+    /// <param name="quorateWithout">Whether the others have quorum when the node of that id is lost.</param>
+    public static IReadOnlyList<EarlyTakeoverChoice> Of(
+        XElement cib, string node, IClusterScheduler scheduler, DateTimeOffset now, Func<string, bool> quorateWithout)
+    {
+        var found = new List<EarlyTakeoverChoice>();
+        var starts = new Dictionary<XElement, HashSet<string>?>();
+        var (resources, ties) = (new CibResources(cib), new ResourceDependencies(cib));
+        var allowed = new Dictionary<IReadOnlySet<string>, string?>();
+        foreach (string address in resources.Primitives.Where(static p => IsWanted(p) && !p.IsSharedFloatingIp)
+            .Select(static p => p.Id))
+        {
+            var tied = ties.Of(address);
+            if (!allowed.TryGetValue(tied, out string? balancer))
+            {
+                allowed[tied] = balancer = Refusal(cib, resources, tied, out string one) is null ? one : null;
+            }
+
+            if (balancer is null)
+            {
+                continue;
+            }
+
+            var owner = LrmHistory.OwnersOf(cib, address).FirstOrDefault();
+            if (owner is not null && (string?)owner.Attribute("uname") != node && !starts.ContainsKey(owner))
+            {
+                starts[owner] = StartsWithout(cib, n => n == owner, node, scheduler, now,
+                    quorateWithout((string?)owner.Attribute("id") ?? ""));
+            }
+
+            found.Add(new EarlyTakeoverChoice(address, balancer, owner is null ? "it runs nowhere"
+                : !starts.TryGetValue(owner, out var here) ? "it runs here"
+                : here is null ? "the scheduler failed to plan the failover"
+                : here.Contains(address) && tied.FirstOrDefault(id => IsStateless(resources.Find(id))
+                    && !Runs(cib, node, id)) is { } missing ? $"{missing} does not run on this node"
+                : here.Contains(address)
+                    && (balancer.Length == 0 || here.Contains(balancer) || Runs(cib, node, balancer)) ? null
+                : $"{Control.TakeoverReport.NoTarget} (standby, a ban, or another node is preferred)"));
+        }
+
+        return found;
+    }
+
+    /// <summary>Whether an address may move to a node for its fitness: no standby, ban or failure keeps it away.
+    /// </summary>
+    public static bool MayMoveTo(
+        XElement cib, string address, string node, IClusterScheduler scheduler, DateTimeOffset now) =>
+        StartsWithout(cib, n => (string?)n.Attribute("uname") != node, node, scheduler, now, quorate: true)
+            ?.Contains(address) == true;
+
+    /// <summary>All addresses that could ask for it.</summary>
+    public static IEnumerable<string> Addresses(XElement cib) =>
+        new CibResources(cib).Primitives.Where(static p => p.IsBuiltInFloatingIp).Select(static p => p.Id);
+
+    /// <summary>What the cluster would start on a node if another were lost; null: nobody knows.</summary>
+    private static HashSet<string>? StartsWithout(
+        XElement cib, Func<XElement, bool> isLost, string node, IClusterScheduler scheduler, DateTimeOffset now,
+        bool quorate)
+    {
+        var trial = new XElement(cib);
+        if (!quorate)
+        {
+            trial.SetAttributeValue("have-quorum", "0");
+        }
+
+        foreach (var (_, copy) in cib.Elements("status").Elements("node_state")
+            .Zip(trial.Elements("status").Elements("node_state")).Where(pair => isLost(pair.First)).ToList())
+        {
+            StatusWriter.Fenced(copy);
+        }
+
+        try
+        {
+            return [.. scheduler.Compute(trial, now).Synapses.Select(static s => s.Action)
+                .Where(a => a is { Kind: not ActionKind.Pseudo, Task: "start" } && a.Node == node)
+                .Select(static a => a.Resource?.Id).OfType<string>()];
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;
+        }
+    }
+
+    private static bool Runs(XElement cib, string node, string resource) =>
+        StatusWriter.FindNodeByName(cib.Element("status")!, node) is { } state && LrmHistory.RanLast(state, resource);
+}

@@ -1,0 +1,39 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Scheduler;
+using Buoy.Service.Placing;
+
+namespace Buoy.Cluster.Controller.Validation;
+
+/// <summary>
+/// The plan while the scheduler fails. A restarted daemon adopts its floating IPs and balancers when it probes them,
+/// and until then nobody renews their leases. A probe starts and moves nothing, and the adoption checks for another
+/// owner as it does after any restart. Other resources run on without a daemon.
+/// </summary>
+internal static class AdoptionProbes
+{
+    private const int NotRunning = 7;
+
+    public static Transition Plan(XElement cib)
+    {
+        var probes =
+            from p in new CibResources(cib).Primitives
+            where (p.IsBuiltInFloatingIp || p.IsBalancer) && IsPlain(p)
+            from node in cib.Elements("status").Elements("node_state")
+            where (string?)node.Attribute("crmd") == "online" && StatusWriter.FindResource(node, p.Id) is null
+            select new GraphAction
+            {
+                Id = 0, Kind = ActionKind.Resource, Task = "monitor", Key = $"{p.Id}_monitor_0", TargetRc = NotRunning,
+                Node = (string?)node.Attribute("uname"), NodeId = (string?)node.Attribute("id"),
+                Resource = new(p.Id, null, p.Class, p.Provider, p.Type),
+                Attributes = p.Parameters.ToDictionary(static v => v.Key, static v => v.First().Value),
+            };
+        return new() { Synapses = [.. probes.Select(static (a, i) => new Synapse(i, 0, a with { Id = i + 1 }, []))] };
+    }
+
+    /// <summary>Only the scheduler can choose among values, or number the instances of a clone.</summary>
+    private static bool IsPlain(CibPrimitive p) =>
+        p.Parameters.All(static values => values.All(v => !v.HasRule && v.Value == values.First().Value))
+        && p.Element.Ancestors().All(a => a.Name.LocalName is not ("master" or "bundle")
+            && (a.Name != "clone" || (p.IsBalancer && !EarlyTakeoverRules.IsSpecial(a))));
+}

@@ -1,0 +1,137 @@
+using System.Xml;
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Control;
+
+namespace Buoy.Cluster.Controller.Validation;
+
+/// <summary>
+/// Tries a change on the node that was asked for it, before any other node sees it. All nodes run the same code, so a
+/// change that breaks one would break all.
+/// </summary>
+internal sealed class ChangeDryRun(ControllerContext context, ViewState state)
+{
+    /// <summary>An attribute of the root of a CIB that is only tried.</summary>
+    public const string DryRunAttribute = "trial";
+
+    /// <summary>What no reader may be given, not even the one that checks access rights; null: nothing.</summary>
+    public static string? Excess(ApplyMessage change)
+    {
+        if (ClusterJson.Encode(change).Length is > MessageParts.MaxBytes and var size)
+        {
+            return $"the change has {size} bytes, expected at most {MessageParts.MaxBytes}: make it in several steps";
+        }
+
+        try
+        {
+            foreach (var operation in change.Operations.Where(static o => !string.IsNullOrWhiteSpace(o.Xml)))
+            {
+                // Building the tree would take time with the square of its depth.
+                using var reader = XmlReader.Create(new StringReader(operation.Xml!),
+                    new() { DtdProcessing = DtdProcessing.Parse, MaxCharactersFromEntities = 10_000_000 });
+                while (reader.Read())
+                {
+                    if (reader.Depth > CibNesting.MaxLevels)
+                    {
+                        return $"line {((IXmlLineInfo)reader).LineNumber}: {CibNesting.TooDeepText}";
+                    }
+                }
+            }
+
+            return null;
+        }
+        catch (XmlException)
+        {
+            // The editor stops at the same operation, and names the line.
+            return null;
+        }
+    }
+
+    /// <summary>Sends the change to all members, or refuses it.</summary>
+    public void Submit(ApplyMessage change)
+    {
+        if (Refusal(change) is { } reason)
+        {
+            context.Refuse(change.RequestId, ControlStatus.Invalid, reason);
+        }
+        else
+        {
+            context.Send(change);
+        }
+    }
+
+    private string? Refusal(ApplyMessage change)
+    {
+        XElement next, present = context.Cib.Root;
+        try
+        {
+            next = context.Options.Editor(new XElement(present), change.Operations);
+
+            // Only this node refuses: a member of an earlier release would accept it, and the CIBs would differ.
+            bool hasOlderMember = state.Protocols.Values.Any(static p => p <= ClusterProtocol.Fifth);
+            if (ParameterValidation.Refusal(present, next, hasOlderMember) is { } wrong)
+            {
+                return wrong;
+            }
+
+            if (context.Options.Scheduler.UnsupportedFeatures(next).Count > 0)
+            {
+                return null;
+            }
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // ChangeApplier refuses these with their own status, unless a change that is on its way fixes them.
+            return null;
+        }
+
+        // What is wrong already must not block other changes, because a repair may take several.
+        if (Problems(next).Except(Problems(present)).FirstOrDefault() is { } problem)
+        {
+            return problem;
+        }
+
+        if (next.Element("status") is null || ChangeApplier.IsWhole(change))
+        {
+            next.Element("status")?.Remove();
+            next.Add(new XElement(context.Cib.Status));
+        }
+
+        next.ReplaceAttributes(present.Attributes());
+        next.SetAttributeValue(DryRunAttribute, "1");
+        if (Failure(next) is not { } error || Failure(present) is not null)
+        {
+            return null;
+        }
+
+        context.Fault("change", error);
+        return $"{PlacesOf(next, present)}: refused, because the scheduler fails on it: {error.Message}";
+    }
+
+    private Exception? Failure(XElement cib)
+    {
+        try
+        {
+            _ = context.Options.Scheduler.Compute(cib, context.Now.Wall);
+            _ = EarlyTakeoverPolicy.Plans(cib, int.MaxValue, hasWitness: false);
+            _ = ProtectionSetting.Of(cib, ProtectionMode.Off);
+            return null;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return e;
+        }
+    }
+
+    private static IEnumerable<string> Problems(XElement cib) =>
+        CibNesting.RuleProblems(cib).Prepend(CibNesting.TooDeep(cib)).OfType<string>();
+
+    /// <summary>The last few elements that are new or changed, and so the innermost.</summary>
+    private static string PlacesOf(XElement next, XElement present)
+    {
+        return string.Join(", ", next.Descendants().ExceptBy(present.Descendants().Select(Tag), Tag)
+            .Select(CibNesting.PlaceOf).Distinct().TakeLast(3).DefaultIfEmpty("the change"));
+
+        static string Tag(XElement e) => $"{e.Name} {string.Join(' ', e.Attributes())}";
+    }
+}

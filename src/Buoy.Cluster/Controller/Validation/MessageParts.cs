@@ -1,0 +1,39 @@
+using Buoy.Membership.Totem;
+
+namespace Buoy.Cluster.Controller.Validation;
+
+/// <summary>
+/// Carries a message that is too large for the ring, such as a node's long history: <c>kind:1 index:1 count:1</c> and
+/// a part of it. Nodes up to 0.3.0 drop the parts, which is why a tool's change has to fit one message.
+/// </summary>
+internal sealed class MessageParts
+{
+    public const int MaxBytes = MessagePacker.MaxMessage;
+
+    private const byte KindByte = (byte)RingMessageKind.Part;
+    private const int HeaderBytes = 3;
+
+    private readonly Dictionary<uint, List<byte[]>> _begun = [];
+
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, _, _, ..];
+
+    public static IEnumerable<byte[]> Split(byte[] message)
+    {
+        byte[][] parts = message.Length <= MaxBytes ? [] : [.. message.Chunk(MaxBytes - HeaderBytes)];
+        return parts.Select((part, i) => (byte[])[KindByte, (byte)i, checked((byte)parts.Length), .. part])
+            .DefaultIfEmpty(message);
+    }
+
+    /// <summary>The whole message, once this part completes it. A node that missed the first part gets none.</summary>
+    public byte[]? Add(uint sender, ReadOnlySpan<byte> part)
+    {
+        List<byte[]> parts = _begun.Remove(sender, out var begun) && part[1] > 0 ? begun : [];
+        if (parts.Count != part[1])
+        {
+            return null;
+        }
+
+        parts.Add(part[HeaderBytes..].ToArray());
+        return parts.Count < part[2] && _begun.TryAdd(sender, parts) ? null : [.. parts.SelectMany(static p => p)];
+    }
+}

@@ -1,0 +1,78 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Text;
+using Buoy.Splice;
+
+namespace Buoy.Cluster.Host;
+
+/// <summary>What a member reports beside its figures: whether it could continue connections, and its reasons.</summary>
+/// <param name="Wants">Some floating IP has protection, with this member's default.</param>
+/// <param name="Impairment">
+/// Why it could not continue another node's connections; null: nothing is known to lack.
+/// </param>
+/// <param name="Reasons">Its connections in TCP mode that are not protected.</param>
+internal sealed record ProtectionStatusMessage(
+    bool Wants, string? Impairment, IReadOnlyList<ProtectionStatusMessage.Count> Reasons)
+{
+    private const int HeaderBytes = 4, AddressBytes = 16, EntryBytes = AddressBytes + 5, MaxImpairmentChars = 400;
+
+    /// <summary>It could also continue a connection whose client or server runs on it.</summary>
+    public bool RoutesLocally { get; init; }
+
+    /// <summary>So many connections of a floating IP have this reason.</summary>
+    internal readonly record struct Count(IPAddress Address, UnprotectedReason Reason, int Connections);
+
+    /// <summary>
+    /// Zero, flags, the length of the lack, the lack, the counts. Release 0.1.0 reads a message of an unknown kind
+    /// as records, and no record begins with zero.
+    /// </summary>
+    public byte[] Write()
+    {
+        byte[] impairment = Encoding.UTF8.GetBytes(
+            Impairment is null ? "" : Impairment[..Math.Min(Impairment.Length, MaxImpairmentChars)]);
+        byte[] message = new byte[HeaderBytes + impairment.Length + (Reasons.Count * EntryBytes)];
+        message[1] = (byte)((Wants ? 1 : 0) | (RoutesLocally ? 2 : 0));
+        BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(2), (ushort)impairment.Length);
+        impairment.CopyTo(message, HeaderBytes);
+        var rest = message.AsSpan(HeaderBytes + impairment.Length);
+        foreach (var count in Reasons)
+        {
+            count.Address.MapToIPv6().GetAddressBytes().CopyTo(rest);
+            rest[AddressBytes] = (byte)count.Reason;
+            BinaryPrimitives.WriteInt32BigEndian(rest[(AddressBytes + 1)..], count.Connections);
+            rest = rest[EntryBytes..];
+        }
+
+        return message;
+    }
+
+    /// <summary>Null: the message is cut short.</summary>
+    public static ProtectionStatusMessage? Read(ReadOnlySpan<byte> message)
+    {
+        if (message.Length < HeaderBytes)
+        {
+            return null;
+        }
+
+        int end = HeaderBytes + BinaryPrimitives.ReadUInt16BigEndian(message[2..]);
+        if (end > message.Length)
+        {
+            return null;
+        }
+
+        var reasons = new List<Count>();
+        for (var rest = message[end..]; rest.Length >= EntryBytes; rest = rest[EntryBytes..])
+        {
+            var address = new IPAddress(rest[..AddressBytes]);
+            reasons.Add(new Count(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address,
+                (UnprotectedReason)rest[AddressBytes],
+                BinaryPrimitives.ReadInt32BigEndian(rest[(AddressBytes + 1)..])));
+        }
+
+        return new ProtectionStatusMessage((message[1] & 1) != 0,
+            end == HeaderBytes ? null : Encoding.UTF8.GetString(message[HeaderBytes..end]), reasons)
+        {
+            RoutesLocally = (message[1] & 2) != 0,
+        };
+    }
+}

@@ -1,0 +1,84 @@
+using Buoy.Linux;
+
+namespace Buoy.Cluster.Host;
+
+/// <summary>
+/// Has the run folder made anew when somebody removed it, or a socket in it, while the daemon runs: no tool, and no
+/// agent that calls one, would reach the daemon again.
+/// </summary>
+internal sealed class RunDirectoryKeeper : IDisposable
+{
+    /// <summary>
+    /// Who removes the folder gets so long to finish, ms: a new socket in it would stop him half-way.
+    /// </summary>
+    private const int SettleMs = 200;
+
+    /// <summary>A folder that another one was mounted over reports nothing: it is looked at so often, ms.</summary>
+    private const int PollMs = 5000;
+
+    private readonly EventLoop _loop;
+    private readonly string _directory;
+    private readonly Func<bool> _isWhole;
+    private readonly Action _restore;
+    private readonly Action<string> _log;
+    private FileChanges? _watch;
+    private EventLoop.LoopTimer? _timer;
+
+    /// <param name="isWhole">Everything that the daemon needs there is there.</param>
+    /// <param name="restore">Makes it anew; may throw what files and sockets throw.</param>
+    public RunDirectoryKeeper(EventLoop loop, string directory, Func<bool> isWhole, Action restore, Action<string> log)
+    {
+        _loop = loop;
+        _directory = directory;
+        _isWhole = isWhole;
+        _restore = restore;
+        _log = log;
+        Watch();
+        _timer = loop.Schedule(PollMs, Poll);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _timer?.Cancel();
+        Unwatch();
+    }
+
+    private void Watch()
+    {
+        _watch = new FileChanges(_loop, _ =>
+        {
+            _timer?.Cancel();
+            _timer = _loop.Schedule(SettleMs, Poll);
+        });
+        _ = _watch.Add(_directory);
+    }
+
+    private void Unwatch()
+    {
+        _watch?.Dispose();
+        _watch = null;
+    }
+
+    private void Poll()
+    {
+        try
+        {
+            if (!_isWhole())
+            {
+                Unwatch();
+                Directory.CreateDirectory(_directory);
+                _restore();
+                Watch();
+                _log($"{_directory} was removed, or files in it: its sockets were created again");
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException
+            or System.Net.Sockets.SocketException)
+        {
+            _log($"cannot create {_directory} again after its removal, so no tool reaches this daemon: {e.Message}");
+        }
+
+        _timer = _loop.Schedule(PollMs, Poll);
+    }
+}

@@ -1,0 +1,80 @@
+using Buoy.Control;
+
+namespace Buoy.Cluster.Traffic;
+
+/// <summary>
+/// Takes back a move that has ended the service: a port was served on the previous node, and fails here before it
+/// has served anybody. The mark that sends the floating IP back stays for as long as that helps. Pure.
+/// </summary>
+internal sealed class MoveProbation
+{
+    /// <summary>How long a move is on trial, and how long before it a port must have been served.</summary>
+    public const int ProbationMs = 60_000;
+
+    /// <summary>A node whose checks say that it serves nobody has so long to show the opposite.</summary>
+    private const int ConfirmMs = 15_000;
+
+    private readonly HashSet<int> _ports = [];
+    private Dictionary<int, long> _use = [];
+    private List<int> _failedThere = [];
+    private HashSet<string> _lacked = [];
+    private uint _from;
+    private long _until;
+    private bool _isConfirmed;
+
+    /// <summary>The node to go back to, and the port that failed here; null: no move is taken back.</summary>
+    public (uint Node, int Port)? Rollback { get; private set; }
+
+    public bool IsOpen => _ports.Count > 0 || Rollback is not null;
+
+    /// <summary>The floating IP has come here because a node lacks something.</summary>
+    /// <param name="ports">That node has served them.</param>
+    /// <param name="there">Its last report.</param>
+    public void Begin(uint from, IEnumerable<int> ports, IReadOnlyList<PortReport> there, long now)
+    {
+        if (Rollback is null)
+        {
+            _ports.Clear();
+            _ports.UnionWith(ports);
+            _use = there.ToDictionary(static p => p.Port, static p => p.Accepted + p.Answered);
+            _failedThere = [.. there.Where(static p => p.IsFailing).Select(static p => p.Port)];
+            (_from, _until) = (from, now + ProbationMs);
+        }
+    }
+
+    /// <param name="here">Null: this node does not have the floating IP.</param>
+    /// <param name="nodeOf">A node's report and the kinds for which it serves nobody; null: it is no member.</param>
+    public void Poll(TrafficReport? here, Func<uint, (TrafficReport? Report, HashSet<string> Lacks)?> nodeOf, long now)
+    {
+        if (nodeOf(_from) is not var (there, impairments))
+        {
+            _ports.Clear();
+            Rollback = null;
+            return;
+        }
+
+        if (Rollback is var (_, port))
+        {
+            _isConfirmed |= impairments.Count == 0 || StateOf(there, port) == PortState.Served;
+            bool helps = impairments.IsSubsetOf(_lacked) && (_isConfirmed || now < _until)
+                && StateOf(there, port) <= PortState.Served && StateOf(here, port) != PortState.Served;
+            Rollback = helps ? Rollback : null;
+            return;
+        }
+
+        _ = _ports.RemoveWhere(p => here is null || now >= _until || StateOf(here, p) == PortState.Served
+            || (impairments.Count > 0 && here.IsServed));
+        if (_ports.Where(p => StateOf(here, p) > PortState.Served).ToList() is [var failing, ..] lost
+            && UseOf(lost) >= UseOf(_failedThere.Where(p => StateOf(here, p) == PortState.Served)))
+        {
+            _ports.Clear();
+            (Rollback, _lacked, _until, _isConfirmed) = ((_from, failing), impairments, now + ConfirmMs, false);
+        }
+    }
+
+    /// <summary>A move that has saved the main port is not taken back for a statistics page.</summary>
+    private long UseOf(IEnumerable<int> ports) => ports.Sum(p => _use.GetValueOrDefault(p));
+
+    private static PortState StateOf(TrafficReport? report, int port) =>
+        report?.Ports?.FirstOrDefault(p => p.Port == port)?.State ?? PortState.Idle;
+}

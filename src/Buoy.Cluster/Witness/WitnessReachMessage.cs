@@ -1,0 +1,24 @@
+using System.Buffers.Binary;
+using Buoy.Membership.Witness;
+
+namespace Buoy.Cluster.Witness;
+
+/// <summary>A member's word in the total order: whether it reaches the witness, and its token.</summary>
+internal static class WitnessReachMessage
+{
+    public const byte KindByte = (byte)RingMessageKind.WitnessReach;
+
+    private const int TokenAt = 2, Bytes = TokenAt + sizeof(int);
+
+    public static byte[] Write(ReportReach report)
+    {
+        byte[] word = new byte[Bytes];
+        (word[0], word[1]) = (KindByte, report.Reaches ? (byte)1 : (byte)0);
+        BinaryPrimitives.WriteInt32BigEndian(word.AsSpan(TokenAt), report.TokenMs);
+        return word;
+    }
+
+    /// <summary>Null: it is too short.</summary>
+    public static MemberReaches? Read(uint sender, ReadOnlySpan<byte> word) => word.Length < TokenAt ? null
+        : new(sender, word[1] == 1, word.Length < Bytes ? 0 : BinaryPrimitives.ReadInt32BigEndian(word[TokenAt..]));
+}

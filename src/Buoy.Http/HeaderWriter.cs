@@ -1,0 +1,223 @@
+namespace Buoy.Http;
+
+/// <summary>Writes a header section: a start, fields with lower-case names, an end.</summary>
+/// <param name="into">Where it begins.</param>
+/// <param name="packed">As a <see cref="PackedHeaders"/>; else as HTTP/1 lines.</param>
+public unsafe ref struct HeaderWriter(byte* into, bool packed = false)
+{
+    private byte* _at = into;
+    private readonly byte* _start = into;
+    private readonly bool _packed = packed;
+
+    /// <summary>The field that is being written, and the length of its name.</summary>
+    private byte* _field;
+    private int _nameLength;
+
+    /// <summary>Bytes written.</summary>
+    public readonly int Length => (int)(_at - _start);
+
+    public void Raw(byte* data, int length)
+    {
+        Buffer.MemoryCopy(data, _at, length, length);
+        _at += length;
+    }
+
+    public void Raw(scoped ReadOnlySpan<byte> bytes)
+    {
+        bytes.CopyTo(new Span<byte>(_at, bytes.Length));
+        _at += bytes.Length;
+    }
+
+    /// <param name="version">Lines have it; the packed form has none.</param>
+    public void RequestLine(
+        scoped ReadOnlySpan<byte> method, scoped ReadOnlySpan<byte> target, scoped ReadOnlySpan<byte> version) =>
+        StartLine(method, target, version, response: false);
+
+    /// <inheritdoc cref="RequestLine"/>
+    public void StatusLine(scoped ReadOnlySpan<byte> version, int status, scoped ReadOnlySpan<byte> reason) =>
+        StartLine(
+            version, [(byte)('0' + (status / 100)), (byte)('0' + (status / 10 % 10)), (byte)('0' + (status % 10))],
+            reason, response: true);
+
+    private void StartLine(
+        scoped ReadOnlySpan<byte> a, scoped ReadOnlySpan<byte> b, scoped ReadOnlySpan<byte> c, bool response)
+    {
+        if (_packed)
+        {
+            var first = response ? b : a;
+            var second = response ? c : b;
+            _at += PackedHeaders.Size;
+            Raw(first);
+            Raw(second);
+            *(PackedHeaders*)_start =
+                new() { FirstLength = first.Length, SecondLength = second.Length, Fields = Length };
+            return;
+        }
+
+        Raw(a);
+        *_at++ = (byte)' ';
+        Raw(b);
+        *_at++ = (byte)' ';
+        Raw(c);
+        LineEnd();
+    }
+
+    public void Field(scoped ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> value)
+    {
+        BeginField(name);
+        Raw(value);
+        EndField();
+    }
+
+    /// <summary>What is written until <see cref="EndField"/> is its value.</summary>
+    public void BeginField(scoped ReadOnlySpan<byte> name)
+    {
+        _field = _at;
+        _nameLength = name.Length;
+        _at += _packed ? PackedHeaders.RecordSize : 0;
+        Raw(name);
+        if (!_packed)
+        {
+            *(ushort*)_at = ':' | (' ' << 8);
+            _at += 2;
+        }
+    }
+
+    public void EndField()
+    {
+        if (!_packed)
+        {
+            LineEnd();
+            return;
+        }
+
+        int valueLength = (int)(_at - _field) - PackedHeaders.RecordSize - _nameLength;
+        bool fits = _nameLength <= PackedHeaders.MaxName && valueLength <= PackedHeaders.MaxValue;
+
+        // An empty record stands for a field that is too long. HttpHead refuses it.
+        *(uint*)_field = fits ? PackedHeaders.Record(_nameLength, valueLength) : 0;
+        _at = fits ? _at : _field + PackedHeaders.RecordSize;
+    }
+
+    /// <summary>Stored fields, such as trailers.</summary>
+    /// <param name="without">The name of those that are left out.</param>
+    public void Fields(scoped FieldReader fields, scoped ReadOnlySpan<byte> without = default)
+    {
+        while (fields.Next(out var name, out var value))
+        {
+            if (!System.Text.Ascii.EqualsIgnoreCase(name, without))
+            {
+                Field(name, value);
+            }
+        }
+    }
+
+    /// <summary>A packed request as HTTP/1.1 lines.</summary>
+    public void Request(scoped StoredHeaders request)
+    {
+        RequestLine(request.First, request.Second, "HTTP/1.1"u8);
+        Fields(request.Fields);
+        End();
+    }
+
+    /// <summary>
+    /// All fields but those that the proxy decides on; of Connection the tokens other than close and keep-alive remain.
+    /// </summary>
+    public void Fields(HttpHead head, byte* data, List<(int Field, int From, int Length, byte[] With)>? edits = null)
+    {
+        var fields = head.Fields;
+        for (int i = 0; i < head.Count; i++)
+        {
+            ref readonly var f = ref fields[i];
+            if (f.Known == KnownField.Dropped || (f.Known == KnownField.Connection && !head.OtherTokens))
+            {
+                continue;
+            }
+
+            if (f.Known == KnownField.Connection)
+            {
+                Connection(HttpHead.Value(data, f));
+                continue;
+            }
+
+            BeginField(HttpHead.Name(data, f));
+            if (edits is null || !Edited(edits, i, data, f))
+            {
+                Raw(data + f.Value, f.ValueLength);
+            }
+
+            EndField();
+        }
+    }
+
+    private bool Edited(
+        List<(int Field, int From, int Length, byte[] With)> edits, int field, byte* data, in HeaderField f)
+    {
+        foreach (var (edited, from, length, with) in edits)
+        {
+            if (edited == field)
+            {
+                Raw(data + f.Value, from);
+                Raw(with);
+                Raw(data + f.Value + from + length, f.ValueLength - from - length);
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    public void End()
+    {
+        if (_packed)
+        {
+            ((PackedHeaders*)_start)->Length = Length;
+        }
+        else
+        {
+            LineEnd();
+        }
+    }
+
+    private void LineEnd()
+    {
+        *(ushort*)_at = '\r' | ('\n' << 8);
+        _at += 2;
+    }
+
+    /// <summary>Part of a body as a chunk (RFC 9112, 7.1). None if it is empty: that would end the body.</summary>
+    public void Chunk(ReadOnlySpan<byte> data)
+    {
+        if (!data.IsEmpty)
+        {
+            _ = System.Buffers.Text.Utf8Formatter.TryFormat((uint)data.Length, new(_at, 8), out int digits, 'x');
+            _at += digits;
+            LineEnd();
+            Raw(data);
+            LineEnd();
+        }
+    }
+
+    public void LastChunk(FieldReader trailers)
+    {
+        Raw("0\r\n"u8);
+        Fields(trailers);
+        LineEnd();
+    }
+
+    /// <summary>A Connection field without the tokens that this side decides on.</summary>
+    public void Connection(ReadOnlySpan<byte> value)
+    {
+        BeginField("connection"u8);
+        value.CopyTo(new Span<byte>(_at, value.Length));
+        int kept = TokenList.RemovePersistence(_at, value.Length);
+        _at += kept;
+        if (kept == 0)
+        {
+            _at = _field;
+            return;
+        }
+
+        EndField();
+    }
+}

@@ -1,0 +1,124 @@
+using System.Runtime.InteropServices;
+
+namespace Buoy.Http;
+
+/// <summary>
+/// A header section that the balancer wrote itself, packed or as HTTP/1 lines. It is split, not checked: what a peer
+/// sent is read by <see cref="HttpHead"/>.
+/// </summary>
+public readonly ref struct StoredHeaders
+{
+    private readonly ReadOnlySpan<byte> _fields;
+
+    /// <param name="data">The section, and perhaps a body behind it.</param>
+    public StoredHeaders(ReadOnlySpan<byte> data)
+    {
+        IsPacked = BeginsPacked(data);
+        if (IsPacked)
+        {
+            var start = MemoryMarshal.Read<PackedHeaders>(data);
+            Length = start.Length;
+            Start = data[..start.Fields];
+            First = data.Slice(PackedHeaders.Size, start.FirstLength);
+            Second = data.Slice(PackedHeaders.Size + start.FirstLength, start.SecondLength);
+            _fields = data[start.Fields..Length];
+            return;
+        }
+
+        Start = data[..(data.IndexOf((byte)'\n') + 1)];
+        int space = Start.IndexOf((byte)' '), last = Start.LastIndexOf((byte)' ');
+        if (space <= 0)
+        {
+            return;
+        }
+
+        // A version has a slash, and a method has none.
+        bool response = Start[..space].Contains((byte)'/');
+        if (response ? Start.Length < space + 4 : last <= space + 1)
+        {
+            return;
+        }
+
+        First = response ? Start.Slice(space + 1, 3) : Start[..space];
+        Second = response ? Start[(space + 4)..].Trim(" \r\n"u8) : Start[(space + 1)..last];
+        for (int at = Start.Length; data[at..].IndexOf((byte)'\n') is >= 0 and var end; at += end + 1)
+        {
+            if (end == 0 || (end == 1 && data[at] == '\r'))
+            {
+                _fields = data[Start.Length..at];
+                Length = at + end + 1;
+                return;
+            }
+        }
+    }
+
+    public static bool BeginsPacked(ReadOnlySpan<byte> data) => data is [0, ..];
+
+    public bool IsPacked { get; }
+
+    /// <summary>0 = the bytes begin with no whole section.</summary>
+    public int Length { get; }
+
+    /// <summary>All that stands before the fields.</summary>
+    public ReadOnlySpan<byte> Start { get; }
+
+    /// <summary>A request's method, or a response's three digits.</summary>
+    public ReadOnlySpan<byte> First { get; }
+
+    /// <summary>A request's target, or a response's reason.</summary>
+    public ReadOnlySpan<byte> Second { get; }
+
+    public FieldReader Fields => new(_fields, IsPacked);
+
+    /// <summary>The value of the first field with a name; empty = none.</summary>
+    public ReadOnlySpan<byte> Find(ReadOnlySpan<byte> lowerName)
+    {
+        for (var fields = Fields; fields.Next(out var name, out var value);)
+        {
+            if (name.Length == lowerName.Length && System.Text.Ascii.EqualsIgnoreCase(name, lowerName))
+            {
+                return value;
+            }
+        }
+
+        return default;
+    }
+}
+
+/// <summary>The fields of a <see cref="StoredHeaders"/>, or trailers, in order. Packed names are lower-case.</summary>
+public ref struct FieldReader(ReadOnlySpan<byte> fields, bool packed)
+{
+    private ReadOnlySpan<byte> _rest = fields;
+
+    public bool IsPacked { get; } = packed;
+
+    public bool Next(out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
+    {
+        while (IsPacked && !_rest.IsEmpty)
+        {
+            var lengths = PackedHeaders.LengthsOf(MemoryMarshal.Read<uint>(_rest));
+            name = _rest.Slice(PackedHeaders.RecordSize, lengths.Name);
+            value = _rest.Slice(PackedHeaders.RecordSize + lengths.Name, lengths.Value);
+            _rest = _rest[(PackedHeaders.RecordSize + lengths.Name + lengths.Value)..];
+            if (!name.IsEmpty)
+            {
+                return true;
+            }
+        }
+
+        while (!IsPacked && _rest.IndexOf((byte)'\n') is > 0 and var end)
+        {
+            var line = _rest[..end];
+            _rest = _rest[(end + 1)..];
+            if (line.IndexOf((byte)':') is > 0 and var colon)
+            {
+                name = line[..colon];
+                value = line[(colon + 1)..].Trim(" \t\r"u8);
+                return true;
+            }
+        }
+
+        name = value = default;
+        return false;
+    }
+}

@@ -1,0 +1,84 @@
+namespace Buoy.Linux;
+
+/// <summary>
+/// Reads the files that a configuration names, and notes each one, also those that it only looked for. So the list is
+/// exact, whatever keyword named a file. With a staging directory it shows files that are not installed yet in place of
+/// the real ones. Outside <see cref="Record"/> these are plain file operations.
+/// </summary>
+public static class ReferencedFiles
+{
+    /// <summary>A balancer's variables: where it writes its <see cref="FileList"/>; the staging directory.</summary>
+    public const string ListVariable = "BUOY_FILE_LIST", StagingVariable = "BUOY_STAGING";
+
+    /// <summary>Ends the name of a staged file that says: this one will not be there.</summary>
+    public const string Absent = ".buoy-absent";
+
+    [ThreadStatic]
+    private static FileList? _list;
+
+    [ThreadStatic]
+    private static string? _staging;
+
+    /// <param name="staging">A tree with the same paths as the root; null: none.</param>
+    public static T Record<T>(FileList into, string? staging, Func<T> load)
+    {
+        (_list, _staging) = (into, staging);
+        try
+        {
+            return load();
+        }
+        finally
+        {
+            (_list, _staging) = (null, null);
+        }
+    }
+
+    /// <summary>Runtime commands know the file at this path by this name.</summary>
+    public static void Name(string name, string path) => _ = IsPath(path) && _list?.Names.TryAdd(name, path) == true;
+
+    /// <summary>Notes that the configuration uses this environment variable, and gives its value back.</summary>
+    public static string? Variable(string name, string? value)
+    {
+        _ = _list?.Variables.TryAdd(name, FileList.DigestOfValue(value));
+        return value;
+    }
+
+    public static byte[] ReadAllBytes(string path) => File.ReadAllBytes(Noted(path));
+
+    public static string ReadAllText(string path) => File.ReadAllText(Noted(path));
+
+    public static string[] ReadAllLines(string path, System.Text.Encoding? encoding = null) =>
+        File.ReadAllLines(Noted(path), encoding ?? System.Text.Encoding.UTF8);
+
+    public static bool Exists(string path) => !IsDirectory(path) && File.Exists(Noted(path));
+
+    public static bool IsDirectory(string path) => Directory.Exists(path) || Directory.Exists(Staged(path));
+
+    public static string[] GetFiles(string path)
+    {
+        Note(path);
+        string[] names = [.. new[] { path, Staged(path) }.Where(Directory.Exists).SelectMany(Directory.GetFiles!)
+            .Select(static f => Path.GetFileName(f)).Distinct()];
+        return [.. names.Except(names.Where(static n => n.EndsWith(Absent, StringComparison.Ordinal))
+            .SelectMany(static n => (string[])[n, n[..^Absent.Length]])).Select(n => Path.Join(path, n))];
+    }
+
+    private static string? Staged(string path) =>
+        _staging is null || !IsPath(path) ? null : _staging + Path.GetFullPath(path);
+
+    private static string Noted(string path)
+    {
+        Note(path);
+        return Staged(path) is { } staged && (File.Exists(staged) || File.Exists(staged + Absent)) ? staged : path;
+    }
+
+    private static void Note(string path)
+    {
+        if (_list is not null && IsPath(path))
+        {
+            _list.Add(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)));
+        }
+    }
+
+    private static bool IsPath(string path) => path.Length > 0 && !path.Contains('\0');
+}

@@ -1,0 +1,246 @@
+using System.Buffers.Binary;
+using System.Collections;
+using Buoy.Linux;
+using Buoy.Membership.Totem;
+using Buoy.Membership.Transport;
+
+namespace Buoy.Membership.Heartbeat;
+
+/// <summary>
+/// The daemon's side of the heartbeat role: starts the process, and again where it ended; gives it the ring's sockets
+/// and, in turns of the daemon's own loop, vouchers for the time that the daemon may stand still.
+/// </summary>
+internal sealed class HeartbeatSupervisor : IDisposable
+{
+    /// <summary>After a process that ended, ms.</summary>
+    private const int AgainMs = 1000;
+
+    /// <summary>
+    /// Silence that means nothing with a process without real-time priority, ms; what was measured to be safe.
+    /// </summary>
+    private const int OrdinaryGraceMs = 300;
+
+    private readonly EventLoop _loop;
+    private readonly IReadOnlyList<string> _command;
+    private readonly RingTransport _transport;
+    private readonly DatagramCrypto _crypto;
+    private readonly uint _self;
+    private readonly Action<bool, string> _log;
+    private readonly byte[] _packet = new byte[HeartbeatWire.MaxPacket];
+    private readonly byte[] _message = new byte[16];
+    private TotemParameters? _parameters;
+    private HeartbeatSchedule? _plan;
+    private PidFd? _process;
+    private int _socket = -1;
+    private int _graceMs = OrdinaryGraceMs;
+    private long _routes = -1;
+    private DatagramKey? _key;
+    private EventLoop.LoopTimer? _timer;
+
+    /// <param name="command">This program's word for <see cref="HeartbeatProcess.Run"/>, its path first.</param>
+    /// <param name="log">Warning or not, and the line.</param>
+    public HeartbeatSupervisor(
+        EventLoop loop, IReadOnlyList<string> command, RingTransport transport, DatagramCrypto seal, uint self,
+        Action<bool, string> log) =>
+        (_loop, _command, _transport, _crypto, _self, _log) = (loop, command, transport, seal, self, log);
+
+    /// <summary>Number of the process; 0: none runs.</summary>
+    public int Pid => _process?.Pid ?? 0;
+
+    /// <summary>Vouches with these timers from now on; null: no more.</summary>
+    public void Use(TotemParameters? parameters)
+    {
+        _parameters = parameters;
+        _plan = parameters is null ? null : new HeartbeatSchedule(parameters.ProbeInterval, parameters.StallLimit);
+        _routes = -1;
+        if (parameters is null)
+        {
+            End();
+        }
+        else if (_socket < 0)
+        {
+            Start();
+        }
+        else
+        {
+            Poll();
+        }
+    }
+
+    /// <summary>The ring is left in order: the others need no last word.</summary>
+    public void End()
+    {
+        if (_socket >= 0)
+        {
+            _ = DescriptorPassing.Send(_socket, [HeartbeatWire.End], []);
+            Forget();
+        }
+    }
+
+    /// <summary>As this daemon's end does: the process says so to the others.</summary>
+    public void Dispose()
+    {
+        _parameters = null;
+        Forget();
+    }
+
+    private void Start()
+    {
+        if (_parameters is null)
+        {
+            return;
+        }
+
+        var (mine, its) = DescriptorPassing.SocketPair(packets: true);
+        try
+        {
+            _process = SpawnedProcess.Start(_command[0], [.. _command.Skip(1)], Inherited(), 1, 2, [its]);
+        }
+        catch (LinuxException e)
+        {
+            ProcessControl.Close(mine);
+            _log(true, $"heartbeat: {e.Message}: a daemon that stalls for {_parameters.Token} ms will look dead");
+            _timer = _loop.Schedule(AgainMs, Start);
+            return;
+        }
+        finally
+        {
+            ProcessControl.Close(its);
+        }
+
+        _ = ProcessControl.MakeNonBlocking(mine);
+        _socket = mine;
+        _routes = -1;
+        _loop.Add(mine, PollEvents.Readable, _ => OnReadable());
+        Poll();
+    }
+
+    private void OnReadable()
+    {
+        int n = DescriptorPassing.Receive(_socket, _packet, []);
+        if (n == 9 && _packet[0] == HeartbeatWire.Granted)
+        {
+            OnGranted(BinaryPrimitives.ReadInt32LittleEndian(_packet.AsSpan(1)),
+                BinaryPrimitives.ReadInt32LittleEndian(_packet.AsSpan(5)));
+        }
+        else if (n is 0 or < -ControlSocket.EAgain)
+        {
+            _log(true, $"heartbeat: process {Pid} exited: starting another one");
+            Forget();
+            _timer = _loop.Schedule(AgainMs, Start);
+        }
+    }
+
+    private void OnGranted(int realTime, int memory)
+    {
+        _graceMs = realTime == 0 ? 0 : OrdinaryGraceMs;
+        string priority = realTime == 0 ? "with real-time priority"
+            : $"without real-time priority ({new LinuxException("sched_setscheduler", realTime).Message})";
+        string locked = memory == 0 ? ""
+            : $"; its memory can be paged out ({new LinuxException("mlockall", memory).Message})";
+        string wait = _graceMs <= _parameters!.Token ? ""
+            : $": others wait {_graceMs} ms for this node, not {_parameters.Token}";
+        _log(wait.Length > 0, $"heartbeat: process {Pid} sends heartbeats for this daemon, {priority}{locked}{wait}");
+    }
+
+    private void Poll()
+    {
+        _timer?.Cancel();
+        if (_plan is not { } plan || _socket < 0)
+        {
+            return;
+        }
+
+        if (_routes != _transport.Generation)
+        {
+            SendRoutes();
+            plan.Renew();
+        }
+
+        if (_key != _crypto.Current)
+        {
+            _key = _crypto.Current;
+            SendSealed(HeartbeatWire.Last, 0, new HeartbeatMessage(_self, 0, IsLast: true));
+            plan.Renew();
+        }
+
+        var (first, count) = plan.Owed(EventLoop.Now);
+        for (int i = 0; i < count; i++)
+        {
+            SendSealed(HeartbeatWire.HeartbeatKind, first + i, new HeartbeatMessage(_self, _graceMs, IsLast: false));
+        }
+
+        _timer = _loop.Schedule(plan.PollMs, Poll);
+    }
+
+    private void SendSealed(byte kind, long slot, HeartbeatMessage voucher)
+    {
+        int head = kind == HeartbeatWire.HeartbeatKind ? 9 : 1;
+        _packet[0] = kind;
+        BinaryPrimitives.WriteInt64LittleEndian(_packet.AsSpan(1), slot);
+        int length = MessageCodec.Encode(voucher, _message);
+        length = _crypto.ProtectHeartbeat(_message.AsSpan(0, length), _packet.AsSpan(head), voucher.IsLast);
+
+        // Where it does not read, nothing is said for this daemon: that is what its silence means.
+        _ = DescriptorPassing.Send(_socket, _packet.AsSpan(0, head + length), []);
+    }
+
+    private void SendRoutes()
+    {
+        _key = null;
+        var sockets = new List<int>();
+        int count = 0;
+        foreach (var (fd, to) in _transport.Everybody(_self))
+        {
+            if (!sockets.Contains(fd))
+            {
+                sockets.Add(fd);
+            }
+
+            HeartbeatWire.WriteRoute(
+                _packet.AsSpan(HeartbeatWire.RoutesHead + (count++ * HeartbeatWire.RouteSize)), sockets.IndexOf(fd),
+                to);
+        }
+
+        _packet[0] = HeartbeatWire.Routes;
+        BinaryPrimitives.WriteInt32LittleEndian(_packet.AsSpan(1), _parameters!.ProbeInterval);
+        BinaryPrimitives.WriteInt32LittleEndian(_packet.AsSpan(5), count);
+        int length = HeartbeatWire.RoutesHead + (count * HeartbeatWire.RouteSize);
+        bool sent = DescriptorPassing.Send(_socket, _packet.AsSpan(0, length), [.. sockets]) > 0;
+        _routes = sent ? _transport.Generation : -1;
+    }
+
+    private void Forget()
+    {
+        _timer?.Cancel();
+        if (_socket >= 0)
+        {
+            _loop.Remove(_socket);
+            ProcessControl.Close(_socket);
+            _socket = -1;
+        }
+
+        if (_process is { } ended)
+        {
+            _process = null;
+            _loop.Add(ended.Fd, PollEvents.Readable, _ =>
+            {
+                ended.TryReap();
+                _loop.Remove(ended.Fd);
+                ended.Dispose();
+            });
+        }
+    }
+
+    /// <summary>Its heap stays empty: a thread that would collect it beside the program is not wanted.</summary>
+    private static List<string> Inherited()
+    {
+        List<string> all = ["DOTNET_gcConcurrent=0"];
+        foreach (DictionaryEntry e in Environment.GetEnvironmentVariables())
+        {
+            all.Add($"{e.Key}={e.Value}");
+        }
+
+        return all;
+    }
+}

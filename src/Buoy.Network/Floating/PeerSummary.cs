@@ -1,0 +1,82 @@
+namespace Buoy.Network.Floating;
+
+/// <summary>What the other nodes' statuses say at one moment.</summary>
+internal readonly struct PeerSummary
+{
+    private readonly IReadOnlyList<AddressPeer> _peers;
+
+    public PeerSummary(IReadOnlyList<AddressPeer> peers, long now)
+    {
+        _peers = peers;
+        for (int i = 0; i < peers.Count; i++)
+        {
+            var peer = peers[i];
+            var s = peer.Status;
+            Epoch = Math.Max(Epoch, s.Epoch);
+
+            // A node without quorum only keeps its connections. It may never hear a request.
+            bool isOutvoted = !peer.IsInView && s is { Role: AddressRole.Active, IsStarted: false, AnswersArp: false };
+            if (!peer.IsInContact(now) || isOutvoted)
+            {
+                continue;
+            }
+
+            Server = s.AnswersArp && !(Server?.Status.Epoch >= s.Epoch) ? peer : Server;
+            if (s.Role == AddressRole.Active && !(Active?.Status.Epoch >= s.Epoch))
+            {
+                Active = peer;
+            }
+
+            AnyStarted |= s.IsStarted;
+            AnyInCharge |= s.IsStarted || s.Role == AddressRole.Active;
+            if (s is { IsStarted: true, Role: AddressRole.Requesting or AddressRole.Taking } && peer.IsInTouch(now))
+            {
+                Taker = peer;
+            }
+
+            StoppedEpoch = s.IsStopped && peer.IsInView ? Math.Max(StoppedEpoch ?? 0, s.Epoch) : StoppedEpoch;
+        }
+    }
+
+    /// <summary>The highest that is known.</summary>
+    public ulong Epoch { get; }
+
+    /// <summary>The node that took over last, of those whose kernel answers.</summary>
+    public AddressPeer? Server { get; }
+
+    /// <summary>The same, also if it is silent for a moment.</summary>
+    public AddressPeer? Active { get; }
+
+    /// <summary>The active node, if the cluster has not started the address there: it releases it on request.</summary>
+    public AddressPeer? Giver => (Server ?? Active) is { Status.IsStarted: false } peer ? peer : null;
+
+    /// <summary>A node on which the cluster has started it, and which is ready for it.</summary>
+    public AddressPeer? Taker { get; }
+
+    public bool AnyStarted { get; }
+
+    /// <summary>Some node serves, or is going to.</summary>
+    public bool AnyInCharge { get; }
+
+    /// <summary>The epoch at which the cluster stopped it for good; null: it has not.</summary>
+    public ulong? StoppedEpoch { get; }
+
+    /// <summary>
+    /// Where there are further members, one is in contact with this node and none with the active one. Otherwise only
+    /// a link may have failed, and the active node would keep its majority.
+    /// </summary>
+    public bool AgreeOnLossOf(AddressPeer active, long now)
+    {
+        var others = _peers.Where(p => p != active && p.IsInView).ToList();
+        return others.Count == 0 || (others.Exists(p => p.HasHeartbeat(now) && p.IsInTouch(now))
+            && !others.Exists(p => p.HasHeartbeat(now) && p.Status.ReachesActive));
+    }
+
+    /// <summary>The node that has released the address for a request.</summary>
+    public AddressPeer? ReleasedFor(uint node, uint request) =>
+        _peers.FirstOrDefault(p => p.Status.Released == (node, request));
+
+    /// <summary>Whether a node has moved on from the request that the address was released for.</summary>
+    public bool HasUsed((uint Node, uint Request) released, ulong epoch) => _peers.Any(p => p.Node == released.Node
+        && (p.Status.Epoch > epoch || (p.IsInView && p.Status.Role != AddressRole.Requesting)));
+}

@@ -1,0 +1,64 @@
+using System.Net;
+using Buoy.Linux;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.GuardHost;
+
+/// <summary>
+/// The announcements of a floating IP after the first second. A router that has missed those would send to the previous
+/// node until its entry expires, which can take hours. Pure.
+/// </summary>
+/// <param name="may">This node still answers for the address.</param>
+/// <param name="since">When the first announcement was sent.</param>
+internal sealed class PeriodicAnnouncer(GuardWire wire, ulong epoch, Func<bool> may, long since)
+{
+    private const int EveryMs = 60_000, FirstRequests = 3, RequestMs = 2000;
+
+    /// <summary>Routers limit ARP, so many floating IPs share ten requests a second.</summary>
+    private const int RequestMsPerAddress = 100;
+
+    /// <summary>A node that was cut off has learned by then whether another one has taken over.</summary>
+    private const int SettleMs = 400;
+
+    /// <summary>From one broadcast to the next: they come after 2, 5 and 10 s.</summary>
+    private static readonly int[] Pauses = [2000, 3000, 5000];
+
+    private long _broadcastAt = since + Pauses[0], _requestAt = since;
+    private int _broadcasts, _requests;
+
+    public delegate void Sender(ushort protocol, byte[] packet, byte[] to);
+
+    /// <summary>The segment was out of reach, so no announcement may have arrived.</summary>
+    public void Restart(long now) =>
+        (_broadcastAt, _requestAt, _broadcasts, _requests) = (now + SettleMs, now + SettleMs, 0, 0);
+
+    /// <summary>Sends a gratuitous ARP or an unsolicited advertisement, if one is due.</summary>
+    public void Broadcast(long now, Sender send)
+    {
+        if (now >= _broadcastAt && may())
+        {
+            _broadcasts = Math.Min(_broadcasts + 1, Pauses.Length);
+            _broadcastAt = now + (_broadcasts < Pauses.Length ? Pauses[_broadcasts] : EveryMs);
+            send(wire.Protocol, wire.Encode(AddressPacketKind.Claim, epoch), (wire.Protocol == PacketSocket.ProtocolArp
+                ? ArpPacket.BroadcastMac : NeighbourAdvertisement.AllNodesMac).ToArray());
+        }
+    }
+
+    /// <summary>
+    /// A neighbour has just responded. If it is due, it gets a request from the floating IP. It learns from that also
+    /// where it ignores gratuitous ARP (RFC 826; RFC 4861 section 7.2.3).
+    /// </summary>
+    /// <param name="isWhole">No node is missing. In a split brain, the router would change sides with each request.
+    /// </param>
+    public void Request(long now, IPAddress neighbour, MacAddress mac, bool isWhole, int addresses, Sender send)
+    {
+        // After a crash a node is missing too, and the router may have missed the first requests.
+        int later = _requests - FirstRequests, min = Math.Max(RequestMs, addresses * RequestMsPerAddress);
+        int pause = later < 0 ? 0 : isWhole ? min : later < Pauses.Length ? Math.Max(min, Pauses[later]) : EveryMs;
+        if (now >= _requestAt + pause && may())
+        {
+            (_requestAt, _requests) = (now, Math.Min(_requests + 1, FirstRequests + Pauses.Length));
+            send(wire.Protocol, wire.Request(neighbour, epoch), mac.ToBytes());
+        }
+    }
+}

@@ -1,0 +1,86 @@
+using System.Collections.Concurrent;
+using System.Net;
+using Buoy.Linux;
+using Buoy.Network.Nft;
+using Buoy.Network.Rules;
+
+namespace Buoy.Network.GuardHost;
+
+/// <summary>
+/// Finds out which rules the kernel takes, by transactions that it only checks. So a missing module costs one feature,
+/// and not the lease. A trial can load a module, so each waits until a floating IP needs its feature.
+/// </summary>
+internal sealed class RuleFeatureDetector
+{
+    private readonly NftSession _session;
+    private readonly ConcurrentDictionary<RuleFeatures, bool> _known = [];
+    private readonly Dictionary<bool, (int Errno, bool HasLocal)> _families = [];
+
+    /// <param name="without">Features that are not to be used.</param>
+    public RuleFeatureDetector(NftSession session, RuleFeatures without)
+    {
+        _session = session;
+        Array.ForEach(Enum.GetValues<RuleFeatures>(), f => _ = without.HasFlag(f) && _known.TryAdd(f, false));
+
+        // Each trial takes some 20 ms, and most kernels pass the first.
+        bool hasAll = Check(RuleFeatures.Rewrites, true, true, false) == 0;
+        Rewrites = !without.HasFlag(RuleFeatures.Rewrites)
+            && (hasAll || Check(RuleFeatures.Rewrites, false, true) == 0);
+        foreach (bool v4 in (bool[])[true, false])
+        {
+            _families[v4] = hasAll || Check(Basic, true, v4) == 0 ? (0, true) : (Check(Basic, false, v4), false);
+        }
+    }
+
+    public bool Rewrites { get; }
+
+    private RuleFeatures Basic => Rewrites ? RuleFeatures.Rewrites : default;
+
+    /// <summary>Why a family has no lease; null: it has one.</summary>
+    public string? Problem(bool v4) => _families[v4].Errno is not 0 and var errno
+        ? new LinuxException($"nf_tables for IPv{(v4 ? 4 : 6)}", errno).Message : null;
+
+    public bool HasLocal(bool v4) => _families[v4].HasLocal;
+
+    /// <summary>For any thread. False also for a feature that nothing has needed yet.</summary>
+    public bool IsMissing(RuleFeatures feature) => !_known.GetValueOrDefault(feature, true);
+
+    public RuleFeatures For(AddressRules[] all) => Basic
+        | (all.All(a => HasLocal(a.IsV4)) ? RuleFeatures.PacketCopies : default)
+        | Try(RuleFeatures.Mss, all.Any(static a => a.Tunnel is not null), static r => r.LowerMss(1200))
+        | Try(RuleFeatures.Tproxy, all.Any(static a => a.PortMaps.Count > 0), static r => r.GiveToListener(true, 1))
+        | Try(RuleFeatures.Nat, all.Any(static a => a.Local is { Masquerades: true }),
+            static r => r.TranslateSource(true, IPAddress.Loopback));
+
+    public RuleFeatures ForDrains() => Basic | Try(RuleFeatures.Owner, true, static r => r.Accept())
+        | Try(RuleFeatures.FrameCopies, true, static r => r.Duplicate(LocalRules.LoopbackIndex))
+        | Try(RuleFeatures.Egress, true, static r => r.Accept());
+
+    private RuleFeatures Try(RuleFeatures feature, bool isNeeded, Action<NftRule> rule) =>
+        isNeeded && _known.GetOrAdd(feature, _ =>
+        {
+            bool isNetdev = feature is RuleFeatures.Egress or RuleFeatures.FrameCopies;
+            var t = new NftTable(new(isNetdev ? NftFamily.Netdev : NftFamily.IPv4, "buoy/trial"))
+            {
+                IsOwned = feature == RuleFeatures.Owner,
+            };
+            if (feature == RuleFeatures.Egress)
+            {
+                t.Hook("trial", NftTable.Egress, 0, LocalRules.Loopback);
+            }
+
+            rule(t.Rule("trial"));
+            return _session.Run(t.Write(new(), [], []), commits: false) == 0;
+        }) ? feature : default;
+
+    private int Check(RuleFeatures features, bool hasLocal, params bool[] families)
+    {
+        AddressRules[] all = [.. families.Select(static v4 => v4 ? IPAddress.Loopback : IPAddress.IPv6Loopback)
+            .Select(a => !hasLocal ? new AddressRules(a) : new AddressRules(a)
+            {
+                Local = new(a, LocalRules.LoopbackIndex, LocalRules.Loopback, 1500) { DropsSpoofed = a.IsIPv4() },
+            })];
+        return _session.Run(AddressRules.Tables(all, features).Where(static t => t.HasRules)
+            .Aggregate(new NftBatch(), static (batch, t) => t.Write(batch, [], [])), commits: false);
+    }
+}

@@ -1,0 +1,440 @@
+using System.Globalization;
+using System.Text;
+using Buoy.Network.Floating;
+
+namespace Buoy.Network.NodeHealth;
+
+/// <summary>
+/// What this node lacks for serving, and which other nodes have proved that they have it. No I/O.
+/// <code>
+/// a check fails here --Lacking--> it passes on another node --Having--> a later check fails here: one round
+/// </code>
+/// Nodes see a common fault begin and end at different times. Rounds tell that from a fault of this node.
+/// </summary>
+/// <param name="send">Sends to all members, in the ring's order.</param>
+public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> send)
+{
+    private const byte Lacking = 1, Having = 2, Loaded = 3;
+    private const int MinRounds = 2, MaxRounds = 16, MaxNamed = 3;
+
+    /// <summary>A node that has failed the same check within this time needs four times the rounds.</summary>
+    private const int UnsteadyMs = 60_000;
+
+    /// <summary>A failure that is not repeated for so long is void: its resource or its backend is gone.</summary>
+    private const int StaleMs = 10_000;
+
+    /// <summary>No floating IP returns for so long after a lack. Each further lack doubles it.</summary>
+    private const int RecoveryMs = 10_000, MaxDoublings = 5;
+
+    /// <summary>Lacks that are proved within this time have one cause, and count once.</summary>
+    private const int OneCauseMs = 3000;
+
+    private readonly Dictionary<HealthRequirement, ImpairmentState> _impairments = [];
+
+    /// <summary>Until when other nodes lacked something.</summary>
+    private readonly Dictionary<(uint Node, HealthRequirement Need), long> _theirs = [];
+    private readonly Dictionary<string, long> _recoveringUntil = [];
+    private readonly HashSet<HealthRequirement> _asked = [], _passed = [], _everPassed = [];
+    private readonly List<long> _provedAt = [];
+
+    /// <summary>By balancer, the digest of its files: here, and on each other node. Release 0.3.0 tells none.</summary>
+    private readonly Dictionary<string, string> _loaded = [];
+    private readonly Dictionary<uint, List<HealthRequirement>> _loadedThere = [];
+    private bool _asks, _tellsLoaded, _isFlushing;
+
+    /// <summary><see cref="Impairments"/> or <see cref="Healthier"/> may have changed.</summary>
+    public event Action? Changed;
+
+    /// <summary><see cref="IsAsked"/> or <see cref="AwaitsCheck"/> has changed. A cheap check should run now.</summary>
+    public event Action? Asked;
+
+    /// <summary>How often the way to the clients has come back.</summary>
+    public int Reconnections { get; private set; }
+
+    private long Now => clock().Now;
+
+    private IEnumerable<KeyValuePair<HealthRequirement, ImpairmentState>> Reported =>
+        _impairments.Where(static l => l.Value.Certainty >= Certainty.Certain || l.Value.Healthier.Count > 0);
+
+    /// <summary>By floating IP and balancer.</summary>
+    public Dictionary<string, ClientEvidence> Clients { get; } = [];
+
+    /// <summary>The resources for which this node has returned, and is not yet ready to take clients.</summary>
+    public IReadOnlySet<string> Returning { get; set; } = new HashSet<string>();
+
+    /// <summary>Whether another node has a floating IP of this balancer.</summary>
+    public Func<string, uint, bool> IsActive { private get; set; } = static (_, _) => false;
+
+    /// <summary>By balancer, the backends whose first checks have not ended.</summary>
+    public Dictionary<string, List<HealthRequirement>> Unchecked { get; } = [];
+
+    /// <summary>The balancers that have a process on this node.</summary>
+    public IEnumerable<string> Running => _loaded.Keys;
+
+    /// <summary>This node has lost something without which a floating IP has no clients.</summary>
+    /// <param name="unlike">What this node lacks too does not count.</param>
+    public bool ServesNobody(string address, string? balancer, uint? unlike) => _impairments.Any(l =>
+        l.Value.Certainty == Certainty.Certain && !(unlike is { } other && HasFailed(other, l.Key, 0))
+        && l.Key.Resource.Split(':')[0] is var resource && (resource == address || resource == balancer)
+        && (l.Key.Kind is HealthRequirement.Servers or HealthRequirement.Route
+            || (l.Key.Kind == HealthRequirement.Gateway
+                && Clients.GetValueOrDefault(address) is not { AreServed: true })));
+
+    /// <param name="digest">Of the files that a balancer runs. Empty: not known yet. Null: it has no process.</param>
+    public void SetLoaded(string balancer, string? digest)
+    {
+        if (_loaded.GetValueOrDefault(balancer) != digest)
+        {
+            _ = _loaded.Remove(balancer) | (digest is not null && _loaded.TryAdd(balancer, digest));
+            _tellsLoaded = true;
+            CompareAgain();
+        }
+    }
+
+    /// <summary>Another node has passed a check that fails here, and the proof waits for this node's next one.
+    /// </summary>
+    public bool AwaitsCheck(HealthRequirement requirement) => _impairments.TryGetValue(requirement, out var impairment)
+        && impairment.Proofs.Any(p => p.Value.PassedAt is not null && !impairment.Healthier.Contains(p.Key));
+
+    /// <summary>A check fails here that has passed before.</summary>
+    public bool IsFailing(HealthRequirement requirement) =>
+        _impairments.ContainsKey(requirement) && _everPassed.Contains(requirement);
+
+    /// <summary>Whether this node passes its checks, apart from those that one of the active nodes fails too.
+    /// </summary>
+    public bool PassesChecks(string balancer, List<string> addresses, List<uint> active)
+    {
+        // A check of the network may not exist on the other nodes, so it counts only once one has passed it.
+        var failing = _impairments.Where(l => l.Key.Resource == balancer ? l.Key.Kind == HealthRequirement.Servers
+            : addresses.Contains(l.Key.Resource) && l.Value.Proofs.Count > 0).Select(static l => l.Key);
+        return failing.Concat(Unchecked.GetValueOrDefault(balancer, []))
+            .All(requirement => active.Exists(node => HasFailed(node, requirement, 0)));
+    }
+
+    public bool IsAsked(HealthRequirement requirement) => _asked.Contains(requirement);
+
+    /// <summary>Whether another node fails a check, or did so within that time.</summary>
+    public bool HasFailed(uint node, HealthRequirement requirement, int withinMs) =>
+        _theirs.TryGetValue((node, requirement), out long until) && until > Now - withinMs;
+
+    /// <summary>Whether some other node fails a check now.</summary>
+    public bool FailsElsewhere(HealthRequirement requirement) =>
+        _theirs.Any(t => t.Value == long.MaxValue && t.Key.Need == requirement);
+
+    /// <summary>Whether another node fails any check of that kind now.</summary>
+    public bool Fails(uint node, string resource, string kind) => _theirs.Any(t =>
+        t.Value == long.MaxValue && (t.Key.Node, t.Key.Need.Resource, t.Key.Need.Kind) == (node, resource, kind));
+
+    /// <summary>Whether another node fails any check for a floating IP or its balancer now.</summary>
+    public bool FailsAny(uint node, string address, string? balancer) => _theirs.Any(t => t.Value == long.MaxValue
+        && t.Key.Node == node && (t.Key.Need.Resource == address || t.Key.Need.Resource == balancer));
+
+    /// <summary>One for each resource and kind.</summary>
+    public IEnumerable<(string Resource, string Kind, string Reason)> Impairments() =>
+        from impairment in Reported
+        group impairment.Value.Reason by (impairment.Key.Resource, impairment.Key.Kind) into reasons
+        let more = reasons.Count() - MaxNamed
+        select (reasons.Key.Resource, reasons.Key.Kind,
+            string.Join("; ", reasons.Order(StringComparer.Ordinal).Take(MaxNamed))
+                + (more > 0 ? $"; and {more} more" : ""));
+
+    /// <summary>By resource, the nodes that have something which this one lacks. None: it has just recovered.</summary>
+    public IEnumerable<(string Resource, IEnumerable<uint> Nodes)> Healthier() =>
+        from resource in _recoveringUntil.Keys
+        let worst = Reported.Where(l => l.Key.Resource == resource).GroupBy(IsTotal).MaxBy(static g => g.Key)
+        select (resource, worst?.SelectMany(static l => l.Value.Healthier).Distinct() ?? []);
+
+    /// <summary>The lacks with which this node still serves some, and the nodes that are worth a move for each.
+    /// </summary>
+    public IEnumerable<(string Resource, string Kind, IEnumerable<uint> Nodes)> Partial() =>
+        from impairment in Reported
+        group impairment by (impairment.Key.Resource, impairment.Key.Kind) into same
+        where !same.Any(IsTotal)
+        select (same.Key.Resource, same.Key.Kind, same.SelectMany(l =>
+            l.Key.Kind == HealthRequirement.Clients ? [uint.Parse(l.Key.Item, CultureInfo.InvariantCulture)]
+            : l.Value.Healthier.Where(n => IsWorthMove(l.Key, l.Value) && HasSameFiles(n))).Distinct());
+
+    /// <summary>A check has passed just now.</summary>
+    public void Pass(HealthRequirement requirement)
+    {
+        _everPassed.Add(requirement);
+        bool hasRecovered = _impairments.Remove(requirement);
+        Reconnections += hasRecovered && requirement.Kind is HealthRequirement.Gateway or HealthRequirement.Segment
+            or HealthRequirement.Route ? 1 : 0;
+        if ((_asked.Remove(requirement) && _passed.Add(requirement)) || hasRecovered)
+        {
+            Flush(asks: hasRecovered);
+        }
+
+        if (requirement.Kind == HealthRequirement.Servers && _asked.Count > 0)
+        {
+            RespondForOtherFiles(requirement.Resource);
+        }
+    }
+
+    /// <summary>A check has failed. Repeat that every few seconds for as long as it is the last one.</summary>
+    /// <param name="ageMs">Since the check began.</param>
+    /// <param name="servesSome">Other ports or backends pass their checks, or the balancer runs again.</param>
+    public void Fail(
+        HealthRequirement requirement, string reason, Certainty certainty, long ageMs = 0, bool servesSome = false)
+    {
+        if (!_impairments.TryGetValue(requirement, out var impairment))
+        {
+            _impairments[requirement] = impairment = new ImpairmentState(_provedAt.Count);
+            _ = _passed.Remove(requirement);
+            Flush(asks: true);
+        }
+        else if ((impairment.Reason, impairment.Certainty) != (reason, certainty))
+        {
+            Flush(asks: false);
+        }
+
+        (impairment.Reason, impairment.Certainty, impairment.SeenAt, impairment.ServesSome) = (reason, certainty, Now,
+            servesSome);
+        var exceptions = _loadedThere.Keys.Where(node => !HasSameFiles(node) && IsComparable(requirement, node))
+            .ToList();
+        if (requirement.Kind == HealthRequirement.Servers
+            && !exceptions.SequenceEqual(impairment.ComparedWithOtherFiles))
+        {
+            // A node with other files has responded already, and that counts only from now on, or no longer.
+            impairment.ComparedWithOtherFiles = exceptions;
+            impairment.Proofs.Keys.Where(node => !IsComparable(requirement, node)).ToList().ForEach(impairment.Forget);
+            Flush(asks: true);
+        }
+
+        foreach (var (node, proof) in impairment.Proofs.Where(p => !impairment.Healthier.Contains(p.Key)))
+        {
+            if (proof.PassedAt <= Now - ageMs)
+            {
+                (proof.Rounds, proof.PassedAt) = (proof.Rounds + 1, null);
+                Flush(asks: true);
+            }
+
+            int doublings = Math.Min(impairment.Earlier, MaxDoublings)
+                + (_theirs.ContainsKey((node, requirement)) ? 2 : 0);
+            if (certainty != Certainty.Suspected && proof.Rounds >= Math.Min(MinRounds << doublings, MaxRounds))
+            {
+                impairment.Healthier.Add(node);
+                if (_provedAt is not [.., var last] || Now - last > OneCauseMs)
+                {
+                    _provedAt.Add(Now);
+                }
+
+                Flush(asks: false);
+            }
+        }
+
+        if (impairment.Healthier.Count > 0)
+        {
+            _recoveringUntil[requirement.Resource] = Now + (RecoveryMs << Math.Min(impairment.Earlier, MaxDoublings));
+        }
+    }
+
+    /// <summary>A check that needs no repetition to be believed; null: it has passed.</summary>
+    public void Note(HealthRequirement requirement, string? problem)
+    {
+        if (problem is null)
+        {
+            Pass(requirement);
+        }
+        else
+        {
+            Fail(requirement, problem, Certainty.Certain);
+        }
+    }
+
+    /// <summary>About once a second.</summary>
+    public void Expire()
+    {
+        long now = Now;
+        _ = _provedAt.RemoveAll(at => now - at > AddressTimes.RememberMs);
+        _ = RemoveWhere(_theirs, t => t.Value < now - UnsteadyMs);
+        _ = RemoveWhere(_recoveringUntil, r => r.Value < now);
+        if (RemoveWhere(_impairments, l => now - l.Value.SeenAt > StaleMs))
+        {
+            Flush(asks: true);
+        }
+    }
+
+    /// <summary>A new view is ready for messages.</summary>
+    public void OnMembers(IReadOnlyCollection<uint> nodes)
+    {
+        // Each member says again what it lacks. It may be another daemon than the one that said so before.
+        _theirs.Keys.Select(static t => t.Node).Distinct().ToList().ForEach(EndImpairmentsOf);
+        _ = RemoveWhere(_loadedThere, l => !nodes.Contains(l.Key));
+        if (_loaded.Count > 0)
+        {
+            _tellsLoaded = true;
+            Flush(asks: false);
+        }
+
+        foreach (var impairment in _impairments.Values)
+        {
+            impairment.Proofs.Keys.Except(nodes).ToList().ForEach(impairment.Forget);
+            Flush(asks: true);
+        }
+    }
+
+    /// <summary>Another node's message: its kind, then resource, kind and item of each need, each ending in NUL.
+    /// </summary>
+    public void Receive(uint node, ReadOnlySpan<byte> message)
+    {
+        if (message is not [Lacking or Having or Loaded, .. var text])
+        {
+            return;
+        }
+
+        var needs = Encoding.UTF8.GetString(text).Split('\0').Chunk(3).Where(static n => n.Length == 3)
+            .Select(static n => new HealthRequirement(n[0], n[1], n[2]));
+        if (message[0] == Loaded)
+        {
+            _loadedThere[node] = [.. needs];
+            CompareAgain();
+            return;
+        }
+
+        if (message[0] == Having)
+        {
+            foreach (var impairment in needs.Where(
+                requirement => _impairments.ContainsKey(requirement) && IsComparable(requirement, node))
+                .Select(requirement => _impairments[requirement]))
+            {
+                _ = impairment.Proofs.TryAdd(node, new Proof());
+                impairment.Proofs[node].PassedAt ??= Now;
+            }
+
+            Asked?.Invoke();
+            return;
+        }
+
+        EndImpairmentsOf(node);
+        foreach (var requirement in needs)
+        {
+            _theirs[(node, requirement)] = long.MaxValue;
+            _asked.Add(requirement);
+            _impairments.GetValueOrDefault(requirement)?.Forget(node);
+        }
+
+        Flush(asks: false);
+        Asked?.Invoke();
+    }
+
+    private static bool RemoveWhere<TKey, TValue>(
+        Dictionary<TKey, TValue> all, Func<KeyValuePair<TKey, TValue>, bool> isOver)
+        where TKey : notnull => all.Count > 0 && all.Where(isOver).ToList().Count(each => all.Remove(each.Key)) > 0;
+
+    private bool HasSameFiles(uint node) => _loadedThere.GetValueOrDefault(node, []).TrueForAll(there =>
+        !_loaded.TryGetValue(there.Resource, out string? own) || (own == there.Item && own.Length > 0));
+
+    /// <summary>
+    /// A move to a node with other files would put those into effect: last week's rules, or an edit that nobody has
+    /// applied. So such a node counts only if clients get its files already, and this one serves nobody.
+    /// </summary>
+    private bool IsComparable(HealthRequirement requirement, uint node) =>
+        requirement.Kind != HealthRequirement.Servers || HasSameFiles(node)
+        || (IsTotal(new(requirement, _impairments[requirement])) && IsActive(requirement.Resource, node));
+
+    /// <summary>Other files may have other names, so a backend that passes stands in for all that do not fail here.
+    /// </summary>
+    private void RespondForOtherFiles(string balancer)
+    {
+        var asked = _asked.Where(
+            n => (n.Resource, n.Kind) == (balancer, HealthRequirement.Servers) && !_impairments.ContainsKey(n));
+        foreach (var requirement in asked.Except(Unchecked.GetValueOrDefault(balancer, [])).ToList())
+        {
+            if (_loadedThere.Keys.Any(node => HasFailed(node, requirement, 0) && !HasSameFiles(node)))
+            {
+                _asked.Remove(requirement);
+                _passed.Add(requirement);
+                Flush(asks: false);
+            }
+        }
+    }
+
+    private void CompareAgain()
+    {
+        var compared = _impairments.Where(static l => l.Key.Kind == HealthRequirement.Servers).ToList();
+        foreach (var (requirement, impairment) in compared)
+        {
+            impairment.Proofs.Keys.Where(node => !IsComparable(requirement, node)).ToList().ForEach(impairment.Forget);
+        }
+
+        Flush(asks: compared.Count > 0);
+    }
+
+    private bool IsWorthMove(HealthRequirement requirement, ImpairmentState impairment) =>
+        requirement.Kind == HealthRequirement.Loss ? impairment.Certainty != Certainty.Follows : Hurts(requirement);
+
+    private bool Hurts(HealthRequirement requirement) =>
+        Clients.GetValueOrDefault(requirement.Resource)?.FailAt.Contains(requirement.Item) == true;
+
+    /// <summary>The node serves nobody. One port or backend of many counts so if it is the only one in use.</summary>
+    private bool IsTotal(KeyValuePair<HealthRequirement, ImpairmentState> l) =>
+        l.Key.Kind is not (HealthRequirement.Loss or HealthRequirement.Quic or HealthRequirement.Disk
+            or HealthRequirement.Tunnel or HealthRequirement.Clients)
+        && (!l.Value.ServesSome || (Hurts(l.Key) && !Clients[l.Key.Resource].AreServed));
+
+    private void EndImpairmentsOf(uint node) =>
+        _theirs.Where(t => t.Key.Node == node && t.Value == long.MaxValue).ToList()
+        .ForEach(t => _theirs[t.Key] = Now);
+
+    /// <summary>One message for all that a turn of the loop has found.</summary>
+    private void Flush(bool asks)
+    {
+        _asks |= asks;
+        if (!_isFlushing)
+        {
+            _isFlushing = true;
+            clock().After(0, Send);
+        }
+    }
+
+    private void Send()
+    {
+        var (lacking, having) = (_asks ? Write(Lacking, _impairments.Keys) : null,
+            _passed.Count > 0 ? Write(Having, _passed) : null);
+        byte[]? loaded = _tellsLoaded
+            ? Write(Loaded, _loaded.Select(static l => new HealthRequirement(l.Key, "", l.Value))) : null;
+        (_asks, _tellsLoaded, _isFlushing) = (false, false, false);
+        _passed.Clear();
+        foreach (byte[] message in ((byte[]?[])[loaded, lacking, having]).OfType<byte[]>())
+        {
+            send(message);
+        }
+
+        Changed?.Invoke();
+
+        static byte[] Write(byte kind, IEnumerable<HealthRequirement> needs) => [kind, .. Encoding.UTF8.GetBytes(
+            string.Concat(needs.Select(static n => $"{n.Resource}\0{n.Kind}\0{n.Item}\0")))];
+    }
+
+    private sealed class Proof
+    {
+        public int Rounds { get; set; }
+
+        public long? PassedAt { get; set; }
+    }
+
+    /// <param name="earlier">Lacks that were proved in the ten minutes before this one.</param>
+    private sealed class ImpairmentState(int earlier)
+    {
+        public int Earlier => earlier;
+
+        public string Reason { get; set; } = "";
+
+        public Certainty Certainty { get; set; }
+
+        public long SeenAt { get; set; }
+
+        public bool ServesSome { get; set; }
+
+        /// <summary>The nodes that counted at its last failure although their files differ.</summary>
+        public List<uint> ComparedWithOtherFiles { get; set; } = [];
+
+        public Dictionary<uint, Proof> Proofs { get; } = [];
+
+        public HashSet<uint> Healthier { get; } = [];
+
+        public void Forget(uint node) => _ = Proofs.Remove(node) && Healthier.Remove(node);
+    }
+}

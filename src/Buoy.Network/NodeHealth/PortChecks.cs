@@ -1,0 +1,106 @@
+using System.Buffers.Binary;
+
+namespace Buoy.Network.NodeHealth;
+
+/// <summary>
+/// The nodes check each other's ports, because a node cannot see its own firewall. This decides which check is due,
+/// and what the reports mean. Nothing is reported while all ports are open. Pure.
+/// <code>
+/// a report: for each result, the checked node 4 | port 2 | is open 1
+/// </code>
+/// </summary>
+internal sealed class PortChecks(uint own)
+{
+    /// <summary>Between the checks of a port that is in doubt. It is also their time-out.</summary>
+    public const int UrgentMs = 200;
+
+    /// <summary>Between checks as a rule, and of a port that is closed here too: firewalls log what they drop.
+    /// </summary>
+    public const int CalmMs = 2000, SeldomMs = 30_000;
+
+    private const int ClosedMisses = 4, UrgentMisses = 24, RecentMs = 5000, ResultBytes = 7;
+    private readonly Dictionary<(uint Node, ushort Port), (int Misses, long At)> _checks = [];
+
+    /// <summary>From when to when a port was reported as closed, on any node.</summary>
+    private readonly Dictionary<ushort, (long Since, long Last)> _disputes = [];
+    private readonly Dictionary<ushort, (uint By, bool IsOpen, long At)> _own = [];
+    private readonly List<byte> _report = [];
+
+    /// <summary>This node's closed ports, and when the last check of each began.</summary>
+    public IEnumerable<(ushort Port, long At)> Closed(long now) =>
+        from port in _own
+        where !port.Value.IsOpen && now - port.Value.At < SeldomMs + RecentMs
+        select (port.Key, port.Value.At - UrgentMs);
+
+    public long DueAt(uint node, ushort port)
+    {
+        if (!_checks.TryGetValue((node, port), out var last))
+        {
+            return 0;
+        }
+
+        bool isUrgent = last.Misses > 0 ? last.Misses < UrgentMisses
+            : _disputes.TryGetValue(port, out var dispute) && last.At - dispute.Since < RecentMs;
+        int every = isUrgent ? UrgentMs
+            : last.Misses > 0 && _own.TryGetValue(port, out var here) && !here.IsOpen ? SeldomMs : CalmMs;
+        return ((last.At / every) + 1) * every;
+    }
+
+    /// <param name="isOpen">Null: this node could not check it.</param>
+    public void OnResult(uint node, ushort port, bool? isOpen, long began)
+    {
+        int misses = _checks.GetValueOrDefault((node, port)).Misses;
+        _checks[(node, port)] = (isOpen == false ? misses + 1 : 0, isOpen is null ? began + SeldomMs : began);
+        if (isOpen == false ? misses + 1 >= ClosedMisses
+            : isOpen == true && (misses >= ClosedMisses || IsDisputed(port, began)))
+        {
+            Span<byte> result = stackalloc byte[ResultBytes];
+            BinaryPrimitives.WriteUInt32BigEndian(result, node);
+            BinaryPrimitives.WriteUInt16BigEndian(result[4..], port);
+            result[6] = isOpen == true ? (byte)1 : (byte)0;
+            _report.AddRange(result);
+        }
+    }
+
+    /// <summary>Empty: the other nodes need none.</summary>
+    public byte[] TakeReport()
+    {
+        byte[] report = [.. _report];
+        _report.Clear();
+        return report;
+    }
+
+    /// <summary>Returns this node's ports that the report calls open.</summary>
+    public List<ushort> Receive(uint from, ReadOnlySpan<byte> report, long now)
+    {
+        List<ushort> open = [];
+        for (; report.Length >= ResultBytes; report = report[ResultBytes..])
+        {
+            var (port, isOpen) = (BinaryPrimitives.ReadUInt16BigEndian(report[4..]), report[6] == 1);
+            if (!isOpen)
+            {
+                _disputes[port] = (IsDisputed(port, now) ? _disputes[port].Since : now, now);
+            }
+
+            // If a third node gets in, the fault is between the two others.
+            bool isRefuted = !isOpen && _own.TryGetValue(port, out var last) && last.IsOpen && last.By != from
+                && now - last.At < RecentMs;
+            if (BinaryPrimitives.ReadUInt32BigEndian(report) == own && !isRefuted)
+            {
+                _own[port] = (from, isOpen, now);
+                open.AddRange(isOpen ? [port] : []);
+            }
+        }
+
+        return open;
+    }
+
+    /// <summary>A node that has left was not judged by its firewall, and takes its reports with it.</summary>
+    public void Keep(IReadOnlyCollection<uint> nodes)
+    {
+        _checks.Keys.Where(c => !nodes.Contains(c.Node)).ToList().ForEach(c => _checks.Remove(c));
+        _own.Where(p => !nodes.Contains(p.Value.By)).ToList().ForEach(p => _own.Remove(p.Key));
+    }
+
+    private bool IsDisputed(ushort port, long now) => _disputes.TryGetValue(port, out var d) && now - d.Last < RecentMs;
+}

@@ -1,0 +1,123 @@
+using System.Xml.Linq;
+
+namespace Buoy.Service;
+
+/// <summary>
+/// Something that a node lacks for serving. Each is an attribute of that node, whose value is the reason, or a failed
+/// check of the service. The status, the metrics and the placement of floating IPs all read this one list.
+/// </summary>
+/// <param name="Resource">Empty: it concerns the whole node.</param>
+/// <param name="Fitter">Ids of the nodes that have proved to have something that this one lacks for the resource.
+/// </param>
+public sealed record NodeImpairment(
+    string Node, string Resource, string Kind, string Reason, IReadOnlyList<string> Fitter)
+{
+    /// <summary>The kind of a balancer that would not start, or of a floating IP that cannot be announced.</summary>
+    public const string Start = "start";
+
+    /// <summary>The kinds with which a node still serves all clients.</summary>
+    public const string Disk = "disk", Quic = "quic", Tunnel = "tunnel";
+
+    /// <summary>The balancer fails again and again; a move to this node has ended the service.</summary>
+    public const string Restarts = "restarts", Clients = "clients";
+
+    /// <summary>Another node had to take over again and again, although this one lives.</summary>
+    public const string Stalls = "stalls";
+
+    /// <summary>A check of the service behind a floating IP has failed: <see cref="ServiceChecks"/>.</summary>
+    public const string Service = "service";
+
+    /// <summary>The value of <see cref="HealthierName"/> on a node that has just recovered or returned.</summary>
+    public const string Nobody = "none";
+
+    private const string StartPrefix = "cannot-run-", Prefix = "cannot-serve-", HealthierPrefix = "#fitter-";
+    private const string PartialPrefix = "#partial-", StillFailingPrefix = "#still-failing-";
+
+    /// <summary>
+    /// The node still serves some clients, and these nodes (by id) are worth a move. Null: it serves nobody, or its
+    /// release does not tell.
+    /// </summary>
+    public IReadOnlyList<string>? Partial { get; init; }
+
+    /// <summary>The resource that has found a lack of the kind <see cref="Service"/>; null for other kinds.</summary>
+    public string? Check { get; init; }
+
+    /// <summary>That check has no mark. The lack is reported, but only the check's rule moves a floating IP.</summary>
+    public bool IsPresumed { get; init; }
+
+    /// <summary>Its BGP daemon cannot be asked, so the route may be announced all the same.</summary>
+    public bool IsUnconfirmed => Reason.EndsWith(Catalog.BuiltInAgents.UnresponsiveBgpDaemon, StringComparison.Ordinal);
+
+    public bool ServesNobody => Partial is null && !IsMinor;
+
+    /// <summary>A failover to this node would make things worse.</summary>
+    public bool PreventsTakeover => Kind is Clients or Service || (ServesNobody && (Kind == Start || Fitter.Count > 0));
+
+    public bool IsMinor => Kind is Disk or Quic or Tunnel;
+
+    public static string NameOf(string resource, string kind) =>
+        kind == Start ? StartPrefix + resource : Prefix + kind + (resource.Length > 0 ? "-" + resource : "");
+
+    public static string PartialName(string resource, string kind) => $"{PartialPrefix}{kind}-{resource.Split(':')[0]}";
+
+    public static string HealthierName(string resource) => HealthierPrefix + resource;
+
+    public static bool IsOfStart(string name) => name.StartsWith(StartPrefix, StringComparison.Ordinal);
+
+    /// <summary>Whether an attribute can keep its node from taking clients from a healthy one.</summary>
+    public static bool IsWait(string name) => name.StartsWith(HealthierPrefix, StringComparison.Ordinal)
+        || name.StartsWith(StillFailingPrefix, StringComparison.Ordinal);
+
+    /// <summary>
+    /// It names a node's failing checks. The weights decide until one of them passes, and then the node waits. That is
+    /// announced ahead, or the floating IP would return before the node could say so.
+    /// </summary>
+    public static string StillFailingName(string resource) => StillFailingPrefix + resource;
+
+    /// <summary>The resources for which a node with these attributes takes no clients from a healthy one.</summary>
+    public static IEnumerable<string> Waits(IReadOnlyDictionary<string, string> attributes) =>
+        from name in attributes.Keys
+        where IsWait(name)
+        let resource = name.StartsWith(HealthierPrefix, StringComparison.Ordinal) ? name[HealthierPrefix.Length..]
+            : name[StillFailingPrefix.Length..]
+        let failing = attributes.GetValueOrDefault(StillFailingName(resource))?.Split(' ')
+        where failing?.All(check => attributes.GetValueOrDefault(check) == ServiceChecks.Failed) != true
+        select resource;
+
+    /// <summary>Whether an attribute holds the result of the checks that run all the time.</summary>
+    public static bool IsChecked(string name) =>
+        name.StartsWith(Prefix, StringComparison.Ordinal) || IsWait(name)
+        || name.StartsWith(PartialPrefix, StringComparison.Ordinal);
+
+    /// <summary>What the nodes lack for the resources that are still configured. The daemon acts on these.</summary>
+    public static IEnumerable<NodeImpairment> Certain(XElement cib) =>
+        Published(cib).Concat(ServiceChecks.Impairments(cib));
+
+    private static IEnumerable<NodeImpairment> Published(XElement cib)
+    {
+        var resources = new Lazy<HashSet<string>>(() =>
+            ["", .. cib.Elements("configuration").Elements("resources").Descendants().Attributes("id")
+                .Select(static id => id.Value)]);
+        return from state in cib.Elements("status").Elements("node_state")
+               let attributes = AttributesOf(state)
+               from attribute in attributes
+               let parts = IsOfStart(attribute.Key)
+                   ? [Start, attribute.Key[StartPrefix.Length..]]
+                   : attribute.Key.StartsWith(Prefix, StringComparison.Ordinal)
+                       ? attribute.Key[Prefix.Length..].Split('-', 2) : []
+               let resource = parts.ElementAtOrDefault(1) ?? ""
+               where parts.Length > 0 && resources.Value.Contains(resource.Split(':')[0])
+               select new NodeImpairment((string?)state.Attribute("uname") ?? "", resource, parts[0], attribute.Value,
+                   [.. attributes.GetValueOrDefault(HealthierName(resource), Nobody).Split(' ').Except([Nobody])])
+               {
+                   Partial = attributes.GetValueOrDefault(PartialName(resource, parts[0]))?.Split(' ').Except([Nobody])
+                       .ToList(),
+               };
+    }
+
+    /// <summary>The transient attributes in a node_state.</summary>
+    public static Dictionary<string, string> AttributesOf(XElement state) => state.Elements("transient_attributes")
+        .Descendants("nvpair").Select(static a => KeyValuePair.Create(
+            (string?)a.Attribute("name") ?? "", (string?)a.Attribute("value") ?? "")).DistinctBy(static a => a.Key)
+        .ToDictionary();
+}

@@ -1,0 +1,64 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+
+namespace Buoy.Service.Placing;
+
+/// <summary>
+/// The nodes on which the operator lets no floating IP start. It reads only what holds without a rule, so a node that
+/// it does not name may be barred too. Such a node is treated as one that could take over.
+/// </summary>
+public sealed class BannedNodes(XElement cib)
+{
+    private readonly CibResources _resources = new(cib);
+
+    /// <summary>The cluster neither starts nor stops any floating IP.</summary>
+    public static bool IsAllUnmanaged(XElement cib) => IsInMaintenance(cib)
+        || (new CibResources(cib).Primitives.Where(static p => p.IsBuiltInFloatingIp).ToList() is [_, ..] all
+            && all.TrueForAll(IsUnmanaged));
+
+    /// <summary>The cluster neither starts nor stops this resource.</summary>
+    public static bool IsUnmanaged(XElement cib, CibPrimitive p) => IsInMaintenance(cib) || IsUnmanaged(p);
+
+    /// <summary>The names of all configured nodes.</summary>
+    public IEnumerable<string> All => Nodes.Select(NameOf);
+
+    private IEnumerable<XElement> Nodes => cib.Elements("configuration").Elements("nodes").Elements("node");
+
+    private string[] Resting => field ??= [.. With("standby"), .. With("maintenance")];
+
+    private (string Resource, string Node)[] Bans => field ??= [.. cib.Elements("configuration")
+        .Elements("constraints").Elements("rsc_location")
+        .Where(static l => (string?)l.Attribute("score") == "-INFINITY")
+        .Select(static l => ((string?)l.Attribute("rsc") ?? "", (string?)l.Attribute("node") ?? ""))];
+
+    /// <summary>The nodes on which an attribute is true.</summary>
+    public IEnumerable<string> With(string attribute) => Nodes.Concat(cib.Elements("status").Elements("node_state"))
+        .Where(n => n.Elements("transient_attributes").Append(n).Elements("instance_attributes")
+            .Where(static set => set.Element("rule") is null).Elements("nvpair")
+            .Any(p => (string?)p.Attribute("name") == attribute && CibBoolean.IsTrue((string?)p.Attribute("value"))))
+        .Select(NameOf);
+
+    public HashSet<string> Of(string address)
+    {
+        if (_resources.Find(address) is not { } primitive)
+        {
+            return [];
+        }
+
+        return IsUnmanaged(cib, primitive) ? [.. All]
+            : [.. Resting, .. Bans.Where(b => Concerns(b.Resource)).Select(static b => b.Node)];
+
+        bool Concerns(string id) => primitive.Element.AncestorsAndSelf().Any(e => (string?)e.Attribute("id") == id);
+    }
+
+    public bool IsInStandby(string node) => With("standby").Contains(node);
+
+    private static bool IsInMaintenance(XElement cib) =>
+        CibBoolean.IsTrue(ClusterProperties.Value(cib, "maintenance-mode"))
+        && !ClusterProperties.DependsOnRule(cib, "maintenance-mode");
+
+    private static bool IsUnmanaged(CibPrimitive p) =>
+        CibBoolean.IsTrue(p.Meta("maintenance")) || CibBoolean.IsFalse(p.Meta("is-managed"));
+
+    private static string NameOf(XElement node) => (string?)node.Attribute("uname") ?? "";
+}

@@ -1,0 +1,85 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+
+namespace Buoy.Service.Verdicts;
+
+/// <summary>What a node lacks for serving, in an operator's words.</summary>
+public static class ImpairmentText
+{
+    public static IEnumerable<(NodeImpairment First, string Title)> Grouped(ServiceModel model) => model.Impairments
+        .GroupBy(static l => (l.Node, l.Reason, l.Kind == NodeImpairment.Start ? l.Resource : ""))
+        .Select(static g => (g.First(), Title(g.First()) + (g.Count() > 1 ? $" and {g.Count() - 1} more" : "")));
+
+    public static string Advice(NodeImpairment impairment) => impairment switch
+    {
+        { Kind: NodeImpairment.Clients } =>
+            $"Check the firewall and the routes of {impairment.Node}. This ends when it serves "
+            + "that port: buoy drill tries it.",
+        { Kind: "loss" } =>
+            $"Compare the traffic of {impairment.Node} with the speed of its link, and check its cable; it "
+            + "checks again by itself.",
+        { Check: { } check } => $"Check the service on {impairment.Node}; crm configure show {check} has the command."
+            + (impairment.IsPresumed ? " If clients do not depend on that check: "
+                + $"crm resource meta {check} set {CheckKinds.Attribute} preference" : ""),
+        _ => $"Correct that on {impairment.Node}; it checks again by itself.",
+    };
+
+    /// <summary>For a passive node. SNAT to the floating IP sends the responses to its checks to the active one.
+    /// </summary>
+    public static string StandbyAdvice(NodeImpairment impairment, ServiceModel model)
+    {
+        if (impairment.IsPresumed)
+        {
+            return $"{Advice(impairment)}. If the service only runs on the active node, use role in place of preference";
+        }
+
+        if (impairment is not { Kind: "servers", Fitter.Count: > 0 })
+        {
+            return Advice(impairment);
+        }
+
+        // Without a way out of its segment, a node misses the servers whether or not there is SNAT.
+        if (model.Impairments.FirstOrDefault(
+            l => l.Node == impairment.Node && l.Kind is "route" or "gateway" or "segment")
+            is { } network)
+        {
+            return $"This may follow from another problem of {impairment.Node}: {network.Reason}";
+        }
+
+        var addresses = model.FloatingIps.Values.Where(ip => ip.Service.Any(s => s.Id == impairment.Resource))
+            .Select(static ip => ip.Address).ToList();
+        return $"{Advice(impairment)} If the nodes reach these servers by SNAT to the floating IP, that is the cause, and "
+            + "there is no failback. Then give the backend this line: "
+            + $"source {(addresses is [{ } only] ? only : "FLOATING-IP")}";
+    }
+
+    public static string Sentence(NodeImpairment impairment) => $"{Title(impairment)} ({impairment.Reason})";
+
+    /// <summary>Why a node's attribute moves a floating IP, for the history. Null: it is none of Buoy's own.</summary>
+    public static string? Change(XElement cib, string node, string attribute, string? value)
+    {
+        if (value is ServiceChecks.Passed or ServiceChecks.Failed
+            && new CibResources(cib).Find(attribute) is { IsCheck: true })
+        {
+            return $"the check {attribute} {(value == ServiceChecks.Passed ? "passes" : "fails")} on {node}";
+        }
+
+        if (!NodeImpairment.IsChecked(attribute) && !NodeImpairment.IsOfStart(attribute))
+        {
+            return null;
+        }
+
+        // The reason of a failed start can quote a file, which not every reader of the history may see.
+        return NodeImpairment.Certain(cib).FirstOrDefault(l => l.Node == node && !l.IsMinor) switch
+        {
+            _ when value is null => $"{node} is ready again, and takes its clients back",
+            { Kind: NodeImpairment.Start or NodeImpairment.Restarts } impairment => Title(impairment),
+            { } impairment => Sentence(impairment),
+            null => $"{node} is impaired, or not ready yet",
+        };
+    }
+
+    public static string Title(NodeImpairment impairment) =>
+        impairment.Resource.Length == 0 ? $"{impairment.Node} is impaired"
+        : $"{impairment.Node} cannot {(impairment.Kind == NodeImpairment.Start ? "run" : "serve")} {impairment.Resource}";
+}

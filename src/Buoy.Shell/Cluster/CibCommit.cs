@@ -1,0 +1,85 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Cib.Joining;
+using Buoy.Control;
+using Buoy.Shell.Configure;
+
+namespace Buoy.Shell.Cluster;
+
+/// <summary>Hands an edited configuration to the cluster, where others may have changed it since it was read.</summary>
+internal static class CibCommit
+{
+    private const int MaxCount = 100;
+
+    /// <summary>
+    /// The changes go as they are. Only where somebody else changed the same objects they are joined with his here,
+    /// until no other writer comes between. Throws <see cref="CibException"/> where the cluster refuses them.
+    /// </summary>
+    /// <param name="source">Where they go.</param>
+    /// <param name="read">What the edit began with.</param>
+    /// <param name="edited">What came of it.</param>
+    /// <param name="client">The tool's name.</param>
+    /// <returns>What both changed: then nothing was done. Empty after success.</returns>
+    public static IReadOnlyList<string> Apply(ICibSource source, CibDocument read, CibDocument edited, string client)
+    {
+        CibDocument from = read, to = edited;
+        for (int attempt = 0; attempt < MaxCount; attempt++)
+        {
+            CibChanges changes = CibChanges.Between(from, to);
+            try
+            {
+                if (changes.Operations.Count > 0)
+                {
+                    source.Apply(changes.Operations, changes.NeedsVersion ? from.Version : null, client);
+                }
+
+                return [];
+            }
+            catch (CibException e) when (e.Status is ControlStatus.OldData or ControlStatus.NoSuchObject
+                or ControlStatus.Exists or ControlStatus.Invalid)
+            {
+                CibDocument now = source.Query();
+                if (now.Version == from.Version || Text(now) == Text(from))
+                {
+                    throw;
+                }
+
+                (to, List<string> both) = Join(read, edited, now);
+                if (both.Count > 0)
+                {
+                    return both;
+                }
+
+                from = now;
+            }
+        }
+
+        throw new CibException(ControlStatus.OldData,
+            "other sessions change the same objects all the time: nothing was committed; try again");
+    }
+
+    private static (CibDocument Joined, List<string> Both) Join(CibDocument read, CibDocument edited, CibDocument now)
+    {
+        (CibDocument joined, IReadOnlyList<CibConflict> conflicts) = CibThreeWayMerge.Of(read, edited, now);
+        List<string> both = [.. conflicts.Select(Describe).Distinct()];
+        if (both.Count == 0)
+        {
+            // What one side removed the other one may name.
+            HashSet<string> known = [.. now.Validate(), .. edited.Validate()];
+            both = [.. joined.Validate().Where(p => !known.Contains(p))];
+        }
+
+        return (joined, both);
+    }
+
+    private static string Describe(CibConflict c)
+    {
+        string word = ConfigureSession.KeywordOf(new XElement("section", new XElement(c.Element)).Elements().Single());
+        return c.Section is "crm_config" or "rsc_defaults" or "op_defaults"
+            ? $"{(c.Section == "crm_config" ? "property" : c.Section)} {c.Option ?? c.Id}"
+            : c.Section == "fencing-topology" ? "fencing_topology"
+            : c.Option is null ? $"{word} {c.Id}" : $"{word} {c.Id}: {c.Option}";
+    }
+
+    private static string Text(CibDocument cib) => cib.Section("configuration") is { } c ? CibText.Compact(c) : "";
+}

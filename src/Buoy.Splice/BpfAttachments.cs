@@ -1,0 +1,122 @@
+using Buoy.Linux;
+
+namespace Buoy.Splice;
+
+/// <summary>
+/// The interfaces that have our programs. With tcx (Linux 6.6) they run before all tc filters, and no qdisc is needed.
+/// Before that they are tc filters themselves, which others can shadow or remove.
+/// </summary>
+internal sealed class BpfAttachments(int arriving, int leaving, bool classic) : IDisposable
+{
+    public const string ArrivingName = "buoy_arriving", LeavingName = "buoy_leaving";
+    private readonly bool _tcx = !classic && Bpf.Attached(Links.Loopback, egress: false) is not null;
+    private readonly uint _arrivingId = Bpf.Describe(arriving).Id, _leavingId = Bpf.Describe(leaving).Id;
+    private readonly HashSet<int> _links = [], _queues = [];
+
+    /// <summary>The program for what arrives, and the one for what leaves.</summary>
+    public (int Arriving, int Leaving) Programs => (arriving, leaving);
+
+    /// <summary>The number of the program that a former process left at an interface; null: none.</summary>
+    public static uint? Left(int link) => Named(link, egress: false).Cast<uint?>().FirstOrDefault()
+        ?? TcFilter.Find(link, egress: false);
+
+    /// <summary>Attaches them, in the place of a former process's. Null, or why that failed.</summary>
+    public string? Attach(int link)
+    {
+        if (_links.Contains(link))
+        {
+            return null;
+        }
+
+        try
+        {
+            if (_tcx)
+            {
+                Replace(link, egress: false, arriving, _arrivingId);
+                Replace(link, egress: true, leaving, _leavingId);
+                TcFilter.Detach(link, queue: false);
+            }
+            else if (TcFilter.Attach(link, arriving, leaving))
+            {
+                _ = _queues.Add(link);
+            }
+
+            _ = _links.Add(link);
+            return null;
+        }
+        catch (LinuxException e)
+        {
+            return e.Message;
+        }
+    }
+
+    /// <summary>The interfaces where they were removed or are no longer first. These count as not attached.</summary>
+    public List<int> TakeLost()
+    {
+        var lost = _links.Where(l => !IsAt(l, egress: false, _arrivingId) || !IsAt(l, egress: true, _leavingId))
+            .ToList();
+        _links.ExceptWith(lost);
+        _queues.ExceptWith(lost);
+        return lost;
+    }
+
+    /// <summary>The interfaces are as before.</summary>
+    public void Detach()
+    {
+        foreach (int link in _links)
+        {
+            if (_tcx)
+            {
+                _ = Bpf.Detach(link, egress: false, arriving);
+                _ = Bpf.Detach(link, egress: true, leaving);
+            }
+            else
+            {
+                TcFilter.Detach(link, _queues.Contains(link));
+            }
+        }
+
+        _links.Clear();
+        _queues.Clear();
+    }
+
+    /// <summary>Lets go of the programs. What is attached goes on.</summary>
+    public void Dispose()
+    {
+        _ = DataSyscalls.close(arriving);
+        _ = DataSyscalls.close(leaving);
+    }
+
+    private bool IsAt(int link, bool egress, uint id) =>
+        _tcx ? Bpf.Attached(link, egress)?.FirstOrDefault() == id : TcFilter.Find(link, egress) == id;
+
+    /// <summary>The new program comes first, so that no packet finds none.</summary>
+    private static void Replace(int link, bool egress, int program, uint id)
+    {
+        uint[] before = [.. Named(link, egress)];
+        if (Bpf.Attached(link, egress)?.FirstOrDefault() != id)
+        {
+            // A program before ours may end the chain. While one of ours is away, the other keeps RSTs from leaving.
+            _ = Bpf.Detach(link, egress, program);
+            if (Bpf.AttachFirst(link, egress, program) is > 0 and var errno)
+            {
+                throw new LinuxException("bpf(BPF_PROG_ATTACH)", errno);
+            }
+        }
+
+        foreach (int former in before.Where(p => p != id).Select(Bpf.OpenProgram).Where(static fd => fd >= 0))
+        {
+            _ = Bpf.Detach(link, egress, former);
+            _ = DataSyscalls.close(former);
+        }
+    }
+
+    /// <summary>The tcx programs that have our name.</summary>
+    private static IEnumerable<uint> Named(int link, bool egress) => (Bpf.Attached(link, egress) ?? []).Where(id =>
+    {
+        int fd = Bpf.OpenProgram(id);
+        bool ours = fd >= 0 && Bpf.Describe(fd).Name == (egress ? LeavingName : ArrivingName);
+        _ = DataSyscalls.close(fd);
+        return ours;
+    });
+}

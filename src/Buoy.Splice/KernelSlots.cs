@@ -1,0 +1,127 @@
+using System.Runtime.InteropServices;
+using Buoy.Linux;
+
+namespace Buoy.Splice;
+
+/// <summary>
+/// The memory of the kernel's table. The kernel reserves a map whole, so the table grows by blocks as connections come.
+/// The first block has few places. The numbers go on in the second, as far from its start, and both share a flow table.
+/// Maps that are taken over from 0.3.0 or older have a whole first block.
+/// </summary>
+internal sealed unsafe class KernelSlots : IDisposable
+{
+    /// <summary>Places of one block, as in Kernel/layout.h; and the blocks that there can be.</summary>
+    public const int Block = 32768, MaxBlocks = 16, Few = 2048;
+
+    private readonly KernelConnection* _connections;
+    private readonly SpliceSettings* _settings;
+    private readonly int _blockMaps, _flowMaps, _first, _gap;
+    private readonly List<nint> _blocks = [];
+
+    /// <summary>Maps the first block, and those that a former process has added.</summary>
+    public KernelSlots(int connections, int settings, int blockMaps, int flowMaps, int first)
+    {
+        (_blockMaps, _flowMaps, _first, _gap) = (blockMaps, flowMaps, first, first == Block ? 0 : Block);
+        _connections = (KernelConnection*)Bpf.Map(connections, _first * sizeof(KernelConnection));
+        _settings = (SpliceSettings*)Bpf.Map(settings, _first * sizeof(SpliceSettings));
+        MoreFlows = Find(flowMaps, 0);
+        while (Find(blockMaps, _blocks.Count + 1) is { } block)
+        {
+            Add(block);
+        }
+    }
+
+    public int Count => Math.Max(_first, ((_blocks.Count + 1) * Block) - _gap);
+
+    /// <summary>The flows of the places beyond the first block; null: there are none.</summary>
+    public int? MoreFlows { get; private set; }
+
+    public ref KernelConnection this[int index] =>
+        ref index < Block ? ref _connections[index] : ref Further(index)->Connection;
+
+    public static int CreateBlock(int places) =>
+        Bpf.CreateMap(
+            "buoy_block_1", Bpf.Array, sizeof(uint), sizeof(KernelSlot), places, Bpf.Mappable | Bpf.AnyLength);
+
+    public static int CreateFlows(int places) =>
+        Bpf.CreateMap("buoy_flows_1", Bpf.Hash, sizeof(Flow), sizeof(uint), 2 * places, Bpf.WithoutReserve);
+
+    /// <summary>The number of the nth place.</summary>
+    public int PlaceAt(int n) => n < _first ? n : n + _gap;
+
+    public bool HasMoreFlows(int index) => index >= Block + _gap;
+
+    public ref SpliceSettings SettingsOf(int index) =>
+        ref index < Block ? ref _settings[index] : ref Further(index)->Settings;
+
+    /// <summary>Adds a block. False: all are there, or the kernel has no memory.</summary>
+    public bool Grow()
+    {
+        if (Count == MaxBlocks * Block)
+        {
+            return false;
+        }
+
+        try
+        {
+            MoreFlows ??= Count < Block ? null : Put(_flowMaps, 0, CreateFlows(MaxBlocks * Block));
+            Add(Put(_blockMaps, _blocks.Count + 1, CreateBlock(Block)));
+            return true;
+        }
+        catch (LinuxException)
+        {
+            return false;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        Bpf.Unmap((byte*)_connections, _first * sizeof(KernelConnection));
+        Bpf.Unmap((byte*)_settings, _first * sizeof(SpliceSettings));
+        _blocks.ForEach(static block => Bpf.Unmap((byte*)block, Block * sizeof(KernelSlot)));
+        if (MoreFlows is { } flows)
+        {
+            _ = DataSyscalls.close(flows);
+        }
+    }
+
+    private static int? Find(int maps, int index)
+    {
+        uint id;
+        return Bpf.Lookup(maps, &index, &id) == 0 ? Bpf.OpenMap(id) : null;
+    }
+
+    private static int Put(int maps, int index, int map)
+    {
+        if (Bpf.Update(maps, &index, &map) is not 0 and var errno)
+        {
+            _ = DataSyscalls.close(map);
+            throw new LinuxException("bpf(BPF_MAP_UPDATE_ELEM)", errno);
+        }
+
+        return map;
+    }
+
+    private void Add(int block)
+    {
+        try
+        {
+            _blocks.Add((nint)Bpf.Map(block, Block * sizeof(KernelSlot)));
+        }
+        finally
+        {
+            _ = DataSyscalls.close(block);
+        }
+    }
+
+    private KernelSlot* Further(int index) => (KernelSlot*)_blocks[(index / Block) - 1] + (index % Block);
+
+    /// <summary>Its size is a multiple of 8, to which the kernel rounds an array's elements.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    private struct KernelSlot
+    {
+        public KernelConnection Connection;
+        public SpliceSettings Settings;
+    }
+}

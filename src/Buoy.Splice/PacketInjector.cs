@@ -1,0 +1,130 @@
+using System.Buffers.Binary;
+using Buoy.Linux;
+
+namespace Buoy.Splice;
+
+/// <summary>
+/// Sends the daemon's own packets to the peers of spliced connections. They go as frames, past the node's firewall,
+/// which knows no such connection. Our egress program finds the next hop's MAC address.
+/// </summary>
+internal sealed class PacketInjector(SpliceKernel kernel) : IDisposable
+{
+    private const byte Tcp = 6, Hops = 64;
+    private const ushort ProtocolIPv4 = 0x0800, Window = 1024;
+    private PacketSocket? _v4, _v6;
+
+    /// <summary>The destination by which Kernel/splice.bpf.c knows these frames.</summary>
+    private static ReadOnlySpan<byte> Unresolved => [0x02, 0x62, 0x75, 0x6F, 0x79, 0x00];
+
+    /// <summary>Asks a peer where it stands.</summary>
+    public void Probe(int place, bool server)
+    {
+        ref var k = ref kernel[place];
+        Send(place, server, server ? TcpSegment.Probe(k.Server, k.Client) : TcpSegment.Probe(k.Client, k.Server));
+    }
+
+    /// <summary>Sends a segment to the client or to the server.</summary>
+    public void Send(int place, bool server, in TcpSegment segment)
+    {
+        var way = server ? kernel[place].Client : kernel[place].Server;
+        Span<byte> t = stackalloc byte[segment.Clock is null ? 20 : 32];
+        t.Clear();
+        Begin(t, way.NewFromPortWire, way.NewToPortWire, segment.Sequence);
+        BinaryPrimitives.WriteUInt32BigEndian(t[8..], segment.Ack);
+        (t[12], t[13]) = ((byte)(t.Length << 2), segment.Flags);
+        BinaryPrimitives.WriteUInt16BigEndian(t[14..], Window);
+        if (segment.Clock is var (value, echo))
+        {
+            BinaryPrimitives.WriteUInt32BigEndian(t[20..], 0x0101080A);
+            BinaryPrimitives.WriteUInt32BigEndian(t[24..], value);
+            BinaryPrimitives.WriteUInt32BigEndian(t[28..], echo);
+        }
+
+        Send(way, Tcp, t, sumAt: 16);
+    }
+
+    /// <summary>Tells a peer by ICMP that one of its segments did not arrive (RFC 792, RFC 4443).</summary>
+    /// <param name="number">Of that segment.</param>
+    /// <param name="mtu">The largest packet that would have passed; 0: the host was unreachable.</param>
+    public void SendError(int place, bool server, uint number, uint mtu)
+    {
+        var way = server ? kernel[place].Client : kernel[place].Server;
+        bool v4 = way.NewTo.IsIPv4;
+        Span<byte> m = stackalloc byte[8 + (v4 ? 20 : 40) + 20];
+        m.Clear();
+        (m[0], m[1]) = v4 ? ((byte)3, (byte)(mtu != 0 ? 4 : 1)) : ((byte)(mtu != 0 ? 2 : 1), (byte)0);
+        BinaryPrimitives.WriteUInt32BigEndian(m[4..], mtu);
+        var quoted = m[(8 + Header(m[8..], way.NewTo, way.NewFrom, Tcp, (int)Math.Clamp(mtu, 20, 9000)))..];
+        Begin(quoted, way.NewToPortWire, way.NewFromPortWire, number);
+        (quoted[12], quoted[13]) = (5 << 4, TcpSegment.AckFlag);
+        Send(way, (byte)(v4 ? 1 : 58), m, sumAt: 2);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _v4?.Dispose();
+        _v6?.Dispose();
+    }
+
+    private void Send(in Side way, byte protocol, ReadOnlySpan<byte> payload, int sumAt)
+    {
+        bool v4 = way.NewTo.IsIPv4;
+        Span<byte> packet = stackalloc byte[(v4 ? 20 : 40) + payload.Length];
+        packet.Clear();
+        int header = Header(packet, way.NewFrom, way.NewTo, protocol, payload.Length);
+        payload.CopyTo(packet[header..]);
+
+        // Only ICMP over IPv4 has no pseudo header. The addresses stand right before the payload.
+        ushort sum = protocol == 1 ? Checksum(payload, 0)
+            : Checksum(packet[(v4 ? 12 : 8)..], protocol + (uint)payload.Length);
+        BinaryPrimitives.WriteUInt16BigEndian(packet[(header + sumAt)..], sum);
+        try
+        {
+            var socket = v4 ? _v4 ??= PacketSocket.OpenSender(ProtocolIPv4)
+                : _v6 ??= PacketSocket.OpenSender(PacketSocket.ProtocolIPv6);
+            _ = socket.Send(packet, Unresolved, way.Interface);
+        }
+        catch (LinuxException)
+        {
+            // As if the packet were lost; the callers repeat what matters.
+        }
+    }
+
+    private static void Begin(Span<byte> tcp, ushort fromPortWire, ushort toPortWire, uint number)
+    {
+        BinaryPrimitives.WriteUInt16LittleEndian(tcp, fromPortWire);
+        BinaryPrimitives.WriteUInt16LittleEndian(tcp[2..], toPortWire);
+        BinaryPrimitives.WriteUInt32BigEndian(tcp[4..], number);
+    }
+
+    /// <summary>Writes an IP header; its length.</summary>
+    private static int Header(Span<byte> to, WireAddress source, WireAddress destination, byte protocol, int payload)
+    {
+        bool v4 = destination.IsIPv4;
+        _ = source.Address.TryWriteBytes(to[(v4 ? 12 : 8)..], out _);
+        _ = destination.Address.TryWriteBytes(to[(v4 ? 16 : 24)..], out _);
+        if (!v4)
+        {
+            (to[0], to[6], to[7]) = (0x60, protocol, Hops);
+            BinaryPrimitives.WriteUInt16BigEndian(to[4..], (ushort)payload);
+            return 40;
+        }
+
+        (to[0], to[6], to[8], to[9]) = (0x45, 0x40, Hops, protocol);
+        BinaryPrimitives.WriteUInt16BigEndian(to[2..], (ushort)(20 + payload));
+        BinaryPrimitives.WriteUInt16BigEndian(to[10..], Checksum(to[..20], 0));
+        return 20;
+    }
+
+    private static ushort Checksum(ReadOnlySpan<byte> words, uint sum)
+    {
+        for (int i = 0; i < words.Length; i += 2)
+        {
+            sum += BinaryPrimitives.ReadUInt16BigEndian(words[i..]);
+        }
+
+        sum = (sum & 0xFFFF) + (sum >> 16);
+        return (ushort)~((sum & 0xFFFF) + (sum >> 16));
+    }
+}

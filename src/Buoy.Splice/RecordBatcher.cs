@@ -1,0 +1,45 @@
+namespace Buoy.Splice;
+
+/// <summary>What a message says of its records. Release 0.1.0 ignores <see cref="Kept"/>.</summary>
+public enum RecordKind : byte
+{
+    None = 0,
+    Begin = 1,
+    End = 2,
+    Kept = 5,
+}
+
+/// <summary>
+/// Collects records, because each message wakes every node several times. A record that protects a connection leaves at
+/// once, unless another has just left. The others wait for one. Pure.
+/// </summary>
+public sealed class RecordBatcher
+{
+    /// <summary>The least time between two urgent batches, and the longest that any record waits, ms.</summary>
+    public const int GapMs = 15, MaxMs = 100;
+
+    /// <summary>Only the last word on a connection counts, so a batch's kinds may arrive in any order.</summary>
+    private readonly Dictionary<(Flow, PerDirection), (RecordKind Kind, SpliceRecord Record)> _pending = [];
+    private long _urgentFrom;
+    private bool _isUrgent;
+
+    public int Count => _pending.Count;
+
+    /// <summary>When <see cref="Take"/> is to be called.</summary>
+    public long Due { get; private set; } = long.MaxValue;
+
+    public void Add(RecordKind kind, in SpliceRecord record, bool isUrgent, long now)
+    {
+        _pending[(record.FromServer, record.Numbers)] = (kind, record);
+        _isUrgent |= isUrgent;
+        Due = Math.Min(Due, isUrgent ? Math.Max(now, _urgentFrom) : now + MaxMs);
+    }
+
+    public (RecordKind Kind, SpliceRecord Record)[] Take(long now)
+    {
+        (RecordKind, SpliceRecord)[] all = [.. _pending.Values];
+        _pending.Clear();
+        (_urgentFrom, _isUrgent, Due) = (_isUrgent ? now + GapMs : _urgentFrom, false, long.MaxValue);
+        return all;
+    }
+}

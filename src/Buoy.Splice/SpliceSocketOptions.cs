@@ -1,0 +1,30 @@
+using Buoy.Linux;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Splice;
+
+/// <summary>What the balancer has set on a socket. It is read there, so that no keyword or rule is missed.</summary>
+internal static class SpliceSocketOptions
+{
+    private const int EcnBits = 3;
+
+    /// <summary>Whether it has an option that the kernel's program cannot honour.</summary>
+    /// <param name="settings">
+    /// Our keepalive also probes while bytes are unacknowledged, so it stands in for a user time-out of its own length.
+    /// </param>
+    public static bool NeedsSocket(int fd, bool v6, in SplicePeerSettings settings = default) =>
+        (TcpSequenceState.Option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT) is not 0 and var ms
+            && ms != 1000L * (settings.KeepIdle + (settings.KeepCount * settings.KeepInterval)))
+        || TcpSequenceState.Option(fd, SOL_SOCKET, SO_MARK) != 0
+        || TcpSequenceState.Option(fd, SOL_SOCKET, SO_LINGER) != 0
+        || (TcpSequenceState.Option(fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_TCLASS : IP_TOS) & ~EcnBits) != 0;
+
+    /// <summary>The terms with the socket's keepalive.</summary>
+    public static SplicePeerSettings WithKeepAlive(in SplicePeerSettings settings, int fd) =>
+        TcpSequenceState.Option(fd, SOL_SOCKET, SO_KEEPALIVE) == 0 ? settings : settings with
+        {
+            KeepIdle = (ushort)TcpSequenceState.Option(fd, IPPROTO_TCP, TCP_KEEPIDLE),
+            KeepInterval = (ushort)TcpSequenceState.Option(fd, IPPROTO_TCP, TCP_KEEPINTVL),
+            KeepCount = (ushort)TcpSequenceState.Option(fd, IPPROTO_TCP, TCP_KEEPCNT),
+        };
+}

@@ -1,0 +1,116 @@
+using System.Formats.Asn1;
+using System.Runtime.InteropServices;
+using Buoy.Linux;
+using static Buoy.Linux.OpenSslCertificates;
+using static Buoy.Linux.OpenSslOcsp;
+
+namespace Buoy.Tls;
+
+/// <summary>
+/// The question for a certificate's status (RFC 6960). The answer comes over plain HTTP, so nothing of it is believed
+/// before it is checked.
+/// </summary>
+public sealed unsafe class OcspRequest
+{
+    private static readonly TimeSpan ClocksDiffer = TimeSpan.FromMinutes(5);
+    private readonly TlsCertificate _certificate;
+
+    private OcspRequest(TlsCertificate certificate, Uri url, byte[] id) =>
+        (_certificate, Url, Id) = (certificate, url, id);
+
+    /// <summary>Who answers it.</summary>
+    public Uri Url { get; }
+
+    /// <summary>As <see cref="OcspResponse.Certificate"/>.</summary>
+    public byte[] Id { get; }
+
+    /// <summary>Null, with the reason, where it cannot be asked.</summary>
+    public static OcspRequest? Of(TlsCertificate certificate, out string? problem)
+    {
+        nint urls = X509_get1_ocsp(certificate.Pointer);
+        string? first = urls == 0 ? null : Marshal.PtrToStringUTF8(OPENSSL_sk_value(urls, 0));
+        X509_email_free(urls);
+        problem = !Uri.TryCreate(first, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https")
+            ? "it names no OCSP responder"
+            : certificate.Issuer == 0 ? "its issuer is neither in its chain nor in an '.issuer' file" : null;
+        if (problem is not null)
+        {
+            return null;
+        }
+
+        nint id = OCSP_cert_to_id(0, certificate.Pointer, certificate.Issuer);
+        if (id == 0)
+        {
+            OpenSsl.ERR_clear_error();
+            problem = "this OpenSSL has no SHA-1, by which OCSP names certificates";
+            return null;
+        }
+
+        byte[] der = new byte[i2d_OCSP_CERTID(id, null)];
+        fixed (byte* p = der)
+        {
+            byte* into = p;
+            _ = i2d_OCSP_CERTID(id, &into);
+        }
+
+        OCSP_CERTID_free(id);
+        return new OcspRequest(certificate, url!, der);
+    }
+
+    /// <summary>In DER: a request, its content, its list, and the one entry (4.1.1).</summary>
+    public byte[] Write()
+    {
+        var writer = new AsnWriter(AsnEncodingRules.DER);
+        using (writer.PushSequence())
+        using (writer.PushSequence())
+        using (writer.PushSequence())
+        using (writer.PushSequence())
+        {
+            writer.WriteEncodedValue(Id);
+        }
+
+        return writer.Encode();
+    }
+
+    /// <summary>Clients get this answer from now on (3.2); else what is wrong with it.</summary>
+    public string? Take(byte[] reply, DateTimeOffset now)
+    {
+        var status = OcspResponse.Read(reply);
+        string? problem = status is null ? "it is no successful response"
+            : !status.Certificate.AsSpan().SequenceEqual(Id) ? "it is about another certificate"
+            : !IsSigned(reply) ? "the certificate's issuer did not sign it"
+            : status.IsUnknown ? "the responder does not know the certificate"
+            : status.Until <= now ? "it has expired"
+            : status.From > now + ClocksDiffer ? "it is from the future"
+            : status.From < _certificate.Status?.From ? "it is older than the present one" : null;
+        if (problem is null)
+        {
+            _certificate.SetStatus(status!);
+        }
+
+        return problem;
+    }
+
+    private bool IsSigned(byte[] reply)
+    {
+        nint response;
+        fixed (byte* p = reply)
+        {
+            byte* at = p;
+            response = d2i_OCSP_RESPONSE(0, &at, reply.Length);
+        }
+
+        nint basic = response == 0 ? 0 : OCSP_response_get1_basic(response);
+        nint store = X509_STORE_new(), signers = OPENSSL_sk_new_null();
+        _ = OpenSsl.X509_STORE_add_cert(store, _certificate.Issuer);
+        _ = OpenSsl.X509_STORE_set_flags(store, PartialChain);
+        _ = OPENSSL_sk_push(signers, _certificate.Issuer);
+        bool signed = basic != 0 && OCSP_basic_verify(basic, signers, store, OfIssuer) == 1;
+        OPENSSL_sk_free(signers);
+        X509_STORE_free(store);
+        OCSP_BASICRESP_free(basic);
+        OCSP_RESPONSE_free(response);
+        OpenSsl.ERR_clear_error();
+        return signed;
+    }
+}

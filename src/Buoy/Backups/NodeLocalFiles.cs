@@ -1,0 +1,56 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Cluster.Sharing;
+
+namespace Buoy.Backups;
+
+/// <summary>
+/// The files of a backup that may differ between the nodes on purpose: scripts, and what <c>local-files</c> names.
+/// Nothing compares or copies them in a running cluster, and a notify script often names the other node.
+/// </summary>
+internal sealed class NodeLocalFiles
+{
+    private readonly Backup _backup;
+    private readonly List<LocalFiles> _local;
+
+    /// <summary>A check or a notify script can run a file that has no "#!".</summary>
+    private readonly HashSet<string> _ofCommands;
+
+    public NodeLocalFiles(Backup backup, XElement cib)
+    {
+        var resources = new CibResources(cib).Primitives.ToList();
+        _backup = backup;
+        _local = [.. resources.Where(static resource => resource.IsBalancer).Select(NodeDescription.LocalFilesOf)];
+        _ofCommands = [.. resources.SelectMany(NamedPaths.OfCommands).Select(backup.Find).OfType<BackupItem>()
+            .Select(static item => item.Path)];
+        Items = [.. backup.Items.Where(IsOwn)];
+    }
+
+    public IReadOnlyList<BackupItem> Items { get; }
+
+    /// <summary>Also of a path that the backup lacks.</summary>
+    public bool IsLocal(string path) => _local.Exists(patterns => patterns.Contains(path));
+
+    /// <summary>Those of which this machine has a version of its own. A package's unchanged file is none.</summary>
+    public List<BackupItem> DifferingHere()
+    {
+        var differing = Items.Where(static item => Path.Exists(item.Path) && !RestorePlan.IsThere(item)).ToList();
+        var owners = PackageDatabase.Find(differing.Select(static item => item.Path).Where(File.Exists));
+        return differing.FindAll(item => owners.GetValueOrDefault(item.Path)?.IsUnchanged(item.Path) != true);
+    }
+
+    private bool IsOwn(BackupItem item) => !item.IsDirectory && (IsLocal(item.Path) || IsScript(item));
+
+    /// <summary>A link to a script counts too. Lua belongs to the balancer's files, which must be equal.</summary>
+    private bool IsScript(BackupItem item)
+    {
+        if (_backup.Find(item.Path) is not { Content: { } content } file || Path.GetExtension(file.Path) == ".lua")
+        {
+            return false;
+        }
+
+        bool isText = !content.AsSpan().Contains((byte)0);
+        return content.AsSpan().StartsWith("#!"u8) || Path.GetExtension(file.Path) == ".sh"
+            || (isText && _ofCommands.Contains(file.Path));
+    }
+}

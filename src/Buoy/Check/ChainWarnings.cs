@@ -1,0 +1,30 @@
+using Buoy.Balancer.Configuration;
+
+namespace Buoy.Check;
+
+/// <summary>Chained frontends lock up if the outer ones' clients can take all places of the global maxconn.</summary>
+internal static class ChainWarnings
+{
+    public static IEnumerable<ConfigWarning> Of(BalancerConfig config)
+    {
+        var chains = FrontendChains.Of(config).DistinctBy(static chain => chain.Outer.Index).ToList();
+        int all = config.Global.MaxConn is > 0 and var set ? set : int.MaxValue;
+        if (chains.Sum(chain => MostClients(chain.Outer, all)) < all)
+        {
+            return [];
+        }
+
+        int share = Math.Max(1, all / 2 / chains.Count);
+        string limit = all == int.MaxValue ? "a 'maxconn'" : $"'maxconn {share}'";
+        return from chain in chains
+               where MostClients(chain.Outer, all) > share
+               select new ConfigWarning($"{chain.Outer.Place}",
+                   $"{chain.Outer.Name} passes its clients to {chain.Inner.Name} in the same process: at a peak they "
+                   + "can fill the global maxconn, and nobody is served until they time out",
+                   $"give {chain.Outer.Name} {limit}, so that half of the global maxconn stays free");
+    }
+
+    private static long MostClients(ProxyConfig frontend, int all) => Math.Min(
+        frontend.MaxConn > 0 ? frontend.MaxConn : all,
+        frontend.Binds.Sum(bind => bind.MaxConn is > 0 and var own ? own : (long)all));
+}

@@ -1,0 +1,142 @@
+using System.Globalization;
+using Buoy.Agents;
+using Buoy.Cib;
+using Buoy.Cluster.Controller;
+using Buoy.Network.Announcing;
+using Buoy.Network.Floating;
+using Buoy.Service.Placing;
+
+namespace Buoy.Check;
+
+/// <summary>How long what fails stays unnoticed, as it follows from the files.</summary>
+internal static class DetectionTimes
+{
+    /// <summary>From the last datagram of a lost node to the first answer of the other, beside the token.</summary>
+    private const int TakeoverMs = 80;
+
+    /// <summary>With a witness the wait counts from the last consent, which may come after the fault.</summary>
+    private const int WitnessMs = AddressTimes.SuspectMs;
+
+    /// <summary>The kernel's lease of an address, and the questions about it.</summary>
+    private const int LeaseMs = AddressTimes.LeaseMs, AskMs = 200;
+
+    public static IEnumerable<(string What, string Text)> Of(CheckedFiles f)
+    {
+        var service = new ServiceDetectionTimes(f);
+        int start = service.StartMs;
+        yield return ("planned move, cluster stop", service.PlannedMove());
+        if (f.Ring is { } ring)
+        {
+            int token = ring.Totem.Token;
+            int? fencing = FenceDelayMs(f);
+            int after = start + (fencing ?? 0);
+            string agent = fencing is null ? "" : " and the time of the fence agent";
+            string parts = (fencing > 0 ? $", fence delays {fencing} ms" : "")
+                + (start == 0 ? "" : ", and the start of haproxy");
+            yield return ("a node dies", $"{Seconds(token + TakeoverMs + after)}{agent} (token {token} ms{parts})");
+            foreach (var early in Early(f, token))
+            {
+                yield return early;
+            }
+
+            int consensus = ring.Totem.Consensus;
+            yield return ("a node receives nothing", $"{Seconds(token + consensus + TakeoverMs + after)}{agent} "
+                + $"(token, consensus {consensus} ms{parts}); an early takeover applies too");
+            int hang = ring.HasHeartbeat ? token + ring.Totem.StallLimit : token;
+            yield return ("a node's cluster daemon hangs", $"{Seconds(Math.Max(hang, LeaseMs) + AskMs + after)}"
+                + $"{agent} ("
+                + (ring.HasHeartbeat
+                    ? "its heartbeat process covers a stall for so long" : "token, or the floating IP's lease of 1 s")
+                    + ")");
+        }
+
+        foreach (var failure in service.Failures())
+        {
+            yield return failure;
+        }
+
+        foreach (var proxy in f.Balancer?.Proxies.Where(p => p.HasBackend && !p.Disabled) ?? [])
+        {
+            foreach (var kind in proxy.Servers.Where(static s => s.Track is null)
+                .GroupBy(s => (s.Check, s.Inter, s.Fall, s.Rise, s.FastInter, s.DownInter)))
+            {
+                string names = $"a server of {proxy.Name} dies";
+                if (!kind.Key.Check)
+                {
+                    yield return (names, $"for ever: no 'check' on {string.Join(", ", kind.Select(s => s.Name))}");
+                    continue;
+                }
+
+                int first = kind.Key.Inter, next = kind.Key.FastInter ?? kind.Key.Inter, back = kind.Key.DownInter
+                    ?? kind.Key.Inter;
+                int refused = first + ((kind.Key.Fall - 1) * next);
+                yield return (names, $"{Seconds(refused)} (inter {first} ms, fall {kind.Key.Fall}); "
+                    + $"used again {Seconds(kind.Key.Rise * back)} after it is back");
+                int wait = proxy.Timeouts is { Check: > 0, Connect: > 0 and int ms } ? Math.Min(ms, first) : first;
+                yield return ("  if its machine is silent",
+                    $"{Seconds(refused + (kind.Key.Fall * wait))}: each check waits {wait} ms");
+            }
+        }
+    }
+
+    /// <summary>What a node's death costs where the standby takes over before the token, by the daemon's own rules.
+    /// </summary>
+    private static IEnumerable<(string What, string Text)> Early(CheckedFiles f, int token)
+    {
+        if (f.Cib?.Root is not { } cib)
+        {
+            yield break;
+        }
+
+        bool hasWitness = ClusterProperties.Value(cib, "quorum-witness") is { Length: > 0 };
+        var plans = EarlyTakeoverPolicy.Plans(cib, token, hasWitness);
+        foreach (var ip in f.Resources!.Primitives.Where(static p => p.IsBuiltInFloatingIp))
+        {
+            var plan = plans[ip.Id];
+            var kind = AnnounceKinds.Parse(ip.Value(AnnounceKinds.Parameter))
+                ?? (plan.HasCloudAgent ? AnnounceKind.Agent : AnnounceKind.Arp);
+            int wait = EarlyTakeoverPolicy.WaitMs(ip, hasWitness);
+            string time = Seconds(wait + (hasWitness ? WitnessMs : 0) + TakeoverMs);
+            if (wait < token)
+            {
+                yield return ($"  with {ip.Id} early", EarlyTakeoverRules.Refusal(cib, ip.Id, out _) is { } refusal
+                    ? $"not possible: {refusal}"
+                    : plan.NoEarly is null ? $"{time} (its parameter early_takeover), in place of the time above"
+                    : $"{time}, if its parameter early_takeover were not false");
+            }
+
+            if (kind != AnnounceKind.Arp)
+            {
+                yield return ($"  and for {ip.Id}", kind switch
+                {
+                    AnnounceKind.Route => "nothing more with BIRD, 0.15 s with FRR, and any delay of the router's own "
+                        + "updates; the hold time, if the router does not compare the nodes' MED",
+                    AnnounceKind.Command => "the time of the provider's API",
+                    AnnounceKind.Probe => "the interval of the provider's probe, times its threshold",
+                    _ => "the time of the cloud's resource agent",
+                });
+            }
+        }
+    }
+
+    /// <summary>The longest that fencing waits on purpose; null: there is no fencing.</summary>
+    private static int? FenceDelayMs(CheckedFiles f)
+    {
+        if (f.Cib is null || !ClusterProperties.Fences(f.Cib.Root))
+        {
+            return null;
+        }
+
+        // pcmk_delay_base may name nodes: "node1:5s;node2:10s".
+        var devices = f.Resources!.Primitives.Where(static p => p.Class == "stonith").ToList();
+        var delays = devices.SelectMany(static p => p.Values("pcmk_delay_base").Concat(p.Values("pcmk_delay_max")))
+            .SelectMany(static p => p.Value.Split(';', ' '));
+        return delays.Select(static d => Ms(d.Split(':')[^1])).DefaultIfEmpty().Max()
+            + Ms(f.Cib.Property("priority-fencing-delay"))
+            + (devices.Count == 0 ? Ms(f.Cib.Property("stonith-watchdog-timeout")) : 0);
+
+        static int Ms(string? time) => (int)Math.Clamp(Interval.Parse(time ?? "0", 1000) ?? 0, 0, int.MaxValue / 8);
+    }
+
+    public static string Seconds(int ms) => string.Create(CultureInfo.InvariantCulture, $"{ms / 1000.0:0.0#} s");
+}

@@ -1,0 +1,22 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Kubernetes;
+
+namespace Buoy.Check;
+
+/// <summary>The listener that releases up to 0.3.0 wrote into users' files.</summary>
+internal static class KubernetesWarnings
+{
+    /// <summary>The advice is today's text, with the file's binds and servers.</summary>
+    public static IEnumerable<ConfigWarning> Of(BalancerConfig config) =>
+        from p in config.Proxies
+        where p is { Name: ApiListener.Name, Disabled: false, HasFrontend: true, Mode: ProxyMode.Tcp }
+            && p.Servers.Any(static s => s is { Check: true, OnMarkedDown: not null })
+        let text = ApiListener.Sections(
+            string.Concat(p.Binds.Select(static b => $"  bind {b.Text}{(b.Transparent ? " transparent" : "")}\n")
+                .Distinct()),
+            [.. p.Servers.Select(static s => (s.Name, ApiListener.Endpoint(s.Host.Trim('[', ']'), s.Port)))])
+        select new ConfigWarning($"{p.Place}",
+            $"{p.Name} closes all watches when the API servers are slow, and serves nobody while none is ready",
+            $"replace the sections {p.Name} and {p.Name}-etcd with these, keep your own settings, and run 'buoy apply':"
+            + string.Concat(text.TrimEnd().Split('\n').Select(static l => l.Length == 0 ? "\n" : $"\n        {l}")));
+}

@@ -1,0 +1,111 @@
+using Buoy.Agents;
+using Buoy.Agents.Balancer;
+using Buoy.Cib;
+using Buoy.Cluster.Controller;
+using Buoy.Service;
+using Buoy.Service.Guessing;
+using static Buoy.Check.DetectionTimes;
+
+namespace Buoy.Check;
+
+/// <summary>The lines of the <see cref="DetectionTimes"/> that depend on who runs the service behind the floating IPs.
+/// </summary>
+internal sealed class ServiceDetectionTimes(CheckedFiles f)
+{
+    /// <summary>A stop and a start of HAProxy as a system service; the promise matrix measures 0.6 to 1.2 s.</summary>
+    private const int UnitMs = 1500;
+
+    /// <summary>From a check's result until the other node serves.</summary>
+    private const int MoveMs = 500;
+
+    /// <summary>What a silent balancer gets beyond its hang_timeout while the machine holds it up.</summary>
+    private const int HeldUpMs = 9000;
+
+    private const string NoLoss = "nothing: open connections continue, new ones are never refused";
+    private readonly IReadOnlyList<CibPrimitive> _all = f.Resources?.Primitives ?? [];
+
+    /// <summary>What a failover waits for the start of HAProxy's unit. A clone runs already.</summary>
+    public int StartMs => Unit is { } unit && !IsCloned(unit) ? UnitMs : 0;
+
+    private CibPrimitive? Unit => _all.FirstOrDefault(static p =>
+        p is { Class: "systemd" or "service" or "lsb", Type: "haproxy" or "haproxy.service" });
+
+    /// <summary>The resources that go with a floating IP, and cannot serve on after their stop.</summary>
+    private List<CibPrimitive> Tied => field ??= f.Cib is { } cib && new ResourceDependencies(cib.Root) is var ties
+        ? [.. Addresses.SelectMany(ip => ties.Of(ip.Id)).Distinct().Select(f.Resources!.Find).OfType<CibPrimitive>()
+            .Where(static p => !p.IsFloatingIp && !p.IsBalancer && !p.IsCloudAgent && p.Provider != "buoy")] : [];
+
+    private IEnumerable<CibPrimitive> Addresses => _all.Where(static p => p.IsBuiltInFloatingIp);
+
+    public string PlannedMove()
+    {
+        if (StartMs > 0)
+        {
+            return $"about {Seconds(StartMs)}: the service haproxy is stopped and started, and its connections end";
+        }
+
+        if (Tied.FindAll(static p => !IsCloned(p)) is [_, ..] moved)
+        {
+            return $"the time to stop and start {Names(moved)}, whose connections end";
+        }
+
+        var plans = f.Cib is null ? [] : EarlyTakeoverPolicy.Plans(f.Cib.Root, int.MaxValue, hasWitness: false);
+        var closing = Addresses.Where(ip => CibBoolean.IsFalse(ip.Value("guard"))
+            || (Ms(ip.Value("drain_limit")) is { } limit ? limit == 0 : !plans[ip.Id].Drains)).ToList();
+        if (closing.Count > 0)
+        {
+            return $"open connections of {Names(closing)} end. For a service without data, drain_limit keeps them";
+        }
+
+        string kept = f.Published is [var first, ..]
+            ? $"open connections to port {string.Join(", ", f.Published.Select(static p => p.Port).Distinct())} end, "
+                + $"because NAT leads them to {first.To}, as into a container. Others continue"
+            : NoLoss;
+        return kept + (Tied is [] ? "" : $"; but standby or a cluster stop ends those of {Names(Tied)}");
+    }
+
+    public IEnumerable<(string What, string Text)> Failures()
+    {
+        if (Unit is { } unit)
+        {
+            yield return ("the balancer dies", MonitorMs(unit) is { } every
+                ? $"{Seconds(every + UnitMs)}: its next monitor, and its restart"
+                : "until systemd restarts it: the resource has no monitor");
+            yield return ("the balancer hangs", "for ever: a monitor only sees whether the service runs");
+        }
+        else if (_all.FirstOrDefault(static p => p.IsBalancer) is var balancer && (balancer != null || _all is []))
+        {
+            int ms = BalancerTuning.Read(name => balancer?.Value(name)).HangTimeoutMs
+                ?? BalancerTuning.DefaultHangTimeoutMs;
+            yield return ("the balancer dies", "its restart, up to 0.3 s: its death is seen at once");
+            yield return ("the balancer hangs", balancer?.Value("binpath") is null
+                ? $"{Seconds(ms)} and its restart; up to {Seconds(ms + HeldUpMs)} on a machine without free CPU time"
+                : "for ever, unless statusurl names a page for the monitor");
+        }
+        else
+        {
+            var checks = _all.Where(p => p.IsCheck && !IsPreference(p)).ToList();
+            yield return ("the service dies", checks.Max(CheckMs) is { } ms
+                ? $"{Seconds(ms + MoveMs)}: the floating IP moves when {Names(checks)} has failed"
+                : Tied.Max(MonitorMs) is { } every ? $"{Seconds(every)} until its next monitor, and its restart"
+                : "for ever: no check watches it, so the floating IP stays");
+        }
+    }
+
+    private bool IsPreference(CibPrimitive check) => CheckKinds.Declared(f.Resources!, check) is { } kind
+        ? kind == CheckKind.Preference : check.Value("script") is { } script && ScriptHeuristics.AsksNoService(script);
+
+    private static bool IsCloned(CibPrimitive p) =>
+        p.Element.Ancestors().Any(static a => a.Name.LocalName is "clone" or "master");
+
+    private static string Names(List<CibPrimitive> all) => string.Join(", ", all.Select(static p => p.Id));
+
+    private static int? CheckMs(CibPrimitive check) => MonitorMs(check) is not { } every ? null
+        : (int)Math.Min(int.MaxValue / 2, (Ms(check.Value("dampen")) ?? 0)
+            + ((long)every * (int.TryParse(check.Value("fall"), out int fall) ? fall : 1)));
+
+    private static int? MonitorMs(CibPrimitive p) => p.MonitorIntervals.Select(Ms).Where(static ms => ms > 0).Min();
+
+    private static int? Ms(string? time) =>
+        Interval.Parse(time ?? "", 1000) is { } ms ? (int)Math.Clamp(ms, 0, int.MaxValue / 2) : null;
+}

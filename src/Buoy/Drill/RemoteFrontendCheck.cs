@@ -1,0 +1,50 @@
+using System.Net;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Buoy.Drill;
+
+/// <summary>A frontend as another node is asked to probe it.</summary>
+/// <param name="Before">How far a probe got before the drill.</param>
+internal sealed record RemoteCheckTarget(
+    string Name, string At, bool IsHttp, bool IsTls, bool NeedsProxyLine, ProbeProgress Before);
+
+/// <summary>Confirms the frontends of the active node from a node without the floating IP.</summary>
+/// <param name="Address">The active node's own.</param>
+/// <param name="IsReturn">The node has served before the drill, so only a probe that fails counts against it.</param>
+internal sealed record RemoteFrontendCheck(
+    string Node, string? Address, bool IsReturn, IReadOnlyList<RemoteCheckTarget> Targets)
+{
+    private const int PollMs = 100, DrainMs = 4000;
+
+    /// <summary>The daemon's part, for a drill on the active node.</summary>
+    public static string Serve(string json) =>
+        JsonSerializer.Deserialize(json, RemoteCheckJson.Default.RemoteFrontendCheck)!.Run();
+
+    public string ToJson() => JsonSerializer.Serialize(this, RemoteCheckJson.Default.RemoteFrontendCheck);
+
+    /// <summary>Returns what has failed; empty: nothing.</summary>
+    public string Run() => string.Join("; ", Task.WhenAll(Targets.Select(Confirm)).Result.OfType<string>());
+
+    /// <summary>A node that drains may answer its own probes. It then asks at the other node's own address.</summary>
+    private async Task<string?> Confirm(RemoteCheckTarget t)
+    {
+        await Task.Yield();
+        var frontend = new Frontend(t.Name, IPEndPoint.Parse(t.At), t.IsHttp, t.IsTls, t.NeedsProxyLine);
+        bool isLocal = await frontend.IsServedLocally();
+        for (int waited = 0; isLocal && waited < DrainMs; waited += PollMs)
+        {
+            await Task.Delay(PollMs);
+            isLocal = frontend.IsLocal();
+        }
+
+        var (reach, text) = !isLocal ? await frontend.Probe(null) : Address is null ? default
+            : await (frontend with { At = new(IPAddress.Parse(Address), frontend.At.Port) }).Probe(null);
+        return reach >= t.Before ? null
+            : !isLocal || reach > ProbeProgress.Nothing ? $"{t.Name} fails on {Node}: {text}"
+            : IsReturn ? null : $"{t.Name} could not be confirmed on {Node}, because the other node still drains";
+    }
+}
+
+[JsonSerializable(typeof(RemoteFrontendCheck))]
+internal sealed partial class RemoteCheckJson : JsonSerializerContext;

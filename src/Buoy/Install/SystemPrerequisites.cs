@@ -1,0 +1,82 @@
+using System.Text;
+
+namespace Buoy.Install;
+
+/// <summary>
+/// Accounts and folders that the originals' packages bring besides their programs, and that configurations written for
+/// them expect: as data, and as the files in which systemd reads them.
+/// </summary>
+internal static class SystemPrerequisites
+{
+    private const string Home = "/var/lib/haproxy";
+
+    /// <summary>A system user or group; a user has a group of its own name.</summary>
+    public sealed record Account(bool IsUser, string Name, string Description, string Home);
+
+    /// <summary>A folder with its mode and owner (both user and group), and the part that needs it.</summary>
+    public sealed record RequiredDirectory(string Path, string Mode, string Owner, InstallPart Part);
+
+    /// <summary>haclient: who may use the cluster's tools. haproxy: whom the balancer runs as.</summary>
+    public static IReadOnlyList<Account> Accounts { get; } =
+    [
+        new(false, "haclient", "", ""),
+        new(false, Control.ControlPaths.ReaderGroup, "", ""),
+        new(true, "haproxy", "load balancer", Home),
+    ];
+
+    private static readonly RequiredDirectory[] AllDirectories =
+    [
+        new("/etc/corosync", "0755", "root", InstallPart.Cluster),
+        new("/etc/corosync/uidgid.d", "0755", "root", InstallPart.Cluster),
+        new("/etc/haproxy", "0755", "root", InstallPart.All),
+        new(Home, "0755", "root", InstallPart.Balancer),
+        new("/var/lib/buoy", "0755", "root", InstallPart.Cluster),
+        new("/var/log/corosync", "0755", "root", InstallPart.Cluster),
+        new("/run/haproxy", "2775", "haproxy", InstallPart.Balancer),
+    ];
+
+    /// <summary>Folders that a part needs.</summary>
+    public static IEnumerable<RequiredDirectory> Directories(InstallPart part) =>
+        AllDirectories.Where(f => (f.Part & part) != 0);
+
+    /// <summary>sysusers.d(5)</summary>
+    public static string SysusersText
+    {
+        get
+        {
+            var text = new StringBuilder(
+                "# haclient: who may use the cluster's tools. haproxy: whom the load balancer runs as.\n");
+            foreach (var a in Accounts)
+            {
+                text.Append(a.IsUser ? $"u {a.Name} - \"{a.Description}\" {a.Home} /usr/sbin/nologin\n"
+                    : $"g {a.Name} -\n");
+            }
+
+            return text.ToString();
+        }
+    }
+
+    /// <summary>tmpfiles.d(5): /run is empty after each boot, and on some machines /var is too.</summary>
+    public static string TmpfilesText(InstallPart part) => string.Concat(
+        Directories(part).Select(f => $"d {f.Path} {f.Mode} {f.Owner} {f.Owner} -\n"));
+
+    /// <summary>logrotate(8): the daemon opens its log anew.</summary>
+    public static string LogrotateText(string prefix) => $$"""
+        /var/log/corosync/*.log {
+            weekly
+            rotate 8
+            maxsize 50M
+            missingok
+            notifempty
+            compress
+            delaycompress
+            postrotate
+                {{ShellQuote(prefix)}}/bin/buoy corosync-cfgtool -L >/dev/null 2>&1 || true
+            endscript
+        }
+
+        """;
+
+    private static string ShellQuote(string path) =>
+        path.All(static c => char.IsLetterOrDigit(c) || "/._-".Contains(c)) ? path : $"'{path}'";
+}

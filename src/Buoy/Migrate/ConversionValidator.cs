@@ -1,0 +1,60 @@
+using Buoy.Balancer.Loading;
+using Buoy.Cib;
+using Buoy.Membership.Configuration;
+using Buoy.Shell;
+
+namespace Buoy.Migrate;
+
+/// <summary>Reads what <c>buoy migrate</c> has made as the cluster will, before the user gets it.</summary>
+internal static class ConversionValidator
+{
+    /// <summary>The resources.</summary>
+    /// <exception cref="FormatException">A file would be refused.</exception>
+    public static CibDocument Read(IMigrationPlan plan)
+    {
+        string file = Path.GetTempFileName();
+        try
+        {
+            CorosyncConfig.Parse(plan.CorosyncConf, "corosync.conf");
+
+            // The package makes the account, and may not be installed yet.
+            File.WriteAllText(file, plan.HaproxyCfg.Replace("  user haproxy\n  group haproxy\n", "\n\n",
+                StringComparison.Ordinal));
+            if (plan.HaproxyCfg.Length > 0 && ConfigurationLoader.Load([file]) is { Config: null } loaded)
+            {
+                throw Refused("haproxy.cfg", string.Join('\n', loaded.Diagnostics.Select(static d => d.Format(0))));
+            }
+
+            return ReadCrm(plan.ClusterCrm);
+        }
+        catch (CorosyncConfigException e)
+        {
+            throw Refused("corosync.conf", e.Message);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    /// <inheritdoc cref="Read"/>
+    public static CibDocument ReadCrm(string lines)
+    {
+        string file = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(file, CibDocument.Empty().ToXml());
+            using var said = new StringWriter();
+            return Crm.Run(["configure"], new StringReader(lines), said, said,
+                new ShellServices { CibFile = file, IsTerminal = static () => false }) == 0
+                ? CibDocument.Parse(File.ReadAllText(file)) : throw Refused("cluster.crm", $"{said}");
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    private static FormatException Refused(string name, string why) =>
+        new($"the {name} made from it would be refused:\n{why.TrimEnd()}");
+}

@@ -1,0 +1,42 @@
+using Microsoft.Win32.SafeHandles;
+
+namespace Buoy.Migrate;
+
+/// <summary>Asks in a terminal whether a service has data. A script that runs there must still come to its end.
+/// </summary>
+internal sealed class StatelessPrompt
+{
+    private const int Seconds = 30;
+    private bool _isUnattended;
+
+    public bool Ask(string instance)
+    {
+        if (_isUnattended || Console.IsInputRedirected || Console.IsErrorRedirected || IsInBackground())
+        {
+            return false;
+        }
+
+        Console.Error.Write($"{instance}: is its service stateless, so that two nodes may serve for a moment? "
+            + "A proxy is, and a database is not. [y/N] ");
+        var reply = Task.Run(ReadLine);
+        if (!reply.Wait(TimeSpan.FromSeconds(Seconds)))
+        {
+            _isUnattended = true;
+            Console.Error.WriteLine($"\nNo answer came in {Seconds} s, which counts as no. For yes, use --stateless.");
+            return false;
+        }
+
+        return reply.Result?.Trim().ToLowerInvariant() is "y" or "yes";
+    }
+
+    /// <summary>A read would then stop the process, as under timeout(1).</summary>
+    private static bool IsInBackground() => File.ReadAllText("/proc/self/stat").Split(") ")[^1].Split(' ')
+        is [_, _, var group, _, _, var foreground and not "-1", ..] && group != foreground;
+
+    /// <summary>Console.ReadLine would echo to the standard output, which may be the converted files.</summary>
+    private static string? ReadLine()
+    {
+        using var input = new StreamReader(new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read));
+        return input.ReadLine();
+    }
+}

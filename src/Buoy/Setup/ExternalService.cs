@@ -1,0 +1,65 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Buoy.Install;
+using Buoy.Lab;
+using Buoy.Service;
+
+namespace Buoy.Setup;
+
+/// <summary>
+/// A service without data that systemd runs on every node, in place of the built-in balancer. The cluster only checks
+/// it. A drop-in makes the floating IP leave before the service stops at a shutdown.
+/// </summary>
+internal static partial class ExternalService
+{
+    /// <summary>What makes its connections outlast a planned move.</summary>
+    public const string Drain = " drain_limit=30min";
+
+    private const string DropIn = "/etc/systemd/system/buoy.service.d/own-service.conf", After = "After=";
+
+    /// <summary>The units that this node has been set up for.</summary>
+    public static string[] Units => !File.Exists(DropIn) ? [] : [.. File.ReadLines(DropIn)
+        .Where(static l => l.StartsWith(After, StringComparison.Ordinal)).Select(static l => l[After.Length..])];
+
+    /// <summary>Why a unit cannot be used here; null: it can.</summary>
+    public static string? Problem(string unit) =>
+        !Name().IsMatch(unit) ? $"--service is '{unit}', expected the name of a systemd unit, as in nginx"
+        : Property(unit, "LoadState") is "not-found" or "masked"
+            ? $"--service is '{unit}', but systemd has no such unit, or it is masked" : null;
+
+    /// <summary>False: systemd has not taken it.</summary>
+    public static bool Install(string command, IReadOnlyList<string> units)
+    {
+        var all = Units.Union(units.Where(static u => Name().IsMatch(u)).Select(FullName)).ToList();
+        NodeFiles.Write(DropIn, Encoding.UTF8.GetBytes("# At a shutdown the floating IP moves before these stop.\n"
+            + $"[Unit]\n{string.Concat(all.Select(static unit => $"{After}{unit}\n"))}"), NodeFiles.Public);
+        foreach (string unit in all.Where(static u => Property(u, "ActiveState") is not (null or "active")
+            || Property(u, "UnitFileState") == "disabled"))
+        {
+            Console.WriteLine($"This node serves only while {unit} runs, and the cluster does not start it: "
+                + $"systemctl enable --now {unit}");
+        }
+
+        return !MachineSetup.HasSystemd || MachineSetup.Do(command, $"wrote {DropIn}", ["systemctl", "daemon-reload"]);
+    }
+
+    /// <summary>The check, and the rule that keeps the resource <c>address</c> where it passes.</summary>
+    public static string Resources(IReadOnlyList<string> units) => $"""
+        primitive alive ocf:buoy:Check op monitor interval=1s \
+          params script="{string.Join(" && ", units.Select(static u => $"systemctl is-active --quiet {u}"))}"
+        clone alive-clone alive meta {ServiceChecks.MetaAttribute}=address {CheckKinds.Attribute}=service
+        location address-alive address rule -inf: not_defined alive or alive eq 0
+
+        """;
+
+    private static string FullName(string unit) =>
+        Path.GetExtension(unit) is ".service" or ".socket" or ".target" ? unit : $"{unit}.service";
+
+    /// <summary>Null: systemd does not run.</summary>
+    private static string? Property(string unit, string name) => MachineSetup.HasSystemd
+        ? LabProcess.Run(["systemctl", "show", "--value", "-p", name, unit]).Output.Trim() : null;
+
+    /// <summary>It goes into a shell command, a crm line and a unit file without quotes.</summary>
+    [GeneratedRegex(@"\A[A-Za-z0-9_][A-Za-z0-9_.:@-]{0,240}\z")]
+    private static partial Regex Name();
+}

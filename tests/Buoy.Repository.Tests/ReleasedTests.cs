@@ -1,0 +1,97 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+using Buoy.Catalog;
+using Buoy.Tests;
+
+namespace Buoy.Repository.Tests;
+
+/// <summary>
+/// A program written against the released Buoy keeps working: all that tests/released lists is still there. The lists
+/// of 2b7f7a1 lie in that directory, those of later releases below it. A line goes out of a list only where it was a
+/// wrong result, and the commit says which.
+/// </summary>
+public sealed class ReleasedTests
+{
+    private static readonly string Folder = Path.Combine(SharedData.Repository, "tests", "released");
+
+    private static readonly string[] Later =
+    [
+        .. ((string[])["6d3d760d", "b901071d", "44f5f870", "33c0b20d", "f1068cb9", "fd56a343", "d6e402c7",
+            "bc45cb08"]).Select(static r => Path.Combine(Folder, r)),
+    ];
+
+    private static readonly string[] Releases = [Folder, .. Later];
+
+    [Fact]
+    public void Surface_OfTheRelease_IsStillThere()
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "a network of its own needs root");
+        foreach (string needed in (string[])["unshare", "curl", "socat"])
+        {
+            _ = SharedData.RequireProgram(needed);
+        }
+
+        string program = Environment.GetEnvironmentVariable("BUOY_PROGRAM") is { Length: > 0 } named ? named
+            : Path.Combine(SharedData.Repository, "out", "buoy");
+        Assert.SkipUnless(File.Exists(program), "the program is not built: ./buoy build, or BUOY_PROGRAM");
+        using var p = Process.Start(new ProcessStartInfo("bash", [Path.Combine(Folder, "surface.sh"), program])
+        {
+            RedirectStandardOutput = true,
+        })!;
+        var present = p.StandardOutput.ReadToEnd().Split('\n').ToHashSet();
+        string[] gone = [.. Releases.SelectMany(static r => File.ReadLines(Path.Combine(r, "surface.txt")))
+            .Except(present)];
+        Assert.True(gone.Length == 0, $"{gone.Length} lines of a surface.txt in tests/released are gone:\n"
+            + string.Join('\n', gone.Take(100)));
+    }
+
+    [Fact]
+    public void Keywords_OfTheRelease_AreStillTaken()
+    {
+        var present = Taken(Path.Combine(SharedData.Repository, "docs/reference/haproxy-keywords.md"));
+        Assert.Empty(Releases.SelectMany(static r => Taken(Path.Combine(r, "haproxy-keywords.md"))).Except(present));
+    }
+
+    [Fact]
+    public void MetricsParametersAndVariables_OfTheRelease_AreStillThere()
+    {
+        string src = Path.Combine(SharedData.Repository, "src");
+        string[] present =
+        [
+            .. ReferenceTests.AllMetrics().SelectMany(static m => m.Labels.Select(l => $"label {m.Name} {l}")
+                .Append($"metric {m.Name} {m.Kind.ToString().ToLowerInvariant()}")),
+            .. BuiltInAgents.All.SelectMany(static a => a.Parameters.Select(p => $"parameter {a.Name} {p.Name}")),
+
+            // Of a variable only this can be seen here: a source still has its name as a string.
+            .. RepositoryFiles.Below(src).Where(static f => f.EndsWith(".cs", StringComparison.Ordinal))
+                .SelectMany(f => Regex.Matches(File.ReadAllText(Path.Combine(src, f)), "\"([A-Z][A-Za-z_]+)\""))
+                .Select(static m => $"variable {m.Groups[1]}"),
+        ];
+        Assert.Equal([], Later.SelectMany(static r => File.ReadLines(Path.Combine(r, "names.txt"))).Except(present));
+    }
+
+    /// <summary>"section keyword" of those that are supported or accepted.</summary>
+    private static HashSet<string> Taken(string file)
+    {
+        var taken = new HashSet<string>();
+        (string section, bool takes) = ("", false);
+        foreach (string line in File.ReadLines(file))
+        {
+            if (line.StartsWith("## ", StringComparison.Ordinal))
+            {
+                section = line[3..];
+            }
+            else if (line.EndsWith(':'))
+            {
+                takes = line is "Supported:" or "Accepted:" or "Warned:";
+            }
+            else if (takes && line.StartsWith('`'))
+            {
+                taken.UnionWith(line.Split('`', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+                    .Select(k => $"{section} {k}"));
+            }
+        }
+
+        return taken;
+    }
+}
