@@ -24,11 +24,11 @@ public sealed record AgentDefinition(IReadOnlyList<string>? NotReloadable, IRead
             var root = XElement.Parse(xml ?? "");
             var parameters = root.Elements("parameters").Elements("parameter").ToList();
             bool reloads = root.Elements("actions").Elements("action").Any(a =>
-                (string?)a.Attribute("name") == "reload-agent");
+                a.NameAttribute == "reload-agent");
             return new(
                 reloads ? Names(parameters.Where(p => !True(p, "reloadable"))) : null,
                 Names(parameters.Where(p => True(p, "private")
-                    || (string?)p.Attribute("name") is "password" or "passwd")));
+                    || p.NameAttribute is "password" or "passwd")));
         }
         catch (XmlException)
         {
@@ -37,7 +37,7 @@ public sealed record AgentDefinition(IReadOnlyList<string>? NotReloadable, IRead
     }
 
     private static List<string> Names(IEnumerable<XElement> parameters) =>
-        [.. parameters.Select(p => (string?)p.Attribute("name") ?? "").Where(n =>
+        [.. parameters.Select(p => p.NameAttribute ?? "").Where(n =>
             n.Length > 0).Order(StringComparer.Ordinal)];
 
     private static bool True(XElement p, string name) => CibBoolean.OfParameter((string?)p.Attribute(name)) == true;

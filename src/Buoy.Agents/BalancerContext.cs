@@ -1,4 +1,5 @@
 using Buoy.Agents.NodeHealth;
+using Buoy.Cib;
 using Buoy.Network.GuardHost;
 using Buoy.Replication;
 
@@ -48,7 +49,7 @@ public sealed class BalancerContext
         static _ => default;
 
     /// <summary>The instances of a clone share one journal and one set of files.</summary>
-    public static string NameOf(string resource) => resource.Split(':')[0];
+    public static string NameOf(string resource) => ResourceIds.WithoutInstance(resource);
 
     /// <param name="name">See <see cref="NameOf"/>.</param>
     public BalancerRoster RosterOf(string name) =>

@@ -238,7 +238,7 @@ public sealed partial class CibDocument
 
     private void CreateIn(XElement parent, XElement e, Stack<Action> undo)
     {
-        if ((string?)e.Attribute("id") is { } id && FindIn(parent, e.Name.LocalName, id) is not null)
+        if (e.Id is { } id && FindIn(parent, e.Name.LocalName, id) is not null)
         {
             throw Exists(e);
         }
@@ -249,7 +249,7 @@ public sealed partial class CibDocument
     private static CibException Exists(XElement e) => new(108, $"{Describe(e)} exists");
 
     private static IEnumerable<(XName, string?)> Ids(IEnumerable<XElement> elements) =>
-        elements.Select(e => (e.Name, (string?)e.Attribute("id")));
+        elements.Select(e => (e.Name, e.Id));
 
     /// <summary>As <see cref="Select"/>, quick where a path begins with an object.</summary>
     private IReadOnlyList<XElement> Targets(string xpath)
@@ -370,14 +370,14 @@ public sealed partial class CibDocument
             return null;
         }
 
-        string? id = (string?)sample.Attribute("id");
+        string? id = sample.Id;
         return start.DescendantsAndSelf(sample.Name).FirstOrDefault(e =>
-            id is not null ? (string?)e.Attribute("id") == id : sample.Attributes().All(a =>
+            id is not null ? e.Id == id : sample.Attributes().All(a =>
                 (string?)e.Attribute(a.Name) == a.Value));
     }
 
     private static XElement? FindIn(XElement parent, string name, string id) =>
-        parent.Descendants(name).FirstOrDefault(e => (string?)e.Attribute("id") == id);
+        parent.Descendants(name).FirstOrDefault(e => e.Id == id);
 
     private void Merge(XElement target, XElement from, Stack<Action> undo)
     {
@@ -401,9 +401,9 @@ public sealed partial class CibDocument
 
         foreach (XElement child in from.Elements())
         {
-            string? id = (string?)child.Attribute("id");
+            string? id = child.Id;
             XElement? same = target.Elements(child.Name).FirstOrDefault(e => id is null
-                || (string?)e.Attribute("id") == id);
+                || e.Id == id);
             if (same is null)
             {
                 Add(target, new XElement(child), undo);
@@ -488,5 +488,5 @@ public sealed partial class CibDocument
     };
 
     private static string Describe(XElement e) =>
-        (string?)e.Attribute("id") is { } id ? $"<{e.Name} id=\"{id}\">" : $"<{e.Name}>";
+        e.Id is { } id ? $"<{e.Name} id=\"{id}\">" : $"<{e.Name}>";
 }

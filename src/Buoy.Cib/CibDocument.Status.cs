@@ -11,7 +11,7 @@ public sealed partial class CibDocument
         XElement status = Root.Element("status") ?? AddTo(Root, new XElement("status"));
         foreach (XElement e in status.Elements("node_state"))
         {
-            if ((string?)e.Attribute("id") == id)
+            if (e.Id == id)
             {
                 return e;
             }
@@ -28,7 +28,7 @@ public sealed partial class CibDocument
             ?? AddTo(state, new XElement("transient_attributes", new XAttribute("id", nodeId)));
         XElement set = transient.Element("instance_attributes")
             ?? AddTo(transient, new XElement("instance_attributes", new XAttribute("id", $"status-{nodeId}")));
-        XElement? pair = set.Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("name") == name);
+        XElement? pair = set.Elements("nvpair").FirstOrDefault(p => p.NameAttribute == name);
         if (value is null)
         {
             pair?.Remove();
@@ -50,8 +50,8 @@ public sealed partial class CibDocument
 
     /// <summary>The nodes of the configuration: id and name.</summary>
     public IEnumerable<(string Id, string Uname)> Nodes() =>
-        (Section("nodes")?.Elements("node") ?? []).Select(n => ((string?)n.Attribute("id") ?? "",
-            (string?)n.Attribute("uname") ?? ""));
+        (Section("nodes")?.Elements("node") ?? []).Select(n => (n.Id ?? "",
+            n.NodeName ?? ""));
 
     /// <summary>The value that counts for a cluster property, by either of its names.</summary>
     public string? Property(string name) => ClusterProperties.Value(Root, name);

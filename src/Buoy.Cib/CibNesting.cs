@@ -18,9 +18,9 @@ public static class CibNesting
     public static IEnumerable<string> RuleProblems(XElement cib)
     {
         var rules = cib.Descendants("rule").Where(static r => r.Attribute("id") is not null).ToList();
-        var byId = rules.ToLookup(static r => (string?)r.Attribute("id"));
+        var byId = rules.ToLookup(static r => r.Id);
         var inner = rules.ToDictionary(static r => r, r => r.Elements("rule")
-            .SelectMany(e => (string?)e.Attribute("id-ref") is { } id ? byId[id] : [e]).ToList());
+            .SelectMany(e => e.IdRef is { } id ? byId[id] : [e]).ToList());
 
         // Each round removes the rules that contain no remaining one.
         var left = rules.ToHashSet();

@@ -71,5 +71,5 @@ public static partial class CibPatch
 
     private static XElement? Same(XElement parent, XElement sample) =>
         parent.Elements(sample.Name).FirstOrDefault(e => sample.Attribute("id") is not { } id
-            || (string?)e.Attribute("id") == id.Value);
+            || e.Id == id.Value);
 }

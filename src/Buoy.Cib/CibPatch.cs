@@ -172,7 +172,7 @@ public static partial class CibPatch
         string path = (string?)change.Attribute("path") ?? "";
         XElement target = cib.Select(path).FirstOrDefault()
             ?? throw new CibException(105, $"the patch names {path}, which is not there");
-        switch ((string?)change.Attribute("operation"))
+        switch (change.Operation)
         {
             case "delete":
                 target.Remove();
@@ -189,8 +189,8 @@ public static partial class CibPatch
             case "modify":
                 foreach (XElement a in change.Elements("change-list").Elements("change-attr"))
                 {
-                    target.SetAttributeValue((string?)a.Attribute("name") ?? "",
-                        (string?)a.Attribute("operation") == "unset" ? null : (string?)a.Attribute("value"));
+                    target.SetAttributeValue(a.NameAttribute ?? "",
+                        a.Operation == "unset" ? null : a.ValueAttribute);
                 }
 
                 break;
@@ -214,7 +214,7 @@ public static partial class CibPatch
         return copy;
     }
 
-    private static string Key(XElement e) => (string?)e.Attribute("id") is { } id ? $"{e.Name}[@id='{id}']"
+    private static string Key(XElement e) => e.Id is { } id ? $"{e.Name}[@id='{id}']"
         : $"{e.Name}";
 
     private static int Place(XElement change) => int.TryParse(

@@ -17,9 +17,9 @@ public sealed class CibResources
     public CibResources(XElement cib)
     {
         Section = cib.Element("configuration")?.Element("resources") ?? new XElement("resources");
-        var templates = Section.Elements("template").ToLookup(static t => (string?)t.Attribute("id"));
+        var templates = Section.Elements("template").ToLookup(static t => t.Id);
         Primitives = [.. Section.Descendants("primitive")
-            .Select(p => new CibPrimitive(cib, p, templates[(string?)p.Attribute("template")].FirstOrDefault()))];
+            .Select(p => new CibPrimitive(cib, p, templates[p.TemplateRef].FirstOrDefault()))];
         foreach (var primitive in Primitives)
         {
             _byId.TryAdd(primitive.Id, primitive);
@@ -47,10 +47,10 @@ public sealed class CibPrimitive
         (_cib, Element) = (cib, element);
         _withTemplate = template is null ? [element] : [element, template];
         var agent = element.Attribute("type") is null ? template ?? element : element;
-        Id = (string?)element.Attribute("id") ?? "";
-        Class = (string?)agent.Attribute("class") ?? "";
-        Provider = (string?)agent.Attribute("provider") ?? "";
-        Type = (string?)agent.Attribute("type") ?? "";
+        Id = element.Id ?? "";
+        Class = agent.AgentClass ?? "";
+        Provider = agent.AgentProvider ?? "";
+        Type = agent.TypeAttribute ?? "";
     }
 
     public XElement Element { get; }
@@ -94,8 +94,8 @@ public sealed class CibPrimitive
     /// <summary>The intervals of its monitor operations, as written.</summary>
     public IEnumerable<string> MonitorIntervals =>
         from op in _withTemplate.Elements("operations").Select(Resolve).Elements("op")
-        where (string?)op.Attribute("name") == "monitor"
-        select (string?)op.Attribute("interval") ?? "0";
+        where op.NameAttribute == "monitor"
+        select op.Interval ?? "0";
 
     /// <summary>Its target-role is Stopped, and neither a rule nor another value makes that doubtful.</summary>
     public bool IsDisabled => Pairs("meta_attributes")["target-role"].ToList() is [_, ..] roles
@@ -106,7 +106,7 @@ public sealed class CibPrimitive
 
     /// <summary>Whether it has this id, or its group or clone has.</summary>
     public bool IsWithin(string? id) =>
-        id is not null && Element.AncestorsAndSelf().Any(e => (string?)e.Attribute("id") == id);
+        id is not null && Element.AncestorsAndSelf().Any(e => e.Id == id);
 
     /// <summary>The first of <see cref="Values"/>; null: not set.</summary>
     public string? Value(string name) => Values(name).Select(static p => p.Value).FirstOrDefault();
@@ -121,7 +121,7 @@ public sealed class CibPrimitive
         from set in _withTemplate.Concat(Element.Ancestors()).Elements(kind).Select(Resolve)
         from written in set.Elements("nvpair")
         let pair = Resolve(written)
-        let value = ((string?)pair.Attribute("value") ?? "").Trim()
+        let value = (pair.ValueAttribute ?? "").Trim()
         where value.Length > 0
         select (Name: (string?)(written.Attribute("name") ?? pair.Attribute("name")) ?? "",
             Value: new ResourceParameter(value, set.Element("rule") is not null)))
@@ -129,6 +129,6 @@ public sealed class CibPrimitive
 
     private bool IsHeartbeat(string type) => Type == type && Class == "ocf" && Provider == "heartbeat";
 
-    private XElement Resolve(XElement e) => (string?)e.Attribute("id-ref") is { } id
-        ? _cib.Descendants(e.Name).FirstOrDefault(d => (string?)d.Attribute("id") == id) ?? e : e;
+    private XElement Resolve(XElement e) => e.IdRef is { } id
+        ? _cib.Descendants(e.Name).FirstOrDefault(d => d.Id == id) ?? e : e;
 }

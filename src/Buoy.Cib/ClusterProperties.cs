@@ -65,9 +65,9 @@ public static class ClusterProperties
     /// </summary>
     public static bool HasThirdVote(XElement cib) =>
         cib.Elements("configuration").Elements("nodes").Elements("node")
-            .Count(static n => (string?)n.Attribute("type") is null or "member") > 2
+            .Count(static n => n.TypeAttribute is null or "member") > 2
         || cib.Elements("status").Elements("node_state").Elements("transient_attributes").Descendants("nvpair")
-            .Any(static p => (string?)p.Attribute("name") == CanBeOutvoted);
+            .Any(static p => p.NameAttribute == CanBeOutvoted);
 
     /// <summary>The value that counts, with the name that it was given by.</summary>
     public static (string Name, string Value)? Find(XElement cib, string name)
@@ -95,15 +95,15 @@ public static class ClusterProperties
 
     private static IEnumerable<XElement> Sets(XElement cib) =>
         (cib.Element("configuration")?.Element("crm_config")?.Elements("cluster_property_set") ?? [])
-        .Select(set => Resolve(cib, set)).OrderByDescending(static set => (string?)set.Attribute("id") == Bootstrap)
-        .ThenByDescending(static set => Rank((string?)set.Attribute("score")));
+        .Select(set => Resolve(cib, set)).OrderByDescending(static set => set.Id == Bootstrap)
+        .ThenByDescending(static set => Rank(set.Score));
 
     private static string? In(XElement cib, XElement set, string name) => set.Descendants("nvpair")
-        .Select(pair => Resolve(cib, pair)).Where(pair => (string?)pair.Attribute("name") == name)
-        .Select(static pair => (string?)pair.Attribute("value")).FirstOrDefault(static value => value is not null);
+        .Select(pair => Resolve(cib, pair)).Where(pair => pair.NameAttribute == name)
+        .Select(static pair => pair.ValueAttribute).FirstOrDefault(static value => value is not null);
 
-    private static XElement Resolve(XElement cib, XElement e) => (string?)e.Attribute("id-ref") is not { } id ? e
-        : cib.Elements("configuration").Descendants(e.Name).FirstOrDefault(o => (string?)o.Attribute("id") == id) ?? e;
+    private static XElement Resolve(XElement cib, XElement e) => e.IdRef is not { } id ? e
+        : cib.Elements("configuration").Descendants(e.Name).FirstOrDefault(o => o.Id == id) ?? e;
 
     private static long Rank(string? score) => score switch
     {

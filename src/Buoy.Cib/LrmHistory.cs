@@ -12,8 +12,8 @@ public static class LrmHistory
     /// <summary>After its last single operation, as far as the history tells, the resource runs there.</summary>
     public static bool RanLast(XElement node, string resource) =>
         node.Element("lrm")?.Element("lrm_resources")?.Elements("lrm_resource")
-            .FirstOrDefault(r => (string?)r.Attribute("id") == resource)?.Elements("lrm_rsc_op")
-            .FirstOrDefault(o => (string?)o.Attribute("id") == $"{resource}_last_0") is { } last
-        && (string?)last.Attribute("operation") is "start" or "monitor" or "promote" or "migrate_from"
+            .FirstOrDefault(r => r.Id == resource)?.Elements("lrm_rsc_op")
+            .FirstOrDefault(o => o.Id == $"{resource}_last_0") is { } last
+        && last.Operation is "start" or "monitor" or "promote" or "migrate_from"
         && (string?)last.Attribute("rc-code") is "0" or "8" or "190" or "191";
 }

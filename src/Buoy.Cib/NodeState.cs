@@ -27,10 +27,10 @@ public static class NodeState
     /// <param name="set">Id of its attribute set; null: the usual one, which is the first.</param>
     public static bool Set(XElement node, string name, string? value, string? set = null)
     {
-        string id = (string)node.Attribute("id")!;
+        string id = node.Id!;
         var pairs = node.Element("transient_attributes")?.Elements("instance_attributes")
-            .FirstOrDefault(s => set is null || (string?)s.Attribute("id") == set);
-        var pair = pairs?.Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("name") == name);
+            .FirstOrDefault(s => set is null || s.Id == set);
+        var pair = pairs?.Elements("nvpair").FirstOrDefault(p => p.NameAttribute == name);
         if (value is null)
         {
             pair?.Remove();

@@ -18,7 +18,7 @@ public sealed class ResourceDependencies
             .Where(static e => e.Name.LocalName is "group" or "clone" or "master").ToList();
         var constraints = configuration.Elements("constraints").Elements()
             .Where(c => !onOneNode ? c.Name.LocalName is "rsc_colocation" or "rsc_order"
-                : c.Name == "rsc_colocation" && (string?)c.Attribute("score") is "INFINITY" or "+INFINITY")
+                : c.Name == "rsc_colocation" && c.Score is "INFINITY" or "+INFINITY")
             .Select(static c => ((string[])["rsc", "with-rsc", "first", "then"]).Select(a => (string?)c.Attribute(a))
                 .OfType<string>().Concat(Ids(c.Descendants("resource_ref"))));
 

@@ -16,8 +16,8 @@ public static class SbdDisks
 
     /// <summary>One sentence for each primitive or template with such an agent.</summary>
     public static IEnumerable<string> Problems(XElement cib) => cib.Elements("configuration").Elements("resources")
-        .Descendants().Where(static e => (string?)e.Attribute("class") == "stonith" && IsAgent(
-            (string?)e.Attribute("type"), (string?)e.Descendants("nvpair")
-                .FirstOrDefault(static p => (string?)p.Attribute("name") == "plugin")?.Attribute("value")))
+        .Descendants().Where(static e => e.AgentClass == "stonith" && IsAgent(
+            e.TypeAttribute, e.Descendants("nvpair")
+                .FirstOrDefault(static p => p.NameAttribute == "plugin")?.ValueAttribute))
         .Select(static e => $"{e.Name} '{e.Attribute("id")?.Value}': stonith:{e.Attribute("type")?.Value}: {Refusal}");
 }

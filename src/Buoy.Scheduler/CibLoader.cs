@@ -95,7 +95,7 @@ internal static class CibLoader
                 }
             }
 
-            if (fields.Build((string?)history.Attribute("id") ?? "") is { } entry)
+            if (fields.Build(history.Id ?? "") is { } entry)
             {
                 RecordedOperations.Beside(history).Add(entry);
             }

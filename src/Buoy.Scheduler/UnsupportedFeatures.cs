@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -27,9 +28,9 @@ public static class UnsupportedFeatures
 
         foreach (XElement primitive in configuration.Descendants("primitive"))
         {
-            if ((string?)primitive.Attribute("class") == "ocf"
-                && (string?)primitive.Attribute("provider") == "pacemaker"
-                && (string?)primitive.Attribute("type") == "remote")
+            if (primitive.AgentClass == "ocf"
+                && primitive.AgentProvider == "pacemaker"
+                && primitive.TypeAttribute == "remote")
             {
                 found.Add($"primitive '{Id(primitive)}': remote nodes (ocf:pacemaker:remote) are not supported yet");
             }
@@ -37,9 +38,9 @@ public static class UnsupportedFeatures
 
         foreach (XElement node in configuration.Elements("nodes").Elements("node"))
         {
-            if ((string?)node.Attribute("type") == "remote")
+            if (node.TypeAttribute == "remote")
             {
-                found.Add($"node '{(string?)node.Attribute("uname")}': remote nodes are not supported yet");
+                found.Add($"node '{node.NodeName}': remote nodes are not supported yet");
             }
         }
 
@@ -53,7 +54,7 @@ public static class UnsupportedFeatures
 
     private static void AddPair(List<string> found, XElement pair)
     {
-        string name = (string?)pair.Attribute("name") ?? "";
+        string name = pair.NameAttribute ?? "";
         XElement? block = pair.Parent;
         XElement? owner = block?.Parent;
         string where = owner is null || owner.Attribute("id") is null
@@ -72,5 +73,5 @@ public static class UnsupportedFeatures
         }
     }
 
-    private static string Id(XElement e) => (string?)e.Attribute("id") ?? "";
+    private static string Id(XElement e) => e.Id ?? "";
 }

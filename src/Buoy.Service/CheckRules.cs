@@ -12,21 +12,21 @@ internal static class CheckRules
         XElement cib, CibResources resources, CibPrimitive check, bool onlyBans = false) =>
         from location in cib.Elements("configuration").Elements("constraints").Elements("rsc_location")
         where location.Elements("rule").Any(rule => PenalisesFailure(rule, check.Id)
-            && (!onlyBans || (string?)rule.Attribute("score") == "-INFINITY"))
-        from address in ServiceChecks.AddressesIn(resources, (string?)location.Attribute("rsc"))
+            && (!onlyBans || rule.Score == "-INFINITY"))
+        from address in ServiceChecks.AddressesIn(resources, location.ResourceRef)
         select address;
 
     /// <summary>A rule that has other attributes too only corrects a sum of weights.</summary>
     private static bool PenalisesFailure(XElement rule, string check)
     {
         var tests = rule.Elements("expression").ToList();
-        bool isNegative = ((string?)rule.Attribute("score"))?.StartsWith('-') == true;
+        bool isNegative = rule.Score?.StartsWith('-') == true;
         return tests.TrueForAll(test => (string?)test.Attribute("attribute") == check)
             && tests.Exists(test => HoldsForFailure(test) == isNegative);
     }
 
     private static bool? HoldsForFailure(XElement test) =>
-        ((string?)test.Attribute("operation"), (string?)test.Attribute("value")) switch
+        (test.Operation, test.ValueAttribute) switch
         {
             ("eq" or "lte", "0") or ("ne" or "lt", "1") => true,
             ("eq" or "gte", "1") or ("ne" or "gt", "0") => false,

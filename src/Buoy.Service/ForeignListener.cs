@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Service;
 
@@ -14,5 +15,5 @@ public sealed record ForeignListener(string Node, string Resource, string Text)
         from attribute in NodeImpairment.AttributesOf(state)
         where attribute.Key.StartsWith(Prefix, StringComparison.Ordinal)
         select new ForeignListener(
-            (string?)state.Attribute("uname") ?? "", attribute.Key[Prefix.Length..], attribute.Value);
+            state.NodeName ?? "", attribute.Key[Prefix.Length..], attribute.Value);
 }

@@ -1,3 +1,4 @@
+using Buoy.Cib;
 using Buoy.Scheduler;
 
 namespace Buoy.Service;
@@ -62,7 +63,7 @@ public sealed record ResourceView(
     bool Failed, bool Blocked, bool Promotable, bool Unique, IReadOnlyList<ResourceView> Children)
 {
     /// <summary>Its id in the configuration, without the number of a clone's instance.</summary>
-    public string Name => Id.Split(':')[0];
+    public string Name => ResourceIds.WithoutInstance(Id);
 
     /// <summary>No longer configured, yet active.</summary>
     public bool Removed { get; init; }

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Service;
 
@@ -58,7 +59,8 @@ public sealed record NodeImpairment(
     public static string NameOf(string resource, string kind) =>
         kind == Start ? StartPrefix + resource : Prefix + kind + (resource.Length > 0 ? "-" + resource : "");
 
-    public static string PartialName(string resource, string kind) => $"{PartialPrefix}{kind}-{resource.Split(':')[0]}";
+    public static string PartialName(string resource, string kind) =>
+        $"{PartialPrefix}{kind}-{ResourceIds.WithoutInstance(resource)}";
 
     public static string HealthierName(string resource) => HealthierPrefix + resource;
 
@@ -106,8 +108,8 @@ public sealed record NodeImpairment(
                    : attribute.Key.StartsWith(Prefix, StringComparison.Ordinal)
                        ? attribute.Key[Prefix.Length..].Split('-', 2) : []
                let resource = parts.ElementAtOrDefault(1) ?? ""
-               where parts.Length > 0 && resources.Value.Contains(resource.Split(':')[0])
-               select new NodeImpairment((string?)state.Attribute("uname") ?? "", resource, parts[0], attribute.Value,
+               where parts.Length > 0 && resources.Value.Contains(ResourceIds.WithoutInstance(resource))
+               select new NodeImpairment(state.NodeName ?? "", resource, parts[0], attribute.Value,
                    [.. attributes.GetValueOrDefault(HealthierName(resource), Nobody).Split(' ').Except([Nobody])])
                {
                    Partial = attributes.GetValueOrDefault(PartialName(resource, parts[0]))?.Split(' ').Except([Nobody])
@@ -118,6 +120,6 @@ public sealed record NodeImpairment(
     /// <summary>The transient attributes in a node_state.</summary>
     public static Dictionary<string, string> AttributesOf(XElement state) => state.Elements("transient_attributes")
         .Descendants("nvpair").Select(static a => KeyValuePair.Create(
-            (string?)a.Attribute("name") ?? "", (string?)a.Attribute("value") ?? "")).DistinctBy(static a => a.Key)
+            a.NameAttribute ?? "", a.ValueAttribute ?? "")).DistinctBy(static a => a.Key)
         .ToDictionary();
 }

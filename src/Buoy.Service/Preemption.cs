@@ -26,8 +26,8 @@ public sealed record Preemption(
             from notify in resources.Primitives
             where notify is { Provider: "buoy", Type: "Notify", IsDisabled: false }
             from colocation in cib.Elements("configuration").Elements("constraints").Elements("rsc_colocation")
-            where notify.IsWithin((string?)colocation.Attribute("rsc"))
-            from address in ServiceChecks.AddressesIn(resources, (string?)colocation.Attribute("with-rsc")).Take(1)
+            where notify.IsWithin(colocation.ResourceRef)
+            from address in ServiceChecks.AddressesIn(resources, colocation.WithResourceRef).Take(1)
             select (Address: address, notify.Id)).ToLookup(static s => s.Address, static s => s.Id);
         var checks = (
             from check in resources.Primitives
@@ -80,7 +80,7 @@ public sealed record Preemption(
                         let check = resources.Find(failure.Check)!
                         where !check.IsDisabled
                         select (failure.Node, Check: check)).ToList();
-        string? activeName = (string?)active.Attribute("uname");
+        string? activeName = active.NodeName;
         if (failures.Exists(f => f.Node == activeName && (IsOfService(f.Check) || IsPenalised(f.Check))))
         {
             return [];
@@ -113,7 +113,7 @@ public sealed record Preemption(
     public List<string> Failing(XElement cib, string node) => Checks.Count == 0 ? [] :
     [
         .. from state in cib.Elements("status").Elements("node_state")
-           where (string?)state.Attribute("uname") == node
+           where state.NodeName == node
            from result in NodeImpairment.AttributesOf(state)
            where result.Value == ServiceChecks.Failed && Checks.Contains(result.Key)
            where ServiceChecks.Passing(cib, result.Key).Count > 0

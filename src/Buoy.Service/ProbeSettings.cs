@@ -3,6 +3,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Control;
 
 namespace Buoy.Service;
@@ -25,7 +26,7 @@ public sealed class ProbeSettings
     {
         foreach (var set in cib.Elements("configuration").Elements("crm_config").Elements().Where(IsProbe))
         {
-            string id = (string)set.Attribute("id")!;
+            string id = set.Id!;
             try
             {
                 Add(id, Read(set));
@@ -44,7 +45,7 @@ public sealed class ProbeSettings
     public IReadOnlyDictionary<string, string> Errors => _errors;
 
     public static bool IsProbe(XElement set) =>
-        ((string?)set.Attribute("id"))?.StartsWith(IdPrefix, StringComparison.Ordinal) == true;
+        set.Id?.StartsWith(IdPrefix, StringComparison.Ordinal) == true;
 
     /// <summary>Replaces the probe with the same URL and address.</summary>
     public static void Put(XElement cib, Probe probe)
@@ -129,9 +130,9 @@ public sealed class ProbeSettings
         Dictionary<string, string> values = [];
         foreach (var pair in set.Elements("nvpair"))
         {
-            string name = (string?)pair.Attribute("name") ?? "";
+            string name = pair.NameAttribute ?? "";
             Require(Names.Any(known => NamePrefix + known == name), $"the attribute '{name}' is unknown");
-            values[name[NamePrefix.Length..]] = (string?)pair.Attribute("value") ?? "";
+            values[name[NamePrefix.Length..]] = pair.ValueAttribute ?? "";
         }
 
         return Validate(new(Value("url") ?? "", Value("address") ?? "", Number("timeout") ?? Probe.DefaultTimeout)
@@ -156,7 +157,7 @@ public sealed class ProbeSettings
     private static XElement Section(XElement cib) => cib.Element("configuration")!.Element("crm_config")!;
 
     private static void RemoveSet(XElement cib, string id) =>
-        Section(cib).Elements().Where(set => (string?)set.Attribute("id") == id).Remove();
+        Section(cib).Elements().Where(set => set.Id == id).Remove();
 
     private static void Require(bool holds, string otherwise)
     {

@@ -20,7 +20,7 @@ public sealed class RoleChecks
         .. from state in cib.Elements("status").Elements("node_state")
            where NodeImpairment.AttributesOf(state).GetValueOrDefault(check) == ServiceChecks.Passed
            where LrmHistory.RanLast(state, check)
-           select (string?)state.Attribute("uname") ?? "",
+           select state.NodeName ?? "",
     ];
 
     /// <summary>The checks that keep passing on several nodes. Call it about once a second.</summary>

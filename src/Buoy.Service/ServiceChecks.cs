@@ -64,7 +64,7 @@ public static class ServiceChecks
         return from state in cib.Elements("status").Elements("node_state")
                from attribute in NodeImpairment.AttributesOf(state)
                where attribute.Value == Failed && resources.Value.Find(attribute.Key) is { IsCheck: true }
-               select ((string?)state.Attribute("uname") ?? "", attribute.Key);
+               select (state.NodeName ?? "", attribute.Key);
     }
 
     /// <summary>A stopped check keeps its last result, which says nothing about the service any more.</summary>

@@ -61,7 +61,7 @@ public sealed class ServiceModel
     {
         (_cib, _scripts, Resources) = (cib, scripts, new CibResources(cib));
         _nodes = [.. cib.Elements("status").Elements("node_state")
-            .Select(static s => ((string?)s.Attribute("uname") ?? "", s, NodeImpairment.AttributesOf(s)))];
+            .Select(static s => (s.NodeName ?? "", s, NodeImpairment.AttributesOf(s)))];
         Layout = AllActive.Of(cib);
     }
 
@@ -91,8 +91,8 @@ public sealed class ServiceModel
     public IReadOnlyList<LocationConstraint> Locations => field ??=
     [
         .. from l in _cib.Elements("configuration").Elements("constraints").Elements("rsc_location")
-           select new LocationConstraint((string?)l.Attribute("id") ?? "", (string?)l.Attribute("rsc"),
-               (string?)l.Attribute("node"), (string?)l.Attribute("score")),
+           select new LocationConstraint(l.Id ?? "", l.ResourceRef,
+               (string?)l.Attribute("node"), l.Score),
     ];
 
     public IEnumerable<(string Node, string Resource, double Count)> FailCounts =>

@@ -43,7 +43,7 @@ public sealed class StatusView : IStatusView
 
     private static NodeView Node(NodeStatus n, List<XElement> states, IReadOnlyList<string> lines)
     {
-        XElement? state = states.FirstOrDefault(s => (string?)s.Attribute("id") == n.Id);
+        XElement? state = states.FirstOrDefault(s => s.Id == n.Id);
 
         // The list names a node on a line of its own where health or another condition is to be told.
         string own = $"* Node {n.Name}: ";
@@ -57,7 +57,7 @@ public sealed class StatusView : IStatusView
         {
             StandbyOnFail = n.StandbyOnFail, ResourcesRunning = n.ResourcesRunning, State = words, Kind = n.Kind,
             History = [.. (state?.Elements("lrm").Elements("lrm_resources").Elements("lrm_resource") ?? [])
-                .Select(r => (string?)r.Attribute("id") ?? "")],
+                .Select(r => r.Id ?? "")],
         };
     }
 
@@ -83,10 +83,10 @@ public sealed class StatusView : IStatusView
 
     private static IEnumerable<OperationView> Recorded(XElement state)
     {
-        string node = (string?)state.Attribute("uname") ?? (string?)state.Attribute("id") ?? "";
+        string node = state.NodeName ?? state.Id ?? "";
         foreach (XElement rsc in state.Elements("lrm").Elements("lrm_resources").Elements("lrm_resource"))
         {
-            string id = (string?)rsc.Attribute("id") ?? "";
+            string id = rsc.Id ?? "";
             foreach (OperationView o in rsc.Elements("lrm_rsc_op").Select(o => Operation(node, id, o))
                 .OrderBy(o => o.CallId < 0 ? int.MaxValue : o.CallId))
             {
@@ -99,11 +99,11 @@ public sealed class StatusView : IStatusView
     {
         string[] key = ((string?)o.Attribute("transition-key") ?? "").Split(':');
         return new OperationView(
-            node, rsc, (string?)o.Attribute("operation") ?? "", Number("interval"), (int)Number("call-id"),
+            node, rsc, o.Operation ?? "", Number("interval"), (int)Number("call-id"),
             (int)Number("rc-code"), key.Length > 2 && int.TryParse(key[2], out int target) ? target : 0,
             (int)Number("op-status"), (string?)o.Attribute("exit-reason") ?? "",
             CibTime.FromUnix(Number("last-rc-change")), Number("exec-time"), Number("queue-time"),
-            (string?)o.Attribute("operation_key") ?? (string?)o.Attribute("id") ?? "")
+            (string?)o.Attribute("operation_key") ?? o.Id ?? "")
         {
             HasTimes = o.Attribute("exec-time") is not null,
         };

@@ -1,5 +1,6 @@
 using System.Xml;
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Agents;
 
@@ -22,8 +23,8 @@ public sealed record FenceMetaData(IReadOnlySet<string> Actions, string PlugPara
         try
         {
             var root = XElement.Parse(xml);
-            var parameters = root.Descendants("parameter").Select(p => (string?)p.Attribute("name")).ToHashSet();
-            var actions = root.Descendants("action").Select(a => (string?)a.Attribute("name") ?? "").ToHashSet();
+            var parameters = root.Descendants("parameter").Select(p => p.NameAttribute).ToHashSet();
+            var actions = root.Descendants("action").Select(a => a.NameAttribute ?? "").ToHashSet();
             return actions.Count == 0 ? Unknown
                 : new(actions, parameters.Contains("plug") && !parameters.Contains("port") ? "plug" : "port")
                 {

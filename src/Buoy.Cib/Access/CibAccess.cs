@@ -36,12 +36,12 @@ public sealed class CibAccess
         List<XElement> acls = [.. document.Section("acls")?.Elements() ?? []];
         HashSet<string> roles = [.. acls.Where(a => (a.Name == "acl_target" && Named(a) == user)
             || (a.Name == "acl_group" && (groups?.Contains(Named(a)) ?? false)))
-            .Elements("role").Select(r => (string?)r.Attribute("id") ?? "")];
+            .Elements("role").Select(r => r.Id ?? "")];
         return new CibAccess([.. acls.Where(a => a.Name == "acl_role"
-            && roles.Contains((string?)a.Attribute("id") ?? ""))
+            && roles.Contains(a.Id ?? ""))
             .Elements("acl_permission")]) { HasRole = roles.Count > 0 };
 
-        static string Named(XElement a) => (string?)a.Attribute("name") ?? (string?)a.Attribute("id") ?? "";
+        static string Named(XElement a) => a.NameAttribute ?? a.Id ?? "";
     }
 
     /// <summary>
@@ -127,7 +127,7 @@ public sealed class CibAccess
         return AclPermission.Deny;
     }
 
-    private static string Key(XElement e) => $"{e.Name} {(string?)e.Attribute("id")}";
+    private static string Key(XElement e) => $"{e.Name} {e.Id}";
 
     private static string Describe(XElement e) =>
         e.Attribute("id") is { } id ? $"{e.Name} {id.Value}" : e.Name.LocalName;
@@ -166,7 +166,7 @@ public sealed class CibAccess
 
         if ((string?)permission.Attribute("reference") is { } id)
         {
-            return cib.Root.DescendantsAndSelf().Where(e => (string?)e.Attribute("id") == id);
+            return cib.Root.DescendantsAndSelf().Where(e => e.Id == id);
         }
 
         string type = (string?)permission.Attribute("object-type") ?? "none";

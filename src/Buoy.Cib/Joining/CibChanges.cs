@@ -111,7 +111,7 @@ public sealed record CibChanges(IReadOnlyList<CibOperation> Operations, bool Nee
     private static bool SameAttributes(XElement a, XElement b) =>
         CibText.Compact(new XElement(a.Name, a.Attributes())) == CibText.Compact(new XElement(b.Name, b.Attributes()));
 
-    private static string Path(XElement e) => $"{e.Name}[@id={Literal((string?)e.Attribute("id") ?? "")}]";
+    private static string Path(XElement e) => $"{e.Name}[@id={Literal(e.Id ?? "")}]";
 
     /// <summary>An XPath condition that holds for an element with just these attributes and children.</summary>
     private static string State(XElement e)

@@ -226,7 +226,7 @@ public sealed class CibThreeWayMerge
         or "instance_attributes" or "utilization" or "operations" or "node" or Objects
         || CibDocument.Sections.Contains(e.Name.LocalName);
 
-    private static string Id(XElement e) => (string?)e.Attribute("id") ?? "";
+    private static string Id(XElement e) => e.Id ?? "";
 
     private static CibConflict Conflict(XElement at, string? attribute)
     {
@@ -234,7 +234,7 @@ public sealed class CibThreeWayMerge
         XElement? pair = at.AncestorsAndSelf().FirstOrDefault(a => a.Name == "nvpair");
         string section = o.Parent?.Name.LocalName ?? o.Name.LocalName;
         return new CibConflict(section == Objects ? "resources" : section, o.Name.LocalName,
-            o.Name == "node" ? (string?)o.Attribute("uname") ?? Id(o) : Id(o),
-            (string?)pair?.Attribute("name") ?? (o == at ? null : at.Name.LocalName) ?? attribute);
+            o.Name == "node" ? o.NodeName ?? Id(o) : Id(o),
+            pair?.NameAttribute ?? (o == at ? null : at.Name.LocalName) ?? attribute);
     }
 }

@@ -37,5 +37,5 @@ internal sealed class ObjectIndex(XElement configuration)
             : [.. o.XPathSelectElements(rest[0] == '/' ? "." + rest : "self::node()" + rest)];
     }
 
-    private static string Key(XElement o) => $"{o.Parent!.Name}/{o.Name}{Id}{(string?)o.Attribute("id")}']";
+    private static string Key(XElement o) => $"{o.Parent!.Name}/{o.Name}{Id}{o.Id}']";
 }

@@ -46,7 +46,7 @@ public sealed class CibMerge
         orderby w.Key
         group (Change: w.Value, part.Element) by part.Owner into lost
         let owner = (side[lost.Key] ?? result[lost.Key])!.Element
-        let options = string.Join(", ", lost.Select(static l => (string?)l.Element.Attribute("name")).OfType<string>()
+        let options = string.Join(", ", lost.Select(static l => l.Element.NameAttribute).OfType<string>()
             .Distinct().Order(StringComparer.Ordinal))
         select new LostChange(lost.MaxBy(static l => l.Change.Priority).Change,
             $"{owner.Name} {(string?)(owner.Attribute("uname") ?? owner.Attribute("id"))}".TrimEnd()

@@ -76,7 +76,7 @@ internal sealed class CibParts
         {
             // Tools choose different ids for one option.
             string id = (string?)(child.Name == "nvpair" ? child.Attribute("name") : child.Attribute("id"))
-                ?? (string?)child.Attribute("id-ref") ?? "";
+                ?? child.IdRef ?? "";
             ulong childKey = CibThreeWayMerge.IsResource(child)
                 ? Hash(RootKey, id) : Hash(Hash(key, child.Name.LocalName), id);
             while (_parts.ContainsKey(childKey))

@@ -64,7 +64,7 @@ public static class CibSchema
             }
 
             if (!older && e.Name == "nvpair" && e.Parent?.Name == "cluster_property_set"
-                && SchemaUpgrade.Fault((string?)e.Attribute("name") ?? "") is { } fault)
+                && SchemaUpgrade.Fault(e.NameAttribute ?? "") is { } fault)
             {
                 Problems.Add(Problem(e, fault));
             }
@@ -209,7 +209,7 @@ public static class CibSchema
             || long.TryParse(value, NumberStyles.AllowLeadingSign, null, out _);
 
         private static CibProblem Problem(XElement e, string rule) => new(
-            e.Name.LocalName, (string?)e.Attribute("id"), rule,
+            e.Name.LocalName, e.Id, rule,
             ((IXmlLineInfo)e).HasLineInfo() ? ((IXmlLineInfo)e).LineNumber : 0);
     }
 }

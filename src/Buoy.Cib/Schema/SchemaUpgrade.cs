@@ -48,7 +48,7 @@ internal static class SchemaUpgrade
         Options(configuration);
         UpgradeAcls(configuration.Element("acls"));
         foreach (XElement node in configuration.Elements("nodes").Elements("node")
-            .Where(n => (string?)n.Attribute("type") == "normal"))
+            .Where(n => n.TypeAttribute == "normal"))
         {
             node.SetAttributeValue("type", "member");
         }
@@ -60,7 +60,7 @@ internal static class SchemaUpgrade
     {
         foreach (XElement pair in configuration.Elements("crm_config").Descendants("nvpair").ToList())
         {
-            string name = ((string?)pair.Attribute("name") ?? "").Replace('_', '-');
+            string name = (pair.NameAttribute ?? "").Replace('_', '-');
             name = name == "transition-idle-timeout" ? "cluster-delay" : name;
             if (Gone.Contains(name))
             {
@@ -82,7 +82,7 @@ internal static class SchemaUpgrade
     private static XElement Set(XElement configuration, string section, string id)
     {
         XElement parent = Child(configuration, section);
-        XElement? set = parent.Elements("meta_attributes").FirstOrDefault(s => (string?)s.Attribute("id") == id);
+        XElement? set = parent.Elements("meta_attributes").FirstOrDefault(s => s.Id == id);
         if (set is null)
         {
             parent.Add(set = new XElement("meta_attributes", new XAttribute("id", id)));

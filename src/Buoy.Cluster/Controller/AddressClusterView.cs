@@ -68,7 +68,7 @@ internal sealed class AddressClusterView
         uint[] members = [.. view.Members.Select(static m => m.NodeId)];
         uint[] leftInOrder = [.. _controller.Cib.Descendants("node_state")
             .Where(static n => (string?)n.Attribute("expected") == "down")
-            .Select(static n => uint.TryParse((string?)n.Attribute("id"), out uint id) ? id : 0)
+            .Select(static n => uint.TryParse(n.Id, out uint id) ? id : 0)
             .Where(id => !members.Contains(id))];
         OnQuorum(view.Quorate);
         if (members.Intersect(view.Left).Any())

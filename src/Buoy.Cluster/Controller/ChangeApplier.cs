@@ -139,8 +139,8 @@ internal sealed class ChangeApplier(
         static IEnumerable<string?> InStandby(XElement cib) =>
             from node in cib.Elements("configuration").Elements("nodes").Elements("node")
             where node.Descendants("nvpair").Any(static p =>
-                (string?)p.Attribute("name") == "standby" && CibBoolean.IsTrue((string?)p.Attribute("value")))
-            select (string?)node.Attribute("uname");
+                p.NameAttribute == "standby" && CibBoolean.IsTrue(p.ValueAttribute))
+            select node.NodeName;
 
         void Refuse(int status, string text) => Answer(new ControlResponse(status, "", text));
 

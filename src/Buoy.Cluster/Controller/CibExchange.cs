@@ -142,7 +142,7 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
         + cib.Descendants().Where(static e => e.Name.LocalName is "nvpair" or "op" && e.Attribute("name") is not null)
             .GroupBy(static e => e.Parent!).Where(static set => set.Key.Element("rule") is null)
             .SelectMany(static set => set)
-            .GroupBy(static e => (e.Parent!.Parent, e.Parent.Name, (string?)e.Attribute("name"),
-                CibTime.Milliseconds((string?)e.Attribute("interval"))))
+            .GroupBy(static e => (e.Parent!.Parent, e.Parent.Name, e.NameAttribute,
+                CibTime.Milliseconds(e.Interval)))
             .Sum(static same => same.Count() - 1);
 }

@@ -142,8 +142,8 @@ internal sealed class CibPersistence(ControllerContext context, ViewState state)
     private string Warning(List<uint> missing) => "the change is applied" + (state.Quorate ? "" : " without quorum")
         + (missing.Count == 0 ? "" : $", but not yet stored on {string.Join(", ", missing.Select(NameOf))}");
 
-    private string NameOf(uint id) => (string?)context.Cib.Configuration.Element("nodes")!.Elements("node")
-        .FirstOrDefault(n => (string?)n.Attribute("id") == ControllerContext.NodeKey(id))?.Attribute("uname")
+    private string NameOf(uint id) => context.Cib.Configuration.Element("nodes")!.Elements("node")
+        .FirstOrDefault(n => n.Id == ControllerContext.NodeKey(id))?.NodeName
         ?? context.Names.GetValueOrDefault(id, $"node {id}");
 
     private void Respond(Request request, int status, string? text)

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Membership;
 
 namespace Buoy.Cluster.Controller;
@@ -23,13 +24,13 @@ internal static class DuplicateNodeNames
     public static bool RemoveAbsent(XElement section, IReadOnlyDictionary<uint, string> members, bool inherits)
     {
         var replaced = (from entry in section.Elements()
-                        join member in members on (string?)entry.Attribute("uname") equals member.Value
-                        where uint.TryParse((string?)entry.Attribute("id"), out uint id) && !members.ContainsKey(id)
+                        join member in members on entry.NodeName equals member.Value
+                        where uint.TryParse(entry.Id, out uint id) && !members.ContainsKey(id)
                         select (entry, ControllerContext.NodeKey(member.Key))).ToList();
         foreach (var (entry, key) in replaced)
         {
             entry.Remove();
-            var successor = section.Elements().First(e => (string?)e.Attribute("id") == key);
+            var successor = section.Elements().First(e => e.Id == key);
             if (inherits && !successor.HasElements)
             {
                 successor.Add(entry.Elements());

@@ -88,10 +88,10 @@ public static class EarlyTakeoverPolicy
             }
 
             var owner = LrmHistory.OwnersOf(cib, address).FirstOrDefault();
-            if (owner is not null && (string?)owner.Attribute("uname") != node && !starts.ContainsKey(owner))
+            if (owner is not null && owner.NodeName != node && !starts.ContainsKey(owner))
             {
                 starts[owner] = StartsWithout(cib, n => n == owner, node, scheduler, now,
-                    quorateWithout((string?)owner.Attribute("id") ?? ""));
+                    quorateWithout(owner.Id ?? ""));
             }
 
             found.Add(new EarlyTakeoverChoice(address, balancer, owner is null ? "it runs nowhere"
@@ -111,7 +111,7 @@ public static class EarlyTakeoverPolicy
     /// </summary>
     public static bool MayMoveTo(
         XElement cib, string address, string node, IClusterScheduler scheduler, DateTimeOffset now) =>
-        StartsWithout(cib, n => (string?)n.Attribute("uname") != node, node, scheduler, now, quorate: true)
+        StartsWithout(cib, n => n.NodeName != node, node, scheduler, now, quorate: true)
             ?.Contains(address) == true;
 
     /// <summary>All addresses that could ask for it.</summary>

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Membership;
 using Buoy.Network.Floating;
@@ -68,7 +69,7 @@ internal sealed class FailoverHistory(ControllerContext context)
         {
             var node = StatusWriter.FindNode(context.Cib.Status, ControllerContext.NodeKey(id));
             bool told = (string?)node?.Attribute("expected") == "down";
-            return $"{(string?)node?.Attribute("uname") ?? ControllerContext.NodeKey(id)} {(told ? "left" : "was lost")}";
+            return $"{node?.NodeName ?? ControllerContext.NodeKey(id)} {(told ? "left" : "was lost")}";
         });
         Open(string.Join(", ", causes), view.FirstSign, tentative: false);
         Step("view installed");

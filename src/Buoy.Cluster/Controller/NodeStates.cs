@@ -28,7 +28,7 @@ internal sealed class NodeStates(ControllerContext context, ShutdownLocks locks)
 
         foreach (var node in status.Elements("node_state").ToList())
         {
-            if (!uint.TryParse((string?)node.Attribute("id"), out uint id) || !states.ContainsKey(id))
+            if (!uint.TryParse(node.Id, out uint id) || !states.ContainsKey(id))
             {
                 changed |= NodeState.Gone(node) | locks.ForgetUnlocked(node);
             }

@@ -35,13 +35,13 @@ internal sealed class OwnConfiguration(ControllerContext context)
         foreach (var (id, name) in context.Names)
         {
             string key = ControllerContext.NodeKey(id);
-            var node = nodes.Elements("node").FirstOrDefault(n => (string?)n.Attribute("id") == key);
+            var node = nodes.Elements("node").FirstOrDefault(n => n.Id == key);
             if (node is null)
             {
                 nodes.Add(new XElement("node", new XAttribute("id", key), new XAttribute("uname", name)));
                 changed = true;
             }
-            else if ((string?)node.Attribute("uname") != name)
+            else if (node.NodeName != name)
             {
                 node.SetAttributeValue("uname", name);
                 changed = true;
@@ -108,9 +108,9 @@ internal sealed class OwnConfiguration(ControllerContext context)
                 new(CibOperationKind.Delete, "status", Xml: $"{transient}"),
             ], null, CibReplica.OwnClient, "root", context.WallSeconds));
 
-        static string? Id(XElement? e) => (string?)e?.Attribute("id");
+        static string? Id(XElement? e) => e?.Id;
         static XElement? Standby(XElement? e) =>
-            e?.Descendants("nvpair").FirstOrDefault(static p => (string?)p.Attribute("name") == "standby");
+            e?.Descendants("nvpair").FirstOrDefault(static p => p.NameAttribute == "standby");
     }
 
     private bool Rename(XElement configuration, IReadOnlyList<string> formerNames, string name)
@@ -139,13 +139,13 @@ internal sealed class OwnConfiguration(ControllerContext context)
     private bool SetOption(string name, string value)
     {
         var config = context.Cib.Configuration.Element("crm_config")!;
-        var set = config.Elements("cluster_property_set").FirstOrDefault(s => (string?)s.Attribute("id") == Bootstrap);
+        var set = config.Elements("cluster_property_set").FirstOrDefault(s => s.Id == Bootstrap);
         if (set is null)
         {
             config.AddFirst(set = new XElement("cluster_property_set", new XAttribute("id", Bootstrap)));
         }
 
-        var pair = set.Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("name") == name);
+        var pair = set.Elements("nvpair").FirstOrDefault(p => p.NameAttribute == name);
         if (pair is null)
         {
             set.Add(new XElement("nvpair", new XAttribute("id", $"{Bootstrap}-{name}"),
@@ -153,7 +153,7 @@ internal sealed class OwnConfiguration(ControllerContext context)
             return true;
         }
 
-        if ((string?)pair.Attribute("value") == value)
+        if (pair.ValueAttribute == value)
         {
             return false;
         }

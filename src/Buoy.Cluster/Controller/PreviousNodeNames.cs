@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Cluster.Controller;
 
@@ -17,7 +18,7 @@ internal static class PreviousNodeNames
     /// judge.</param>
     public static bool Replace(XElement configuration, string former, string name, ICollection<string> inDoubt)
     {
-        if (configuration.Element("nodes")!.Elements("node").Any(n => (string?)n.Attribute("uname") == former))
+        if (configuration.Element("nodes")!.Elements("node").Any(n => n.NodeName == former))
         {
             return false; // another node has that name
         }
@@ -37,14 +38,14 @@ internal static class PreviousNodeNames
                 attribute.Value = name;
                 changed = true;
             }
-            else if (e.Name.LocalName == "nvpair" && (string?)e.Attribute("name") == "pcmk_host_map")
+            else if (e.Name.LocalName == "nvpair" && e.NameAttribute == "pcmk_host_map")
             {
                 changed |= ReplaceInMap(e.Attribute("value"), former, name);
             }
-            else if (e.Name.LocalName == "nvpair" && (string?)e.Attribute("name") == "pcmk_host_list"
+            else if (e.Name.LocalName == "nvpair" && e.NameAttribute == "pcmk_host_list"
                 && Words(e).Contains(former))
             {
-                inDoubt.Add((string?)e.Attribute("id") ?? "pcmk_host_list");
+                inDoubt.Add(e.Id ?? "pcmk_host_list");
             }
         }
 
@@ -65,6 +66,6 @@ internal static class PreviousNodeNames
         return true;
     }
 
-    private static string[] Words(XElement pair) => ((string?)pair.Attribute("value") ?? "").Split(
+    private static string[] Words(XElement pair) => (pair.ValueAttribute ?? "").Split(
         [' ', ',', ';', '\t', '\n'], StringSplitOptions.RemoveEmptyEntries);
 }

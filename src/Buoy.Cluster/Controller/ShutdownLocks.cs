@@ -32,7 +32,7 @@ internal sealed class ShutdownLocks(CibReplica cib)
     /// <summary>Neither fence devices nor what runs on many nodes: instances of clones and bundles.</summary>
     private bool IsLockable(GraphResource r) => r.Class != "stonith"
         && cib.Configuration.Element("resources")?.Descendants("primitive").FirstOrDefault(p =>
-            (string?)p.Attribute("id") == r.Id) is { } primitive
+            p.Id == r.Id) is { } primitive
         && primitive.Ancestors().All(a => a.Name.LocalName is not ("clone" or "master" or "bundle"));
 
     /// <summary>

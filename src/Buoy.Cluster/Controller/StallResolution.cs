@@ -74,6 +74,6 @@ internal static class StallResolution
     /// <summary>Instances of a clone or a bundle.</summary>
     private static bool MayRunTwice(CibReplica cib, string resource) =>
         cib.Configuration.Descendants("primitive").FirstOrDefault(p =>
-            (string?)p.Attribute("id") == resource) is not { } p
+            p.Id == resource) is not { } p
         || p.Ancestors().Any(static a => a.Name.LocalName is "clone" or "master" or "bundle");
 }

@@ -20,10 +20,10 @@ internal static class StatusWriter
     public const string ShutdownLock = "shutdown-lock";
 
     public static XElement? FindNode(XElement status, string id) =>
-        status.Elements("node_state").FirstOrDefault(n => (string?)n.Attribute("id") == id);
+        status.Elements("node_state").FirstOrDefault(n => n.Id == id);
 
     public static XElement? FindNodeByName(XElement status, string uname) =>
-        status.Elements("node_state").FirstOrDefault(n => (string?)n.Attribute("uname") == uname);
+        status.Elements("node_state").FirstOrDefault(n => n.NodeName == uname);
 
     /// <summary>A member of the view.</summary>
     public static bool Member(XElement status, string id, string uname)
@@ -68,7 +68,7 @@ internal static class StatusWriter
             if (part == "lrm")
             {
                 now = now is not null ? new XElement(now) : new XElement("lrm",
-                    new XAttribute("id", (string)node.Attribute("id")!), new XElement("lrm_resources"));
+                    new XAttribute("id", node.Id!), new XElement("lrm_resources"));
                 KeepLocks(old, now);
             }
 
@@ -104,7 +104,7 @@ internal static class StatusWriter
         foreach (var r in old?.Elements("lrm_resources").Elements("lrm_resource") ?? [])
         {
             if (r.Attribute(ShutdownLock) is not null && now.Element("lrm_resources") is { } list
-                && list.Elements("lrm_resource").All(x => (string?)x.Attribute("id") != (string?)r.Attribute("id")))
+                && list.Elements("lrm_resource").All(x => x.Id != r.Id))
             {
                 list.Add(new XElement("lrm_resource", r.Attributes()));
             }
@@ -112,8 +112,8 @@ internal static class StatusWriter
     }
 
     public static string? Attribute(XElement node, string name) =>
-        (string?)node.Element("transient_attributes")?.Elements("instance_attributes").Elements("nvpair")
-            .FirstOrDefault(p => (string?)p.Attribute("name") == name)?.Attribute("value");
+        node.Element("transient_attributes")?.Elements("instance_attributes").Elements("nvpair")
+            .FirstOrDefault(p => p.NameAttribute == name)?.ValueAttribute;
 
     /// <summary>
     /// Whether a result counts as failed: it did not run to its end, or not to the expected result. The result of a
@@ -189,7 +189,7 @@ internal static class StatusWriter
             return false;
         }
 
-        var gone = pairs.Elements("nvpair").Where(p => Counts((string?)p.Attribute("name"), resource, operation))
+        var gone = pairs.Elements("nvpair").Where(p => Counts(p.NameAttribute, resource, operation))
             .ToList();
         gone.ForEach(p => p.Remove());
         return gone.Count > 0;
@@ -198,12 +198,12 @@ internal static class StatusWriter
     /// <summary>Whether a failure of the resource is on record.</summary>
     public static bool HasFailed(XElement node, string resource) =>
         Operation(node, resource, "last_failure_0") is not null
-        || Attributes(node).Any(p => Counts((string?)p.Attribute("name"), resource, null));
+        || Attributes(node).Any(p => Counts(p.NameAttribute, resource, null));
 
     /// <summary>Whether a stop of the resource failed: what it left behind is for a person to see.</summary>
     public static bool CannotStop(XElement node, string resource) =>
-        Attributes(node).Any(p => (string?)p.Attribute("name") == $"fail-count-{resource}#stop_0"
-            && (string?)p.Attribute("value") != "0");
+        Attributes(node).Any(p => p.NameAttribute == $"fail-count-{resource}#stop_0"
+            && p.ValueAttribute != "0");
 
     /// <summary>
     /// Whether a single operation ended well after the last failure, so that the resource's state is known.
@@ -212,13 +212,13 @@ internal static class StatusWriter
         Operation(node, resource, "last_0") is { } last
         && (string?)last.Attribute("op-status") == "0"
         && ((string?)last.Attribute("rc-code") == "0"
-            || ((string?)last.Attribute("operation") == "monitor" && (string?)last.Attribute("rc-code") == "7"))
+            || (last.Operation == "monitor" && (string?)last.Attribute("rc-code") == "7"))
         && (Operation(node, resource, "last_failure_0") is not { } failure
             || (long?)failure.Attribute("call-id") < (long?)last.Attribute("call-id"));
 
     private static XElement? Operation(XElement node, string resource, string which) =>
         FindResource(node, resource)?.Elements("lrm_rsc_op")
-            .FirstOrDefault(o => (string?)o.Attribute("id") == $"{resource}_{which}");
+            .FirstOrDefault(o => o.Id == $"{resource}_{which}");
 
     /// <summary>A node's transient attributes.</summary>
     public static IEnumerable<XElement> Attributes(XElement node) =>
@@ -228,7 +228,7 @@ internal static class StatusWriter
     public static bool ClearLastFailure(XElement node, string resource)
     {
         var entry = FindResource(node, resource)?.Elements("lrm_rsc_op")
-            .FirstOrDefault(o => (string?)o.Attribute("id") == $"{resource}_last_failure_0");
+            .FirstOrDefault(o => o.Id == $"{resource}_last_failure_0");
         entry?.Remove();
         return entry is not null;
     }
@@ -237,18 +237,18 @@ internal static class StatusWriter
     public static bool RemoveOperation(XElement node, string resource, string key)
     {
         var entry = FindResource(node, resource)?.Elements("lrm_rsc_op").FirstOrDefault(o =>
-            (string?)o.Attribute("id") == key);
+            o.Id == key);
         entry?.Remove();
         return entry is not null;
     }
 
     public static XElement? FindResource(XElement node, string resource) =>
         node.Element("lrm")?.Element("lrm_resources")?.Elements("lrm_resource")
-            .FirstOrDefault(x => (string?)x.Attribute("id") == resource);
+            .FirstOrDefault(x => x.Id == resource);
 
     /// <summary>Its last single operation promoted it there, or found it promoted.</summary>
     public static bool IsPromoted(XElement node, string resource) => Operation(node, resource, "last_0") is { } last
-        && ((string?)last.Attribute("operation"), (string?)last.Attribute("rc-code"))
+        && (last.Operation, (string?)last.Attribute("rc-code"))
             is ("promote", "0") or ("monitor", "8" or "191");
 
     /// <summary>Whether the history of a resource holds a result of the operation with this transition key.</summary>
@@ -301,7 +301,7 @@ internal static class StatusWriter
         var lrm = node.Element("lrm");
         if (lrm is null)
         {
-            node.Add(lrm = new XElement("lrm", new XAttribute("id", (string)node.Attribute("id")!)));
+            node.Add(lrm = new XElement("lrm", new XAttribute("id", node.Id!)));
         }
 
         var list = lrm.Element("lrm_resources");
@@ -329,7 +329,7 @@ internal static class StatusWriter
     private static long Changed(XElement resource, string id, ResultMessage r)
     {
         var others = resource.Elements("lrm_rsc_op")
-            .Where(o => r.IntervalMs > 0 && (string?)o.Attribute("id") != id
+            .Where(o => r.IntervalMs > 0 && o.Id != id
                 && (long?)o.Attribute("call-id") == r.CallId)
             .Select(o => (long?)o.Attribute("last-rc-change") + 1 ?? 0);
         return others.Append(r.Started).Max();
@@ -371,7 +371,7 @@ internal static class StatusWriter
         e.SetAttributeValue("op-restart-digest", r.RestartDigest);
         e.SetAttributeValue("op-secure-params", r.SecureParams);
         e.SetAttributeValue("op-secure-digest", r.SecureDigest);
-        var old = resource.Elements("lrm_rsc_op").FirstOrDefault(o => (string?)o.Attribute("id") == id);
+        var old = resource.Elements("lrm_rsc_op").FirstOrDefault(o => o.Id == id);
         if (old is null)
         {
             resource.Add(e);

@@ -1,3 +1,4 @@
+using Buoy.Cib;
 using Buoy.Membership;
 using Buoy.Service.Placing;
 
@@ -92,7 +93,7 @@ internal sealed class ViewState(ControllerContext context)
 
     /// <summary>The members that the configuration names, here or not.</summary>
     public IEnumerable<uint> KnownNodeIds() => context.Cib.Configuration.Element("nodes")!.Elements("node")
-        .Where(n => (string?)n.Attribute("type") is null or "member")
-        .Select(n => uint.TryParse((string?)n.Attribute("id"), out uint id) ? id : 0)
+        .Where(n => n.TypeAttribute is null or "member")
+        .Select(n => uint.TryParse(n.Id, out uint id) ? id : 0)
         .Where(id => id != 0);
 }

@@ -50,7 +50,7 @@ internal sealed class WitnessCoordinator : IAddressQuorum
         Client.Applies ? Client.TakeFrom : _majority.Applies ? _controller.LeasesEndAt : long.MinValue;
 
     bool IAddressQuorum.RunsElsewhere(string resource) => (Client.Applies || _majority.Applies) && States.Any(n =>
-        (string?)n.Attribute("in_ccm") is not "false" && (string?)n.Attribute("id") != $"{_controller.NodeId}"
+        (string?)n.Attribute("in_ccm") is not "false" && n.Id != $"{_controller.NodeId}"
         && LrmHistory.RanLast(n, resource));
 
     /// <summary>Carries out what the core wants done.</summary>
@@ -76,7 +76,7 @@ internal sealed class WitnessCoordinator : IAddressQuorum
         uint[] nodes = [.. _controller.KnownNodeIds().Union(_configured).Union(members)];
         _other = nodes.FirstOrDefault(id => id != _controller.NodeId);
         bool inOrder = nodes.Except(members).All(id => States.Any(n =>
-            (string?)n.Attribute("id") == $"{id}" && (string?)n.Attribute("expected") == "down"));
+            n.Id == $"{id}" && (string?)n.Attribute("expected") == "down"));
         _viewing = true;
         bool answered = _guard?.Hosts.SelectMany(static h => h.Peers)
             .Any(p => !members.Contains(p.Node) && p.Status.Role == AddressRole.Active) == true;

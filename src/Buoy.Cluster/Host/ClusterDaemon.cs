@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Xml.Linq;
 using Buoy.Agents;
+using Buoy.Cib;
 using Buoy.Cib.Persistence;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Alerts;
@@ -556,7 +557,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     /// <summary>A ring without a node list knows no names; the CIB does.</summary>
     private string NameOf(uint id, string? name) => !string.IsNullOrEmpty(name) && name != id.ToString()
         ? name
-        : (string?)_controller.Cib.Elements("status").Elements("node_state")
-            .FirstOrDefault(n => (string?)n.Attribute("id") == id.ToString())?.Attribute("uname")
+        : _controller.Cib.Elements("status").Elements("node_state")
+            .FirstOrDefault(n => n.Id == id.ToString())?.NodeName
                 ?? id.ToString();
 }

@@ -275,7 +275,7 @@ internal sealed class TrafficHost(
     }
 
     private string? NameOf(uint id) =>
-        (string?)StatusWriter.FindNode(controller.Cib.Element("status")!, $"{id}")?.Attribute("uname");
+        StatusWriter.FindNode(controller.Cib.Element("status")!, $"{id}")?.NodeName;
 
     private void Publish(List<TrafficReport> reports)
     {

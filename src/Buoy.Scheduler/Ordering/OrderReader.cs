@@ -15,7 +15,7 @@ internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFa
 
     public void Read(XElement e)
     {
-        string id = (string?)e.Attribute("id") ?? "";
+        string id = e.Id ?? "";
         Kind kind = ReadKind(e);
         bool symmetrical = kind != Kind.Serialize && (CibBoolean.Parse((string?)e.Attribute("symmetrical")) ?? true);
         XElement[] sets = [.. reader.Children(e, "resource_set")];
@@ -107,8 +107,8 @@ internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFa
             bool? sequential = CibBoolean.Parse((string?)e.Attribute("sequential"));
             Kind inner = e.Attribute("kind") is null && e.Attribute("score") is null ? kind : ReadKind(e);
             var set = new OrderSet(
-                (string?)e.Attribute("id") ?? "",
-                [.. e.Elements("resource_ref").SelectMany(r => Named((string?)r.Attribute("id"), id))],
+                e.Id ?? "",
+                [.. e.Elements("resource_ref").SelectMany(r => Named(r.Id, id))],
                 Normal((string?)e.Attribute("action") ?? "start"), sequential ?? true, sequential ?? false,
                 CibBoolean.Parse((string?)e.Attribute("require-all")) ?? true, inner,
                 CibBoolean.Parse((string?)e.Attribute("symmetrical")) ?? (inner != Kind.Serialize && symmetrical));
@@ -217,7 +217,7 @@ internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFa
         "optional" => Kind.Optional,
         "serialize" => Kind.Serialize,
         "mandatory" => Kind.Mandatory,
-        _ => (string?)e.Attribute("score") is { } score && Score.Parse(score) == 0 ? Kind.Optional : Kind.Mandatory,
+        _ => e.Score is { } score && Score.Parse(score) == 0 ? Kind.Optional : Kind.Mandatory,
     };
 
     private static OrderKinds Forward(Kind kind, string firstAction, bool symmetrical) => kind switch

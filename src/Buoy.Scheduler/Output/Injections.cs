@@ -136,7 +136,7 @@ public sealed record Injections
         XElement options = StatusWriter.Child(
             StatusWriter.Child(StatusWriter.Child(cib, "configuration"), "crm_config"), "cluster_property_set",
             "cib-bootstrap-options");
-        XElement? pair = options.Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("name") == name);
+        XElement? pair = options.Elements("nvpair").FirstOrDefault(p => p.NameAttribute == name);
         if (pair is null)
         {
             pair = new XElement(

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -47,11 +48,11 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
 
         XElement? configured = cib.Element("configuration")?.Element("nodes")?.Elements("node")
             .FirstOrDefault(
-                n => string.Equals((string?)n.Attribute("uname"), name, StringComparison.OrdinalIgnoreCase));
-        id ??= (string?)configured?.Attribute("id") ?? name;
+                n => string.Equals(n.NodeName, name, StringComparison.OrdinalIgnoreCase));
+        id ??= configured?.Id ?? name;
         XElement status = Status;
-        XElement? state = status.Elements("node_state").FirstOrDefault(s => (string?)s.Attribute("uname") == name)
-            ?? status.Elements("node_state").FirstOrDefault(s => (string?)s.Attribute("id") == id);
+        XElement? state = status.Elements("node_state").FirstOrDefault(s => s.NodeName == name)
+            ?? status.Elements("node_state").FirstOrDefault(s => s.Id == id);
         if (state is null)
         {
             state = new XElement("node_state", new XAttribute("id", id), new XAttribute("uname", name));
@@ -66,7 +67,7 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
     {
         XElement nodes = Child(Child(cib, "configuration"), "nodes");
         if (!nodes.Elements("node")
-            .Any(n => string.Equals((string?)n.Attribute("uname"), name, StringComparison.OrdinalIgnoreCase)))
+            .Any(n => string.Equals(n.NodeName, name, StringComparison.OrdinalIgnoreCase)))
         {
             nodes.Add(new XElement("node", new XAttribute("id", name), new XAttribute("uname", name)));
         }
@@ -134,7 +135,7 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
         (string task, long intervalMs, int rc, int expected, string node, string digest, int action) = result;
         bool failed = result.Failed;
         string reason = failed ? "User-injected result" : "";
-        string name = (string)history.Attribute("id")!;
+        string name = history.Id!;
         string key = string.Create(CultureInfo.InvariantCulture, $"{name}_{task}_{intervalMs}");
         bool own = intervalMs > 0 || task is "migrate_to" or "migrate_from" or "notify";
         int call = 0;
@@ -205,11 +206,11 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
     /// <summary>Counts a failure. Returns the lines that tell of it.</summary>
     public IReadOnlyList<string> CountFailure(XElement state, string resource, string task, long intervalMs, bool fatal)
     {
-        string id = (string?)state.Attribute("id") ?? "";
+        string id = state.Id ?? "";
         XElement block = Child(Child(state, "transient_attributes", id), "instance_attributes", $"status-{id}");
         string operation = string.Create(CultureInfo.InvariantCulture, $"{resource}#{task}_{intervalMs}");
         XElement count = Pair(block, "fail-count-" + operation), last = Pair(block, "last-failure-" + operation);
-        int before = Score.Parse((string?)count.Attribute("value")) ?? 0;
+        int before = Score.Parse(count.ValueAttribute) ?? 0;
         count.SetAttributeValue("value", Score.Format(fatal ? Score.Infinity : Score.Add(before, 1)));
         last.SetAttributeValue("value", _time);
         return
@@ -223,7 +224,7 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
     public XElement Ticket(string id)
     {
         XElement tickets = Child(Status, "tickets");
-        XElement? ticket = tickets.Elements("ticket_state").FirstOrDefault(t => (string?)t.Attribute("id") == id);
+        XElement? ticket = tickets.Elements("ticket_state").FirstOrDefault(t => t.Id == id);
         if (ticket is null)
         {
             ticket = new XElement("ticket_state", new XAttribute("id", id));
@@ -246,15 +247,15 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
     }
 
     private static XElement Resources(XElement state) =>
-        Child(Child(state, "lrm", (string?)state.Attribute("id")), "lrm_resources");
+        Child(Child(state, "lrm", state.Id), "lrm_resources");
 
     private static XElement Pair(XElement block, string name)
     {
-        XElement? pair = block.Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("name") == name);
+        XElement? pair = block.Elements("nvpair").FirstOrDefault(p => p.NameAttribute == name);
         if (pair is null)
         {
             pair = new XElement(
-                "nvpair", new XAttribute("id", $"{(string?)block.Attribute("id")}-{name.Replace('#', '.')}"),
+                "nvpair", new XAttribute("id", $"{block.Id}-{name.Replace('#', '.')}"),
                 new XAttribute("name", name));
             block.Add(pair);
         }

@@ -10,8 +10,8 @@ internal sealed class ColocationReader(Cluster cluster, ConfigReader reader, Ord
 {
     public void Read(XElement e)
     {
-        string id = (string?)e.Attribute("id") ?? "";
-        int score = Score.Parse((string?)e.Attribute("score")) ?? 0;
+        string id = e.Id ?? "";
+        int score = Score.Parse(e.Score) ?? 0;
         bool? influence = CibBoolean.Parse((string?)e.Attribute("influence"));
         string attribute = (string?)e.Attribute("node-attribute") ?? "#uname";
         XElement[] sets = [.. reader.Children(e, "resource_set")];
@@ -26,8 +26,8 @@ internal sealed class ColocationReader(Cluster cluster, ConfigReader reader, Ord
             return;
         }
 
-        Resource[]? dependents = Named((string?)e.Attribute("rsc"), id);
-        Resource[]? primaries = Named((string?)e.Attribute("with-rsc"), id);
+        Resource[]? dependents = Named(e.ResourceRef, id);
+        Resource[]? primaries = Named(e.WithResourceRef, id);
         if (dependents is null || primaries is null)
         {
             return;
@@ -141,13 +141,13 @@ internal sealed class ColocationReader(Cluster cluster, ConfigReader reader, Ord
         var sets = new List<ResourceSet>();
         foreach (XElement e in elements)
         {
-            string setId = (string?)e.Attribute("id") ?? "";
+            string setId = e.Id ?? "";
             Resource[] members =
-                [.. e.Elements("resource_ref").SelectMany(r => Named((string?)r.Attribute("id"), id) ?? [])];
+                [.. e.Elements("resource_ref").SelectMany(r => Named(r.Id, id) ?? [])];
             string ordering = (string?)e.Attribute("ordering") ?? "group";
             var set = new ResourceSet(
-                members, CibBoolean.Parse((string?)e.Attribute("sequential")) ?? true, (string?)e.Attribute("role"),
-                Score.Parse((string?)e.Attribute("score")) ?? score, ordering != "group");
+                members, CibBoolean.Parse((string?)e.Attribute("sequential")) ?? true, e.Role,
+                Score.Parse(e.Score) ?? score, ordering != "group");
             sets.Add(set);
             AddInside(setId, set, influence, attribute);
         }

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -21,15 +22,15 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
             {
                 foreach (XElement set in reader.Children(e, "resource_set"))
                 {
-                    ResourceRole? role = Roles.Parse((string?)set.Attribute("role"));
+                    ResourceRole? role = Roles.Parse(set.Role);
                     foreach (XElement member in set.Elements("resource_ref"))
                     {
-                        Apply(e, Named((string?)member.Attribute("id") ?? ""), role, null,
-                            (string?)set.Attribute("score"));
+                        Apply(e, Named(member.Id ?? ""), role, null,
+                            set.Score);
                     }
                 }
             }
-            else if ((string?)e.Attribute("rsc") is { } id)
+            else if (e.ResourceRef is { } id)
             {
                 Apply(e, Named(id), null, null, null);
             }
@@ -154,7 +155,7 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
         catch (FormatException)
         {
             cluster.Problems.Add(
-                $"error: Ignoring constraint {(string?)e.Attribute("id")} because rsc-pattern has invalid value "
+                $"error: Ignoring constraint {e.Id} because rsc-pattern has invalid value "
                     + $"'{pattern}'");
             return;
         }
@@ -172,13 +173,13 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
         XElement e, IEnumerable<Resource> resources, ResourceRole? setRole, string[]? match, string? setScore)
     {
         string? discovery = (string?)e.Attribute("resource-discovery");
-        ResourceRole? role = setRole ?? Roles.Parse((string?)e.Attribute("role"));
+        ResourceRole? role = setRole ?? Roles.Parse(e.Role);
         foreach (Resource resource in resources)
         {
             List<(Node, int)> scores;
             if (cluster.NodeByName((string?)e.Attribute("node")) is { } node)
             {
-                int? score = Score.Parse(setScore ?? (string?)e.Attribute("score"));
+                int? score = Score.Parse(setScore ?? e.Score);
                 if (score is null)
                 {
                     continue;
@@ -188,7 +189,7 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
             }
             else if (reader.Children(e, "rule").FirstOrDefault() is { } rule)
             {
-                role = Roles.Parse((string?)rule.Attribute("role")) ?? role;
+                role = Roles.Parse(rule.Role) ?? role;
                 scores = ByRule(rule, resource, match);
             }
             else
@@ -218,7 +219,7 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
             return;
         }
 
-        string id = (string?)e.Attribute("id") ?? "";
+        string id = e.Id ?? "";
         string word = score <= -Score.Infinity ? "forbids" : score < 0 ? "advises against"
             : score >= Score.Infinity ? "demands" : "prefers";
         string size = Math.Abs(score) < Score.Infinity ? $" (score {score})" : "";
@@ -232,7 +233,7 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
     {
         var scores = new List<(Node, int)>();
         string? attribute = (string?)rule.Attribute("score-attribute");
-        int fix = Score.Parse((string?)rule.Attribute("score")) ?? 0;
+        int fix = Score.Parse(rule.Score) ?? 0;
         if (attribute is null && rule.Attribute("score") is null)
         {
             return scores;

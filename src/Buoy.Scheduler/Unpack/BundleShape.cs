@@ -3,6 +3,7 @@ using System.Net;
 using System.Numerics;
 using System.Text;
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -27,7 +28,7 @@ internal sealed record BundleShape
     private const string DefaultPort = "3121";
     private XElement Launcher => Bundle.Element(Type)!;
     private XElement? Network => Bundle.Element("network");
-    private string Id => (string?)Bundle.Attribute("id") ?? "";
+    private string Id => Bundle.Id ?? "";
     private bool HasChild => Bundle.Element("primitive") is not null;
     public string Port => (string?)Network?.Attribute("control-port") ?? DefaultPort;
 

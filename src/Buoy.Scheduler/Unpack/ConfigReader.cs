@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -18,7 +19,7 @@ internal sealed class ConfigReader(XElement cib)
     /// <summary>The element itself, or the one its <c>id-ref</c> names.</summary>
     public XElement Resolve(XElement element)
     {
-        if ((string?)element.Attribute("id-ref") is not { } reference)
+        if (element.IdRef is not { } reference)
         {
             return element;
         }
@@ -40,8 +41,8 @@ internal sealed class ConfigReader(XElement cib)
             if (only is not null)
             {
                 return Children(parent, name)
-                    .OrderByDescending(b => firstId is not null && (string?)b.Attribute("id") == firstId)
-                    .ThenByDescending(b => Score.Parse((string?)b.Attribute("score")) ?? 0);
+                    .OrderByDescending(b => firstId is not null && b.Id == firstId)
+                    .ThenByDescending(b => Score.Parse(b.Score) ?? 0);
             }
 
             only = block;
@@ -70,8 +71,8 @@ internal sealed class ConfigReader(XElement cib)
 
             foreach (XElement pair in Pairs(block))
             {
-                if ((string?)pair.Attribute("name") is { Length: > 0 } name
-                    && (string?)pair.Attribute("value") is { } value)
+                if (pair.NameAttribute is { Length: > 0 } name
+                    && pair.ValueAttribute is { } value)
                 {
                     table.TryAdd(name, value);
                 }
@@ -115,7 +116,7 @@ internal sealed class ConfigReader(XElement cib)
         var index = new Dictionary<(string, string), XElement>();
         foreach (XElement e in Cib.Element("configuration")?.Descendants() ?? [])
         {
-            if ((string?)e.Attribute("id") is { } id)
+            if (e.Id is { } id)
             {
                 index.TryAdd((e.Name.LocalName, id), e);
             }

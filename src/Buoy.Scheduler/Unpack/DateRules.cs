@@ -17,7 +17,7 @@ internal static class DateRules
         DateTimeOffset local = now.ToLocalTime();
         DateTimeOffset? start = IsoDateTime.Parse((string?)e.Attribute("start"), local);
         DateTimeOffset? end = IsoDateTime.Parse((string?)e.Attribute("end"), local);
-        switch (((string?)e.Attribute("operation") ?? "in_range").ToLowerInvariant())
+        switch ((e.Operation ?? "in_range").ToLowerInvariant())
         {
             case "gt":
                 if (start is not { } after)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -14,7 +15,7 @@ internal static class ImplicitNodes
     {
         foreach (XElement e in reader.Section("resources").Descendants())
         {
-            string id = (string?)e.Attribute("id") ?? "";
+            string id = e.Id ?? "";
             if (e.Name.LocalName == "primitive")
             {
                 if (IsRemoteAgent(reader, e))
@@ -46,14 +47,14 @@ internal static class ImplicitNodes
     private static void AddRemoved(Cluster cluster, ConfigReader reader)
     {
         HashSet<string> states = [.. reader.Cib.Elements("status").Elements("node_state")
-            .Select(s => (string?)s.Attribute("uname")).OfType<string>()];
+            .Select(s => s.NodeName).OfType<string>()];
         HashSet<string> configured = [.. reader.Section("resources").Descendants("primitive")
-            .Select(e => (string?)e.Attribute("id")).OfType<string>()];
+            .Select(e => e.Id).OfType<string>()];
         foreach (XElement e in reader.Cib.Elements("status").Elements("node_state").Elements("lrm")
             .Elements("lrm_resources").Elements("lrm_resource"))
         {
-            if ((string?)e.Attribute("type") == "remote" && (string?)e.Attribute("class") == "ocf"
-                && (string?)e.Attribute("provider") == "pacemaker" && (string?)e.Attribute("id") is { } id
+            if (e.TypeAttribute == "remote" && e.AgentClass == "ocf"
+                && e.AgentProvider == "pacemaker" && e.Id is { } id
                 && !configured.Contains(id) && cluster.NodeByName(id) is null)
             {
                 Ensure(
@@ -68,20 +69,20 @@ internal static class ImplicitNodes
     /// <summary>An ocf:pacemaker:remote, the type perhaps from its template.</summary>
     public static bool IsRemoteAgent(ConfigReader reader, XElement primitive)
     {
-        XElement agent = (string?)primitive.Attribute("template") is { } template && primitive.Attribute("type") is null
+        XElement agent = primitive.TemplateRef is { } template && primitive.Attribute("type") is null
             ? reader.Section("resources").Elements("template")
-            .FirstOrDefault(t => (string?)t.Attribute("id") == template)
+            .FirstOrDefault(t => t.Id == template)
                 ?? primitive
             : primitive;
-        return (string?)agent.Attribute("class") == "ocf" && (string?)agent.Attribute("provider") == "pacemaker"
-            && (string?)agent.Attribute("type") == "remote";
+        return agent.AgentClass == "ocf" && agent.AgentProvider == "pacemaker"
+            && agent.TypeAttribute == "remote";
     }
 
     /// <summary>Name of the guest node that a primitive is the machine of.</summary>
     public static string? GuestOf(ConfigReader reader, XElement primitive) =>
         reader.Children(primitive, "meta_attributes").SelectMany(b => reader.Children(b, "nvpair"))
-            .Where(p => (string?)p.Attribute("name") == "remote-node")
-            .Select(p => (string?)p.Attribute("value")).FirstOrDefault(v => v is { Length: > 0 });
+            .Where(p => p.NameAttribute == "remote-node")
+            .Select(p => p.ValueAttribute).FirstOrDefault(v => v is { Length: > 0 });
 
     private static void Ensure(Cluster cluster, string name, NodeKind kind, bool inBundle)
     {

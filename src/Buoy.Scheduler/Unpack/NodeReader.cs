@@ -10,15 +10,15 @@ internal static class NodeReader
     {
         foreach (XElement e in reader.Section("nodes").Elements("node"))
         {
-            string? name = (string?)e.Attribute("uname");
-            string? id = (string?)e.Attribute("id");
+            string? name = e.NodeName;
+            string? id = e.Id;
             if (name is null || id is null)
             {
                 cluster.Problems.Add("error: Ignoring node without id or uname in the nodes section");
                 continue;
             }
 
-            string type = ((string?)e.Attribute("type"))?.ToLowerInvariant() ?? "member";
+            string type = e.TypeAttribute?.ToLowerInvariant() ?? "member";
             if (type == "ping" || cluster.NodeById(id) is not null)
             {
                 continue;
@@ -27,7 +27,7 @@ internal static class NodeReader
             var node = new Node(id, name, type == "remote" ? NodeKind.Remote : NodeKind.Cluster)
             {
                 IsListed = true,
-                BaseScore = Score.Parse((string?)e.Attribute("score")) ?? 0,
+                BaseScore = Score.Parse(e.Score) ?? 0,
                 IsDc = id == cluster.DcId,
                 Unclean = type != "remote" && cluster.FencingOn && cluster.Options.StartupFencing,
             };
@@ -76,8 +76,8 @@ internal static class NodeReader
 
     public static void ReadState(Cluster cluster, ConfigReader reader, XElement state, Fencing fencing)
     {
-        Node? node = cluster.NodeById((string?)state.Attribute("id"))
-            ?? cluster.NodeByName((string?)state.Attribute("uname"));
+        Node? node = cluster.NodeById(state.Id)
+            ?? cluster.NodeByName(state.NodeName);
         if (node is null)
         {
             return;

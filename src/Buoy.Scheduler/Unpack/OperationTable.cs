@@ -166,11 +166,11 @@ internal sealed class OperationTable
     private static Operation Read(XElement e) => new()
     {
         Element = e,
-        Id = (string?)e.Attribute("id") ?? "",
-        Name = (string?)e.Attribute("name") ?? "",
-        IntervalMs = Math.Max(0, CibTime.Signed((string?)e.Attribute("interval")) ?? 0),
+        Id = e.Id ?? "",
+        Name = e.NameAttribute ?? "",
+        IntervalMs = Math.Max(0, CibTime.Signed(e.Interval) ?? 0),
         Enabled = CibBoolean.Parse((string?)e.Attribute("enabled")) ?? true,
-        Role = Roles.Parse((string?)e.Attribute("role")),
+        Role = Roles.Parse(e.Role),
     };
 
     private string? ProbeTimeout() =>

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -18,8 +19,8 @@ internal sealed partial class ResourceReader
     /// <summary>Nodes that a clone read now can count on: those of later bundles are there only if listed.</summary>
     private int NodesKnown => cluster.Nodes.Count(n => !n.OnlyInStatus && (!n.InBundle || n.IsListed)) + _bundleNodes;
 
-    private static bool IsRemote(XElement e) => (string?)e.Attribute("class") == "ocf"
-        && (string?)e.Attribute("provider") == "pacemaker" && (string?)e.Attribute("type") == "remote";
+    private static bool IsRemote(XElement e) => e.AgentClass == "ocf"
+        && e.AgentProvider == "pacemaker" && e.TypeAttribute == "remote";
 
     /// <summary>
     /// A primitive that is a machine has a connection to it, with the options that it says in its own meta attributes.
@@ -94,7 +95,7 @@ internal sealed partial class ResourceReader
 
     private Resource? ReadBundle(XElement e)
     {
-        string id = (string?)e.Attribute("id") ?? "";
+        string id = e.Id ?? "";
         if (BundleShape.Read(e) is not { } shape)
         {
             cluster.Problems.Add($"error: Ignoring bundle '{id}': expected one of docker, podman and rkt, and with a "

@@ -13,17 +13,17 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
     {
         XElement section = reader.Section("resources");
         cluster.HasFenceDevice = cluster.Options.HasWatchdog
-            || section.Descendants("primitive").Any(p => (string?)p.Attribute("class") == "stonith");
+            || section.Descendants("primitive").Any(p => p.AgentClass == "stonith");
         cluster.NeedsUnfencing = section.Descendants("nvpair").Any(
-            n => (string?)n.Attribute("name") is "requires" or "provides"
-                && string.Equals((string?)n.Attribute("value"), "unfencing", StringComparison.OrdinalIgnoreCase));
+            n => n.NameAttribute is "requires" or "provides"
+                && string.Equals(n.ValueAttribute, "unfencing", StringComparison.OrdinalIgnoreCase));
         ReadTags();
         var resources = new List<Resource>();
         foreach (XElement e in section.Elements())
         {
             if (e.Name.LocalName == "template")
             {
-                cluster.Templates.TryAdd((string?)e.Attribute("id") ?? "", []);
+                cluster.Templates.TryAdd(e.Id ?? "", []);
             }
             else if (Read(e, null, [], null) is { } resource)
             {
@@ -44,7 +44,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
     /// <summary>A resource that only the history knows.</summary>
     public Resource AddRemoved(XElement history)
     {
-        string id = (string?)history.Attribute("id") ?? "";
+        string id = history.Id ?? "";
         Resource resource = ReadLeaf(
             new XElement(
                 "primitive",
@@ -109,12 +109,12 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
     private Resource ReadLeaf(XElement configured, Resource? parent, IReadOnlyList<XElement> parents, int? instance)
     {
         XElement e = Expand(configured);
-        string xmlId = (string?)e.Attribute("id") ?? "";
-        string type = (string?)e.Attribute("type") ?? "";
-        string provider = (string?)e.Attribute("provider") ?? "";
+        string xmlId = e.Id ?? "";
+        string type = e.TypeAttribute ?? "";
+        string provider = e.AgentProvider ?? "";
         var context = new RuleContext(cluster)
         {
-            Class = (string?)e.Attribute("class") ?? "",
+            Class = e.AgentClass ?? "",
             Provider = provider.Length == 0 ? null : provider,
             Type = type,
         };
@@ -172,7 +172,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
 
     private Resource ReadGroup(XElement e, Resource? parent, IReadOnlyList<XElement> parents, int? instance)
     {
-        string xmlId = (string?)e.Attribute("id") ?? "";
+        string xmlId = e.Id ?? "";
         Dictionary<string, string> meta = ReadMeta(e, parent, parents, new RuleContext(cluster));
         var group = new Resource(Number(xmlId, instance), xmlId, ResourceKind.Group, parent)
         {
@@ -195,7 +195,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
 
     private Resource ReadClone(XElement e, Resource? parent, IReadOnlyList<XElement> parents)
     {
-        string id = (string?)e.Attribute("id") ?? "";
+        string id = e.Id ?? "";
         Dictionary<string, string> meta = ReadMeta(e, parent, parents, new RuleContext(cluster));
         XElement? child = e.Elements().FirstOrDefault(c => c.Name.LocalName is "primitive" or "group");
         bool promotable = e.Name.LocalName == "master" || Bool(meta, "promotable", false);
@@ -260,7 +260,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
     }
 
     private static bool CanBeUnique(XElement child) =>
-        child.DescendantsAndSelf("primitive").All(p => (string?)p.Attribute("class") is "ocf" or "stonith" or null);
+        child.DescendantsAndSelf("primitive").All(p => p.AgentClass is "ocf" or "stonith" or null);
 
     /// <summary>What every kind of resource takes from its meta table.</summary>
     private void Finish(Resource resource)
@@ -372,16 +372,16 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
     /// <summary>A primitive with its template's children in front; its own operations replace equal ones.</summary>
     private XElement Expand(XElement e)
     {
-        if ((string?)e.Attribute("template") is not { } name)
+        if (e.TemplateRef is not { } name)
         {
             return e;
         }
 
         XElement? template = reader.Section("resources").Elements("template")
-            .FirstOrDefault(t => (string?)t.Attribute("id") == name);
+            .FirstOrDefault(t => t.Id == name);
         if (template is null)
         {
-            cluster.Problems.Add($"error: No template '{name}' for resource '{(string?)e.Attribute("id")}'");
+            cluster.Problems.Add($"error: No template '{name}' for resource '{e.Id}'");
             return e;
         }
 
@@ -390,7 +390,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
             cluster.Templates[name] = users = [];
         }
 
-        string id = (string?)e.Attribute("id") ?? "";
+        string id = e.Id ?? "";
         if (!users.Contains(id))
         {
             users.Add(id);
@@ -411,9 +411,9 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
     }
 
     private static bool SameOperation(XElement a, XElement b) =>
-        (string?)a.Attribute("name") == (string?)b.Attribute("name") && NormalRole(a) == NormalRole(b);
+        a.NameAttribute == b.NameAttribute && NormalRole(a) == NormalRole(b);
 
-    private static string NormalRole(XElement op) => ((string?)op.Attribute("role"))?.ToLowerInvariant() switch
+    private static string NormalRole(XElement op) => op.Role?.ToLowerInvariant() switch
     {
         null or "started" or "slave" or "unpromoted" => "started",
         "master" => "promoted",
@@ -424,8 +424,8 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
     {
         foreach (XElement tag in reader.Section("tags").Elements("tag"))
         {
-            cluster.Tags[(string?)tag.Attribute("id") ?? ""] =
-                [.. tag.Elements("obj_ref").Select(o => (string?)o.Attribute("id") ?? "")];
+            cluster.Tags[tag.Id ?? ""] =
+                [.. tag.Elements("obj_ref").Select(o => o.Id ?? "")];
         }
     }
 

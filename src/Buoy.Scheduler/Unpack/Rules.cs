@@ -69,9 +69,9 @@ internal static class Rules
         }
 
         string? name = (string?)e.Attribute("attribute");
-        string operation = ((string?)e.Attribute("operation") ?? "").ToLowerInvariant();
-        string? wanted = (string?)e.Attribute("value");
-        string? type = ((string?)e.Attribute("type"))?.ToLowerInvariant();
+        string operation = (e.Operation ?? "").ToLowerInvariant();
+        string? wanted = e.ValueAttribute;
+        string? type = e.TypeAttribute?.ToLowerInvariant();
         if (name is null)
         {
             return false;
@@ -169,7 +169,7 @@ internal static class Rules
 
     private static bool OperationExpression(XElement e, RuleContext context) =>
         context.OperationName is not null && Matches(e, "name", context.OperationName)
-        && ((string?)e.Attribute("interval") is not { } interval
+        && (e.Interval is not { } interval
             || CibTime.Signed(interval) == context.OperationIntervalMs);
 
     private static bool Matches(XElement e, string attribute, string? value) =>

@@ -70,7 +70,7 @@ internal sealed class StatusReader
         foreach (XElement state in status.Elements("node_state"))
         {
             Node? node = cluster.NodeById((string?)state.Attribute(Id))
-                ?? cluster.NodeByName((string?)state.Attribute("uname"));
+                ?? cluster.NodeByName(state.NodeName);
             if (node is not null && Counts(node) && OffGuests?.Contains(node.Name) != true)
             {
                 open.Add((state, node));
@@ -136,7 +136,7 @@ internal sealed class StatusReader
         if (!_recorded.TryGetValue((id, node), out var entries))
         {
             XElement? history = reader.Cib.Element("status")?.Elements("node_state")
-                .Where(s => (string?)s.Attribute(Id) == node.Id || (string?)s.Attribute("uname") == node.Name)
+                .Where(s => (string?)s.Attribute(Id) == node.Id || s.NodeName == node.Name)
                 .Elements("lrm").Elements("lrm_resources").Elements("lrm_resource")
                 .FirstOrDefault(e => (string?)e.Attribute(Id) == id);
             entries = history is null || !Counts(node)

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -28,14 +29,14 @@ internal sealed class TicketConstraints(Cluster cluster, Fencing fencing)
             {
                 foreach (XElement member in set.Elements("resource_ref"))
                 {
-                    Apply(ticket, (string?)member.Attribute("id"), (string?)set.Attribute("role"), policy);
+                    Apply(ticket, member.Id, set.Role, policy);
                 }
             }
 
             return;
         }
 
-        Apply(ticket, (string?)e.Attribute("rsc"), (string?)e.Attribute("rsc-role"), policy);
+        Apply(ticket, e.ResourceRef, (string?)e.Attribute("rsc-role"), policy);
     }
 
     private void Apply(Ticket ticket, string? id, string? roleText, string? policy)

@@ -59,8 +59,8 @@ internal sealed class AddressPlacer(PlacementFacts facts)
 
         var copy = new XElement(cib);
         copy.Element("configuration")?.Element("constraints")?.Add(scores.Select(s => new XElement("rsc_location",
-            new XAttribute("id", $"{s.Reason}-{s.Address}-{(string?)s.Node.Attribute("id")}"),
-            new XAttribute("rsc", s.Address), new XAttribute("node", (string?)s.Node.Attribute("uname") ?? ""),
+            new XAttribute("id", $"{s.Reason}-{s.Address}-{s.Node.Id}"),
+            new XAttribute("rsc", s.Address), new XAttribute("node", s.Node.NodeName ?? ""),
             new XAttribute("score", s.Score),
             words is null ? null : new XAttribute(Explain.ExplanationAttribute, words(s)))));
         return copy;
@@ -117,7 +117,7 @@ internal sealed class AddressPlacer(PlacementFacts facts)
         let server = $"{facts.ServerOf(address.Id)}"
         where server != "" && (LrmHistory.OwnersOf(_cib, address.Id).Count() != 1 || MayPullAway(address.Id, server))
         from state in States
-        where (string?)state.Attribute("id") == server
+        where state.Id == server
         select new AddedScore(address.Id, state, 1, ScoreReason.AnswersAlready);
 
     /// <summary>Its balancer does not run on the server, or also on another node, as only a clone should.</summary>
@@ -138,7 +138,7 @@ internal sealed class AddressPlacer(PlacementFacts facts)
     private bool RunsAfter(Plan plan, string resource, XElement node)
     {
         var tasks = plan.Transition.Synapses.Select(static s => s.Action)
-            .Where(a => a.Resource?.Id == resource && a.Node == (string?)node.Attribute("uname"))
+            .Where(a => a.Resource?.Id == resource && a.Node == node.NodeName)
             .Select(static a => a.Task).ToList();
         return tasks.Contains("start")
             || (!tasks.Contains("stop") && LrmHistory.OwnersOf(_cib, resource).Contains(node));

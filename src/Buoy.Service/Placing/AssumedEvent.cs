@@ -101,5 +101,5 @@ public sealed record AssumedEvent
 
     private static IEnumerable<XElement> States(XElement cib) => cib.Elements("status").Elements("node_state");
 
-    private static string NameOf(XElement node) => (string?)node.Attribute("uname") ?? "";
+    private static string NameOf(XElement node) => node.NodeName ?? "";
 }

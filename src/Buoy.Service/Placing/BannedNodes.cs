@@ -28,14 +28,14 @@ public sealed class BannedNodes(XElement cib)
 
     private (string Resource, string Node)[] Bans => field ??= [.. cib.Elements("configuration")
         .Elements("constraints").Elements("rsc_location")
-        .Where(static l => (string?)l.Attribute("score") == "-INFINITY")
-        .Select(static l => ((string?)l.Attribute("rsc") ?? "", (string?)l.Attribute("node") ?? ""))];
+        .Where(static l => l.Score == "-INFINITY")
+        .Select(static l => (l.ResourceRef ?? "", (string?)l.Attribute("node") ?? ""))];
 
     /// <summary>The nodes on which an attribute is true.</summary>
     public IEnumerable<string> With(string attribute) => Nodes.Concat(cib.Elements("status").Elements("node_state"))
         .Where(n => n.Elements("transient_attributes").Append(n).Elements("instance_attributes")
             .Where(static set => set.Element("rule") is null).Elements("nvpair")
-            .Any(p => (string?)p.Attribute("name") == attribute && CibBoolean.IsTrue((string?)p.Attribute("value"))))
+            .Any(p => p.NameAttribute == attribute && CibBoolean.IsTrue(p.ValueAttribute)))
         .Select(NameOf);
 
     public HashSet<string> Of(string address)
@@ -48,7 +48,7 @@ public sealed class BannedNodes(XElement cib)
         return IsUnmanaged(cib, primitive) ? [.. All]
             : [.. Resting, .. Bans.Where(b => Concerns(b.Resource)).Select(static b => b.Node)];
 
-        bool Concerns(string id) => primitive.Element.AncestorsAndSelf().Any(e => (string?)e.Attribute("id") == id);
+        bool Concerns(string id) => primitive.Element.AncestorsAndSelf().Any(e => e.Id == id);
     }
 
     public bool IsInStandby(string node) => With("standby").Contains(node);
@@ -60,5 +60,5 @@ public sealed class BannedNodes(XElement cib)
     private static bool IsUnmanaged(CibPrimitive p) =>
         CibBoolean.IsTrue(p.Meta("maintenance")) || CibBoolean.IsFalse(p.Meta("is-managed"));
 
-    private static string NameOf(XElement node) => (string?)node.Attribute("uname") ?? "";
+    private static string NameOf(XElement node) => node.NodeName ?? "";
 }

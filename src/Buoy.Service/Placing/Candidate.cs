@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Service.Placing;
 
@@ -7,7 +8,8 @@ internal sealed class Candidate(XElement state, string balancer, List<NodeImpair
 {
     /// <summary>A broken file does not harm a running balancer, so that is no reason to leave a node.</summary>
     private readonly HashSet<(string Resource, string Kind)> _total = [.. impairments
-        .Where(static l => l.ServesNobody).Select(static l => (l.Check ?? l.Resource.Split(':')[0], l.Kind))
+        .Where(static l => l.ServesNobody)
+        .Select(static l => (l.Check ?? ResourceIds.WithoutInstance(l.Resource), l.Kind))
         .Where(l => l != (balancer, NodeImpairment.Start))];
 
     public XElement State => state;
@@ -16,7 +18,7 @@ internal sealed class Candidate(XElement state, string balancer, List<NodeImpair
 
     /// <summary>It has a balancer or can start one, and no move to it was taken back.</summary>
     public bool CanServe => !impairments.Exists(l => l.Kind == NodeImpairment.Clients
-        || (l.ServesNobody && (l.Resource.Split(':')[0], l.Kind) == (balancer, NodeImpairment.Start)));
+        || (l.ServesNobody && (ResourceIds.WithoutInstance(l.Resource), l.Kind) == (balancer, NodeImpairment.Start)));
 
     /// <summary>Another node has proved to be healthier, now or a short while ago, or it has just returned.
     /// </summary>
@@ -28,7 +30,7 @@ internal sealed class Candidate(XElement state, string balancer, List<NodeImpair
     /// <summary>A check has shown that it serves nobody.</summary>
     public bool IsChecked => _total.Any(static l => l.Kind != NodeImpairment.Start);
 
-    private string? Id => (string?)state.Attribute("id");
+    private string? Id => state.Id;
 
     public bool IsPartlyImpaired => impairments.Exists(static l => l is { Partial: not null, IsMinor: false }
         && l.Kind != NodeImpairment.Start);

@@ -20,7 +20,7 @@ internal static class CheckAssumptions
            from check in location.Descendants("expression").Attributes("attribute").Select(static a => a.Value)
            where resources.Find(check) is { IsCheck: true }
            from placed in resources.Primitives
-           where placed.IsWithin((string?)location.Attribute("rsc"))
+           where placed.IsWithin(location.ResourceRef)
            from node in LrmHistory.OwnersOf(cib, placed.Id)
            where !NodeImpairment.AttributesOf(node).ContainsKey(check)
            select new CheckedResource(placed.Id, node, check),
@@ -34,7 +34,7 @@ internal static class CheckAssumptions
                && resources.Find(impairment.Resource) is { IsSharedFloatingIp: false }
                && !resources.Primitives.Any(p => HandlesFault(p, impairment.Check))
            from node in LrmHistory.OwnersOf(cib, impairment.Resource)
-           where (string?)node.Attribute("uname") == impairment.Node
+           where node.NodeName == impairment.Node
            select new CheckedResource(impairment.Resource, node, impairment.Check!),
     ];
 
@@ -47,9 +47,9 @@ internal static class CheckAssumptions
         }
 
         var copy = new XElement(cib);
-        foreach (var (id, check) in checks.Select(static c => ((string?)c.Node.Attribute("id"), c.Check)).Distinct())
+        foreach (var (id, check) in checks.Select(static c => (c.Node.Id, c.Check)).Distinct())
         {
-            var state = copy.Elements("status").Elements("node_state").First(s => (string?)s.Attribute("id") == id);
+            var state = copy.Elements("status").Elements("node_state").First(s => s.Id == id);
             NodeState.Set(state, check, result);
         }
 

@@ -80,6 +80,6 @@ public static class EarlyTakeoverRules
     }
 
     public static bool IsSpecial(XElement clone) => clone.Elements("meta_attributes").Elements("nvpair")
-        .Any(static p => (string?)p.Attribute("name") is "promotable" or "globally-unique"
-            && !CibBoolean.IsFalse((string?)p.Attribute("value")));
+        .Any(static p => p.NameAttribute is "promotable" or "globally-unique"
+            && !CibBoolean.IsFalse(p.ValueAttribute));
 }

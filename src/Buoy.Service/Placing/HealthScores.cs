@@ -44,7 +44,7 @@ public static class HealthScores
         {
             string first = addresses.First().Id;
             var active = LrmHistory.OwnersOf(cib, first).ToList() is [var one] ? one
-                : states.Keys.FirstOrDefault(s => (string?)s.Attribute("id") == $"{serverOf(first)}");
+                : states.Keys.FirstOrDefault(s => s.Id == $"{serverOf(first)}");
             var nodes = Candidates([.. addresses], active);
             var owner = nodes.Find(n => n.State == active);
 
@@ -73,17 +73,17 @@ public static class HealthScores
             var barred = bars.Of(first);
             List<string> exempt = active is null ? [] : [.. Preemption.Exempt(cib, resources, addresses, active)];
             bool NeverPreempts(XElement state) => hasNever && active is not null && state != active
-                && addresses.Exists(p => Preemption.IsNever(p, (string?)state.Attribute("uname") ?? ""));
+                && addresses.Exists(p => Preemption.IsNever(p, state.NodeName ?? ""));
             var withoutService = Preemption.WithoutService(cib, resources, addresses, active);
-            bool LacksService(XElement state) => withoutService.Contains((string?)state.Attribute("uname") ?? "");
+            bool LacksService(XElement state) => withoutService.Contains(state.NodeName ?? "");
             bool IsRecovering(XElement state) =>
                 (NodeImpairment.Waits(states[state]).Any(awaited.Contains) || NeverPreempts(state)
                     || LacksService(state))
-                && !barred.Contains((string?)state.Attribute("uname") ?? "")
-                && !exempt.Contains((string?)state.Attribute("id") ?? "");
+                && !barred.Contains(state.NodeName ?? "")
+                && !exempt.Contains(state.Id ?? "");
             return [.. states.Keys.Select(state => new Candidate(state, balancer,
-                impairments.FindAll(l => l.Node == (string?)state.Attribute("uname") && Counts(l)
-                    && concerned.Contains(l.Resource.Split(':')[0])),
+                impairments.FindAll(l => l.Node == state.NodeName && Counts(l)
+                    && concerned.Contains(ResourceIds.WithoutInstance(l.Resource))),
                 IsRecovering(state)))];
         }
     }

@@ -67,7 +67,7 @@ public sealed class Placement
     public ILookup<string, (string Id, string Node)> Actions => field ??= Transition.Synapses
         .Select(static s => s.Action).Where(static a => a.Kind == ActionKind.Resource).ToLookup(
             static a => a.Task == "migrate_from" ? "start" : a.Task,
-            static a => (a.Resource!.Id.Split(':')[0], a.Node!));
+            static a => (ResourceIds.WithoutInstance(a.Resource!.Id), a.Node!));
 
     internal Plan Plan { get; }
 
@@ -109,7 +109,7 @@ public sealed class Placement
             impairment => impairment.Node == node && impairment.PreventsTakeover && Concerns(impairment));
 
         // A cloned balancer ties all floating IPs together, but another one's start or check does not matter here.
-        bool Concerns(NodeImpairment impairment) => impairment.Resource.Split(':')[0] switch
+        bool Concerns(NodeImpairment impairment) => ResourceIds.WithoutInstance(impairment.Resource) switch
         {
             "" => true,
             var id when Colocations.Of(address).Contains(id) => true,

@@ -24,7 +24,7 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
             id);
 
     private static string DescribeScore(AddedScore score) =>
-        $"{(string?)score.Node.Attribute("uname")} " + score.Reason switch
+        $"{score.Node.NodeName} " + score.Reason switch
     {
         ScoreReason.AnswersAlready => $"answers for {score.Address} already",
         ScoreReason.Active => $"is active, and only a healthier node takes {score.Address} from it",
@@ -36,7 +36,7 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
 
     private Explanation Complete(Explanation e)
     {
-        string id = e.Resource.Split(':')[0];
+        string id = ResourceIds.WithoutInstance(e.Resource);
         var together = new ResourceDependencies(facts.Cib, onOneNode: true).Of(id);
         var address = _resources.Primitives.FirstOrDefault(p => p.IsBuiltInFloatingIp && together.Contains(p.Id));
         List<string> Health(string node) => address is null ? [] : HealthOf(address, node);

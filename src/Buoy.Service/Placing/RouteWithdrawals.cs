@@ -42,7 +42,7 @@ internal static class RouteWithdrawals
     {
         var constraints = cib.Elements("configuration").Elements("constraints");
         string? byDefault = cib.Elements("configuration").Elements("rsc_defaults").Descendants("nvpair")
-            .FirstOrDefault(static pair => (string?)pair.Attribute("name") == "interleave")?.Attribute("value")?.Value;
+            .FirstOrDefault(static pair => pair.NameAttribute == "interleave")?.Attribute("value")?.Value;
         var later = from order in constraints.Elements("rsc_order")
                     where (string?)(order.Attribute("kind") ?? order.Attribute("score"))
                         is not ("Optional" or "Serialize" or "0")
@@ -72,7 +72,8 @@ internal static class RouteWithdrawals
 
         // What concerns the whole node, such as a full disk, keeps no client from being served.
         string[] concerned = balancer.Length > 0 ? [address.Id, balancer] : [address.Id];
-        var impairments = NodeImpairment.Certain(cib).Where(l => concerned.Contains(l.Resource.Split(':')[0]))
+        var impairments = NodeImpairment.Certain(cib)
+            .Where(l => concerned.Contains(ResourceIds.WithoutInstance(l.Resource)))
             .ToLookup(static l => l.Node);
         return
         [
@@ -80,7 +81,7 @@ internal static class RouteWithdrawals
                let isRecovering = concerned.Select(NodeImpairment.HealthierName)
                    .Any(NodeImpairment.AttributesOf(state).ContainsKey)
                select new Candidate(
-                   state, balancer, [.. impairments[(string?)state.Attribute("uname") ?? ""]], isRecovering),
+                   state, balancer, [.. impairments[state.NodeName ?? ""]], isRecovering),
         ];
     }
 }

@@ -30,7 +30,8 @@ public sealed class ActiveNodes
         _held = (from r in view.Resources.SelectMany(static r => r.Primitives())
                  from place in r.On
                  where place.Node.Online
-                 select (place.Node.Name, Id: r.Id.Split(':')[0])).ToLookup(static p => p.Name, static p => p.Id);
+                 select (place.Node.Name, Id: ResourceIds.WithoutInstance(r.Id)))
+                     .ToLookup(static p => p.Name, static p => p.Id);
     }
 
     /// <summary>The floating IPs that clients use.</summary>
@@ -76,7 +77,8 @@ public sealed class ActiveNodes
         if (_held[node.Name].Intersect(Fronts).Any())
         {
             bool isUnannounced = _held[node.Name].Intersect(Fronts)
-                .All(id => impairments.Exists(l => l.Kind == NodeImpairment.Start && l.Resource.Split(':')[0] == id));
+                .All(id => impairments.Exists(
+                    l => l.Kind == NodeImpairment.Start && ResourceIds.WithoutInstance(l.Resource) == id));
             return isUnannounced ? ("cannot announce its route", null) : null;
         }
 

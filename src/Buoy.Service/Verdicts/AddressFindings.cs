@@ -1,3 +1,4 @@
+using Buoy.Cib;
 using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
@@ -64,7 +65,7 @@ internal sealed class AddressFindings(ClusterOverview o)
     private IEnumerable<Finding> Unannounced()
     {
         var obstacles = o.Model.Impairments.Where(static l => l.Kind == NodeImpairment.Start)
-            .ToLookup(static l => l.Resource.Split(':')[0]);
+            .ToLookup(static l => ResourceIds.WithoutInstance(l.Resource));
         foreach (var ip in o.Model.FloatingIps.Values.Where(ip => !o.Model.IsReturnAddress(ip)))
         {
             var impairments = obstacles[ip.Id].Where(l => o.Owners[ip.Id].Contains(l.Node)).ToList();

@@ -185,7 +185,7 @@ public sealed class ClusterOverview
     /// </summary>
     private IEnumerable<string> NodesThatNeed(string instance)
     {
-        string resource = instance.Split(':')[0];
+        string resource = ResourceIds.WithoutInstance(instance);
         if (Model.FloatingIps.ContainsKey(resource))
         {
             return Owners[resource];

@@ -1,3 +1,4 @@
+using Buoy.Cib;
 using Buoy.Control;
 
 namespace Buoy.Service.Verdicts;
@@ -95,6 +96,7 @@ internal sealed class FencingForecast(ClusterOverview overview)
 
     /// <summary>A failure is over once the device runs on that node again, although its record stays.</summary>
     private bool HasFailedOn(string device, string node) =>
-        overview.View.Failures.Any(failure => failure.Node == node && failure.Resource.Split(':')[0] == device)
+        overview.View.Failures.Any(
+            failure => failure.Node == node && ResourceIds.WithoutInstance(failure.Resource) == device)
         && !overview.Instances[device].Any(r => !r.Failed && r.On.Any(at => at.Node.Name == node));
 }

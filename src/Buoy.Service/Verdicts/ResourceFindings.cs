@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
@@ -93,7 +94,7 @@ internal sealed class ResourceFindings(ClusterOverview o)
 
     /// <summary>A balancer serves the floating IP, and the resource is not of its group.</summary>
     private bool IsHelperOf(FloatingIp ip, string id) => ip.Service.Any(s => s.IsBalancer && !IsDown(s.Id))
-        && !ip.Resource.Element.Ancestors("group").Elements().Any(member => (string?)member.Attribute("id") == id);
+        && !ip.Resource.Element.Ancestors("group").Elements().Any(member => member.Id == id);
 
     private bool HasNoService(FloatingIp ip) => ip.Service.All(s => IsDown(s.Id))
         && !o.Model.Checks.Any(c => c.Kind != CheckKind.Preference && c.Addresses.Contains(ip.Id));

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Shell.Agents;
 
@@ -19,14 +20,14 @@ public sealed class AgentDescription
         ShortDescription = root.Element("shortdesc")?.Value.Trim() ?? "";
         LongDescription = root.Element("longdesc")?.Value.Trim() ?? "";
         Parameters = [.. root.Descendants("parameter").Select(p => new Parameter(
-            (string?)p.Attribute("name") ?? "", (string?)p.Attribute("required") is "1" or "true",
-            (string?)p.Element("content")?.Attribute("type") ?? "string",
+            p.NameAttribute ?? "", (string?)p.Attribute("required") is "1" or "true",
+            p.Element("content")?.TypeAttribute ?? "string",
                 (string?)p.Element("content")?.Attribute("default"),
             p.Element("shortdesc")?.Value.Trim() ?? "", p.Element("longdesc")?.Value.Trim() ?? "",
             (string?)p.Attribute("unique") is "1" or "true"))];
         Actions = [.. root.Descendants("action").Select(a => new AgentAction(
-            (string?)a.Attribute("name") ?? "", (string?)a.Attribute("timeout"), (string?)a.Attribute("interval"),
-            (string?)a.Attribute("role"), (string?)a.Attribute("depth")))];
+            a.NameAttribute ?? "", (string?)a.Attribute("timeout"), a.Interval,
+            a.Role, (string?)a.Attribute("depth")))];
     }
 
     public string ShortDescription { get; }

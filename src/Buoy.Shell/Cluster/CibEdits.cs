@@ -32,20 +32,20 @@ public sealed class CibEdits(ICibSource source, string client)
     /// <summary>A resource's element, or null.</summary>
     public static XElement? Resource(CibDocument cib, string id) => cib.Section("resources")?.Descendants()
         .FirstOrDefault(e => e.Name.LocalName is "primitive" or "group" or "clone" or "master" or "bundle"
-            && (string?)e.Attribute("id") == id);
+            && e.Id == id);
 
     /// <summary>The nvpair of a resource's attribute, or null.</summary>
     public static XElement? Attribute(CibDocument cib, string rsc, string kind, string name) => Resource(cib,
         rsc)?.Elements(SetName(kind))
-        .Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("name") == name);
+        .Elements("nvpair").FirstOrDefault(p => p.NameAttribute == name);
 
     /// <summary>The members whose own meta attribute would win over a resource's, so a change covers them.</summary>
     public static List<string> Overriding(CibDocument cib, string rsc, string name, MemberRule rule) =>
     [
         .. from member in Resource(cib, rsc)?.Descendants() ?? []
-           let id = (string?)member.Attribute("id")
+           let id = member.Id
            where member.Name.LocalName is "primitive" or "group" && Attribute(cib, id, "meta", name) is not null
-           where rule != MemberRule.CrmResource || (string?)member.Parent!.Attribute("id") == rsc
+           where rule != MemberRule.CrmResource || member.Parent!.Id == rsc
            where rule != MemberRule.Crmsh || name != "target-role" || member.Parent!.Name != "group"
            select id,
     ];
@@ -59,15 +59,15 @@ public sealed class CibEdits(ICibSource source, string client)
         CibDocument cib = source.Query();
         XElement r = Resource(cib, rsc) ?? throw new CibException(105, $"Resource not found: {rsc}");
         if (Attribute(cib, rsc, kind, name) is { } pair
-            && (ids.Set is null || (string?)pair.Parent!.Attribute("id") == ids.Set)
-            && (ids.Pair is null || (string?)pair.Attribute("id") == ids.Pair))
+            && (ids.Set is null || pair.Parent!.Id == ids.Set)
+            && (ids.Pair is null || pair.Id == ids.Pair))
         {
-            string pairId = (string)pair.Attribute("id")!;
+            string pairId = pair.Id!;
             Apply(new CibOperation(CibOperationKind.Modify, "resources", Xml: Pair(pairId, name, value)));
             return (pairId, null);
         }
 
-        string set = ids.Set ?? (string?)r.Elements(SetName(kind)).FirstOrDefault()?.Attribute("id")
+        string set = ids.Set ?? r.Elements(SetName(kind)).FirstOrDefault()?.Id
             ?? $"{rsc}-{SetName(kind)}";
         string id = ids.Pair ?? $"{set}-{CibDocument.SafeId(name)}";
         var change = new XElement(r.Name, new XAttribute("id", rsc),
@@ -91,8 +91,8 @@ public sealed class CibEdits(ICibSource source, string client)
         }
 
         Apply(new CibOperation(CibOperationKind.Delete, "resources",
-            Xml: $"<nvpair id=\"{(string?)pair.Attribute("id")}\"/>"));
-        return (string?)pair.Attribute("id");
+            Xml: $"<nvpair id=\"{pair.Id}\"/>"));
+        return pair.Id;
     }
 
     /// <summary>Sets a permanent node attribute (or utilization): <c>nodes-ID-NAME</c>.</summary>
@@ -100,12 +100,12 @@ public sealed class CibEdits(ICibSource source, string client)
     {
         CibDocument cib = source.Query();
         XElement n = Node(cib, node);
-        string nodeId = (string)n.Attribute("id")!;
+        string nodeId = n.Id!;
         string tag = utilization ? "utilization" : "instance_attributes";
-        XElement? pair = n.Elements(tag).Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("name") == name);
-        string set = (string?)n.Elements(tag).FirstOrDefault()?.Attribute("id")
+        XElement? pair = n.Elements(tag).Elements("nvpair").FirstOrDefault(p => p.NameAttribute == name);
+        string set = n.Elements(tag).FirstOrDefault()?.Id
             ?? $"nodes-{nodeId}{(utilization ? "-utilization" : "")}";
-        string id = (string?)pair?.Attribute("id") ?? $"{set}-{CibDocument.SafeId(name)}";
+        string id = pair?.Id ?? $"{set}-{CibDocument.SafeId(name)}";
         var change = new XElement("node", new XAttribute("id", nodeId),
             new XElement(tag, new XAttribute("id", set), XElement.Parse(Pair(id, name, value))));
         Apply(new CibOperation(CibOperationKind.Modify, "nodes", Xml: CibText.Compact(change), AllowCreate: true));
@@ -117,15 +117,15 @@ public sealed class CibEdits(ICibSource source, string client)
         CibDocument cib = source.Query();
         XElement? pair = Node(cib, node).Elements(utilization ? "utilization"
             : "instance_attributes").Elements("nvpair")
-            .FirstOrDefault(p => (string?)p.Attribute("name") == name);
+            .FirstOrDefault(p => p.NameAttribute == name);
         if (pair is null)
         {
             return null;
         }
 
         Apply(new CibOperation(CibOperationKind.Delete, "nodes",
-            Xml: $"<nvpair id=\"{(string?)pair.Attribute("id")}\"/>"));
-        return (string?)pair.Attribute("id");
+            Xml: $"<nvpair id=\"{pair.Id}\"/>"));
+        return pair.Id;
     }
 
     /// <summary>A permanent or transient attribute's value, or null.</summary>
@@ -134,11 +134,11 @@ public sealed class CibEdits(ICibSource source, string client)
     {
         XElement n = Node(cib, node);
         IEnumerable<XElement> sets = transient
-            ? State(cib, (string)n.Attribute("id")!)?.Elements("transient_attributes").Elements("instance_attributes")
+            ? State(cib, n.Id!)?.Elements("transient_attributes").Elements("instance_attributes")
                 ?? []
             : n.Elements(utilization ? "utilization" : "instance_attributes");
-        return (string?)sets.Elements("nvpair").FirstOrDefault(p =>
-            (string?)p.Attribute("name") == name)?.Attribute("value");
+        return sets.Elements("nvpair").FirstOrDefault(p =>
+            p.NameAttribute == name)?.ValueAttribute;
     }
 
     /// <summary>Sets (null: removes) transient attributes of a node: <c>status-ID-NAME</c>. Gives whether anything was
@@ -147,12 +147,12 @@ public sealed class CibEdits(ICibSource source, string client)
     {
         CibDocument cib = source.Query();
         XElement n = Node(cib, node);
-        string id = (string)n.Attribute("id")!;
+        string id = n.Id!;
         var pairs = (State(cib, id)?.Elements("transient_attributes").Elements("instance_attributes").Elements("nvpair")
             ?? [])
             .ToList();
         if (value is not null && name.StartsWith("fail-count-", StringComparison.Ordinal) && !name.Contains('#')
-            && pairs.Select(static p => (string?)p.Attribute("name") ?? "")
+            && pairs.Select(static p => p.NameAttribute ?? "")
                 .Where(p => p.StartsWith(name + "#", StringComparison.Ordinal)).ToList() is { Count: > 0 } operations)
         {
             // Failures are counted by operation. Who sets the resource's count means their sum.
@@ -164,7 +164,7 @@ public sealed class CibEdits(ICibSource source, string client)
             return true;
         }
 
-        XElement? pair = pairs.FirstOrDefault(p => (string?)p.Attribute("name") == name);
+        XElement? pair = pairs.FirstOrDefault(p => p.NameAttribute == name);
         if (value is null)
         {
             if (pair is null)
@@ -173,14 +173,14 @@ public sealed class CibEdits(ICibSource source, string client)
             }
 
             Apply(new CibOperation(CibOperationKind.Delete, "status",
-                Xml: $"<nvpair id=\"{(string?)pair.Attribute("id")}\"/>"));
+                Xml: $"<nvpair id=\"{pair.Id}\"/>"));
             return true;
         }
 
-        string pairId = (string?)pair?.Attribute("id") ?? $"status-{id}-{CibDocument.SafeId(name)}";
-        string set = (string?)pair?.Parent?.Attribute("id") ?? $"status-{id}";
+        string pairId = pair?.Id ?? $"status-{id}-{CibDocument.SafeId(name)}";
+        string set = pair?.Parent?.Id ?? $"status-{id}";
         var change = new XElement("node_state", new XAttribute("id", id), new XAttribute("uname",
-            (string)n.Attribute("uname")!),
+            n.NodeName!),
             new XElement("transient_attributes", new XAttribute("id", id),
                 new XElement("instance_attributes", new XAttribute("id", set), XElement.Parse(Pair(pairId, name,
                     value)))));
@@ -197,21 +197,21 @@ public sealed class CibEdits(ICibSource source, string client)
         string standard = section switch { "rsc_defaults" => "rsc-options", "op_defaults" => "op-options", _ =>
             "cib-bootstrap-options" };
         XElement? pair = cib.Section(section)?.Elements(tag).Where(s => wanted is null
-            || (string?)s.Attribute("id") == wanted).Elements("nvpair").FirstOrDefault(p =>
-                (string?)p.Attribute("name") == name);
+            || s.Id == wanted).Elements("nvpair").FirstOrDefault(p =>
+                p.NameAttribute == name);
         if (value is null)
         {
             if (pair is not null)
             {
                 Apply(new CibOperation(CibOperationKind.Delete, section,
-                    Xml: $"<nvpair id=\"{(string?)pair.Attribute("id")}\"/>"));
+                    Xml: $"<nvpair id=\"{pair.Id}\"/>"));
             }
 
             return;
         }
 
-        string set = (string?)pair?.Parent?.Attribute("id") ?? wanted ?? standard;
-        string id = (string?)pair?.Attribute("id") ?? $"{set}-{CibDocument.SafeId(name)}";
+        string set = pair?.Parent?.Id ?? wanted ?? standard;
+        string id = pair?.Id ?? $"{set}-{CibDocument.SafeId(name)}";
         var change = new XElement(tag, new XAttribute("id", set), XElement.Parse(Pair(id, name, value)));
         Apply(new CibOperation(CibOperationKind.Modify, section, Xml: CibText.Compact(change), AllowCreate: true));
     }
@@ -250,8 +250,8 @@ public sealed class CibEdits(ICibSource source, string client)
         List<string> ids = [];
         foreach (XElement l in cib.Section("constraints")?.Elements("rsc_location") ?? [])
         {
-            string id = (string?)l.Attribute("id") ?? "";
-            string of = rsc ?? (string?)l.Attribute("rsc") ?? "";
+            string id = l.Id ?? "";
+            string of = rsc ?? l.ResourceRef ?? "";
             bool prefers = id == $"cli-prefer-{of}" && (node is null || force || Mentions(l, node));
             bool bans = node is null ? id.StartsWith($"cli-ban-{of}-on-", StringComparison.Ordinal)
                 : id == $"cli-ban-{of}-on-{node}";
@@ -270,7 +270,7 @@ public sealed class CibEdits(ICibSource source, string client)
     }
 
     private static bool Mentions(XElement l, string node) => (string?)l.Attribute("node") == node
-        || l.Descendants("expression").Any(x => (string?)x.Attribute("value") == node);
+        || l.Descendants("expression").Any(x => x.ValueAttribute == node);
 
     private static bool HasEnded(XElement l, DateTimeOffset at) => l.Descendants("date_expression").Any(d =>
         IsoDateTime.Parse((string?)d.Attribute("end"), at.ToLocalTime()) <= at);
@@ -303,10 +303,10 @@ public sealed class CibEdits(ICibSource source, string client)
 
     /// <summary>A node's element. Throws (105 as Pacemaker's tools) where there is none of the name or id.</summary>
     public static XElement Node(CibDocument cib, string name) =>
-        cib.Section("nodes")?.Elements("node").FirstOrDefault(n => (string?)n.Attribute("uname") == name
-            || (string?)n.Attribute("id") == name)
+        cib.Section("nodes")?.Elements("node").FirstOrDefault(n => n.NodeName == name
+            || n.Id == name)
             ?? cib.Section("nodes")?.Elements("node").FirstOrDefault(n =>
-                name.Equals((string?)n.Attribute("uname"), StringComparison.OrdinalIgnoreCase))
+                name.Equals(n.NodeName, StringComparison.OrdinalIgnoreCase))
             ?? throw new CibException(105, $"Could not map name={name} to a UUID");
 
     /// <summary>An ISO 8601 duration (P1DT2H, PT5M) after a time; null where the text is none.</summary>
@@ -326,7 +326,7 @@ public sealed class CibEdits(ICibSource source, string client)
         Xml: $"<rsc_location id=\"{id}\"/>");
 
     private static XElement? State(CibDocument cib, string id) =>
-        cib.Root.Element("status")?.Elements("node_state").FirstOrDefault(s => (string?)s.Attribute("id") == id);
+        cib.Root.Element("status")?.Elements("node_state").FirstOrDefault(s => s.Id == id);
 
     private static string Pair(string id, string name, string value) =>
         CibText.Compact(new XElement("nvpair", new XAttribute("id", id), new XAttribute("name", name),

@@ -22,7 +22,7 @@ internal sealed class ConstraintReport(CibDocument cib, IStatusView view, bool r
             new XAttribute("node", l.Node), new XAttribute("rsc", rsc), new XAttribute("id", l.Id),
             new XAttribute("score", l.Score)));
         return own.Concat(Colocations("with-rsc", rsc).Select(Plain)).Concat(
-            Colocations("rsc", rsc).SelectMany(x => Elements((string)x.Attribute("with-rsc")!)
+            Colocations("rsc", rsc).SelectMany(x => Elements(x.WithResourceRef!)
                 .Where(e => e.Name == "rsc_location").Prepend(Plain(x))));
     }
 
@@ -74,8 +74,8 @@ internal sealed class ConstraintReport(CibDocument cib, IStatusView view, bool r
             string name = (string?)x.Attribute(other) ?? "";
             string role = (string?)x.Attribute("with-rsc-role") is { } r and not "Started"
                 ? $"{(other == "rsc" ? "needs" : "with")} role={r}, " : "";
-            yield return $"{indent}  * {name} (score={(string?)x.Attribute("score")}, {role}"
-                + $"id={(string?)x.Attribute("id")})";
+            yield return $"{indent}  * {name} (score={x.Score}, {role}"
+                + $"id={x.Id})";
             if (!seen.Add(name))
             {
                 continue;
@@ -101,11 +101,11 @@ internal sealed class ConstraintReport(CibDocument cib, IStatusView view, bool r
     {
         var found = new List<Location>();
         foreach (XElement l in (cib.Section("constraints")?.Elements("rsc_location") ?? [])
-            .Where(l => (string?)l.Attribute("rsc") == rsc))
+            .Where(l => l.ResourceRef == rsc))
         {
             if ((string?)l.Attribute("node") is { } node)
             {
-                found.Add(new Location(node, (string?)l.Attribute("score") ?? "0", (string?)l.Attribute("id") ?? "",
+                found.Add(new Location(node, l.Score ?? "0", l.Id ?? "",
                     l));
             }
 
@@ -113,7 +113,7 @@ internal sealed class ConstraintReport(CibDocument cib, IStatusView view, bool r
             {
                 found.AddRange(view.Status.Nodes.Reverse()
                     .Where(n => RuleQuery.Holds(cib.Root, view.Status, rule, n)).Select(n => new Location(
-                        n.Name, (string?)rule.Attribute("score") ?? "0", (string?)rule.Attribute("id") ?? "", l)));
+                        n.Name, rule.Score ?? "0", rule.Id ?? "", l)));
             }
         }
 

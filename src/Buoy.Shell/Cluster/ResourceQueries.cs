@@ -68,8 +68,8 @@ public static class ResourceQueries
     {
         for (XElement? e = element; e is not null && e.Name != "resources"; e = kind == "meta" ? e.Parent : null)
         {
-            XElement? template = (string?)e.Attribute("template") is { } t ? cib.Section("resources")?
-                .Elements("template").FirstOrDefault(x => (string?)x.Attribute("id") == t) : null;
+            XElement? template = e.TemplateRef is { } t ? cib.Section("resources")?
+                .Elements("template").FirstOrDefault(x => x.Id == t) : null;
             foreach (XElement? of in (XElement?[])[e, template])
             {
                 if (Pair(of?.Elements(CibEdits.SetName(kind)), name) is { } value)
@@ -81,8 +81,8 @@ public static class ResourceQueries
 
         return kind == "meta" ? Pair(cib.Section("rsc_defaults")?.Elements("meta_attributes"), name) : null;
 
-        static string? Pair(IEnumerable<XElement>? sets, string name) => (string?)sets?.Elements("nvpair")
-            .FirstOrDefault(p => (string?)p.Attribute("name") == name)?.Attribute("value");
+        static string? Pair(IEnumerable<XElement>? sets, string name) => sets?.Elements("nvpair")
+            .FirstOrDefault(p => p.NameAttribute == name)?.ValueAttribute;
     }
 
     public static string Count(string count) => count == "1000000" ? "INFINITY" : count;
@@ -145,7 +145,7 @@ public static class ResourceQueries
             default:
                 if (CibEdits.Attribute(source.Query(), rsc, kind, name) is { } p)
                 {
-                    output.Write((string?)p.Attribute("value") + "\n");
+                    output.Write(p.ValueAttribute + "\n");
                 }
                 else
                 {
@@ -174,8 +174,8 @@ public static class ResourceQueries
         List<string> names = FailAttributes(cib, node, "fail-count-" + rsc);
         if (names.Count == 0)
         {
-            string? interval = (string?)CibEdits.Resource(cib, rsc)?.Descendants("op")
-                .FirstOrDefault(o => (string?)o.Attribute("name") == "monitor")?.Attribute("interval");
+            string? interval = CibEdits.Resource(cib, rsc)?.Descendants("op")
+                .FirstOrDefault(o => o.NameAttribute == "monitor")?.Interval;
             names.Add(string.Create(CultureInfo.InvariantCulture,
                 $"fail-count-{rsc}#monitor_{CibTime.Milliseconds(interval) ?? 0}"));
         }
@@ -190,11 +190,11 @@ public static class ResourceQueries
     /// </summary>
     private static List<string> FailAttributes(CibDocument cib, string node, string prefix)
     {
-        string id = (string)CibEdits.Node(cib, node).Attribute("id")!;
+        string id = CibEdits.Node(cib, node).Id!;
         XElement? state = cib.Root.Element("status")?.Elements("node_state").FirstOrDefault(s =>
-            (string?)s.Attribute("id") == id);
+            s.Id == id);
         return [.. (state?.Element("transient_attributes")?.Descendants("nvpair") ?? [])
-            .Select(p => (string?)p.Attribute("name") ?? "")
+            .Select(p => p.NameAttribute ?? "")
             .Where(n => n == prefix || n.StartsWith(prefix + "#", StringComparison.Ordinal))];
     }
 

@@ -61,7 +61,7 @@ internal sealed class StatusEdits(CibDocument cib)
         }
 
         XElement tickets = Status.Element("tickets") ?? Added(Status, new XElement("tickets"));
-        XElement ticket = tickets.Elements("ticket_state").FirstOrDefault(t => (string?)t.Attribute("id") == id)
+        XElement ticket = tickets.Elements("ticket_state").FirstOrDefault(t => t.Id == id)
             ?? Added(tickets,
                 new XElement("ticket_state", new XAttribute("id", id), new XAttribute("granted", "false")));
         ticket.SetAttributeValue(change.Name, change.Value);
@@ -107,8 +107,8 @@ internal sealed class StatusEdits(CibDocument cib)
         long? interval = name[0] == "probe" || task != "monitor" ? 0
             : name.Length > 1 ? CibTime.Milliseconds(name[1]) : null;
         XElement? resource = Status.Elements("node_state")
-            .Where(n => node is null || (string?)n.Attribute("uname") == node).Descendants("lrm_resource")
-            .Where(r => ((string?)r.Attribute("id"))?.Split(':')[0] == rsc)
+            .Where(n => node is null || n.NodeName == node).Descendants("lrm_resource")
+            .Where(r => r.Id?.Split(':')[0] == rsc)
             .OrderByDescending(r => Find(r, task, interval) is not null).FirstOrDefault();
         if (resource is null)
         {
@@ -119,7 +119,7 @@ internal sealed class StatusEdits(CibDocument cib)
         if (op is null)
         {
             int last = Status.Descendants("lrm_rsc_op").Max(o => (int?)o.Attribute("call-id")) ?? 0;
-            string key = $"{(string?)resource.Attribute("id")}_{task}_{interval ?? 0}";
+            string key = $"{resource.Id}_{task}_{interval ?? 0}";
             op = Added(resource,
                 new XElement("lrm_rsc_op", new XAttribute("id", key), new XAttribute("operation", task),
                 new XAttribute("operation_key", key), new XAttribute("interval", interval ?? 0),
@@ -134,12 +134,12 @@ internal sealed class StatusEdits(CibDocument cib)
     }
 
     private static XElement? Find(XElement resource, string task, long? interval) => resource.Elements("lrm_rsc_op")
-        .Where(o => (string?)o.Attribute("operation") == task
+        .Where(o => o.Operation == task
             && (interval is null ? (long?)o.Attribute("interval") > 0 : (long?)o.Attribute("interval") == interval))
         .MaxBy(o => (int?)o.Attribute("call-id"));
 
     private XElement Of(string node) => Status.Elements("node_state")
-        .FirstOrDefault(n => (string?)n.Attribute("uname") == node) ?? Added(Status, new XElement("node_state",
+        .FirstOrDefault(n => n.NodeName == node) ?? Added(Status, new XElement("node_state",
             new XAttribute("id", cib.Nodes().First(n => n.Uname == node).Id), new XAttribute("uname", node)));
 
     private static XElement Added(XElement parent, XElement child)

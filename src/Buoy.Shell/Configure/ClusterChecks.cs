@@ -102,7 +102,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
     {
         bool any = cib.Section("resources")?.HasElements ?? false;
         if (any && Fencing && !cib.Section("resources")!.Descendants("primitive")
-            .Any(p => (string?)p.Attribute("class") == "stonith"))
+            .Any(p => p.AgentClass == "stonith"))
         {
             Error("unpack_resources", "Resource start-up disabled since no STONITH resources have been defined");
             Error("unpack_resources", "Either configure some or disable STONITH with the stonith-enabled option");
@@ -161,17 +161,17 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             return;
         }
 
-        foreach (XElement r in all.Where(p => (string?)p.Attribute("class") != "stonith"
+        foreach (XElement r in all.Where(p => p.AgentClass != "stonith"
             && (Meta(p, "requires") ?? Default("requires")) is null))
         {
-            Warning("unpack_requires", $"Resetting \"requires\" for {(string?)r.Attribute("id")} to \"quorum\" because "
+            Warning("unpack_requires", $"Resetting \"requires\" for {r.Id} to \"quorum\" because "
                 + "fencing is disabled");
         }
     }
 
     private void Resource(XElement r)
     {
-        string id = (string?)r.Attribute("id") ?? "";
+        string id = r.Id ?? "";
         if (withState && r.Name == "primitive")
         {
             foreach ((string from, string text) in OperationChecks.Find(r, _status.Value, Fencing))
@@ -193,10 +193,10 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
 
         if (r.Name.LocalName is "clone" or "master" && CibBoolean.IsTrue(Meta(r, "globally-unique"))
             && r.Descendants("primitive").FirstOrDefault(p =>
-                (string?)p.Attribute("class") is not ("ocf" or "stonith" or null)) is { } plain)
+                p.AgentClass is not ("ocf" or "stonith" or null)) is { } plain)
         {
-            Warning("pe__force_anon", $"Ignoring globally-unique for {id} because {(string?)plain.Attribute("class")} "
-                + $"resources such as {(string?)plain.Attribute("id")} can be used only as anonymous clones");
+            Warning("pe__force_anon", $"Ignoring globally-unique for {id} because {plain.AgentClass} "
+                + $"resources such as {plain.Id} can be used only as anonymous clones");
         }
 
         if (r.Name.LocalName is "primitive" or "group" or "clone" or "master" && TargetRole(r) is { } role
@@ -228,7 +228,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
                 Error("resources", $"Resetting 'requires' for {id} because '{requires}' is not valid");
             }
 
-            if (!Fencing && (string?)r.Attribute("class") != "stonith"
+            if (!Fencing && r.AgentClass != "stonith"
                 && requires?.ToLowerInvariant() is "fencing" or "unfencing")
             {
                 Warning("resources", $"{id} requires {requires} but fencing is disabled");
@@ -255,13 +255,13 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
 
     /// <summary>Its own, its template's or the default.</summary>
     private string? TargetRole(XElement r) => Meta(r, "target-role")
-        ?? (_ids.Value[(string?)r.Attribute("template")].FirstOrDefault(x => x.Name == "template") is { } template
+        ?? (_ids.Value[r.TemplateRef].FirstOrDefault(x => x.Name == "template") is { } template
             ? Meta(template, "target-role") : null)
         ?? Default("target-role");
 
-    private string? Default(string name) => (string?)cib.Section("rsc_defaults")?.Elements("meta_attributes")
+    private string? Default(string name) => cib.Section("rsc_defaults")?.Elements("meta_attributes")
         .Where(s => s.Element("rule") is null).Elements("nvpair")
-        .FirstOrDefault(p => (string?)p.Attribute("name") == name)?.Attribute("value");
+        .FirstOrDefault(p => p.NameAttribute == name)?.ValueAttribute;
 
     private static bool IsPromotable(XElement r) =>
         r.AncestorsAndSelf().Any(a => a.Name.LocalName is "master" or "bundle"
@@ -269,7 +269,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
 
     private void Constraint(XElement c)
     {
-        string id = (string?)c.Attribute("id") ?? "";
+        string id = c.Id ?? "";
         switch (c.Name.LocalName)
         {
             case "rsc_ticket" when (string?)c.Attribute("loss-policy") == "fence" && !Fencing:
@@ -309,10 +309,10 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
     private bool IsClone(string? id) => _ids.Value[id].Any(x => x.Name.LocalName is "clone" or "master");
 
     /// <summary>The clone or bundle that a resource is in.</summary>
-    private string? Inside(string? id) => (string?)_ids.Value[id]
+    private string? Inside(string? id) => _ids.Value[id]
         .FirstOrDefault(x => x.Name.LocalName is "primitive" or "group")?.Ancestors().FirstOrDefault(x =>
-            x.Name.LocalName is "clone" or "master" or "bundle")?.Attribute("id");
+            x.Name.LocalName is "clone" or "master" or "bundle")?.Id;
 
-    private static string? Meta(XElement e, string name) => (string?)e.Elements("meta_attributes").Elements("nvpair")
-        .FirstOrDefault(p => (string?)p.Attribute("name") == name)?.Attribute("value");
+    private static string? Meta(XElement e, string name) => e.Elements("meta_attributes").Elements("nvpair")
+        .FirstOrDefault(p => p.NameAttribute == name)?.ValueAttribute;
 }

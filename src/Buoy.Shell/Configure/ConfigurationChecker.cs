@@ -127,19 +127,19 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
         return own.Count > 0 || TemplateOf(r) is not { } template ? own : Of(template);
 
         List<string> Of(XElement e) => [.. e.Elements("instance_attributes").Elements("nvpair")
-            .Where(p => (string?)p.Attribute("name") == name).Select(p => (string?)p.Attribute("value"))
+            .Where(p => p.NameAttribute == name).Select(p => p.ValueAttribute)
             .OfType<string>().Distinct()];
     }
 
     private XElement? TemplateOf(XElement e) =>
-        _ids.Value[(string?)e.Attribute("template")].FirstOrDefault(x => x.Name == "template");
+        _ids.Value[e.TemplateRef].FirstOrDefault(x => x.Name == "template");
 
-    private static string AgentOf(XElement e) => (string?)e.Attribute("class") + ":"
-        + (e.Attribute("provider") is { } p ? p.Value + ":" : "") + (string?)e.Attribute("type");
+    private static string AgentOf(XElement e) => e.AgentClass + ":"
+        + (e.Attribute("provider") is { } p ? p.Value + ":" : "") + e.TypeAttribute;
 
     private bool CheckPrimitive(XElement e)
     {
-        string id = (string?)e.Attribute("id") ?? "";
+        string id = e.Id ?? "";
         XElement agent = e;
         XElement? template = null;
         if (e.Attribute("template") is { } t)
@@ -163,13 +163,13 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
             {
                 if ((string?)op.Attribute(attribute) is { } value && !known.Contains(value))
                 {
-                    messages.Warning($"{id}: op '{(string?)op.Attribute("name")}' attribute '{attribute}' value "
+                    messages.Warning($"{id}: op '{op.NameAttribute}' attribute '{attribute}' value "
                         + $"'{value}' not recognized");
                 }
             }
         }
 
-        string cls = (string?)agent.Attribute("class") ?? "";
+        string cls = agent.AgentClass ?? "";
         if (cls is "upstart" or "nagios")
         {
             return true;
@@ -193,11 +193,11 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
         bool fences = (string?)(e.Attribute("class") ?? template?.Attribute("class")) == "stonith";
         var set = e.Elements("instance_attributes").Concat(template?.Elements("instance_attributes") ?? []).ToList();
         bool references = set.Any(s => s.Attribute("id-ref") is not null);
-        var given = set.Elements("nvpair").Select(p => (string?)p.Attribute("name") ?? "").ToHashSet();
+        var given = set.Elements("nvpair").Select(p => p.NameAttribute ?? "").ToHashSet();
         if (e.Name != "template" && !references)
         {
             foreach (AgentDescription.Parameter p in d.Parameters.Where(p => p.Required && !given.Contains(p.Name)
-                && !(p.Name == "action" && (string?)e.Attribute("class") == "stonith")))
+                && !(p.Name == "action" && e.AgentClass == "stonith")))
             {
                 messages.Error($"{id}: required parameter \"{p.Name}\" not defined");
                 good = false;
@@ -221,13 +221,13 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
     private void CheckOperations(XElement e, XElement? template, string id, AgentDescription d)
     {
         List<XElement> ops = [.. Operations(e, template)];
-        string? standard = (string?)cib.Section("op_defaults")?.Elements("meta_attributes").Where(s =>
+        string? standard = cib.Section("op_defaults")?.Elements("meta_attributes").Where(s =>
             s.Element("rule") is null)
-            .Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("name") == "timeout")?.Attribute("value");
+            .Elements("nvpair").FirstOrDefault(p => p.NameAttribute == "timeout")?.ValueAttribute;
         var intervals = new HashSet<long?>();
         foreach (XElement op in ops)
         {
-            string name = (string?)op.Attribute("name") ?? "";
+            string name = op.NameAttribute ?? "";
             var actions = d.Actions.Where(a => a.Name == name).ToList();
             if (actions.Count == 0)
             {
@@ -235,7 +235,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
                 continue;
             }
 
-            string interval = (string?)op.Attribute("interval") ?? "0";
+            string interval = op.Interval ?? "0";
             if (name is "start" or "stop" && CibTime.Milliseconds(interval) > 0)
             {
                 messages.Warning($"{id}: Specified interval for {name} is {interval}, it must be 0");
@@ -243,7 +243,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
 
             if (name == "monitor")
             {
-                string role = (string?)op.Attribute("role") ?? "";
+                string role = op.Role ?? "";
                 string advised = (actions.Find(a => a.Role == role) ?? actions[0]).Interval ?? "10s";
                 if (CibTime.Milliseconds(interval) == 0)
                 {
@@ -260,7 +260,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
 
         foreach (string name in (string[])["start", "stop"])
         {
-            if (ops.All(o => (string?)o.Attribute("name") != name))
+            if (ops.All(o => o.NameAttribute != name))
             {
                 Timeout(id, name, null, standard, d.Actions.FirstOrDefault(a => a.Name == name)?.Timeout);
             }
@@ -290,7 +290,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
             if (name != "last-lrm-refresh"
                 && ClusterOptions.Property(name) is null)
             {
-                messages.Warning($"{(string?)e.Attribute("id")}: unknown attribute '{name}'");
+                messages.Warning($"{e.Id}: unknown attribute '{name}'");
             }
         }
 
@@ -319,7 +319,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
                 || (e.Name == "master" && name is "master-max" or "master-node-max");
             if (!known)
             {
-                messages.Warning($"{(string?)e.Attribute("id")}: unknown attribute '{name}'");
+                messages.Warning($"{e.Id}: unknown attribute '{name}'");
             }
         }
 
@@ -328,16 +328,16 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
 
     private bool CheckConstraint(XElement e)
     {
-        string id = (string?)e.Attribute("id") ?? "";
+        string id = e.Id ?? "";
         IEnumerable<string?> targets = e.Name.LocalName switch
         {
-            "rsc_location" when e.Element("resource_set") is null => [(string?)e.Attribute("rsc") ?? "None"],
-            "rsc_colocation" when e.Attribute("rsc") is not null => [(string?)e.Attribute("rsc"),
-                (string?)e.Attribute("with-rsc")],
+            "rsc_location" when e.Element("resource_set") is null => [e.ResourceRef ?? "None"],
+            "rsc_colocation" when e.Attribute("rsc") is not null => [e.ResourceRef,
+                e.WithResourceRef],
             "rsc_order" when e.Attribute("first") is not null => [(string?)e.Attribute("first"),
                 (string?)e.Attribute("then")],
-            "rsc_ticket" when e.Attribute("rsc") is not null => [(string?)e.Attribute("rsc")],
-            _ => e.Elements("resource_set").Elements("resource_ref").Select(r => (string?)r.Attribute("id")),
+            "rsc_ticket" when e.Attribute("rsc") is not null => [e.ResourceRef],
+            _ => e.Elements("resource_set").Elements("resource_ref").Select(r => r.Id),
         };
         if ((string?)e.Attribute("node") is { } node && cib.Nodes().All(n => n.Uname != node))
         {
@@ -386,7 +386,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
             {
                 messages.Warning($"fencing_topology: resource {device} does not exist");
             }
-            else if ((string?)r.Attribute("class") != "stonith")
+            else if (r.AgentClass != "stonith")
             {
                 messages.Warning($"fencing_topology: {device} not a stonith resource");
             }

@@ -29,8 +29,8 @@ internal static class ConfigurationGraph
             (string? from, string? to, string style) = c.Name.LocalName switch
             {
                 "rsc_order" => ((string?)c.Attribute("first"), (string?)c.Attribute("then"), "solid"),
-                "rsc_colocation" => ((string?)c.Attribute("rsc"), (string?)c.Attribute("with-rsc"), "dashed"),
-                "rsc_location" => ((string?)c.Attribute("rsc"), (string?)c.Attribute("node"), "bold"),
+                "rsc_colocation" => (c.ResourceRef, c.WithResourceRef, "dashed"),
+                "rsc_location" => (c.ResourceRef, (string?)c.Attribute("node"), "bold"),
                 _ => (null, null, ""),
             };
             if (from is not null && to is not null)

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Shell.Configure;
 
@@ -38,7 +39,7 @@ public sealed partial class ConfigureSession
             return false;
         }
 
-        string id = Free("template-" + ((string?)primitives[0].Attribute("type"))!.ToLowerInvariant());
+        string id = Free("template-" + primitives[0].TypeAttribute!.ToLowerInvariant());
         SectionOf("resources").Add(new XElement("template", new XAttribute("id", id), primitives[0].Attribute("class"),
             primitives[0].Attribute("provider"), primitives[0].Attribute("type")));
         foreach (XElement p in primitives)

@@ -92,7 +92,7 @@ public sealed partial class ConfigureSession
     private void RemoveHanging(string id)
     {
         foreach (XElement p in (_cib.Section("resources")?.Descendants("primitive") ?? [])
-            .Where(p => (string?)p.Attribute("template") == id).ToList())
+            .Where(p => p.TemplateRef == id).ToList())
         {
             Hanging(p);
         }
@@ -101,7 +101,7 @@ public sealed partial class ConfigureSession
         {
             bool named = c.Attributes().Any(a => a.Name.LocalName is "rsc" or "with-rsc" or "first" or "then"
                 && a.Value == id);
-            List<XElement> refs = [.. c.Descendants("resource_ref").Where(r => (string?)r.Attribute("id") == id)];
+            List<XElement> refs = [.. c.Descendants("resource_ref").Where(r => r.Id == id)];
             foreach (XElement r in refs)
             {
                 XElement set = r.Parent!;
@@ -126,7 +126,7 @@ public sealed partial class ConfigureSession
 
         foreach (XElement tag in (_cib.Section("tags")?.Elements("tag") ?? []).ToList())
         {
-            tag.Elements("obj_ref").Where(r => (string?)r.Attribute("id") == id).Remove();
+            tag.Elements("obj_ref").Where(r => r.Id == id).Remove();
             if (!tag.HasElements)
             {
                 Hanging(tag);
@@ -159,9 +159,9 @@ public sealed partial class ConfigureSession
             return;
         }
 
-        constraint.SetAttributeValue(first, (string?)refs[0].Attribute("id"));
+        constraint.SetAttributeValue(first, refs[0].Id);
         constraint.SetAttributeValue(firstRole, (string?)refs[0].Parent!.Attribute(role));
-        constraint.SetAttributeValue(then, (string?)refs[1].Attribute("id"));
+        constraint.SetAttributeValue(then, refs[1].Id);
         constraint.SetAttributeValue(thenRole, (string?)refs[1].Parent!.Attribute(role));
         constraint.Elements("resource_set").Remove();
     }
@@ -193,7 +193,7 @@ public sealed partial class ConfigureSession
         }
 
         HashSet<string> running = Running();
-        if (e.DescendantsAndSelf("primitive").Any(p => running.Contains((string?)p.Attribute("id") ?? "")))
+        if (e.DescendantsAndSelf("primitive").Any(p => running.Contains(p.Id ?? "")))
         {
             _messages.Error($"cannot rename a running resource ({old})");
             return false;
@@ -216,13 +216,13 @@ public sealed partial class ConfigureSession
 
         Renamed(old, name);
         foreach (XElement r in (_cib.Section("tags")?.Descendants("obj_ref") ?? []).Where(r =>
-            (string?)r.Attribute("id") == old))
+            r.Id == old))
         {
             r.SetAttributeValue("id", name);
         }
 
         foreach (XElement p in (_cib.Section("resources")?.Descendants("primitive") ?? []).Where(p =>
-            (string?)p.Attribute("template") == old))
+            p.TemplateRef == old))
         {
             p.SetAttributeValue("template", name);
         }
@@ -234,7 +234,7 @@ public sealed partial class ConfigureSession
     private void Renamed(string old, string name)
     {
         foreach (XAttribute mark in SectionOf("resources").Descendants("meta_attributes").Elements("nvpair")
-            .Where(static p => (string?)p.Attribute("name") == ServiceChecks.MetaAttribute).Attributes("value"))
+            .Where(static p => p.NameAttribute == ServiceChecks.MetaAttribute).Attributes("value"))
         {
             if (ServiceChecks.NamesIn(mark.Value).Contains(old))
             {
@@ -252,7 +252,7 @@ public sealed partial class ConfigureSession
                 changed = true;
             }
 
-            foreach (XElement r in c.Descendants("resource_ref").Where(r => (string?)r.Attribute("id") == old))
+            foreach (XElement r in c.Descendants("resource_ref").Where(r => r.Id == old))
             {
                 r.SetAttributeValue("id", name);
                 changed = true;
@@ -260,7 +260,7 @@ public sealed partial class ConfigureSession
 
             if (changed)
             {
-                _messages.Info($"modified {KeywordOf(c)}:{(string?)c.Attribute("id")} from {old} to {name}");
+                _messages.Info($"modified {KeywordOf(c)}:{c.Id} from {old} to {name}");
             }
         }
     }
@@ -283,7 +283,7 @@ public sealed partial class ConfigureSession
             return false;
         }
 
-        XElement? member = group.Elements("primitive").FirstOrDefault(p => (string?)p.Attribute("id") == a[2]);
+        XElement? member = group.Elements("primitive").FirstOrDefault(p => p.Id == a[2]);
         if (a[1] == "remove")
         {
             if (member is null)
@@ -333,7 +333,7 @@ public sealed partial class ConfigureSession
         if (a.Count > 3)
         {
             beside = a.Count == 5 && a[3] is "before" or "after"
-                ? group.Elements("primitive").FirstOrDefault(p => (string?)p.Attribute("id") == a[4])
+                ? group.Elements("primitive").FirstOrDefault(p => p.Id == a[4])
                 : null;
             if (beside is null)
             {
@@ -393,9 +393,9 @@ public sealed partial class ConfigureSession
             }
 
             XElement operations = Child(e, "operations");
-            if (operations.Elements("op").Any(o => (string?)o.Attribute("name") == "monitor"
-                && (string?)o.Attribute("interval") == times[0]
-                && (rsc.Length == 1 || (string?)o.Attribute("role") == rsc[1])))
+            if (operations.Elements("op").Any(o => o.NameAttribute == "monitor"
+                && o.Interval == times[0]
+                && (rsc.Length == 1 || o.Role == rsc[1])))
             {
                 _messages.Error($"{rsc[0]} already has a monitor op with interval {times[0]}");
                 return false;
@@ -437,8 +437,8 @@ public sealed partial class ConfigureSession
                 continue;
             }
 
-            string agent = (string?)e.Attribute("class") + ":" + (e.Attribute("provider") is { } p ? p.Value + ":"
-                : "") + (string?)e.Attribute("type");
+            string agent = e.AgentClass + ":" + (e.Attribute("provider") is { } p ? p.Value + ":"
+                : "") + e.TypeAttribute;
             AgentDescription? d = AgentDescription.Parse(_services.Agents.MetaData(agent));
             if (d is null)
             {
@@ -449,15 +449,15 @@ public sealed partial class ConfigureSession
 
             XElement operations = Child(e, "operations");
             foreach (XElement op in operations.Elements("op").Where(o =>
-                (string?)o.Attribute("name") is "start" or "stop" or "monitor"))
+                o.NameAttribute is "start" or "stop" or "monitor"))
             {
                 op.SetAttributeValue("timeout", d.Actions.FirstOrDefault(a =>
-                    a.Name == (string?)op.Attribute("name"))?.Timeout ?? (string?)op.Attribute("timeout"));
+                    a.Name == op.NameAttribute)?.Timeout ?? (string?)op.Attribute("timeout"));
             }
 
             foreach (string name in (string[])["start", "stop"])
             {
-                if (operations.Elements("op").All(o => (string?)o.Attribute("name") != name)
+                if (operations.Elements("op").All(o => o.NameAttribute != name)
                     && d.Actions.FirstOrDefault(a => a.Name == name)?.Timeout is { } timeout)
                 {
                     operations.Add(new XElement("op", new XAttribute("name", name), new XAttribute("timeout", timeout),
@@ -491,7 +491,7 @@ public sealed partial class ConfigureSession
             XElement? pair = e.Elements().Where(s =>
                 s.Name.LocalName is "instance_attributes" or "meta_attributes" or "utilization")
                 .Elements("nvpair").Concat(e.Elements("nvpair")).FirstOrDefault(p =>
-                    (string?)p.Attribute("name") == parts[1]);
+                    p.NameAttribute == parts[1]);
             if (pair is null)
             {
                 _messages.Error($"configure.set: Attribute not found: {path}");
@@ -503,8 +503,8 @@ public sealed partial class ConfigureSession
         }
 
         List<XElement> ops = [.. e.Elements("operations").Elements("op").Where(o =>
-            (string?)o.Attribute("name") == parts[1]
-            && (parts.Length < 4 || (string?)o.Attribute("interval") == parts[2]))];
+            o.NameAttribute == parts[1]
+            && (parts.Length < 4 || o.Interval == parts[2]))];
         if (ops.Count > 1)
         {
             _messages.Error($"configure.set: Should specify interval of {parts[1]}");

@@ -115,7 +115,7 @@ public sealed partial class ConfigureSession
         });
         return copy;
 
-        bool IsHidden(XElement pair) => (string?)pair.Attribute("name") is { } name
+        bool IsHidden(XElement pair) => pair.NameAttribute is { } name
             && pair.Attribute("value") is not null
             && names.Any(n => FileSystemName.MatchesSimpleExpression(n, name, ignoreCase: false));
     }
@@ -279,8 +279,8 @@ public sealed partial class ConfigureSession
     private static bool IsRelated(XElement e, string id) => IdOf(e) == id
         || e.Attributes().Any(a => a.Name.LocalName is "rsc" or "with-rsc" or "first" or "then" && a.Value == id)
         || e.Descendants().Any(d => d.Name.LocalName is "resource_ref" or "obj_ref" or "primitive"
-            && (string?)d.Attribute("id") == id)
-        || (e.Name.LocalName is "primitive" or "template" && (id == Agent(e) || id == (string?)e.Attribute("type")));
+            && d.Id == id)
+        || (e.Name.LocalName is "primitive" or "template" && (id == Agent(e) || id == e.TypeAttribute));
 
     /// <summary>A member is shown in the whole that it is part of.</summary>
     private static XElement UnitOf(XElement e) => e.AncestorsAndSelf()

@@ -139,7 +139,7 @@ public sealed partial class ConfigureSession
                 return true;
         }
 
-        string id = (string?)e.Attribute("id") ?? "";
+        string id = e.Id ?? "";
         if (!CibDocument.IsId(id))
         {
             if (id.Length > 0)
@@ -188,7 +188,7 @@ public sealed partial class ConfigureSession
             int sides = c.Attributes().Count(a => a.Name.LocalName is "rsc" or "with-rsc" or "first" or "then"
                 && a.Value == id);
             List<XElement> again = [.. c.Descendants("resource_ref")
-                .Where(r => (string?)r.Attribute("id") == id).SkipLast(1)];
+                .Where(r => r.Id == id).SkipLast(1)];
             foreach (XElement r in again)
             {
                 (r.Parent!.Elements().Count() == 1 ? r.Parent : r).Remove();
@@ -215,13 +215,13 @@ public sealed partial class ConfigureSession
     /// <summary>Puts the primitives and groups that a container names in place of their references.</summary>
     private bool Adopt(XElement e, string word, XElement? current = null)
     {
-        string id = (string?)e.Attribute("id") ?? "";
+        string id = e.Id ?? "";
         List<XElement> references = [.. e.Elements(CrmParser.Reference)];
         var children = new List<XElement>();
         int named = references.Count;
-        foreach (XElement missing in references.Where(r => Resource((string?)r.Attribute("id") ?? "") is null).ToList())
+        foreach (XElement missing in references.Where(r => Resource(r.Id ?? "") is null).ToList())
         {
-            _messages.Error($"{id} refers to missing object {(string?)missing.Attribute("id")}");
+            _messages.Error($"{id} refers to missing object {missing.Id}");
             missing.Remove();
             references.Remove(missing);
         }
@@ -237,7 +237,7 @@ public sealed partial class ConfigureSession
 
         foreach (XElement r in references)
         {
-            string child = (string?)r.Attribute("id") ?? "";
+            string child = r.Id ?? "";
             XElement found = Resource(child)!;
 
             if (found.Name.LocalName is "clone" or "master" && e.Name.LocalName is "clone" or "master")
@@ -249,7 +249,7 @@ public sealed partial class ConfigureSession
             if (parent is not null && parent.Name != "resources" && parent != current)
             {
                 _messages.Error($"Cannot create {word}:{id}: Child {found.Name}:{child} already in "
-                    + $"{KeywordOf(parent)}:{(string?)parent.Attribute("id")}");
+                    + $"{KeywordOf(parent)}:{parent.Id}");
                 return false;
             }
 
@@ -292,15 +292,15 @@ public sealed partial class ConfigureSession
     /// <summary>A command adds to what a node has; a text that is loaded tells all of it.</summary>
     private bool PutNode(XElement e, bool update)
     {
-        string uname = (string?)e.Attribute("uname") ?? "";
+        string uname = e.NodeName ?? "";
         XElement nodes = SectionOf("nodes");
-        XElement? old = nodes.Elements("node").FirstOrDefault(n => (string?)n.Attribute("uname") == uname);
+        XElement? old = nodes.Elements("node").FirstOrDefault(n => n.NodeName == uname);
         if (old is null && nodes.Elements("node").FirstOrDefault(n =>
-            (string?)n.Attribute("id") == (string?)e.Attribute("id")) is { } same)
+            n.Id == e.Id) is { } same)
         {
             // The id tells which one is meant: the name that a node has is its own.
             old = same;
-            e.SetAttributeValue("uname", (string?)old.Attribute("uname"));
+            e.SetAttributeValue("uname", old.NodeName);
         }
 
         if (old is null)
@@ -354,13 +354,13 @@ public sealed partial class ConfigureSession
 
     private static void KeepIds(XElement was, XElement set)
     {
-        set.SetAttributeValue("id", (string?)was.Attribute("id"));
+        set.SetAttributeValue("id", was.Id);
         foreach (XElement pair in set.Elements("nvpair"))
         {
-            string name = (string?)pair.Attribute("name") ?? "";
-            pair.SetAttributeValue("id", (string?)was.Elements("nvpair").FirstOrDefault(p =>
-                (string?)p.Attribute("name") == name)?.Attribute("id")
-                ?? $"{(string?)was.Attribute("id")}-{name}");
+            string name = pair.NameAttribute ?? "";
+            pair.SetAttributeValue("id", was.Elements("nvpair").FirstOrDefault(p =>
+                p.NameAttribute == name)?.Id
+                ?? $"{was.Id}-{name}");
         }
     }
 
@@ -368,7 +368,7 @@ public sealed partial class ConfigureSession
     private static bool Merge(XElement section, XElement set)
     {
         XElement? old = section.Elements(set.Name).FirstOrDefault(s =>
-            (string?)s.Attribute("id") == (string?)set.Attribute("id"));
+            s.Id == set.Id);
         if (old is null)
         {
             // Of an option that is given twice the last value counts.
@@ -399,10 +399,10 @@ public sealed partial class ConfigureSession
         foreach (XElement pair in set.Elements("nvpair"))
         {
             XElement? same = old.Elements("nvpair").FirstOrDefault(p =>
-                (string?)p.Attribute("name") == (string?)pair.Attribute("name"));
+                p.NameAttribute == pair.NameAttribute);
             if (same is not null)
             {
-                same.SetAttributeValue("value", (string?)pair.Attribute("value"));
+                same.SetAttributeValue("value", pair.ValueAttribute);
             }
             else
             {
@@ -477,9 +477,9 @@ public sealed partial class ConfigureSession
 
     internal static string IdOf(XElement e) => e.Name.LocalName switch
     {
-        "node" => (string?)e.Attribute("uname") ?? "",
+        "node" => e.NodeName ?? "",
         "fencing-topology" => "fencing_topology",
-        _ => (string?)e.Attribute("id") ?? "",
+        _ => e.Id ?? "",
     };
 
     /// <summary>A node and a resource may have the same name.</summary>

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Shell.Configure;
 
@@ -55,7 +56,7 @@ internal sealed class IdIndex
         };
         foreach (XElement e in elements)
         {
-            if ((string?)e.Attribute("id") is { } id)
+            if (e.Id is { } id)
             {
                 what(id, e);
             }

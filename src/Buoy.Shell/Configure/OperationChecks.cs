@@ -19,13 +19,13 @@ internal static class OperationChecks
     /// <returns>Function and text of each error.</returns>
     public static IEnumerable<(string From, string Text)> Find(XElement primitive, ClusterStatus status, bool fencing)
     {
-        string id = (string?)primitive.Attribute("id") ?? "";
+        string id = primitive.Id ?? "";
         bool online = status.Nodes.Any(n => n.Online);
         var seen = new Dictionary<(string Name, long Interval), string>();
         foreach (XElement op in primitive.Elements("operations").Elements("op"))
         {
-            string name = (string?)op.Attribute("name") ?? "", opId = (string?)op.Attribute("id") ?? "";
-            long interval = CibTime.Milliseconds((string?)op.Attribute("interval")) ?? 0;
+            string name = op.NameAttribute ?? "", opId = op.Id ?? "";
+            long interval = CibTime.Milliseconds(op.Interval) ?? 0;
             if (interval > 0 && Once.Contains(name))
             {
                 yield return ("is_recurring_history", $"Ignoring {opId} because {name} action cannot be recurring");
@@ -44,7 +44,7 @@ internal static class OperationChecks
                         + "'stop' because 'fence' is not valid when fencing is disabled");
                     break;
                 case "demote" when online && (name == "start" || (name == "monitor"
-                    && (string?)op.Attribute("role") is not ("Promoted" or "Master"))):
+                    && op.Role is not ("Promoted" or "Master"))):
                     yield return ("unpack_operation_on_fail", $"Resetting 'on-fail' for {id} {name} action to default "
                         + "value because 'demote' is not allowed for it");
                     break;

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Shell.Agents;
 using Buoy.Shell.Status;
 
@@ -64,6 +65,6 @@ internal sealed class ResourceTester(ConfigureSession session, InstalledAgents a
         ConfigureSession.Agent(primitive), action, ConfigureSession.IdOf(primitive), Parameters(primitive), timeout);
 
     private static Dictionary<string, string> Parameters(XElement e) => e.Elements("instance_attributes")
-        .Elements("nvpair").DistinctBy(p => (string?)p.Attribute("name"))
-        .ToDictionary(p => (string?)p.Attribute("name") ?? "", p => (string?)p.Attribute("value") ?? "");
+        .Elements("nvpair").DistinctBy(p => p.NameAttribute)
+        .ToDictionary(p => p.NameAttribute ?? "", p => p.ValueAttribute ?? "");
 }

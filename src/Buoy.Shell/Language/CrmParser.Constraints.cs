@@ -157,8 +157,8 @@ public sealed partial class CrmParser
         if (!_setsMeant && sets is [{ } only] && only.Elements().Count() == 1
             && only.Attribute("sequential") is null)
         {
-            Attributes(e, ("rsc", (string)only.Elements().First().Attribute("id")!), ("rsc-role",
-                (string?)only.Attribute("role")));
+            Attributes(e, ("rsc", only.Elements().First().Id!), ("rsc-role",
+                only.Role));
         }
         else
         {
@@ -195,7 +195,7 @@ public sealed partial class CrmParser
         }
 
         var all = sets.SelectMany(s => s.Elements().Select(r =>
-            (Id: (string)r.Attribute("id")!, Role: (string?)s.Attribute("role")
+            (Id: r.Id!, Role: s.Role
                 ?? (string?)s.Attribute("action")))).ToList();
         return all.Count == 2 ? (all[0], all[1]) : null;
     }

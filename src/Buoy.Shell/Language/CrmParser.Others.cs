@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Shell.Language;
 
@@ -34,9 +35,9 @@ public sealed partial class CrmParser
         }
 
         _words.End();
-        if (set.Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("value") == "") is { } empty)
+        if (set.Elements("nvpair").FirstOrDefault(p => p.ValueAttribute == "") is { } empty)
         {
-            throw _words.Error($"Empty value for {(string?)empty.Attribute("name")} is not allowed", null);
+            throw _words.Error($"Empty value for {empty.NameAttribute} is not allowed", null);
         }
 
         return set;
@@ -306,7 +307,7 @@ public sealed partial class CrmParser
                 {
                     string name = _words.Take();
                     which.Add(new XElement("attribute", new XAttribute("name", name),
-                        new XAttribute("id", _ids.Make((string)e.Attribute("id")!))));
+                        new XAttribute("id", _ids.Make(e.Id!))));
                 }
 
                 if (!_words.Try("}"))

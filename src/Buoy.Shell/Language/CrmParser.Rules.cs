@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Shell.Language;
 
@@ -69,10 +70,10 @@ public sealed partial class CrmParser
         foreach (XElement e in expressions)
         {
             rule.Add(e);
-            e.SetAttributeValue("id", _ids.Make($"{(string?)rule.Attribute("id")}-expression"));
+            e.SetAttributeValue("id", _ids.Make($"{rule.Id}-expression"));
             foreach (XElement sub in e.Elements())
             {
-                sub.SetAttributeValue("id", _ids.Make($"{(string?)e.Attribute("id")}-{sub.Name}"));
+                sub.SetAttributeValue("id", _ids.Make($"{e.Id}-{sub.Name}"));
             }
         }
     }

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Shell.Language;
 
@@ -161,9 +162,9 @@ public sealed partial class CrmParser
             op.SetAttributeValue("interval", "0");
         }
 
-        string set = (string?)op.Parent!.Attribute("id") ?? id;
-        string opId = (string?)op.Attribute("id")
-            ?? _ids.Make($"{set}-{(string?)op.Attribute("name")}-{(string?)op.Attribute("interval")}");
+        string set = op.Parent!.Id ?? id;
+        string opId = op.Id
+            ?? _ids.Make($"{set}-{op.NameAttribute}-{op.Interval}");
         op.SetAttributeValue("id", opId);
         if (parameters.Count > 0)
         {
@@ -304,7 +305,7 @@ public sealed partial class CrmParser
             Pairs(mapping);
             if (mapping.Attribute("id") is null)
             {
-                string bundle = (string?)parent.Parent!.Attribute("id") ?? "";
+                string bundle = parent.Parent!.Id ?? "";
                 int n = 0;
                 while (_context.IsUsed($"{bundle}-{n}") || !_ids.TryTake($"{bundle}-{n}"))
                 {
@@ -390,7 +391,7 @@ public sealed partial class CrmParser
         set.SetAttributeValue("id", given is null ? _ids.Make(wish) : _ids.Take(given));
         while (_words.Current is "rule")
         {
-            Rule(set, (string)set.Attribute("id")!);
+            Rule(set, set.Id!);
         }
 
         while (_words.Current is { } word)
@@ -428,7 +429,7 @@ public sealed partial class CrmParser
         var pair = new XElement("nvpair", new XAttribute("name", named.Length > 0 ? named[^1] : name));
         pair.SetAttributeValue("value", value);
         pair.SetAttributeValue("id", named.Length > 0 ? _ids.Take(named[0])
-            : _ids.Make($"{(string?)set.Attribute("id")}-{name}"));
+            : _ids.Make($"{set.Id}-{name}"));
         return pair;
     }
 

@@ -549,7 +549,7 @@ public static class CrmPrinter
 
     private static bool IsResource(XElement e) => e.Name.LocalName is "primitive" or "group" or CrmParser.Reference;
 
-    private static string Id(XElement e) => (string?)e.Attribute("id") ?? "";
+    private static string Id(XElement e) => e.Id ?? "";
 
     private static string? Get(XElement e, string name) => (string?)e.Attribute(name);
 

@@ -83,7 +83,7 @@ internal sealed class Completer(Crm crm)
     private IEnumerable<Candidate> Resources(params string[] kinds) => (Cib.Section("resources")?.Descendants() ?? [])
         .Where(e => kinds.Length > 0 ? kinds.Contains(e.Name.LocalName)
             : e.Name.LocalName is "primitive" or "group" or "clone" or "master" or "bundle")
-        .Select(e => new Candidate((string?)e.Attribute("id") ?? "", e.Name.LocalName));
+        .Select(e => new Candidate(e.Id ?? "", e.Name.LocalName));
 
     private IEnumerable<Candidate> Nodes() => Cib.Nodes().Select(n => new Candidate(n.Uname, "node"));
 

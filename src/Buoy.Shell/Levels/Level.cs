@@ -112,7 +112,7 @@ internal abstract class Level(Crm crm)
         Crm.Messages.Error($"Resource not found: {id}");
         return Hint(id, (cib.Section("resources")?.Descendants() ?? [])
             .Where(static r => r.Name.LocalName is "primitive" or "group" or "clone" or "master" or "bundle")
-            .Select(static r => (string?)r.Attribute("id") ?? ""));
+            .Select(static r => r.Id ?? ""));
     }
 
     /// <summary>Says that there is no such node, and which may have been meant.</summary>

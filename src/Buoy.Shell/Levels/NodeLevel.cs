@@ -81,7 +81,7 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
     private bool ClearState(string node)
     {
         CibDocument cib = Crm.Source.Query();
-        string id = (string)CibEdits.Node(cib, node).Attribute("id")!;
+        string id = CibEdits.Node(cib, node).Id!;
         if (Crm.Services.Status(cib, Crm.Services.Now()).Nodes.Any(n => n.Name == node && n.Online))
         {
             Crm.Messages.Error($"node.clearstate: {node} is online");
@@ -167,24 +167,24 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
         CibDocument cib = Crm.Source.Query();
         IStatusView view = Crm.Services.Status(cib, Crm.Services.Now());
         var nodes = cib.Section("nodes")?.Elements("node").ToList() ?? [];
-        if (a.Count > 0 && nodes.All(n => (string?)n.Attribute("uname") != a[0]))
+        if (a.Count > 0 && nodes.All(n => n.NodeName != a[0]))
         {
             Crm.Messages.Error($"node.show: {a[0]}: no such node");
             return false;
         }
 
-        foreach (XElement n in nodes.Where(n => a.Count == 0 || (string?)n.Attribute("uname") == a[0]))
+        foreach (XElement n in nodes.Where(n => a.Count == 0 || n.NodeName == a[0]))
         {
-            string uname = (string?)n.Attribute("uname") ?? "";
+            string uname = n.NodeName ?? "";
             NodeView? v = view.Nodes.FirstOrDefault(x => x.Name == uname);
             bool seen = cib.Root.Element("status")?.Elements("node_state").Any(s =>
-                (string?)s.Attribute("uname") == uname) ?? false;
+                s.NodeName == uname) ?? false;
             string offline = v is { Online: false } && seen && !v.Pending ? "(offline)" : "";
-            Crm.Output.Write($"{uname}({(string?)n.Attribute("id")}): "
-                + $"{(string?)n.Attribute("type") ?? "member"}{offline}\n");
+            Crm.Output.Write($"{uname}({n.Id}): "
+                + $"{n.TypeAttribute ?? "member"}{offline}\n");
             foreach (XElement p in n.Elements("instance_attributes").Elements("nvpair"))
             {
-                Crm.Output.Write($"\t{(string?)p.Attribute("name")}={(string?)p.Attribute("value")}\n");
+                Crm.Output.Write($"\t{p.NameAttribute}={p.ValueAttribute}\n");
             }
         }
 
@@ -230,7 +230,7 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
                     if (Edits.SetTransient(node, name, null))
                     {
                         Crm.Output.Write($"Deleted {scope} attribute: "
-                            + $"id=status-{(string?)CibEdits.Node(cib, node).Attribute("id")}-{name} name={name}\n");
+                            + $"id=status-{CibEdits.Node(cib, node).Id}-{name} name={name}\n");
                     }
                 }
                 else if (Edits.DeleteNodeAttribute(node, name, utilization) is { } id)

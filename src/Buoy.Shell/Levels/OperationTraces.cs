@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Shell.Levels;
 
@@ -10,9 +11,9 @@ internal static class OperationTraces
     {
         name = name == "probe" ? "monitor" : name;
         IEnumerable<XElement> Named(string? wanted) => primitive.Elements("operations").Elements("op")
-            .Where(op => wanted is null || (string?)op.Attribute("name") == wanted);
+            .Where(op => wanted is null || op.NameAttribute == wanted);
         Named(name).Elements("instance_attributes").Elements("nvpair")
-            .Where(static p => (string?)p.Attribute("name") == "trace_ra").Remove();
+            .Where(static p => p.NameAttribute == "trace_ra").Remove();
         Named(name).Elements("instance_attributes").Where(static s => !s.HasElements && s.Attribute("id") is not null)
             .Remove();
         if (!isOn)

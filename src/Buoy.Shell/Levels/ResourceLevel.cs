@@ -125,7 +125,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
     }
 
     private static IEnumerable<string> Tagged(CibDocument cib, string tag) =>
-        cib.Root.Descendants("tag").Where(t => (string?)t.Attribute("id") == tag).Elements("obj_ref").Attributes("id")
+        cib.Root.Descendants("tag").Where(t => t.Id == tag).Elements("obj_ref").Attributes("id")
             .Select(static id => id.Value);
 
     private bool Role(string rsc, string role) => Attribute(rsc, "target-role", role);
@@ -143,8 +143,8 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
         XElement e = CibEdits.Resource(Crm.Source.Query(), rsc)!;
         bool promotable = e.AncestorsAndSelf().Any(x => x.Name == "master" || (x.Name == "clone"
             && CibBoolean.IsTrue(
-            (string?)x.Elements("meta_attributes").Elements("nvpair").FirstOrDefault(p =>
-                (string?)p.Attribute("name") == "promotable")?.Attribute("value"))));
+            x.Elements("meta_attributes").Elements("nvpair").FirstOrDefault(p =>
+                p.NameAttribute == "promotable")?.ValueAttribute)));
         if (!promotable)
         {
             Crm.Messages.Error($"{rsc} is not a promotable resource");
@@ -174,7 +174,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
     }
 
     private bool IsBalancer(string rsc) => CibEdits.Resource(Crm.Source.Query(), rsc) is { } r
-        && (string?)r.Attribute("type") == "haproxy" && (string?)r.Attribute("provider") == "heartbeat";
+        && r.TypeAttribute == "haproxy" && r.AgentProvider == "heartbeat";
 
     private bool Restart(IReadOnlyList<string> ids)
     {

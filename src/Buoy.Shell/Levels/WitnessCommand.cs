@@ -72,7 +72,7 @@ internal sealed class WitnessCommand(Crm crm)
     {
         // Many clusters have the name that their package gave them.
         var nodes = cib.Root.Elements("configuration").Elements("nodes").Elements("node")
-            .Select(static n => (string?)n.Attribute("uname")).Order(StringComparer.Ordinal);
+            .Select(static n => n.NodeName).Order(StringComparer.Ordinal);
         var floating = new CibResources(cib.Root).Primitives.SelectMany(static p => p.Addresses);
         LeaseAccess lease;
         try

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Metrics;
 using Buoy.Service;
@@ -303,7 +304,8 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             }
 
             to.Add(ResourceFailed,
-                Number(r.Exists(static i => i.Failed) || view.Failures.Any(f => f.Resource.Split(':')[0] == id)), id);
+                Number(r.Exists(static i => i.Failed)
+                    || view.Failures.Any(f => ResourceIds.WithoutInstance(f.Resource) == id)), id);
         }
 
         foreach (var (node, resource, count) in model.FailCounts)

@@ -71,7 +71,7 @@ internal static class NewerStatusXml
                     break;
                 case "ticket":
                     e.SetAttributeValue("granted", (string?)cib.Section("status")?.Elements("tickets").Elements()
-                        .FirstOrDefault(t => (string?)t.Attribute("id") == (string?)e.Attribute("id"))
+                        .FirstOrDefault(t => t.Id == e.Id)
                         ?.Attribute("granted"));
                     break;
             }

@@ -162,7 +162,7 @@ public static class StatusPrinter
     public static (string Count, DateTimeOffset? Last) FailCount(CibDocument cib, string node, string resource)
     {
         XElement? state = cib.Root.Element("status")?.Elements("node_state").FirstOrDefault(s =>
-            (string?)s.Attribute("uname") == node);
+            s.NodeName == node);
         // Before 3.0.13 counts stood for whole resources; newer ones name the operation after a #.
         bool perOperation = !System.Version.TryParse((string?)cib.Root.Attribute("crm_feature_set"), out var set)
             || set >= new System.Version(3, 0, 13);
@@ -171,7 +171,7 @@ public static class StatusPrinter
         DateTimeOffset? last = null;
         foreach (XElement p in state?.Element("transient_attributes")?.Descendants("nvpair") ?? [])
         {
-            string name = (string?)p.Attribute("name") ?? "", value = (string?)p.Attribute("value") ?? "";
+            string name = p.NameAttribute ?? "", value = p.ValueAttribute ?? "";
             if (Matches(name, "fail-count-" + resource))
             {
                 infinity |= value == "INFINITY";
@@ -202,7 +202,7 @@ public static class StatusPrinter
     public static string Threshold(CibDocument cib, string resource)
     {
         XElement? e = cib.Section("resources")?.Descendants().FirstOrDefault(x =>
-            (string?)x.Attribute("id") == resource);
+            x.Id == resource);
         string? value = null;
         for (; e is not null && value is null && e.Name != "resources"; e = e.Parent)
         {
@@ -212,7 +212,7 @@ public static class StatusPrinter
         value ??= cib.Section("rsc_defaults") is { } d ? Meta(d) : null;
         return value is null or "INFINITY" ? "1000000" : value;
 
-        static string? Meta(XElement x) => (string?)x.Elements("meta_attributes").Elements("nvpair")
-            .FirstOrDefault(p => (string?)p.Attribute("name") == "migration-threshold")?.Attribute("value");
+        static string? Meta(XElement x) => x.Elements("meta_attributes").Elements("nvpair")
+            .FirstOrDefault(p => p.NameAttribute == "migration-threshold")?.ValueAttribute;
     }
 }

@@ -90,17 +90,17 @@ public sealed class StatusReport
     /// <summary>Constraints that keep a resource off a node.</summary>
     public IEnumerable<(string Id, string Resource, string Node, bool Promoted)> Bans() =>
         (_cib.Section("constraints")?.Elements("rsc_location") ?? [])
-            .Where(l => (string?)l.Attribute("score") == "-INFINITY" && l.Attribute("node") is not null
-                && (_only is null || _only.Contains((string?)l.Attribute("rsc") ?? ""))
-                && ((string?)l.Attribute("id") ?? "").StartsWith(_options.BanPrefix, StringComparison.Ordinal))
-            .Select(l => ((string?)l.Attribute("id") ?? "", (string?)l.Attribute("rsc") ?? "",
-                (string)l.Attribute("node")!, (string?)l.Attribute("role") is "Promoted" or "Master"));
+            .Where(l => l.Score == "-INFINITY" && l.Attribute("node") is not null
+                && (_only is null || _only.Contains(l.ResourceRef ?? ""))
+                && (l.Id ?? "").StartsWith(_options.BanPrefix, StringComparison.Ordinal))
+            .Select(l => (l.Id ?? "", l.ResourceRef ?? "",
+                (string)l.Attribute("node")!, l.Role is "Promoted" or "Master"));
 
     /// <summary>A name, or the names that a tag of this name stands for.</summary>
     private static HashSet<string> Tagged(CibDocument cib, string name)
     {
-        XElement? tag = cib.Section("tags")?.Elements("tag").FirstOrDefault(t => (string?)t.Attribute("id") == name);
-        return tag is null ? [name] : [.. tag.Elements("obj_ref").Select(r => (string?)r.Attribute("id") ?? "")];
+        XElement? tag = cib.Section("tags")?.Elements("tag").FirstOrDefault(t => t.Id == name);
+        return tag is null ? [name] : [.. tag.Elements("obj_ref").Select(r => r.Id ?? "")];
     }
 
     private List<string> Summary()
@@ -343,7 +343,7 @@ public sealed class StatusReport
     private int? Connectivity(string name)
     {
         foreach (XElement p in (_cib.Section("resources")?.Descendants("primitive") ?? [])
-            .Where(p => (string?)p.Attribute("type") == "ping"))
+            .Where(p => p.TypeAttribute == "ping"))
         {
             if ((ResourceQueries.Effective(_cib, p, "param", "name") ?? "pingd") == name)
             {
@@ -435,7 +435,7 @@ public sealed class StatusReport
     public static IEnumerable<(string Id, bool Granted, bool Standby, DateTimeOffset? Last)> TicketStates(
         CibDocument cib) =>
         (cib.Section("status")?.Elements("tickets").Elements("ticket_state") ?? []).Select(t =>
-            ((string?)t.Attribute("id") ?? "", CibBoolean.IsTrue((string?)t.Attribute("granted")),
+            (t.Id ?? "", CibBoolean.IsTrue((string?)t.Attribute("granted")),
                 CibBoolean.IsTrue((string?)t.Attribute("standby")),
                 long.TryParse((string?)t.Attribute("last-granted"), out long n)
                     ? CibTime.FromUnix(n) : (DateTimeOffset?)null))

@@ -42,7 +42,7 @@ public static class StatusXml
             if (options.GroupByNode)
             {
                 HashSet<string> whole = [.. view.Resources.Where(r => r.IsFullyActive).Select(r => r.Id)];
-                resources.Elements().Where(r => whole.Contains((string?)r.Attribute("id") ?? "")).Remove();
+                resources.Elements().Where(r => whole.Contains(r.Id ?? "")).Remove();
             }
 
             yield return resources;

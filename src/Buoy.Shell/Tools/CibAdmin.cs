@@ -182,7 +182,7 @@ internal sealed class CibAdmin(ShellServices services)
         {
             XElement e = CibXml.Parse(text);
             output.Write(CibText.Format(new XElement("failed", new XElement("failed_update",
-                new XAttribute("id", (string?)e.Attribute("id") ?? ""), new XAttribute("object_type", e.Name.LocalName),
+                new XAttribute("id", e.Id ?? ""), new XAttribute("object_type", e.Name.LocalName),
                 new XAttribute("operation", "cib_create"), new XAttribute("reason", reason), e))));
         }
     }

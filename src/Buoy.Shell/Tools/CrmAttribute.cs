@@ -200,16 +200,16 @@ internal sealed class CrmAttribute(ShellServices services)
             XElement node = CibEdits.Node(c.Cib, t.Node);
             sets = t.Type == "nodes" ? node.Elements(t.Utilization ? "utilization" : "instance_attributes")
                 : (c.Cib.Section("status")?.Elements("node_state") ?? [])
-                    .Where(s => (string?)s.Attribute("id") == (string?)node.Attribute("id"))
+                    .Where(s => s.Id == node.Id)
                     .Elements("transient_attributes").Elements("instance_attributes");
         }
 
         string? set = c.Options.Value("set-name"), id = c.Options.Value("id");
         string? pattern = c.Options.Value("pattern");
-        return [.. sets.Where(s => set is null || (string?)s.Attribute("id") == set).Elements("nvpair").Where(x =>
-            (id is null || (string?)x.Attribute("id") == id)
-            && (t.Name is null || (string?)x.Attribute("name") == t.Name)
-            && (pattern is null || PosixRegex.Match(pattern, [(string?)x.Attribute("name") ?? ""]) is [not null]))];
+        return [.. sets.Where(s => set is null || s.Id == set).Elements("nvpair").Where(x =>
+            (id is null || x.Id == id)
+            && (t.Name is null || x.NameAttribute == t.Name)
+            && (pattern is null || PosixRegex.Match(pattern, [x.NameAttribute ?? ""]) is [not null]))];
     }
 
     private static int Query(ToolCall c, Target t)
@@ -224,7 +224,7 @@ internal sealed class CrmAttribute(ShellServices services)
 
         foreach (XElement p in pairs)
         {
-            Tell((string?)p.Attribute("name") ?? "", (string?)p.Attribute("value") ?? "");
+            Tell(p.NameAttribute ?? "", p.ValueAttribute ?? "");
         }
 
         if (pairs.Count > 0)
@@ -258,7 +258,7 @@ internal sealed class CrmAttribute(ShellServices services)
         {
             foreach (XElement p in Pairs(c, t))
             {
-                Set((string?)p.Attribute("name") ?? "");
+                Set(p.NameAttribute ?? "");
             }
 
             return ExitCode.Ok;
@@ -293,7 +293,7 @@ internal sealed class CrmAttribute(ShellServices services)
 
         foreach (XElement p in Pairs(c, t))
         {
-            string name = (string?)p.Attribute("name") ?? "", id = (string?)p.Attribute("id") ?? "";
+            string name = p.NameAttribute ?? "", id = p.Id ?? "";
             switch (t.Type)
             {
                 case Reboot:

@@ -86,7 +86,7 @@ internal sealed class CrmRule(ShellServices services)
 
     private static int Check(ToolCall c, CibDocument cib, string id, DateTimeOffset now)
     {
-        List<XElement> rules = [.. cib.Root.Descendants("rule").Where(r => (string?)r.Attribute("id") == id)];
+        List<XElement> rules = [.. cib.Root.Descendants("rule").Where(r => r.Id == id)];
         if (rules is not [var rule])
         {
             return Fail(rules.Count == 0 ? "Rule not found" : "More than one rule has this ID",
@@ -100,7 +100,7 @@ internal sealed class CrmRule(ShellServices services)
                 : "Rule has more than one date expression", ExitCode.Unimplemented);
         }
 
-        bool spec = (string?)when.Attribute("operation") == "date_spec";
+        bool spec = when.Operation == "date_spec";
         var status = ClusterStatus.Unpack(cib.Root, now);
         int code = RuleQuery.Holds(cib.Root, status, new XElement("rule", when)) ? ExitCode.Ok
             : IsPast(when, now) ? ExitCode.Expired : ExitCode.NotYet;

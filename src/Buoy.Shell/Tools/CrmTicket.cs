@@ -58,7 +58,7 @@ internal sealed class CrmTicket(ShellServices services)
             return c.Misused("Must supply a command");
         }
 
-        List<XElement> states = [.. States(c.Cib).Where(s => ticket is null || (string?)s.Attribute("id") == ticket)];
+        List<XElement> states = [.. States(c.Cib).Where(s => ticket is null || s.Id == ticket)];
         switch (command)
         {
             case "info" or "details" or "raw":
@@ -103,7 +103,7 @@ internal sealed class CrmTicket(ShellServices services)
 
         foreach (XElement s in states)
         {
-            string id = (string)s.Attribute("id")!;
+            string id = s.Id!;
             if (command == "raw")
             {
                 c.Out.Line(id);

@@ -125,7 +125,7 @@ internal sealed class NodeTools(ShellServices services)
             return ExitCode.Usage;
         }
 
-        string id = (string)CibEdits.Node(c.Cib, node).Attribute("id")!;
+        string id = CibEdits.Node(c.Cib, node).Id!;
         c.Source.Apply(
             [
                 new CibOperation(CibOperationKind.Delete, "nodes", Xml: $"<node id=\"{id}\"/>"),

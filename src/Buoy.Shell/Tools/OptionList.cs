@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Shell.Agents;
 
 namespace Buoy.Shell.Tools;
@@ -35,7 +36,7 @@ internal static class OptionList
         XElement list = DaemonMetadata.Describe(name, title, title, options);
         foreach (XElement parameter in list.Descendants("parameter"))
         {
-            bool generated = (string?)parameter.Attribute("name")
+            bool generated = parameter.NameAttribute
                 is "dc-version" or "cluster-infrastructure" or "have-watchdog";
             parameter.Add(new XAttribute("advanced", 0), new XAttribute("generated", generated ? 1 : 0));
         }

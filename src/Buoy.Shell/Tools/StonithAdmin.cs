@@ -290,10 +290,10 @@ internal sealed class StonithAdmin(ShellServices services)
     private (int Status, string Output, string Errors)? Device(string id, string action, ControlConnection connection)
     {
         var device = services.Source(connection).Query().Root.Descendants("primitive").FirstOrDefault(p =>
-            (string?)p.Attribute("id") == id && (string?)p.Attribute("class") == "stonith");
-        return device is null ? null : Call((string)device.Attribute("type")!, [("action", action), .. device
+            p.Id == id && p.AgentClass == "stonith");
+        return device is null ? null : Call(device.TypeAttribute!, [("action", action), .. device
             .Elements("instance_attributes").Elements("nvpair")
-            .Select(p => ((string?)p.Attribute("name") ?? "", (string?)p.Attribute("value") ?? ""))
+            .Select(p => (p.NameAttribute ?? "", p.ValueAttribute ?? ""))
             .Where(p => !p.Item1.StartsWith("pcmk_", StringComparison.Ordinal))]);
     }
 

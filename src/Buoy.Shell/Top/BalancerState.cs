@@ -57,7 +57,7 @@ public static class BalancerState
     private static IEnumerable<string> Sockets(CibDocument cib)
     {
         foreach (XElement p in (cib.Section("resources")?.Descendants("primitive") ?? [])
-            .Where(p => (string?)p.Attribute("type") == "haproxy"))
+            .Where(p => p.TypeAttribute == "haproxy"))
         {
             string file = ResourceQueries.Effective(cib, p, "param", "conffile") ?? Catalog.BuiltInAgents.BalancerFile;
             if (SocketOf(file) is { } socket)
@@ -66,7 +66,7 @@ public static class BalancerState
             }
 
             // The socket that the daemon gives each of its balancers is for root alone.
-            yield return Path.Combine(Control.ControlPaths.RunDirectory, $"balancer-{(string?)p.Attribute("id")}.sock");
+            yield return Path.Combine(Control.ControlPaths.RunDirectory, $"balancer-{p.Id}.sock");
         }
     }
 

@@ -73,7 +73,7 @@ internal static class NodeDescription
     {
         var configuration = new XElement(cib.Element("configuration")!);
         configuration.Elements("crm_config").Descendants("nvpair")
-            .Where(static p => Automatic.Contains((string?)p.Attribute("name"))).Remove();
+            .Where(static p => Automatic.Contains(p.NameAttribute)).Remove();
         configuration.Descendants()
             .Where(static e => !e.HasElements && e.Name.LocalName is "node" or "cluster_property_set").Remove();
         return Digest(configuration.Descendants().Select(static e => $"{e.Ancestors().Count()} {e.Name} "

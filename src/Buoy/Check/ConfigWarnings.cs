@@ -1,4 +1,5 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Cib;
 using Buoy.Linux;
 using Buoy.Membership.Configuration;
 using Buoy.Service;
@@ -220,13 +221,13 @@ internal static class ConfigWarnings
 
         foreach (var c in f.Cib.Section("constraints")?.Elements("rsc_colocation") ?? [])
         {
-            if (f.Resources.Find((string?)c.Attribute("rsc")) is { IsFloatingIp: true }
-                && (string?)c.Attribute("score") == "INFINITY"
+            if (f.Resources.Find(c.ResourceRef) is { IsFloatingIp: true }
+                && c.Score == "INFINITY"
                 // Buoy's own commands write it under this name, on purpose.
-                && (string?)c.Attribute("id") != $"{(string?)c.Attribute("rsc")}-with-haproxy")
+                && c.Id != $"{c.ResourceRef}-with-haproxy")
             {
-                yield return new ConfigWarning((string?)c.Attribute("id") ?? "colocation",
-                    $"{(string?)c.Attribute("rsc")} follows {(string?)c.Attribute("with-rsc")}, not the other way "
+                yield return new ConfigWarning(c.Id ?? "colocation",
+                    $"{c.ResourceRef} follows {c.WithResourceRef}, not the other way "
                         + $"round: if that cannot run, the floating IP stops",
                     "right for a load balancer; swap the two if the floating IP must stay");
             }

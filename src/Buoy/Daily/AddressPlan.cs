@@ -50,7 +50,7 @@ internal sealed class AddressPlan(XElement cib)
             .First(free => !ids.Exists(used => $"{used}-".StartsWith($"{free}-", StringComparison.Ordinal)));
         string[] dropped = ["ip", "iflabel", .. sharesSubnet ? length is null ? [] : OfSubnet[1..] : OfSubnet];
         var sets = model.Resource.Element.Elements("instance_attributes").Select(static s => new XElement(s)).ToList();
-        sets.Elements("nvpair").Where(p => dropped.Contains((string?)p.Attribute("name"))).Remove();
+        sets.Elements("nvpair").Where(p => dropped.Contains(p.NameAttribute)).Remove();
         var plain = sets.Find(static s => s.Element("rule") is null && s.Attribute("id-ref") is null)
             ?? throw Refusal($"{model.Id} has no plain parameters to copy. {ByHand}");
         plain.AddFirst(Pair("ip", $"{address}"), length is null ? null : Pair("cidr_netmask", length));
@@ -74,11 +74,11 @@ internal sealed class AddressPlan(XElement cib)
         var element = _model.Resources.Find(id)!.Element;
         var naming = _constraints.Elements().Where(c => c.DescendantsAndSelf().Attributes()
             .Any(a => a.Value == id && a.Name.LocalName is "rsc" or "with-rsc" or "first" or "then" or "id")).ToList();
-        bool PlacesOthers(XElement c) => c.Element("resource_set") is not null || (string?)c.Attribute("with-rsc") == id
+        bool PlacesOthers(XElement c) => c.Element("resource_set") is not null || c.WithResourceRef == id
             || (c.Name == "rsc_location" && _model.FloatingIps[id].Together.Count > 1);
         if ((element.Parent!.Name == "resources" ? naming.Find(PlacesOthers) : element.Parent) is { } obstacle)
         {
-            throw Refusal($"{id} decides where other resources run, through {(string?)obstacle.Attribute("id")}. "
+            throw Refusal($"{id} decides where other resources run, through {obstacle.Id}. "
                 + $"{ByHand}, or give it another address: crm resource param {id} set ip IP");
         }
 

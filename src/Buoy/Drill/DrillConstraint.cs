@@ -23,7 +23,7 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
 
     /// <summary>Whether another drill's constraint is in force.</summary>
     public static bool IsIn(CibDocument cib) => cib.Root.Descendants("date_expression").Any(static e =>
-        (string?)e.Attribute("id") == $"{Id}-end" && DateTimeOffset.TryParse(
+        e.Id == $"{Id}-end" && DateTimeOffset.TryParse(
             (string?)e.Attribute("end"), CultureInfo.InvariantCulture, out var end) && end > DateTimeOffset.Now);
 
     public static CibOperation[] Preferring(string resource, string node, TimeSpan lifetime, string score = "INFINITY")

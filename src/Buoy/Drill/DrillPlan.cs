@@ -24,7 +24,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
     public static DrillPlan Make(ClusterFacts facts, string? resource)
     {
         // A drill is the way to try a node again from which a move was taken back.
-        facts.Cib.Root.Elements("status").Descendants("nvpair").Where(static p => ((string?)p.Attribute("name"))?
+        facts.Cib.Root.Elements("status").Descendants("nvpair").Where(static p => p.NameAttribute?
             .StartsWith(NodeImpairment.NameOf("", NodeImpairment.Clients), StringComparison.Ordinal) == true).Remove();
         var overview = new ClusterOverview(facts, DateTimeOffset.Now);
         var summary = RequireFit(overview);

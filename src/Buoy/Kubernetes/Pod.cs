@@ -183,7 +183,7 @@ internal static class Pod
         string own = Convert.ToHexStringLower(SHA256.HashData(content)[..8]);
         daemon.Call(AttributeCommand.Update, null, ("name", attribute), ("value", own));
         var theirs = new LiveCibSource(daemon).Query().Root.Descendants("node_state").ToLookup(
-            static n => (string?)n.Attribute("uname"),
+            static n => n.NodeName,
             n => NodeImpairment.AttributesOf(n).GetValueOrDefault(attribute));
         ring = daemon.Membership();
         return [.. ring.Members.Where(m => m.Present && !m.Local && !theirs[m.Name].Contains(own))

@@ -129,7 +129,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
             && (!before.Values("on_active").SequenceEqual(p.Values("on_active")) || LosesAddress(before))))
         {
             var parameters = routes.Element.Elements("instance_attributes").ToList();
-            parameters.Elements("nvpair").Where(static p => (string?)p.Attribute("name") == "revision").Remove();
+            parameters.Elements("nvpair").Where(static p => p.NameAttribute == "revision").Remove();
 
             // A set with a rule holds for only some nodes.
             parameters.FindLast(static set => set.Element("rule") is null)?.Add(new XElement("nvpair",
@@ -140,9 +140,9 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
 
     private static IEnumerable<CibPrimitive> AddressesBeside(CibPrimitive routes, CibResources all) =>
         from colocation in all.Section.Ancestors("configuration").Descendants("rsc_colocation")
-        where routes.IsWithin((string?)colocation.Attribute("rsc"))
+        where routes.IsWithin(colocation.ResourceRef)
         from address in all.Primitives
-        where address.IsFloatingIp && address.IsWithin((string?)colocation.Attribute("with-rsc"))
+        where address.IsFloatingIp && address.IsWithin(colocation.WithResourceRef)
         select address;
 
     private static bool Restarts(CibPrimitive address, CibPrimitive changed) => BuiltInAgents.IpAddress.Parameters

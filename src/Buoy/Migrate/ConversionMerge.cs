@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Migrate;
 
@@ -68,10 +69,10 @@ internal sealed class ConversionMerge
         }
     }
 
-    private static string? Id(XElement e) => (string?)e.Attribute("id");
+    private static string? Id(XElement e) => e.Id;
 
     /// <summary>Tools give a pair different ids, so it goes by its name.</summary>
-    private static string? Key(XElement e) => e.Name == "nvpair" ? (string?)e.Attribute("name") : Id(e);
+    private static string? Key(XElement e) => e.Name == "nvpair" ? e.NameAttribute : Id(e);
 
     private static XElement? Counterpart(XElement? parent, XElement e) =>
         parent?.Elements(e.Name).FirstOrDefault(other => Key(other) == Key(e));

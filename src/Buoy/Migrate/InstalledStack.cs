@@ -104,8 +104,8 @@ internal static partial class InstalledStack
 
     private static IEnumerable<string> AgentProblems(XElement resource)
     {
-        var agent = new AgentName((string)resource.Attribute("class")!, (string?)resource.Attribute("provider"),
-            (string?)resource.Attribute("type") ?? "");
+        var agent = new AgentName(resource.AgentClass!, resource.AgentProvider,
+            resource.TypeAttribute ?? "");
         if (LostAgents.Contains($"{agent}") || !AgentCatalog.Classes.Contains(agent.Class))
         {
             yield return $"Buoy cannot run {agent}";
@@ -117,7 +117,7 @@ internal static partial class InstalledStack
 
         foreach (var pair in resource.Elements("instance_attributes").Elements("nvpair"))
         {
-            string? name = (string?)pair.Attribute("name"), value = (string?)pair.Attribute("value");
+            string? name = pair.NameAttribute, value = pair.ValueAttribute;
             if (value == "lrm://")
             {
                 yield return $"{name} is kept by cibsecret, which Buoy does not have";

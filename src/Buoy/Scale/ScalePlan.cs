@@ -72,7 +72,7 @@ internal sealed class ScalePlan
             is { } move)
         {
             throw Refusal(
-                $"a move or a ban is in force; end it first: crm resource clear {(string?)move.Attribute("rsc")}");
+                $"a move or a ban is in force; end it first: crm resource clear {move.ResourceRef}");
         }
 
         // Such as a gateway of the servers, which would lead all their responses to one node.
@@ -123,7 +123,7 @@ internal sealed class ScalePlan
         foreach (var resource in Addresses.Append(_balancer).Where(IsCloned))
         {
             var clone = resource.Element.Parent!;
-            clone.Elements("meta_attributes").Elements("nvpair").Where(static p => (string?)p.Attribute("name")
+            clone.Elements("meta_attributes").Elements("nvpair").Where(static p => p.NameAttribute
                 is "interleave" or "clone-max" or "clone-min" or "clone-node-max" or "notify" or "ordered").Remove();
             resource.Element.Remove();
             resource.Element.Add(clone.Elements().Where(static set => set.HasElements));
@@ -139,7 +139,7 @@ internal sealed class ScalePlan
         foreach (var family in Addresses.Where(static p => !IsCloned(p)).GroupBy(IsIPv6))
         {
             var homes = family.ToDictionary(static p => p, p => Locations([p])
-                .Where(static l => (string?)l.Attribute("score") is not (null or "0" or ['-', ..]))
+                .Where(static l => l.Score is not (null or "0" or ['-', ..]))
                 .Select(static l => (string?)l.Attribute("node") ?? "").Intersect(nodes).ToList());
             var idle = nodes.Except(homes.Values.SelectMany(static names => names));
             foreach (var (address, node) in family.Where(p => homes[p].Count == 0).Zip(idle))
@@ -151,10 +151,10 @@ internal sealed class ScalePlan
         }
     }
 
-    private static string IdOf(XElement e) => (string?)e.Attribute("id") ?? "";
+    private static string IdOf(XElement e) => e.Id ?? "";
 
-    private static bool IsOwnHome(XElement location) => (string?)location.Attribute("score") == HomeScore
-        && IdOf(location).StartsWith((string?)location.Attribute("rsc") + HomeEnd, StringComparison.Ordinal);
+    private static bool IsOwnHome(XElement location) => location.Score == HomeScore
+        && IdOf(location).StartsWith(location.ResourceRef + HomeEnd, StringComparison.Ordinal);
 
     private static string Description(CibPrimitive p) => (string?)p.Element.Attribute("description") ?? "";
 
@@ -194,7 +194,7 @@ internal sealed class ScalePlan
     };
 
     private List<XElement> Locations(List<CibPrimitive> of) => [.. _constraints.Elements("rsc_location")
-        .Where(l => of.Exists(p => p.IsWithin((string?)l.Attribute("rsc"))))];
+        .Where(l => of.Exists(p => p.IsWithin(l.ResourceRef)))];
 
     private List<XElement> Between(CibPrimitive address) =>
     [

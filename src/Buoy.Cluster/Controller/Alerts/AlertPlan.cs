@@ -65,7 +65,7 @@ internal static class AlertPlan
         }
 
         return select.Element("select_attributes") is { } some
-            && (!some.HasElements || some.Elements("attribute").Any(a => (string?)a.Attribute("name") == attribute));
+            && (!some.HasElements || some.Elements("attribute").Any(a => a.NameAttribute == attribute));
     }
 
     private static AlertCall Call(XElement alert, XElement? recipient)
@@ -81,16 +81,16 @@ internal static class AlertPlan
 
         if (recipient is not null)
         {
-            environment["CRM_alert_recipient"] = (string?)recipient.Attribute("value") ?? "";
+            environment["CRM_alert_recipient"] = recipient.ValueAttribute ?? "";
         }
 
         return new AlertCall(
-            (string?)(recipient ?? alert).Attribute("id") ?? "", (string?)alert.Attribute("path") ?? "",
+            (recipient ?? alert).Id ?? "", (string?)alert.Attribute("path") ?? "",
             (int)Math.Clamp(CibTime.Milliseconds(Meta("timeout")) ?? DefaultTimeoutMs, 1, int.MaxValue / 2),
             Meta("timestamp-format") is { Length: > 0 } format ? format : DefaultFormat, environment);
     }
 
     private static IEnumerable<(string Name, string Value)> Pairs(XElement e, string sets) => e.Elements(sets)
-        .Elements("nvpair").Select(p => ((string?)p.Attribute("name") ?? "", (string?)p.Attribute("value") ?? ""))
+        .Elements("nvpair").Select(p => (p.NameAttribute ?? "", p.ValueAttribute ?? ""))
         .Where(p => p.Item1.Length > 0);
 }

@@ -130,7 +130,7 @@ internal sealed class AttributeManager(ControllerContext context, AlertSender al
         {
             if (StatusWriter.Attribute(node, name) is { } value)
             {
-                values[(string?)node.Attribute("uname") ?? ""] = value;
+                values[node.NodeName ?? ""] = value;
             }
         }
 
@@ -162,7 +162,7 @@ internal sealed class AttributeManager(ControllerContext context, AlertSender al
     private List<string> FailCounts(string name, string node) =>
         !name.StartsWith("fail-count-", StringComparison.Ordinal) || name.Contains('#')
             || StatusWriter.FindNodeByName(context.Cib.Status, node) is not { } state ? []
-            : [.. StatusWriter.Attributes(state).Select(static p => (string?)p.Attribute("name") ?? "")
+            : [.. StatusWriter.Attributes(state).Select(static p => p.NameAttribute ?? "")
                 .Where(n => n.StartsWith(name + "#", StringComparison.Ordinal))];
 
     public void OnChange(AttributeMessage m)
@@ -240,7 +240,7 @@ internal sealed class AttributeManager(ControllerContext context, AlertSender al
                 cause = ImpairmentText.Change(context.Cib.Root, node, name, value) ?? $"attribute {name} changed";
                 if (cluster.IsDc)
                 {
-                    alerts.Attribute((string)state.Attribute("id")!, node, name, value ?? "");
+                    alerts.Attribute(state.Id!, node, name, value ?? "");
                 }
             }
         }

@@ -448,10 +448,10 @@ internal sealed class FencingManager(
 
         var node = StatusWriter.FindNodeByName(context.Cib.Status, target);
         if (node is null && context.Cib.Configuration.Element("nodes")!.Elements("node")
-            .FirstOrDefault(n => (string?)n.Attribute("uname") == target) is { } configured)
+            .FirstOrDefault(n => n.NodeName == target) is { } configured)
         {
             // Never seen since the start: now its state is known.
-            StatusWriter.Member(context.Cib.Status, (string)configured.Attribute("id")!, target);
+            StatusWriter.Member(context.Cib.Status, configured.Id!, target);
             node = StatusWriter.FindNodeByName(context.Cib.Status, target);
         }
 

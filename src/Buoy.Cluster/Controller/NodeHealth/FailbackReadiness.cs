@@ -158,7 +158,7 @@ internal sealed class FailbackReadiness(
     private List<uint> ActiveNodes(List<string> addresses) =>
     [
         .. from state in controller.Cib.Elements("status").Elements("node_state")
-           join id in node.Nodes on (string?)state.Attribute("id") equals id.ToString(CultureInfo.InvariantCulture)
+           join id in node.Nodes on state.Id equals id.ToString(CultureInfo.InvariantCulture)
            where id != node.Node && addresses.Exists(a => node.ServerOf(a) == id || LrmHistory.RanLast(state, a))
            select id,
     ];

@@ -46,7 +46,7 @@ internal sealed class ImpairmentPublisher
     /// <summary>This node could not start a resource now; null: it could again.</summary>
     public void OnReadiness(string resource, string? problem)
     {
-        string name = resource.Split(':')[0];
+        string name = ResourceIds.WithoutInstance(resource);
         _ = problem is null ? _unstartable.Remove(name) : _unstartable.Add(name);
         Publish();
     }

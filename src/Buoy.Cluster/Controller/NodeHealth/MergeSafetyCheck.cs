@@ -21,7 +21,7 @@ internal sealed class MergeSafetyCheck(XElement first, XElement second, IReadOnl
         var trial = new XElement("cib", cib.Attributes("validate-with"), new XAttribute("have-quorum", 1),
             cib.Element("configuration"), new XElement("status",
                 from node in cib.Elements("configuration").Elements("nodes").Elements("node")
-                where members.Contains((string?)node.Attribute("uname"))
+                where members.Contains(node.NodeName)
                 select new XElement("node_state", node.Attribute("id"), node.Attribute("uname"),
                     new XAttribute("in_ccm", true), new XAttribute("crmd", "online"), new XAttribute("join", "member"),
                     new XAttribute("expected", "member"))));
@@ -35,7 +35,7 @@ internal sealed class MergeSafetyCheck(XElement first, XElement second, IReadOnl
         {
             return [.. new ClusterScheduler().Compute(trial, CibTime.FromUnix(at)).Synapses
                 .Select(static s => s.Action).Where(static a => a is { Kind: ActionKind.Resource, Task: "start" })
-                .Select(static a => a.Resource!.Id.Split(':')[0])];
+                .Select(static a => ResourceIds.WithoutInstance(a.Resource!.Id))];
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -54,5 +54,5 @@ internal sealed class RestartCount
     private static bool HasThreshold(XElement cib, string balancer) =>
         new CibResources(cib).Find(balancer)?.Meta(Threshold) is not null
         || cib.Elements("configuration").Elements("rsc_defaults").Descendants("nvpair")
-            .Any(static p => (string?)p.Attribute("name") == Threshold);
+            .Any(static p => p.NameAttribute == Threshold);
 }

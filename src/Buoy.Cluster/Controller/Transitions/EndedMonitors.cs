@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Cluster.Controller.Transitions;
 
@@ -13,17 +14,17 @@ internal static class EndedMonitors
     public static void Forget(XElement status) => (
         from node in status.Elements("node_state")
         from resource in node.Elements("lrm").Elements("lrm_resources").Elements("lrm_resource")
-        let id = (string?)resource.Attribute("id")
+        let id = resource.Id
         from last in resource.Elements("lrm_rsc_op")
-        where (string?)last.Attribute("id") == $"{id}_last_0" && FollowsDemotion(last, node, id)
+        where last.Id == $"{id}_last_0" && FollowsDemotion(last, node, id)
         from monitor in resource.Elements("lrm_rsc_op")
-        where (string?)monitor.Attribute("id") == (string?)monitor.Attribute("operation_key")
+        where monitor.Id == (string?)monitor.Attribute("operation_key")
             && (string?)monitor.Attribute("rc-code") is "8" or "191" && CallOf(monitor) < CallOf(last)
         select monitor).Remove();
 
     /// <summary>An instance that could be neither demoted nor stopped may still be promoted.</summary>
     private static bool FollowsDemotion(XElement last, XElement node, string? resource) =>
-        ((string?)last.Attribute("operation"), (string?)last.Attribute("rc-code")) switch
+        (last.Operation, (string?)last.Attribute("rc-code")) switch
         {
             ("demote" or "stop" or "start", "0") => true,
             ("stop", _) => StatusWriter.Attribute(node, $"fail-count-{resource}#demote_0") is null,

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Control;
 
 namespace Buoy.Cluster.Controller.Transitions;
@@ -18,9 +19,9 @@ internal sealed class FailureCleanup(
         }
 
         if (resource is not null && context.Cib.Status.Descendants("lrm_resource").All(x =>
-            !BelongsTo((string)x.Attribute("id")!, resource))
+            !BelongsTo(x.Id!, resource))
             && context.Cib.Configuration.Element("resources")!.Descendants()
-                .All(x => (string?)x.Attribute("id") != resource))
+                .All(x => x.Id != resource))
         {
             context.Refuse(id, ControlStatus.NoSuchObject, $"there is no resource '{resource}'");
             return;
@@ -34,7 +35,7 @@ internal sealed class FailureCleanup(
         bool changed = false;
         foreach (var node in context.Cib.Status.Elements("node_state"))
         {
-            string uname = (string?)node.Attribute("uname") ?? "";
+            string uname = node.NodeName ?? "";
             if (c.Node is not null && c.Node != uname)
             {
                 continue;
@@ -42,7 +43,7 @@ internal sealed class FailureCleanup(
 
             bool here = context.IsMember(uname);
             var ids = (node.Element("lrm")?.Element("lrm_resources")?.Elements("lrm_resource") ?? [])
-                .Select(r => (string)r.Attribute("id")!)
+                .Select(r => r.Id!)
                 .Concat(FailedResources(node))
                 .Where(id => c.Resource is null || BelongsTo(id, c.Resource)).Distinct().ToList();
             foreach (string id in ids)
@@ -123,22 +124,22 @@ internal sealed class FailureCleanup(
 
     private static IEnumerable<string> FailedResources(XElement node) =>
         (node.Element("transient_attributes")?.Element("instance_attributes")?.Elements("nvpair") ?? [])
-        .Select(p => (string?)p.Attribute("name") ?? "")
+        .Select(p => p.NameAttribute ?? "")
         .Where(n => n.StartsWith("fail-count-", StringComparison.Ordinal))
         .Select(n => n["fail-count-".Length..].Split('#')[0]);
 
     /// <summary>Whether a history id is that resource, an instance of it, or something inside it.</summary>
     private bool BelongsTo(string id, string resource)
     {
-        string plain = id.Split(':')[0];
+        string plain = ResourceIds.WithoutInstance(id);
         if (id == resource || plain == resource)
         {
             return true;
         }
 
         var outer = context.Cib.Configuration.Element("resources")!.Descendants()
-            .FirstOrDefault(r => (string?)r.Attribute("id") == resource);
+            .FirstOrDefault(r => r.Id == resource);
         return outer is not null && outer.Name.LocalName is "group" or "clone" or "master" or "bundle"
-            && outer!.Descendants("primitive").Any(p => (string?)p.Attribute("id") == plain);
+            && outer!.Descendants("primitive").Any(p => p.Id == plain);
     }
 }

@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Agents;
+using Buoy.Cib;
 using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller.Transitions;
@@ -111,7 +112,7 @@ internal sealed class RunningParameters(ControllerContext context)
     /// <summary>A monitor with a parameter of its own still watches the instance that was started.</summary>
     private bool BelongsToOperation(string resource, string name) => name is "OCF_CHECK_LEVEL" or "crm_feature_set"
         || context.Cib.Configuration.Element("resources")!.Descendants()
-            .Where(e => e.Name == "template" || (string?)e.Attribute("id") == resource.Split(':')[0])
+            .Where(e => e.Name == "template" || e.Id == ResourceIds.WithoutInstance(resource))
             .Elements("operations").Descendants("instance_attributes").Elements("nvpair")
-            .Any(p => (string?)p.Attribute("name") == name);
+            .Any(p => p.NameAttribute == name);
 }

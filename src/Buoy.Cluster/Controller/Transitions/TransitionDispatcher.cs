@@ -202,7 +202,7 @@ internal sealed class TransitionDispatcher(
         && LrmHistory.OwnersOf(context.Cib.Root, action.Resource.Id).Count() > 1
         && !EarlyTakeoverPolicy.Addresses(context.Cib.Root)
             .SelectMany(address => LrmHistory.OwnersOf(context.Cib.Root, address))
-            .Any(node => (string?)node.Attribute("uname") == action.Node);
+            .Any(node => node.NodeName == action.Node);
 
     /// <summary>
     /// Without quorum the lease has silenced a floating IP already. So it and its balancer are stopped as for a restart
@@ -210,5 +210,5 @@ internal sealed class TransitionDispatcher(
     /// </summary>
     private bool AwaitsQuorum(GraphAction action) => !state.Quorate && !state.KeepsWithoutQuorum
         && action is { Task: "stop", Resource: { Provider: "heartbeat", Type: "IPaddr2" or "haproxy" } resource }
-        && EarlyTakeoverRules.Refusal(context.Cib.Root, resource.Id.Split(':')[0], out _) is null;
+        && EarlyTakeoverRules.Refusal(context.Cib.Root, ResourceIds.WithoutInstance(resource.Id), out _) is null;
 }

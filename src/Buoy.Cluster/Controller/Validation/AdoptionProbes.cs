@@ -24,7 +24,7 @@ internal static class AdoptionProbes
             select new GraphAction
             {
                 Id = 0, Kind = ActionKind.Resource, Task = "monitor", Key = $"{p.Id}_monitor_0", TargetRc = NotRunning,
-                Node = (string?)node.Attribute("uname"), NodeId = (string?)node.Attribute("id"),
+                Node = node.NodeName, NodeId = node.Id,
                 Resource = new(p.Id, null, p.Class, p.Provider, p.Type),
                 Attributes = p.Parameters.ToDictionary(static v => v.Key, static v => v.First().Value),
             };

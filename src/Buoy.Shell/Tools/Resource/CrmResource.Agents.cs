@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Shell.Agents;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
@@ -113,10 +114,10 @@ internal sealed partial class CrmResource
     {
         if (element.Name != "primitive")
         {
-            return c.Misused($"{(string?)element.Attribute("id")} is not a single resource: name a member");
+            return c.Misused($"{element.Id} is not a single resource: name a member");
         }
 
-        string rsc = (string)element.Attribute("id")!;
+        string rsc = element.Id!;
         bool clone = element.Ancestors().Any(e => e.Name.LocalName is "clone" or "master" or "bundle");
         if (clone && command is "force-start" or "force-promote" or "force-demote" && !c.Options.Has("force"))
         {
@@ -130,7 +131,7 @@ internal sealed partial class CrmResource
         var parameters = new Dictionary<string, string>();
         foreach (XElement p in whole.Elements("instance_attributes").Elements("nvpair"))
         {
-            parameters.TryAdd((string?)p.Attribute("name") ?? "", (string?)p.Attribute("value") ?? "");
+            parameters.TryAdd(p.NameAttribute ?? "", p.ValueAttribute ?? "");
         }
 
         string action = command switch

@@ -37,7 +37,7 @@ internal sealed partial class CrmResource
     /// <summary>Meta attributes of what is in a clone or bundle are set on the whole.</summary>
     private static string Owner(ToolCall c, XElement element, string name)
     {
-        string id = (string)element.Attribute("id")!;
+        string id = element.Id!;
         XElement? whole = element.Ancestors().Take(1)
             .FirstOrDefault(e => e.Name.LocalName is "clone" or "master" or "bundle");
         if (whole is null || !c.Options.Has("meta") || c.Options.Has("force"))
@@ -45,7 +45,7 @@ internal sealed partial class CrmResource
             return id;
         }
 
-        string parent = (string)whole.Attribute("id")!;
+        string parent = whole.Id!;
         c.Out.Line($"Performing update of '{name}' on '{parent}', the parent of '{id}'");
         return parent;
     }
@@ -56,8 +56,8 @@ internal sealed partial class CrmResource
         for (int i = 0; i < all.Count; i++)
         {
             all = [.. all.Union((cib.Section("constraints")?.Elements("rsc_colocation") ?? [])
-                .Where(x => (string?)x.Attribute("with-rsc") == all[i]
-                    && (string?)x.Attribute("score") is not (null or "0" or ['-', ..]))
+                .Where(x => x.WithResourceRef == all[i]
+                    && x.Score is not (null or "0" or ['-', ..]))
                 .Attributes("rsc").Select(static a => a.Value))];
         }
 
@@ -67,10 +67,10 @@ internal sealed partial class CrmResource
     private static int Delete(ToolCall c, XElement element, string name)
     {
         // It undoes what Set has done, wherever that was.
-        string named = (string)element.Attribute("id")!;
-        string? whole = (string?)element.Ancestors().Take(1)
-            .FirstOrDefault(static e => e.Name.LocalName is "clone" or "master" or "bundle")?.Attribute("id");
-        string? Value(string id) => (string?)CibEdits.Attribute(c.Cib, id, "meta", name)?.Attribute("value");
+        string named = element.Id!;
+        string? whole = element.Ancestors().Take(1)
+            .FirstOrDefault(static e => e.Name.LocalName is "clone" or "master" or "bundle")?.Id;
+        string? Value(string id) => CibEdits.Attribute(c.Cib, id, "meta", name)?.ValueAttribute;
         string[] above = whole is not null && (Value(named) ?? Value(whole)) == Value(whole) ? [whole] : [];
         foreach (string rsc in c.Options.Has("meta") && !c.Options.Has("force")
             ? CibEdits.Overriding(c.Cib, named, name, MemberRule.CrmResource).Append(named).Concat(above) : [named])
@@ -255,7 +255,7 @@ internal sealed partial class CrmResource
             undo = static () => { };
             foreach (string id in CibEdits.Overriding(c.Cib, rsc, "target-role", MemberRule.All).Append(rsc))
             {
-                string? before = (string?)CibEdits.Attribute(c.Cib, id, "meta", "target-role")?.Attribute("value");
+                string? before = CibEdits.Attribute(c.Cib, id, "meta", "target-role")?.ValueAttribute;
                 c.Edits.SetAttribute(id, "meta", "target-role", "Stopped");
                 undo += before is null ? () => c.Edits.DeleteAttribute(id, "meta", "target-role")
                     : () => c.Edits.SetAttribute(id, "meta", "target-role", before);

@@ -77,7 +77,7 @@ internal sealed partial class CrmResource
 
     private static int QueryXml(ToolCall c, XElement element, bool expanded)
     {
-        string id = (string)element.Attribute("id")!;
+        string id = element.Id!;
         XElement shown = expanded ? Expanded(c.Cib, element) : element;
         bool single = element.Name == "primitive";
         var selection = new ResourceSelection(Inactive: single, Only: new HashSet<string> { id });
@@ -104,22 +104,22 @@ internal sealed partial class CrmResource
         foreach (XElement p in copy.DescendantsAndSelf("primitive").Where(p => p.Attribute("template") is not null))
         {
             XElement? template = cib.Section("resources")?.Elements("template").FirstOrDefault(t =>
-                (string?)t.Attribute("id") == (string?)p.Attribute("template"));
+                t.Id == p.TemplateRef);
             p.SetAttributeValue("template", null);
             foreach (XAttribute a in template?.Attributes().Where(a => a.Name != "id") ?? [])
             {
                 p.SetAttributeValue(a.Name, a.Value);
             }
 
-            var own = p.Elements().Select(e => (string?)e.Attribute("id")).ToHashSet();
+            var own = p.Elements().Select(e => e.Id).ToHashSet();
             XElement? operations = p.Element("operations");
             foreach (XElement e in template?.Elements() ?? [])
             {
                 if (e.Name == "operations" && operations is not null)
                 {
                     operations.Add(e.Elements("op").Where(o => operations.Elements("op").All(x =>
-                        (string?)x.Attribute("name") != (string?)o.Attribute("name")
-                        || (string?)x.Attribute("interval") != (string?)o.Attribute("interval"))));
+                        x.NameAttribute != o.NameAttribute
+                        || x.Interval != o.Interval)));
                 }
                 else
                 {
@@ -188,7 +188,7 @@ internal sealed partial class CrmResource
 
     private static int Get(ToolCall c, XElement element, string name)
     {
-        string rsc = (string)element.Attribute("id")!;
+        string rsc = element.Id!;
         string? value = ResourceQueries.Effective(c.Cib, element, Kind(c), name);
         if (value is null)
         {
@@ -220,7 +220,7 @@ internal sealed partial class CrmResource
         var parameters = new SortedDictionary<string, string>(StringComparer.Ordinal);
         foreach (XElement p in Expanded(c.Cib, element).Elements("instance_attributes").Elements("nvpair"))
         {
-            parameters.TryAdd((string?)p.Attribute("name") ?? "", (string?)p.Attribute("value") ?? "");
+            parameters.TryAdd(p.NameAttribute ?? "", p.ValueAttribute ?? "");
         }
 
         foreach (string[] pair in c.Options.Rest.Select(r => r.Split('=', 2)).Where(p => p.Length == 2))
@@ -231,7 +231,7 @@ internal sealed partial class CrmResource
         var e = new XElement("parameters", parameters.Select(p => new XAttribute(p.Key, p.Value)));
         string hash = CibText.PacemakerDigest(e, versioned: false);
         c.Out.Line($"{hash} (all parameters)\n{hash} (non-private parameters)");
-        c.Out.Add(new XElement("digests", new XAttribute("resource", (string)element.Attribute("id")!),
+        c.Out.Add(new XElement("digests", new XAttribute("resource", element.Id!),
             new XAttribute("node", node), new XAttribute("task", "start"), new XAttribute("interval", "0ms"),
             new[] { "all", "nonprivate" }.Select(t => new XElement(
                 "digest", new XAttribute("type", t), new XAttribute("hash", hash), new XElement(e)))));
