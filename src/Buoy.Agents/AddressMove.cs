@@ -10,7 +10,13 @@ public static class AddressMove
     public const string Successor = "CRM_meta_buoy_successor";
 
     /// <summary>A floating IP's stop, as its host takes it.</summary>
-    public static Network.Floating.StopRequested StopOf(AgentRequest request) =>
-        request.Attributes.TryGetValue(Successor, out string? node)
-            ? new(Moves: true, node == request.Attributes.GetValueOrDefault("CRM_meta_on_node")) : new(Moves: false);
+    public static Network.Floating.StopRequested StopOf(AgentRequest request)
+    {
+        if (request.Attributes.TryGetValue(Successor, out string? node))
+        {
+            return new(Moves: true, node == request.Attributes.GetValueOrDefault("CRM_meta_on_node"));
+        }
+
+        return new(Moves: false);
+    }
 }

@@ -70,8 +70,14 @@ public static class AgentCatalog
         .Where(static n => n.EndsWith(".service", StringComparison.Ordinal) && !n.Contains('@'))
         .Select(static n => n[..^".service".Length]);
 
-    private static IEnumerable<string> Names(string directory, bool directories) =>
-        !Directory.Exists(directory) ? []
-            : (directories ? Directory.EnumerateDirectories(directory) : Directory.EnumerateFiles(directory))
+    private static IEnumerable<string> Names(string directory, bool directories)
+    {
+        if (!Directory.Exists(directory))
+        {
+            return [];
+        }
+
+        return (directories ? Directory.EnumerateDirectories(directory) : Directory.EnumerateFiles(directory))
             .Select(static p => Path.GetFileName(p)).Where(static n => n[0] != '.');
+    }
 }

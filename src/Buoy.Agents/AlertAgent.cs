@@ -85,8 +85,12 @@ internal sealed class AlertAgent(EventLoop loop, AgentExecutorOptions options) :
             // In a user namespace of one user there is nobody else to become.
             bool everybody = File.ReadAllText("/proc/self/uid_map").Split(' ', StringSplitOptions.RemoveEmptyEntries)
                 is ["0", "0", ..];
-            return user is not null && everybody && Environment.IsPrivilegedProcess && File.Exists(ChangeUser)
-                ? [ChangeUser, $"--reuid={user.Id}", $"--regid={user.Group}", "--init-groups", "--"] : [];
+            if (user is not null && everybody && Environment.IsPrivilegedProcess && File.Exists(ChangeUser))
+            {
+                return [ChangeUser, $"--reuid={user.Id}", $"--regid={user.Group}", "--init-groups", "--"];
+            }
+
+            return [];
         }
         catch (IOException)
         {

@@ -57,14 +57,20 @@ public sealed class BalancerContext
 
     /// <summary>What a reload would cost the clients of a resource's balancer.</summary>
     /// <param name="output">The lines of the check of the next files.</param>
-    public List<string> ReloadLosses(string resource, IEnumerable<string> output) =>
-        RoleOf(resource) != BalancerRole.Started ? [] :
-        [
-            .. Balancer.ReloadWarnings.OfPorts(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output),
-            .. Balancer.CertificateWarnings.Of(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output,
-                DateTimeOffset.UtcNow.ToUnixTimeSeconds()),
-            .. Balancer.ReloadWarnings.OfState(Hub[NameOf(resource)], ServerStateOverride.OutIn(Hub)),
-        ];
+    public List<string> ReloadLosses(string resource, IEnumerable<string> output)
+    {
+        if (RoleOf(resource) != BalancerRole.Started)
+        {
+            return [];
+        }
+
+        return [
+                .. Balancer.ReloadWarnings.OfPorts(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output),
+                .. Balancer.CertificateWarnings.Of(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output,
+                    DateTimeOffset.UtcNow.ToUnixTimeSeconds()),
+                .. Balancer.ReloadWarnings.OfState(Hub[NameOf(resource)], ServerStateOverride.OutIn(Hub)),
+            ];
+    }
 
     /// <summary>Sends <see cref="Probes"/> to each process that has others.</summary>
     public void ShareProbes() => ProbesChanged?.Invoke();

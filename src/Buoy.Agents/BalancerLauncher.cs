@@ -122,11 +122,18 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
     }
 
     /// <summary>A list of processes, and the files in which release 0.1.0 named one each.</summary>
-    public string[] Lists(string list) => !Directory.Exists(options.StateDirectory) ? [] :
-    [
-        list, .. Directory.GetFiles(options.StateDirectory, "balancer-*.kept"),
-        .. Directory.GetFiles(options.StateDirectory, "balancer-*.standby"),
-    ];
+    public string[] Lists(string list)
+    {
+        if (!Directory.Exists(options.StateDirectory))
+        {
+            return [];
+        }
+
+        return [
+                list, .. Directory.GetFiles(options.StateDirectory, "balancer-*.kept"),
+                .. Directory.GetFiles(options.StateDirectory, "balancer-*.standby"),
+            ];
+    }
 
     /// <summary>Whether a process has a TCP socket that listens.</summary>
     public static bool Listens(int pid)

@@ -100,7 +100,12 @@ internal sealed class BalancerLinks : IDisposable
     public void EndLaunch(bool isCurrent)
     {
         (isCurrent ? _current : _next)?.Frames.Dispose();
-        (_current, _next) = (isCurrent ? _next : _current, null);
+        if (isCurrent)
+        {
+            _current = _next;
+        }
+
+        _next = null;
         if (isCurrent && _current is { } link)
         {
             _shared.Processes[_resource] = link.Process;

@@ -270,7 +270,11 @@ internal sealed class BalancerProcess : IDisposable
     {
         if (channel >= 0)
         {
-            (_channel, _serves, _draining, _internalErrors, IsAttached) = (channel, null, null, 0, true);
+            _channel = channel;
+            _serves = null;
+            _draining = null;
+            _internalErrors = 0;
+            IsAttached = true;
             _loop.Add(channel, PollEvents.Readable, _ => ReadChannel());
         }
 

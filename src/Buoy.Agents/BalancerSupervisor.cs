@@ -77,23 +77,74 @@ internal sealed class BalancerSupervisor(
     public IReadOnlyList<int> Listeners => _listeners;
 
     /// <summary>Why no balancer listens here; null: one does.</summary>
-    public string? Obstacle => _current is { HangsForMs: null }
-        ? _links?.IsCatchingUp == true ? $"its balancer {resource} is catching up with the runtime state" : null
-        : _problem is null ? $"its balancer {resource} is not ready" : $"its balancer {resource} fails: {_problem}";
+    public string? Obstacle
+    {
+        get
+        {
+            if (_current is { HangsForMs: null })
+            {
+                if (_links?.IsCatchingUp == true)
+                {
+                    return $"its balancer {resource} is catching up with the runtime state";
+                }
+
+                return null;
+            }
+
+            if (_problem is null)
+            {
+                return $"its balancer {resource} is not ready";
+            }
+
+            return $"its balancer {resource} fails: {_problem}";
+        }
+    }
 
     /// <summary>Why the last start of a waiting balancer has failed, while the floating IPs still want one.</summary>
-    public string? StandbyError => Started is null && Demand.HasFlag(BalancerDemand.Standby) ? _problem : null;
+    public string? StandbyError
+    {
+        get
+        {
+            if (Started is null && Demand.HasFlag(BalancerDemand.Standby))
+            {
+                return _problem;
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>Since when there has been a <see cref="StandbyError"/>, if there is one.</summary>
     public DateTimeOffset FailsSince { get; private set; }
 
-    private BalancerDemand Demand => options.Addresses is not { } node ? BalancerDemand.None
-        : node.DemandOf(resource) | (IsOnTrial(node) ? BalancerDemand.Standby : BalancerDemand.None);
+    private BalancerDemand Demand
+    {
+        get
+        {
+            if (options.Addresses is not { } node)
+            {
+                return BalancerDemand.None;
+            }
+
+            return node.DemandOf(resource) | (IsOnTrial(node) ? BalancerDemand.Standby : BalancerDemand.None);
+        }
+    }
 
     /// <summary>New clients come to this node. Without a floating IP that is where the resource is started.</summary>
-    private bool IsActive => options.Addresses is { } node
-        && node.Hosts.Where(h => (node.BalancerOf(h.Resource) ?? resource) == resource).ToList() is [_, ..] hosts
-            ? hosts.Exists(static h => h.AnswersArp) : Started is not null;
+    private bool IsActive
+    {
+        get
+        {
+            if (options.Addresses is { } node
+                && node.Hosts.Where(h => (node.BalancerOf(h.Resource) ?? resource) == resource).ToList() is [_,
+                    ..] hosts)
+            {
+                return hosts.Exists(static h => h.AnswersArp);
+            }
+
+            return Started is not null;
+        }
+    }
 
     /// <summary>The floating IPs have left, and only their old connections are served here.</summary>
     private bool OnlyDrains =>
@@ -235,7 +286,9 @@ internal sealed class BalancerSupervisor(
     public void Renew(bool isOnlyTouched = false)
     {
         _isOnlyTouched = isOnlyTouched && (_isOnlyTouched || !_isOutdated);
-        (_isOutdated, _retryAt, _retryMs) = (true, 0, FirstRetryMs);
+        _isOutdated = true;
+        _retryAt = 0;
+        _retryMs = FirstRetryMs;
         Follow();
     }
 
@@ -361,8 +414,13 @@ internal sealed class BalancerSupervisor(
             return;
         }
 
-        var (requirement, now) = (Demand, EventLoop.Now);
-        _neededAt = _isNeeded ? now : _neededAt;
+        var requirement = Demand;
+        long now = EventLoop.Now;
+        if (_isNeeded)
+        {
+            _neededAt = now;
+        }
+
         _isNeeded = requirement != BalancerDemand.None;
 
         bool drainsWithOldFiles = _isOutdated && !_isOnlyTouched && _current is not null && OnlyDrains;
@@ -481,11 +539,18 @@ internal sealed class BalancerSupervisor(
     /// After a failure nobody is served until the next balancer listens. If that takes far longer than it did before,
     /// the start fails in favour of a standby that is ready.
     /// </summary>
-    private int StartLimitMs(AgentRequest request) => EventLoop.Now - _failedAt < HoldMs && _launchMs is { } before
-        && _current is null && request.Task == "start" && options.Addresses is { } node
-        && node.Hosts.Where(h => node.BalancerOf(h.Resource) == resource).SelectMany(static h => h.Peers)
-            .Any(static p => p is { IsInView: true, Details.Outlook: { Ms: > 0, Obstacle: null } })
-            ? (int)Math.Min(request.TimeoutMs, HoldMs + (5 * before)) : request.TimeoutMs;
+    private int StartLimitMs(AgentRequest request)
+    {
+        if (EventLoop.Now - _failedAt < HoldMs && _launchMs is { } before
+            && _current is null && request.Task == "start" && options.Addresses is { } node
+            && node.Hosts.Where(h => node.BalancerOf(h.Resource) == resource).SelectMany(static h => h.Peers)
+                .Any(static p => p is { IsInView: true, Details.Outlook: { Ms: > 0, Obstacle: null } }))
+        {
+            return (int)Math.Min(request.TimeoutMs, HoldMs + (5 * before));
+        }
+
+        return request.TimeoutMs;
+    }
 
     private void AfterLaunch(OperationStep step, Action<Outcome> end, Action action)
     {
@@ -509,7 +574,8 @@ internal sealed class BalancerSupervisor(
         AgentRequest request, HaproxyParameters p, bool isStandby, bool isReload, OperationStep step,
         Action<Outcome> end)
     {
-        var (files, began) = (Files(p), EventLoop.Now);
+        string files = Files(p);
+        long began = EventLoop.Now;
         bool inherits = _current is { HangsForMs: null } && !RunsOutside;
         bool wasOutdated = _isOutdated;
         _isOutdated = false;
@@ -578,7 +644,9 @@ internal sealed class BalancerSupervisor(
     private void Become(BalancerProcess process, string files)
     {
         var former = _current;
-        (_current, _files, _problem) = (process, files, null);
+        _current = process;
+        _files = files;
+        _problem = null;
         CloseListeners(0);
         _listeners = process.TakeListeners();
         process.BecameReady += () => OnAttached(process);

@@ -37,6 +37,13 @@ public static class BuiltInParameters
     }
 
     /// <summary>As the action validate-all reports it.</summary>
-    internal static Outcome Validate(AgentDeclaration agent, IReadOnlyDictionary<string, string> attributes) =>
-        Problems(agent, attributes) is [var first, ..] ? new(Ocf.NotConfigured, first.Text) : new(Ocf.Ok);
+    internal static Outcome Validate(AgentDeclaration agent, IReadOnlyDictionary<string, string> attributes)
+    {
+        if (Problems(agent, attributes) is [var first, ..])
+        {
+            return new(Ocf.NotConfigured, first.Text);
+        }
+
+        return new(Ocf.Ok);
+    }
 }

@@ -18,9 +18,15 @@ public sealed class DetachedDrain
     private readonly long _limitMs;
 
     private DetachedDrain(
-        string pidFile, int pid, string resource, IPAddress address, long limitMs, string balancers) =>
-        (_pidFile, _pid, Resource, Address, _limitMs, _balancers) =
-        (pidFile, pid, resource, address, limitMs, balancers);
+        string pidFile, int pid, string resource, IPAddress address, long limitMs, string balancers)
+    {
+        _pidFile = pidFile;
+        _pid = pid;
+        Resource = resource;
+        Address = address;
+        _limitMs = limitMs;
+        _balancers = balancers;
+    }
 
     public string Resource { get; }
 

@@ -14,9 +14,14 @@ internal readonly record struct DrainDeadlines(long IdleFrom, long Until)
     {
         try
         {
-            return File.ReadAllText(PathOf(pidFile)).Split(' ') is [var first, var second]
+            if (File.ReadAllText(PathOf(pidFile)).Split(' ') is [var first, var second]
                 && long.TryParse(first, CultureInfo.InvariantCulture, out long idleFrom)
-                && long.TryParse(second, CultureInfo.InvariantCulture, out long until) ? new(idleFrom, until) : null;
+                && long.TryParse(second, CultureInfo.InvariantCulture, out long until))
+            {
+                return new(idleFrom, until);
+            }
+
+            return null;
         }
         catch (IOException)
         {

@@ -152,7 +152,12 @@ public static class DrainKeeper
     {
         try
         {
-            return stack.Link(link) is { } there ? new(loop, stack, sockets, resource, address, there) : null;
+            if (stack.Link(link) is not { } there)
+            {
+                return null;
+            }
+
+            return new(loop, stack, sockets, resource, address, there);
         }
         catch (LinuxException)
         {

@@ -21,7 +21,9 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
 
     public HaproxyAgent(EventLoop loop, AgentExecutorOptions options, Action<string, Outcome> report)
     {
-        (_loop, _options, _report) = (loop, options, report);
+        _loop = loop;
+        _options = options;
+        _report = report;
         _launcher = new BalancerLauncher(loop, options);
         Readiness = new HaproxyAgentReadiness(loop, (request, p, end) => Check(request, p, end, quiet: true))
         {
@@ -60,8 +62,19 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
     /// The one balancer of this node hangs. Where there are several nobody knows which address is whose: then none is
     /// at fault.
     /// </summary>
-    public string? Fault => _supervisors.Values.Select(static s => s.Started).OfType<BalancerProcess>().ToList()
-        is [{ HangsForMs: { } ms }] ? $"its balancer hangs (no heartbeat for {ms} ms)" : null;
+    public string? Fault
+    {
+        get
+        {
+            if (_supervisors.Values.Select(static s => s.Started).OfType<BalancerProcess>().ToList()
+                is [{ HangsForMs: { } ms }])
+            {
+                return $"its balancer hangs (no heartbeat for {ms} ms)";
+            }
+
+            return null;
+        }
+    }
 
     public string? Obstacle(string resource) => SupervisorOf(resource).Obstacle;
 
@@ -91,7 +104,11 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             return null;
         }
 
-        p = p.BinPath is { } program && IsOurs(program) ? p with { BinPath = null } : p;
+        if (p.BinPath is { } program && IsOurs(program))
+        {
+            p = p with { BinPath = null };
+        }
+
         var supervisor = SupervisorOf(request.ResourceId);
         supervisor.Know(request, p);
         Readiness.Know(request with { RefusesDamagedPem = false }, p);
@@ -169,14 +186,21 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         Readiness.Dispose();
     }
 
-    private BalancerSupervisor SupervisorOf(string resource) =>
-        _supervisors.TryGetValue(resource, out var there) ? there : _supervisors[resource] =
+    private BalancerSupervisor SupervisorOf(string resource)
+    {
+        if (_supervisors.TryGetValue(resource, out var there))
+        {
+            return there;
+        }
+
+        return _supervisors[resource] =
             new BalancerSupervisor(_loop, _options, resource, _launcher, outcome => _report(resource, outcome))
             {
                 ReloadRequested = () => ReloadAsked(resource, true),
                 IsInDoubt = () => Readiness.IsInDoubt(resource),
                 StandbyStarted = () => Readiness.StandbyStarted(resource),
             };
+    }
 
     private IRunningOperation? Up(
         BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end)
@@ -200,8 +224,12 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         }
 
         // A real HAProxy checks its file first: its own message is the exit reason.
-        return p.BinPath is null ? supervisor.Start(request, p, again: false, end)
-            : Checked(request, p, quiet: false, end, _ => supervisor.Start(request, p, again: false, end));
+        if (p.BinPath is null)
+        {
+            return supervisor.Start(request, p, again: false, end);
+        }
+
+        return Checked(request, p, quiet: false, end, _ => supervisor.Start(request, p, again: false, end));
     }
 
     /// <summary>
@@ -307,10 +335,17 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         environment["BUOY_CHECK_START"] = "1";
         environment[DamagedPemSetting.Variable] = request.RefusesDamagedPem
             ? DamagedPemSetting.Refuse : DamagedPemSetting.Accept;
-        static Outcome Judge(ProcessResult r) => r is { End: { Code: 0, Signalled: false }, TimedOut: false }
-            ? new Outcome(Ocf.Ok, Output: string.Join('\n', r.Errors.Append(r.Output)))
-            : new Outcome(Ocf.NotInstalled, r.TimedOut ? "the check of its configuration does not end"
+        static Outcome Judge(ProcessResult r)
+        {
+            if (r is { End: { Code: 0, Signalled: false }, TimedOut: false })
+            {
+                return new Outcome(Ocf.Ok, Output: string.Join('\n', r.Errors.Append(r.Output)));
+            }
+
+            return new Outcome(Ocf.NotInstalled, r.TimedOut ? "the check of its configuration does not end"
                 : StartupErrorParser.Reason(r.Errors));
+        }
+
         if (!quiet)
         {
             return ProgramRunner.Run(_loop, _options, request, path, arguments, environment, Judge, end);

@@ -99,7 +99,8 @@ internal sealed class HaproxyAgentReadiness(
             Plan(s, FirstMs);
         }
 
-        (s.Request, s.Parameters) = (request, parameters);
+        s.Request = request;
+        s.Parameters = parameters;
     }
 
     /// <summary>A start ended.</summary>
@@ -111,7 +112,8 @@ internal sealed class HaproxyAgentReadiness(
             return;
         }
 
-        (s.Failed, s.Explained) = (!well, false);
+        s.Failed = !well;
+        s.Explained = false;
         if (well && reason.Length == 0)
         {
             Serves(s);

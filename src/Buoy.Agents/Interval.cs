@@ -43,7 +43,8 @@ public static partial class Interval
     public static long? Parse(string text, int bareUnit)
     {
         var groups = Terms().Match(text).Groups;
-        var (numbers, units) = (groups["number"].Captures, groups["unit"].Captures);
+        var numbers = groups["number"].Captures;
+        var units = groups["unit"].Captures;
         decimal? sum = numbers.Count == 0 ? null : 0;
         foreach (var (number, unit) in numbers.Zip(units))
         {
@@ -58,9 +59,16 @@ public static partial class Interval
     /// <summary>Whether releases up to 0.6.0 read this time too.</summary>
     public static bool IsInFirstSyntax(string text) => FirstSyntax().IsMatch(text);
 
-    private static decimal? NumberOf(string text) =>
-        decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal number)
-        && number <= MaxNumber ? number : null;
+    private static decimal? NumberOf(string text)
+    {
+        if (decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal number)
+            && number <= MaxNumber)
+        {
+            return number;
+        }
+
+        return null;
+    }
 
     private static decimal? MillisecondsOf(string unit) => unit.ToLowerInvariant() switch
     {

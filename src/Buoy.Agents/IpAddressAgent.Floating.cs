@@ -69,8 +69,15 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
 
     bool ILinuxAddressAgent.IsSource(IPAddress address) => options.Balancers?.Sources.Contains($"{address}") == true;
 
-    Announcer? ILinuxAddressAgent.Announce(string resource, LinkInfo link, Func<bool> may, byte[] packet) =>
-        _known.TryGetValue(resource, out var p) ? Announcement(resource, p, link, p.ArpCount, may, packet) : null;
+    Announcer? ILinuxAddressAgent.Announce(string resource, LinkInfo link, Func<bool> may, byte[] packet)
+    {
+        if (!_known.TryGetValue(resource, out var p))
+        {
+            return null;
+        }
+
+        return Announcement(resource, p, link, p.ArpCount, may, packet);
+    }
 
     void IAddressAgent.OnFailure(string resource, string reason)
     {
@@ -173,12 +180,18 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     /// A monitor found the address, but it is not started here: a previous daemon left it. It is taken as at a start,
     /// and goes if somebody else has it by now. Without that daemon's rules it answers, and goes on so meanwhile.
     /// </summary>
-    private PendingStart? Adopt(AgentRequest request, IpAddressParameters p, LinkInfo link, Action<Outcome> end) =>
-        Places.Same(p).Find(a => a.Interface == link.Index) is not { } there ? null
-            : StartGuarded(request, p, link, there.PrefixLength, outcome =>
-                end(outcome.Status == OperationStatus.Done && outcome.Rc != Ocf.Ok
-                    ? outcome with { Rc = Ocf.NotRunning } : outcome),
-                _rules?.HasLeft(request.ResourceId, p.Address) != true);
+    private PendingStart? Adopt(AgentRequest request, IpAddressParameters p, LinkInfo link, Action<Outcome> end)
+    {
+        if (Places.Same(p).Find(a => a.Interface == link.Index) is not { } there)
+        {
+            return null;
+        }
+
+        return StartGuarded(request, p, link, there.PrefixLength, outcome =>
+            end(outcome.Status == OperationStatus.Done && outcome.Rc != Ocf.Ok
+                ? outcome with { Rc = Ocf.NotRunning } : outcome),
+            _rules?.HasLeft(request.ResourceId, p.Address) != true);
+    }
 
     /// <summary>Applies the reloadable parameters that the daemon does not read from the CIB itself.</summary>
     private PendingStart? Reload(AgentRequest request, IpAddressParameters p, Action<Outcome> end)
@@ -242,7 +255,11 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         var address = p.On(link, prefix);
 
         // The guard has probed already.
-        address = p.IsIPv4 ? address : address with { Flags = address.Flags | AddressFlags.NoDad };
+        if (!p.IsIPv4)
+        {
+            address = address with { Flags = address.Flags | AddressFlags.NoDad };
+        }
+
         var terms = _announcers!.SettingsOf(id, p);
         _announcers.NotePlace(id, null);
         address = Announcers.Fit(address, terms);

@@ -90,7 +90,12 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         {
             case "start":
                 // A start waits for the segment and for the kernel: that it took too long says nothing of the next one.
-                return parameters is null ? Now(end, failure) : Up(request, parameters, outcome => end(
+                if (parameters is null)
+                {
+                    return Now(end, failure);
+                }
+
+                return Up(request, parameters, outcome => end(
                     outcome.Status == OperationStatus.Timeout ? outcome with { Transient = TransientFailure.Unknown }
                         : outcome));
             case "stop":
@@ -101,7 +106,12 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             case "validate-all":
                 return Now(end, BuiltInParameters.Validate(BuiltInAgents.IpAddress, request.Attributes));
             case "reload-agent":
-                return parameters is null ? Now(end, failure) : Reload(request, parameters, end);
+                if (parameters is null)
+                {
+                    return Now(end, failure);
+                }
+
+                return Reload(request, parameters, end);
             default:
                 return Now(end, new Outcome(Ocf.Unimplemented, $"IPaddr2 has no action {request.Task}"));
         }
@@ -356,8 +366,12 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         if (p is null)
         {
             // As the original: without ip nothing can be said; with a wrong one it cannot be running.
-            return request.Attributes.TryGetValue("ip", out string? ip) && ip.Trim().Length > 0
-                ? failure with { Rc = Ocf.NotRunning } : failure;
+            if (request.Attributes.TryGetValue("ip", out string? ip) && ip.Trim().Length > 0)
+            {
+                return failure with { Rc = Ocf.NotRunning };
+            }
+
+            return failure;
         }
 
         var outcome = Inspect(request.ResourceId, p, out var link);
@@ -413,10 +427,13 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             return new Outcome(Ocf.Error, $"{p.Address} is a duplicate: another host has it", Transient: InUse(p));
         }
 
-        return p.CheckLink && link is { } l && !_links!.IsUsable(id, p, l)
-            ? new Outcome(Ocf.Error, $"interface {l.Name} {(l.IsUp ? "has no carrier" : "is down")}",
-                Transient: Places.Until(p))
-            : new Outcome(Ocf.Ok);
+        if (p.CheckLink && link is { } l && !_links!.IsUsable(id, p, l))
+        {
+            return new Outcome(Ocf.Error, $"interface {l.Name} {(l.IsUp ? "has no carrier" : "is down")}",
+                Transient: Places.Until(p));
+        }
+
+        return new Outcome(Ocf.Ok);
     }
 
     /// <summary>What the guard refused for a resource: see <see cref="InUse(IpAddressParameters)"/>.</summary>

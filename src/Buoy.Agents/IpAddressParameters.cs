@@ -163,10 +163,16 @@ internal sealed record IpAddressParameters
     };
 
     /// <summary>The label is too long for this interface's name; null: it fits.</summary>
-    public Outcome? LabelFailure(LinkInfo link) => Label is null || link.Name.Length + 1 + Label.Length <= MaxLabel
-        ? null
-        : new Outcome(Ocf.NotConfigured,
+    public Outcome? LabelFailure(LinkInfo link)
+    {
+        if (Label is null || link.Name.Length + 1 + Label.Length <= MaxLabel)
+        {
+            return null;
+        }
+
+        return new Outcome(Ocf.NotConfigured,
             $"parameter iflabel=\"{Label}\": \"{link.Name}:{Label}\" is longer than {MaxLabel} characters");
+    }
 
     private IPAddress? BroadcastFor(byte prefix)
     {
@@ -269,7 +275,12 @@ internal sealed record IpAddressParameters
         mask.TryWriteBytes(b, out _);
         uint bits = System.Buffers.Binary.BinaryPrimitives.ReadUInt32BigEndian(b);
         int ones = System.Numerics.BitOperations.LeadingZeroCount(~bits);
-        return ones == 32 || bits << ones == 0 ? (byte)ones : null;
+        if (ones == 32 || bits << ones == 0)
+        {
+            return (byte)ones;
+        }
+
+        return null;
     }
 
     private static string? ReadBroadcast(ParameterReader r, IPAddress? address)

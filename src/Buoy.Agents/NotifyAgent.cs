@@ -279,7 +279,8 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         if (isBackground)
         {
             // It may outlive the daemon, and would then die of a closed pipe.
-            (request, command) = (request with { TimeoutMs = int.MaxValue }, $"exec >/dev/null 2>&1; {command}");
+            request = request with { TimeoutMs = int.MaxValue };
+            command = $"exec >/dev/null 2>&1; {command}";
             _ = loop.Schedule(HeadStartMs, End);
         }
 

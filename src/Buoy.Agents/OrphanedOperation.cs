@@ -60,8 +60,12 @@ internal sealed record OrphanedOperation(int Pid, string ResourceId, string Task
             }
 
             string[] command = ProcessArguments.Of(pid);
-            return command.Contains(path) && command.Contains(task)
-                ? new OrphanedOperation(pid, resource, task, DateTimeOffset.FromUnixTimeMilliseconds(ms)) : null;
+            if (command.Contains(path) && command.Contains(task))
+            {
+                return new OrphanedOperation(pid, resource, task, DateTimeOffset.FromUnixTimeMilliseconds(ms));
+            }
+
+            return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -13,14 +13,32 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
     public List<ParameterProblem> Problems { get; } = [];
 
     /// <summary>The first error; null: all is well.</summary>
-    public Outcome? Failure => Problems is [var first, ..] ? new Outcome(Ocf.NotConfigured, first.Text) : null;
+    public Outcome? Failure
+    {
+        get
+        {
+            if (Problems is not [var first, ..])
+            {
+                return null;
+            }
+
+            return new Outcome(Ocf.NotConfigured, first.Text);
+        }
+    }
 
     /// <summary>Whether the cluster has passed this meta attribute.</summary>
     public bool HasMeta(string name) => attributes.ContainsKey($"CRM_meta_{name}");
 
     /// <summary>What the user wrote; null: nothing.</summary>
-    public string? Given(string name) =>
-        attributes.TryGetValue(agent[name].Name, out string? value) && value.Trim().Length > 0 ? value.Trim() : null;
+    public string? Given(string name)
+    {
+        if (attributes.TryGetValue(agent[name].Name, out string? value) && value.Trim().Length > 0)
+        {
+            return value.Trim();
+        }
+
+        return null;
+    }
 
     /// <summary>What is in force; null where there is no default either.</summary>
     public string? Text(string name) => Given(name) ?? agent[name].Default;

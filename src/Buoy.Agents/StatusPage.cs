@@ -45,8 +45,12 @@ internal sealed class StatusPage : IRunningOperation
             bool answered = have == head.Length && line.StartsWith("HTTP/1.", StringComparison.Ordinal)
                 && int.TryParse(line.AsSpan(9, 3), NumberStyles.None, CultureInfo.InvariantCulture, out int status)
                 && status is >= 200 and < 400;
-            return answered ? new Outcome(Ocf.Ok)
-                : new Outcome(Ocf.Error, $"{url} responds with \"{line}\": expected status 2xx or 3xx");
+            if (answered)
+            {
+                return new Outcome(Ocf.Ok);
+            }
+
+            return new Outcome(Ocf.Error, $"{url} responds with \"{line}\": expected status 2xx or 3xx");
         }
         catch (OperationCanceledException)
         {

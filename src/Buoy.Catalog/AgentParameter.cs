@@ -41,7 +41,21 @@ public sealed record AgentParameter(string Name, ParameterType Type, string? Def
     public bool IsForClones { get; init; }
 
     /// <summary>What users read about it.</summary>
-    public string Explanation => Unavailable is null ? Long
-        : IsForClones ? $"It has no effect, and is refused in a clone: {Unavailable}."
-        : $"Not available: {Unavailable}. Only a value that turns it off is taken.";
+    public string Explanation
+    {
+        get
+        {
+            if (Unavailable is null)
+            {
+                return Long;
+            }
+
+            if (IsForClones)
+            {
+                return $"It has no effect, and is refused in a clone: {Unavailable}.";
+            }
+
+            return $"Not available: {Unavailable}. Only a value that turns it off is taken.";
+        }
+    }
 }

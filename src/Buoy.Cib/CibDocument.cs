@@ -46,15 +46,24 @@ public sealed partial class CibDocument
             throw new CibException(78, $"not XML: {e.Message}");
         }
 
-        return root.Name == "cib"
-            ? new CibDocument(root)
-            : throw new CibException(78, $"expected a <cib> element, found <{root.Name}>");
+        if (root.Name == "cib")
+        {
+            return new CibDocument(root);
+        }
+
+        throw new CibException(78, $"expected a <cib> element, found <{root.Name}>");
     }
 
     /// <summary>A document over an element that the caller owns; changes go to that element.</summary>
-    public static CibDocument Over(XElement root) => root.Name == "cib"
-        ? new CibDocument(root)
-        : throw new CibException(78, $"expected a <cib> element, found <{root.Name}>");
+    public static CibDocument Over(XElement root)
+    {
+        if (root.Name == "cib")
+        {
+            return new CibDocument(root);
+        }
+
+        throw new CibException(78, $"expected a <cib> element, found <{root.Name}>");
+    }
 
     /// <summary>A copy that shares nothing.</summary>
     public CibDocument Clone() => new(new XElement(Root));

@@ -40,7 +40,8 @@ public static partial class CibFile
     /// <summary>The rest of a pipe. Throws <see cref="IOException"/> if that is too much.</summary>
     public static string ReadToEnd(TextReader input)
     {
-        var (text, buffer) = (new StringBuilder(), new char[1 << 14]);
+        var text = new StringBuilder();
+        var buffer = new char[1 << 14];
         for (int count; (count = input.Read(buffer, 0, buffer.Length)) > 0;)
         {
             if (text.Append(buffer, 0, count).Length > MaxBytes)
@@ -69,8 +70,12 @@ public static partial class CibFile
             file.ReadExactly(start);
         }
 
-        return Bzip2.Is(start) || Declaration().IsMatch(Encoding.Latin1.GetString(start))
-            ? new StringReader(ReadText(path)) : new StreamReader(path, Encoding.UTF8, true, Piece);
+        if (Bzip2.Is(start) || Declaration().IsMatch(Encoding.Latin1.GetString(start)))
+        {
+            return new StringReader(ReadText(path));
+        }
+
+        return new StreamReader(path, Encoding.UTF8, true, Piece);
     }
 
     /// <summary>The text of what a file holds. Throws <see cref="InvalidDataException"/>.</summary>

@@ -10,9 +10,15 @@ public static class CibNesting
     public static string TooDeepText => $"elements are nested more than {MaxLevels} levels deep";
 
     /// <summary>Names the first element that lies too deep; null: none does.</summary>
-    public static string? TooDeep(XElement root) =>
-        root.Descendants().FirstOrDefault(static e => e.Ancestors().Skip(MaxLevels).Any()) is { } deep
-            ? $"{PlaceOf(deep)}: {TooDeepText}" : null;
+    public static string? TooDeep(XElement root)
+    {
+        if (root.Descendants().FirstOrDefault(static e => e.Ancestors().Skip(MaxLevels).Any()) is { } deep)
+        {
+            return $"{PlaceOf(deep)}: {TooDeepText}";
+        }
+
+        return null;
+    }
 
     /// <summary>One sentence for each rule whose references lead in a circle, or too far.</summary>
     public static IEnumerable<string> RuleProblems(XElement cib)
@@ -34,6 +40,13 @@ public static class CibNesting
     }
 
     /// <summary>The nearest element that has an id.</summary>
-    public static string PlaceOf(XElement e) =>
-        e.AncestorsAndSelf().Attributes("id").FirstOrDefault() is { } id ? $"{id.Parent!.Name} '{id.Value}'" : "cib";
+    public static string PlaceOf(XElement e)
+    {
+        if (e.AncestorsAndSelf().Attributes("id").FirstOrDefault() is { } id)
+        {
+            return $"{id.Parent!.Name} '{id.Value}'";
+        }
+
+        return "cib";
+    }
 }

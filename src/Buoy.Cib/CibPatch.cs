@@ -161,10 +161,13 @@ public static partial class CibPatch
             list.Add(a);
         }
 
-        return list.HasElements
-            ? new XElement("change", new XAttribute("operation", "modify"), new XAttribute("path", path), list,
-                new XElement("change-result", new XElement(now.Name, now.Attributes())))
-            : null;
+        if (!list.HasElements)
+        {
+            return null;
+        }
+
+        return new XElement("change", new XAttribute("operation", "modify"), new XAttribute("path", path), list,
+            new XElement("change-result", new XElement(now.Name, now.Attributes())));
     }
 
     private static void Carry(CibDocument cib, XElement change)
@@ -214,12 +217,26 @@ public static partial class CibPatch
         return copy;
     }
 
-    private static string Key(XElement e) => e.Id is { } id ? $"{e.Name}[@id='{id}']"
-        : $"{e.Name}";
+    private static string Key(XElement e)
+    {
+        if (e.Id is { } id)
+        {
+            return $"{e.Name}[@id='{id}']";
+        }
 
-    private static int Place(XElement change) => int.TryParse(
-        (string?)change.Attribute("position"), NumberStyles.None, CultureInfo.InvariantCulture, out int n)
-        ? n : int.MaxValue;
+        return $"{e.Name}";
+    }
+
+    private static int Place(XElement change)
+    {
+        if (int.TryParse(
+            (string?)change.Attribute("position"), NumberStyles.None, CultureInfo.InvariantCulture, out int n))
+        {
+            return n;
+        }
+
+        return int.MaxValue;
+    }
 
     private static void Insert(XElement parent, XElement e, int place)
     {

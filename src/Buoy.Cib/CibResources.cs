@@ -44,7 +44,8 @@ public sealed class CibPrimitive
 
     internal CibPrimitive(XElement cib, XElement element, XElement? template)
     {
-        (_cib, Element) = (cib, element);
+        _cib = cib;
+        Element = element;
         _withTemplate = template is null ? [element] : [element, template];
         var agent = element.Attribute("type") is null ? template ?? element : element;
         Id = element.Id ?? "";
@@ -88,8 +89,18 @@ public sealed class CibPrimitive
         && Type is "haproxy" or "haproxy.service" or "buoy-balancer" or "buoy-balancer.service";
 
     /// <summary>Every address that a floating IP may have, as written. Empty for other resources.</summary>
-    public IEnumerable<string> Addresses =>
-        IsFloatingIp ? Values("ip").Concat(Values("ipv6addr")).Select(static p => p.Value) : [];
+    public IEnumerable<string> Addresses
+    {
+        get
+        {
+            if (!IsFloatingIp)
+            {
+                return [];
+            }
+
+            return Values("ip").Concat(Values("ipv6addr")).Select(static p => p.Value);
+        }
+    }
 
     /// <summary>The intervals of its monitor operations, as written.</summary>
     public IEnumerable<string> MonitorIntervals =>
@@ -129,6 +140,13 @@ public sealed class CibPrimitive
 
     private bool IsHeartbeat(string type) => Type == type && Class == "ocf" && Provider == "heartbeat";
 
-    private XElement Resolve(XElement e) => e.IdRef is { } id
-        ? _cib.Descendants(e.Name).FirstOrDefault(d => d.Id == id) ?? e : e;
+    private XElement Resolve(XElement e)
+    {
+        if (e.IdRef is { } id)
+        {
+            return _cib.Descendants(e.Name).FirstOrDefault(d => d.Id == id) ?? e;
+        }
+
+        return e;
+    }
 }

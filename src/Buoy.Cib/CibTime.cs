@@ -10,8 +10,15 @@ public static class CibTime
 
     /// <summary>As <see cref="Signed"/>, but a negative time is none. Nor is a fraction, since 0.5h would be 0.
     /// </summary>
-    public static long? Milliseconds(string? text) =>
-        text?.Contains('.') == false && Signed(text) is >= 0 and var ms ? ms : null;
+    public static long? Milliseconds(string? text)
+    {
+        if (text?.Contains('.') == false && Signed(text) is >= 0 and var ms)
+        {
+            return ms;
+        }
+
+        return null;
+    }
 
     /// <summary>Milliseconds: a number with unit (bare = seconds) or an ISO 8601 duration.</summary>
     public static long? Signed(string? text)
@@ -128,8 +135,12 @@ public static class CibTime
         }
         catch (ArgumentOutOfRangeException)
         {
-            return (((12 * years) + months) * MonthSeconds) + seconds < 0 ? DateTimeOffset.MinValue
-                : DateTimeOffset.MaxValue;
+            if ((((12 * years) + months) * MonthSeconds) + seconds < 0)
+            {
+                return DateTimeOffset.MinValue;
+            }
+
+            return DateTimeOffset.MaxValue;
         }
     }
 }

@@ -10,7 +10,11 @@ public readonly record struct CibVersion(long AdminEpoch, long Epoch, long NumUp
     public int CompareTo(CibVersion other)
     {
         int c = AdminEpoch.CompareTo(other.AdminEpoch);
-        c = c != 0 ? c : Epoch.CompareTo(other.Epoch);
+        if (c == 0)
+        {
+            c = Epoch.CompareTo(other.Epoch);
+        }
+
         return c != 0 ? c : NumUpdates.CompareTo(other.NumUpdates);
     }
 

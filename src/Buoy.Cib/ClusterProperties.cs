@@ -102,8 +102,15 @@ public static class ClusterProperties
         .Select(pair => Resolve(cib, pair)).Where(pair => pair.NameAttribute == name)
         .Select(static pair => pair.ValueAttribute).FirstOrDefault(static value => value is not null);
 
-    private static XElement Resolve(XElement cib, XElement e) => e.IdRef is not { } id ? e
-        : cib.Elements("configuration").Descendants(e.Name).FirstOrDefault(o => o.Id == id) ?? e;
+    private static XElement Resolve(XElement cib, XElement e)
+    {
+        if (e.IdRef is not { } id)
+        {
+            return e;
+        }
+
+        return cib.Elements("configuration").Descendants(e.Name).FirstOrDefault(o => o.Id == id) ?? e;
+    }
 
     private static long Rank(string? score) => score switch
     {

@@ -23,7 +23,8 @@ public static class IsoDateTime
         string date = split < 0 ? s : s[..split], time = split < 0 ? "" : s[(split + 1)..].TrimStart();
         if (split < 0 && s.IndexOf(':') is 1 or 2)
         {
-            (date, time) = ("", s);
+            date = "";
+            time = s;
         }
 
         // A zone after a date alone changes nothing: days are those of UTC.
@@ -34,9 +35,13 @@ public static class IsoDateTime
 
         try
         {
-            return (date.Length == 0 ? now.Date : Day(date)) is { } day
-                && (time.Length == 0 ? (TimeSpan.Zero, TimeSpan.Zero) : Clock(time, now.Offset)) is { } clock
-                ? new DateTimeOffset(day + clock.Time, clock.Offset) : null;
+            if ((date.Length == 0 ? now.Date : Day(date)) is { } day
+                && (time.Length == 0 ? (TimeSpan.Zero, TimeSpan.Zero) : Clock(time, now.Offset)) is { } clock)
+            {
+                return new DateTimeOffset(day + clock.Time, clock.Offset);
+            }
+
+            return null;
         }
         catch (ArgumentException)
         {
@@ -60,20 +65,32 @@ public static class IsoDateTime
 
         if (p is [_, ['W', .. var w], var weekday])
         {
-            return Number(w) is >= 1 and var week && week <= ISOWeek.GetWeeksInYear(year)
-                && Number(weekday) is >= 1 and <= 7 and var wd
-                ? ISOWeek.ToDateTime(year, week, (DayOfWeek)(wd % 7)) : null;
+            if (Number(w) is >= 1 and var week && week <= ISOWeek.GetWeeksInYear(year)
+                && Number(weekday) is >= 1 and <= 7 and var wd)
+            {
+                return ISOWeek.ToDateTime(year, week, (DayOfWeek)(wd % 7));
+            }
+
+            return null;
         }
 
         if (p.Length == 2)
         {
-            return Number(p[1]) is >= 1 and var ordinal && ordinal <= (DateTime.IsLeapYear(year) ? 366 : 365)
-                ? new DateTime(year, 1, 1).AddDays(ordinal - 1) : null;
+            if (Number(p[1]) is >= 1 and var ordinal && ordinal <= (DateTime.IsLeapYear(year) ? 366 : 365))
+            {
+                return new DateTime(year, 1, 1).AddDays(ordinal - 1);
+            }
+
+            return null;
         }
 
-        return Number(p[1]) is >= 1 and <= 12 and var month
-            && Number(p[2]) is >= 1 and var d && d <= DateTime.DaysInMonth(year, month)
-            ? new DateTime(year, month, d) : null;
+        if (Number(p[1]) is >= 1 and <= 12 and var month
+            && Number(p[2]) is >= 1 and var d && d <= DateTime.DaysInMonth(year, month))
+        {
+            return new DateTime(year, month, d);
+        }
+
+        return null;
     }
 
     private static (TimeSpan Time, TimeSpan Offset)? Clock(string text, TimeSpan local)
@@ -101,7 +118,12 @@ public static class IsoDateTime
             return zone == text.Length - 1 ? (time, TimeSpan.Zero) : null;
         }
 
-        return Span(text[(zone + 1)..]) is { TotalHours: <= 14 } away ? (time, text[zone] == '-' ? -away : away) : null;
+        if (Span(text[(zone + 1)..]) is not { TotalHours: <= 14 } away)
+        {
+            return null;
+        }
+
+        return (time, text[zone] == '-' ? -away : away);
     }
 
     /// <summary>HH, HH:MM, HH:MM:SS, HHMM, HHMMSS; 24:00:00 is the day's end.</summary>
@@ -115,10 +137,21 @@ public static class IsoDateTime
         }
 
         int[] n = [.. p.Select(x => Number(x)!.Value), 0, 0];
-        return n[0] <= 24 && n[1] < 60 && n[2] < 60 && (n[0] < 24 || n[1] + n[2] == 0)
-            ? new TimeSpan(n[0], n[1], n[2]) : null;
+        if (n[0] <= 24 && n[1] < 60 && n[2] < 60 && (n[0] < 24 || n[1] + n[2] == 0))
+        {
+            return new TimeSpan(n[0], n[1], n[2]);
+        }
+
+        return null;
     }
 
-    private static int? Number(string text) =>
-        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int n) ? n : null;
+    private static int? Number(string text)
+    {
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int n))
+        {
+            return null;
+        }
+
+        return n;
+    }
 }

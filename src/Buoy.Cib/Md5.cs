@@ -56,7 +56,10 @@ public static class Md5
 
     private static void Add(Span<uint> state, ReadOnlySpan<byte> block)
     {
-        (uint a, uint b, uint c, uint d) = (state[0], state[1], state[2], state[3]);
+        uint a = state[0];
+        uint b = state[1];
+        uint c = state[2];
+        uint d = state[3];
         for (int i = 0; i < 16; i++)
         {
             Step(block, i, i, (b & c) | (~b & d), ref a, ref b, ref c, ref d);

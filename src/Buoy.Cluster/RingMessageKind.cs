@@ -72,7 +72,14 @@ internal static class OptionalMessage
     public static byte[] Wrap(byte[] message) => [.. Prefix, .. message];
 
     /// <summary>A kind of a later release stays wrapped, and so is skipped in the same way.</summary>
-    public static ReadOnlySpan<byte> Unwrap(ReadOnlySpan<byte> message) =>
-        message.StartsWith(Prefix) && message[Prefix.Length..] is [var kind, ..] inner
-        && Enum.IsDefined((RingMessageKind)kind) ? inner : message;
+    public static ReadOnlySpan<byte> Unwrap(ReadOnlySpan<byte> message)
+    {
+        if (message.StartsWith(Prefix) && message[Prefix.Length..] is [var kind, ..] inner
+            && Enum.IsDefined((RingMessageKind)kind))
+        {
+            return inner;
+        }
+
+        return message;
+    }
 }

@@ -57,10 +57,17 @@ public sealed class ControlClient : IDisposable
         }
         catch (SocketException e)
         {
-            return e.SocketErrorCode == SocketError.AccessDenied
-                ? $"{Denied} for {path}: run this as root or as a member of the group haclient"
-                : ControlPaths.IsPod ? "The cluster daemon does not run on this node; the pod's log says why"
-                : "The cluster daemon does not run on this node; to start it: systemctl start buoy";
+            if (e.SocketErrorCode == SocketError.AccessDenied)
+            {
+                return $"{Denied} for {path}: run this as root or as a member of the group haclient";
+            }
+
+            if (ControlPaths.IsPod)
+            {
+                return "The cluster daemon does not run on this node; the pod's log says why";
+            }
+
+            return "The cluster daemon does not run on this node; to start it: systemctl start buoy";
         }
     }
 

@@ -19,8 +19,15 @@ public sealed record ControlRequest(string Command, IReadOnlyDictionary<string, 
 public sealed record ControlResponse(int Status, string Output = "", string? Error = null)
 {
     /// <summary>The tool prints the first one's label.</summary>
-    public ControlResponse WithWarnings(IReadOnlyList<string> more) => more.Count == 0 ? this
-        : this with { Error = string.Join("\nWARNING: ", more.Prepend(Error).OfType<string>().Distinct()) };
+    public ControlResponse WithWarnings(IReadOnlyList<string> more)
+    {
+        if (more.Count == 0)
+        {
+            return this;
+        }
+
+        return this with { Error = string.Join("\nWARNING: ", more.Prepend(Error).OfType<string>().Distinct()) };
+    }
 }
 
 /// <summary>Names of the daemon's commands. Each says its arguments, its body and its output.</summary>
@@ -137,8 +144,18 @@ public static class ControlStatus
 public static class ControlPaths
 {
     /// <summary>Folder of sockets and pid files.</summary>
-    public static string RunDirectory => Environment.GetEnvironmentVariable("BUOY_RUN") is { Length: > 0 } d ? d
-        : "/run/buoy";
+    public static string RunDirectory
+    {
+        get
+        {
+            if (Environment.GetEnvironmentVariable("BUOY_RUN") is { Length: > 0 } d)
+            {
+                return d;
+            }
+
+            return "/run/buoy";
+        }
+    }
 
     /// <summary>The daemon's control socket.</summary>
     public static string Socket => Path.Combine(RunDirectory, "cluster.sock");
@@ -322,7 +339,18 @@ public sealed record MemberReport(uint NodeId, string Name, int Votes, bool Pres
 {
     /// <summary>corosync.conf need not name its nodes.</summary>
     [JsonIgnore]
-    public string NameOrAddress => (Name == "" || Name == $"{NodeId}") && Addresses is [var first, ..] ? first : Name;
+    public string NameOrAddress
+    {
+        get
+        {
+            if ((Name == "" || Name == $"{NodeId}") && Addresses is [var first, ..])
+            {
+                return first;
+            }
+
+            return Name;
+        }
+    }
 }
 
 /// <summary>One link of the local node and what is known of each peer on it.</summary>

@@ -211,7 +211,8 @@ public sealed class ServiceClient : IDisposable
             _in.AsSpan(_begin, have).CopyTo(_in);
         }
 
-        (_begin, _end) = (0, have);
+        _begin = 0;
+        _end = have;
     }
 
     private void Send(byte kind, ReadOnlySpan<byte> body)

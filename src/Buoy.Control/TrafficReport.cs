@@ -30,7 +30,18 @@ public sealed record PortReport(int Port, PortState State, long Arrived, long Ac
     /// <summary>Clients that reach a server show that the node works. Only a response shows that they are served.
     /// </summary>
     [JsonIgnore]
-    public PortState Shown => State == PortState.Served && Answered == 0 ? PortState.NotChecked : State;
+    public PortState Shown
+    {
+        get
+        {
+            if (State == PortState.Served && Answered == 0)
+            {
+                return PortState.NotChecked;
+            }
+
+            return State;
+        }
+    }
 
     /// <summary>Only between daemons: it has not responded here, but is known not to be one-way.</summary>
     public bool? Responds { get; init; }

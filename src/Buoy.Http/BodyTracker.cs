@@ -89,8 +89,15 @@ public struct BodyTracker
     public static BodyTracker UntilClose => new() { Kind = BodyKind.Close };
 
     /// <summary>The body of an HTTP/2 message.</summary>
-    public static BodyTracker Of(Framing framing) => framing == Framing.Empty ? None
-        : new() { Kind = BodyKind.Frames, _chunk = framing == Framing.Ended ? Chunk.Done : Chunk.Data };
+    public static BodyTracker Of(Framing framing)
+    {
+        if (framing == Framing.Empty)
+        {
+            return None;
+        }
+
+        return new() { Kind = BodyKind.Frames, _chunk = framing == Framing.Ended ? Chunk.Done : Chunk.Data };
+    }
 
     /// <summary>The stream that carries it has ended.</summary>
     public void End() => _chunk = Chunk.Done;
@@ -137,7 +144,9 @@ public struct BodyTracker
 
     private unsafe int AdvanceChunks(byte* data, int length)
     {
-        var (chunk, left, framing) = (_chunk, Left, _framing);
+        var chunk = _chunk;
+        long left = Left;
+        int framing = _framing;
         int i = 0;
         while (i < length && _chunk != Chunk.Done)
         {
@@ -156,7 +165,9 @@ public struct BodyTracker
 
             if (!PlainStep(data[i++]))
             {
-                (_chunk, Left, _framing) = (chunk, left, framing);
+                _chunk = chunk;
+                Left = left;
+                _framing = framing;
                 return Unusual;
             }
 

@@ -46,7 +46,11 @@ public static class CookiePairs
     public static bool OfSetCookie(ReadOnlySpan<byte> field, ReadOnlySpan<byte> name, out CookiePair pair)
     {
         int end = field.IndexOf((byte)';');
-        end = end < 0 ? field.Length : end;
+        if (end < 0)
+        {
+            end = field.Length;
+        }
+
         int equals = field[..end].IndexOf((byte)'=');
         if (equals < 0 || !HttpHead.Trim(field[..equals]).SequenceEqual(name))
         {

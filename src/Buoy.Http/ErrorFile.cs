@@ -36,12 +36,28 @@ public static unsafe class ErrorFile
         }
 
         int body = content.Length - head.Length;
-        return head.Status < 200 ? Invariant($"invalid http status code for an error message ({head.Status})")
-            : body > 0 && head.Status is 204 or 304 ? "message payload not expected"
-            : head.Chunked ? "chunk-encoded payload not supported"
-            : head.ContentLength >= 0 && head.ContentLength != body
-                ? "payload size does not match the announced content-length "
-                    + Invariant($"({body} != {head.ContentLength})") : null;
+        if (head.Status < 200)
+        {
+            return Invariant($"invalid http status code for an error message ({head.Status})");
+        }
+
+        if (body > 0 && head.Status is 204 or 304)
+        {
+            return "message payload not expected";
+        }
+
+        if (head.Chunked)
+        {
+            return "chunk-encoded payload not supported";
+        }
+
+        if (head.ContentLength >= 0 && head.ContentLength != body)
+        {
+            return "payload size does not match the announced content-length "
+                + Invariant($"({body} != {head.ContentLength})");
+        }
+
+        return null;
     }
 
     private static string Invariant(FormattableString text) => FormattableString.Invariant(text);

@@ -96,7 +96,10 @@ public unsafe ref struct HeaderWriter(byte* into, bool packed = false)
 
         // An empty record stands for a field that is too long. HttpHead refuses it.
         *(uint*)_field = fits ? PackedHeaders.Record(_nameLength, valueLength) : 0;
-        _at = fits ? _at : _field + PackedHeaders.RecordSize;
+        if (!fits)
+        {
+            _at = _field + PackedHeaders.RecordSize;
+        }
     }
 
     /// <summary>Stored fields, such as trailers.</summary>

@@ -17,9 +17,20 @@ public sealed unsafe partial class HttpHead
         AuthenticatesConnection = false;
     }
 
-    private ParseResult EndFields() => !_otherCoding ? ParseResult.Complete
-        : Chunked ? Bad("transfer coding other than chunked", status: 422)
-        : Bad("the last transfer coding is not chunked");
+    private ParseResult EndFields()
+    {
+        if (!_otherCoding)
+        {
+            return ParseResult.Complete;
+        }
+
+        if (Chunked)
+        {
+            return Bad("transfer coding other than chunked", status: 422);
+        }
+
+        return Bad("the last transfer coding is not chunked");
+    }
 
     private ParseResult ParseFields(byte* data, int length, int at)
     {
@@ -322,7 +333,11 @@ public sealed unsafe partial class HttpHead
                 return -1;
             }
 
-            digits = range.Start.Value == 0 ? (part.Length - significant)..part.Length : digits;
+            if (range.Start.Value == 0)
+            {
+                digits = (part.Length - significant)..part.Length;
+            }
+
             earlier = length;
         }
 
@@ -401,7 +416,8 @@ public sealed unsafe partial class HttpHead
         }
 
         var parts = new TargetParts(target);
-        var (from, end) = (parts.AuthorityAt, parts.AuthorityEnd);
+        int from = parts.AuthorityAt;
+        int end = parts.AuthorityEnd;
         from += target[from..end].IndexOf((byte)'@') + 1;
         var authority = target[from..end];
         if (target[end..].StartsWith((byte)'?') || (!Relaxed && !IsAuthority(authority)))
@@ -440,7 +456,12 @@ public sealed unsafe partial class HttpHead
                     (byte)':') : IsOwnPort(host[PortAt(host)..], connect, parts.Scheme))
                     && System.Text.Ascii.EqualsIgnoreCase(host[..PortAt(host)], authority[..plain])))
             {
-                return Relaxed ? ParseResult.Complete : Bad("Host differs from the target's authority");
+                if (Relaxed)
+                {
+                    return ParseResult.Complete;
+                }
+
+                return Bad("Host differs from the target's authority");
             }
         }
 

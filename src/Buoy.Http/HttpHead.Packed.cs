@@ -56,8 +56,12 @@ public sealed unsafe partial class HttpHead
             return Bad("malformed headers");
         }
 
-        (Method, MethodLength, Minor, Length) = (PackedHeaders.Size, start->FirstLength, 1, start->Length);
-        (Target, TargetLength) = (Method + MethodLength, start->SecondLength);
+        Method = PackedHeaders.Size;
+        MethodLength = start->FirstLength;
+        Minor = 1;
+        Length = start->Length;
+        Target = Method + MethodLength;
+        TargetLength = start->SecondLength;
         if (!IsGoodStart(data, request))
         {
             return Bad(request ? "malformed method or target" : "malformed reason");

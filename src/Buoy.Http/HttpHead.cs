@@ -92,13 +92,52 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     public bool IsUnsized => Framing >= Framing.Open && ContentLength < 0 && !Chunked;
 
     /// <summary>Where a request's body ends.</summary>
-    public BodyTracker RequestBody => Framing != Framing.Fields ? BodyTracker.Of(Framing)
-        : Chunked ? BodyTracker.Chunks : ContentLength > 0 ? BodyTracker.OfLength(ContentLength) : BodyTracker.None;
+    public BodyTracker RequestBody
+    {
+        get
+        {
+            if (Framing != Framing.Fields)
+            {
+                return BodyTracker.Of(Framing);
+            }
+
+            if (Chunked)
+            {
+                return BodyTracker.Chunks;
+            }
+
+            if (ContentLength > 0)
+            {
+                return BodyTracker.OfLength(ContentLength);
+            }
+
+            return BodyTracker.None;
+        }
+    }
 
     /// <summary>Where the body of a response ends that may have one.</summary>
-    public BodyTracker ResponseBody => Framing != Framing.Fields ? BodyTracker.Of(Framing)
-        : Chunked ? BodyTracker.Chunks
-        : ContentLength >= 0 ? BodyTracker.OfLength(ContentLength) : BodyTracker.UntilClose;
+    public BodyTracker ResponseBody
+    {
+        get
+        {
+            if (Framing != Framing.Fields)
+            {
+                return BodyTracker.Of(Framing);
+            }
+
+            if (Chunked)
+            {
+                return BodyTracker.Chunks;
+            }
+
+            if (ContentLength >= 0)
+            {
+                return BodyTracker.OfLength(ContentLength);
+            }
+
+            return BodyTracker.UntilClose;
+        }
+    }
 
     /// <summary>Tokens of Connection.</summary>
     public bool Close { get; private set; }
@@ -167,7 +206,10 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
             {
                 // What it says of its connection is taken out before the original counts.
                 bool counts = MethodLength > 0 || Fields[i].Known != KnownField.Connection || OtherTokens;
-                size += counts ? Fields[i].NameLength + Fields[i].ValueLength : 0;
+                if (counts)
+                {
+                    size += Fields[i].NameLength + Fields[i].ValueLength;
+                }
             }
 
             return size;
@@ -182,8 +224,12 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         var result = Line(data, length, at, request: true, out int end, out int next);
         if (result != ParseResult.Complete)
         {
-            return result == ParseResult.Incomplete && !MayBecomeRequest(data, at, length)
-                ? Bad("malformed request line") : result;
+            if (result == ParseResult.Incomplete && !MayBecomeRequest(data, at, length))
+            {
+                return Bad("malformed request line");
+            }
+
+            return result;
         }
 
         int i = at;
@@ -279,7 +325,12 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
             return Bad("WebSocket without key");
         }
 
-        return data[Target] == '/' && data[Method] != 'C' ? ParseResult.Complete : CheckAuthority(data);
+        if (data[Target] == '/' && data[Method] != 'C')
+        {
+            return ParseResult.Complete;
+        }
+
+        return CheckAuthority(data);
     }
 
     /// <summary>16 bytes in base64.</summary>
@@ -323,8 +374,12 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         var result = Line(data, length, 0, request: false, out int end, out int next);
         if (result != ParseResult.Complete)
         {
-            return result == ParseResult.Incomplete && !MayBecomeResponse(data, length)
-                ? Bad("malformed status line") : result;
+            if (result == ParseResult.Incomplete && !MayBecomeResponse(data, length))
+            {
+                return Bad("malformed status line");
+            }
+
+            return result;
         }
 
         if (end < 12 || !ReadVersion(data) || data[8] != ' ' || (end > 12 && data[12] != ' ') || !ReadStatus(data + 9))
@@ -365,8 +420,12 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
             return Bad("101 without a protocol that may be tunnelled");
         }
 
-        return Status == 101 && HasUpgrade && !CheckWebSocket(data, "sec-websocket-accept"u8, 0)
-            ? Bad("WebSocket without the answer to its key") : ParseResult.Complete;
+        if (Status == 101 && HasUpgrade && !CheckWebSocket(data, "sec-websocket-accept"u8, 0))
+        {
+            return Bad("WebSocket without the answer to its key");
+        }
+
+        return ParseResult.Complete;
     }
 
     private bool IsOfTarget(byte b) =>
@@ -392,7 +451,8 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         Buffer.MemoryCopy(data + Method, data + method, MethodLength, MethodLength);
         data[target - 1] = data[version - 1] = (byte)' ';
         new Span<byte>(data + start, method - start).Fill((byte)'\n');
-        (Method, Target) = (method, target);
+        Method = method;
+        Target = target;
     }
 
     /// <summary>HTTP/d.d; what is newer than 1.1 is treated as 1.1, what is older as 1.0.</summary>
@@ -423,8 +483,15 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     }
 
     /// <summary>The version that an HTTP/1 peer is given.</summary>
-    public ReadOnlySpan<byte> VersionIn(byte* data) =>
-        IsPacked ? Version[1..] : new(MethodLength > 0 ? data + Target + TargetLength + 1 : data, Version.Length - 1);
+    public ReadOnlySpan<byte> VersionIn(byte* data)
+    {
+        if (IsPacked)
+        {
+            return Version[1..];
+        }
+
+        return new(MethodLength > 0 ? data + Target + TargetLength + 1 : data, Version.Length - 1);
+    }
 
     /// <summary>A field's value, trimmed.</summary>
     public static ReadOnlySpan<byte> Value(byte* data, in HeaderField field) =>
@@ -448,9 +515,12 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
             end--;
         }
 
-        return new ReadOnlySpan<byte>(data + at, end - at).IndexOfAny((byte)0, (byte)'\r') >= 0
-            ? Bad(request ? "malformed request line" : "malformed status line")
-            : ParseResult.Complete;
+        if (new ReadOnlySpan<byte>(data + at, end - at).IndexOfAny((byte)0, (byte)'\r') >= 0)
+        {
+            return Bad(request ? "malformed request line" : "malformed status line");
+        }
+
+        return ParseResult.Complete;
     }
 
     /// <summary>

@@ -27,10 +27,14 @@ internal static class RequestTarget
     public static bool FitsMethod(ReadOnlySpan<byte> target, ReadOnlySpan<byte> method)
     {
         var parts = new TargetParts(target);
-        return method.SequenceEqual("CONNECT"u8) ? !parts.IsAbsolute && target[0] is not ((byte)'/' or (byte)'*')
-            : target[0] == '/' || (target.SequenceEqual("*"u8) && !NeedsPath(method))
-                || (parts.IsAbsolute && char.IsAsciiLetter((char)target[0])
-                    && !parts.Scheme.ContainsAnyExcept(SchemeBytes));
+        if (method.SequenceEqual("CONNECT"u8))
+        {
+            return !parts.IsAbsolute && target[0] is not ((byte)'/' or (byte)'*');
+        }
+
+        return target[0] == '/' || (target.SequenceEqual("*"u8) && !NeedsPath(method))
+            || (parts.IsAbsolute && char.IsAsciiLetter((char)target[0])
+                && !parts.Scheme.ContainsAnyExcept(SchemeBytes));
     }
 
     /// <summary>Other methods may have the target "*", such as OPTIONS and UPnP's M-SEARCH.</summary>
@@ -43,7 +47,12 @@ internal static class RequestTarget
     public static int PortAt(ReadOnlySpan<byte> authority)
     {
         int colon = authority.LastIndexOf((byte)':');
-        return colon < 0 || authority[colon..].Contains((byte)']') ? authority.Length : colon;
+        if (colon < 0 || authority[colon..].Contains((byte)']'))
+        {
+            return authority.Length;
+        }
+
+        return colon;
     }
 
     /// <summary>The port, with its colon, that the scheme has anyway; for CONNECT that of either scheme.</summary>

@@ -34,14 +34,35 @@ public readonly ref struct TargetParts
     public ReadOnlySpan<byte> HostAndPort => Authority[(Authority.LastIndexOf((byte)'@') + 1)..];
 
     /// <summary>It is empty for "*" and for an authority alone. A rule may leave a query without a path.</summary>
-    public ReadOnlySpan<byte> PathAndQuery =>
-        IsAbsolute || _target is [(byte)'/', ..] ? _target[AuthorityEnd..] : default;
+    public ReadOnlySpan<byte> PathAndQuery
+    {
+        get
+        {
+            if (IsAbsolute || _target is [(byte)'/', ..])
+            {
+                return _target[AuthorityEnd..];
+            }
+
+            return default;
+        }
+    }
 
     /// <summary>The target for an origin server, in which an empty path is "/" (RFC 9112, 3.2.1).</summary>
-    public ReadOnlySpan<byte> OriginForm => !IsAbsolute ? _target : PathAndQuery switch
+    public ReadOnlySpan<byte> OriginForm
     {
-        [] => "/"u8,
-        [(byte)'/', ..] path => path,
-        var query => (byte[])[(byte)'/', .. query],
-    };
+        get
+        {
+            if (!IsAbsolute)
+            {
+                return _target;
+            }
+
+            return PathAndQuery switch
+            {
+                [] => "/"u8,
+                [(byte)'/', ..] path => path,
+                var query => (byte[])[(byte)'/', .. query],
+            };
+        }
+    }
 }

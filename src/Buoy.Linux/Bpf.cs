@@ -109,7 +109,12 @@ public static unsafe partial class Bpf
         a.Put(4, egress ? TcxEgress : TcxIngress);
         a.Put(16, ids);
         a.Put(24, max);
-        return Try(QueryCommand, a) < 0 ? null : new ReadOnlySpan<uint>(ids, (int)a.Get(24)).ToArray();
+        if (Try(QueryCommand, a) < 0)
+        {
+            return null;
+        }
+
+        return new ReadOnlySpan<uint>(ids, (int)a.Get(24)).ToArray();
     }
 
     /// <summary>A descriptor of the program with this number; negative: it is gone, or not ours to see.</summary>
@@ -197,7 +202,12 @@ public static unsafe partial class Bpf
     public static byte* Map(int map, nint length, long offset = 0, bool write = true)
     {
         void* p = mmap(null, length, write ? ReadWrite : 1, Shared, map, offset);
-        return p != (void*)-1 ? (byte*)p : throw new LinuxException("mmap of a BPF map", Marshal.GetLastPInvokeError());
+        if (p == (void*)-1)
+        {
+            throw new LinuxException("mmap of a BPF map", Marshal.GetLastPInvokeError());
+        }
+
+        return (byte*)p;
     }
 
     /// <summary>Ends <see cref="Map"/>.</summary>
@@ -251,7 +261,12 @@ public static unsafe partial class Bpf
     private static int Call(int command, in Arguments a, string call)
     {
         nint result = Try(command, a);
-        return result >= 0 ? (int)result : throw new LinuxException(call, Marshal.GetLastPInvokeError());
+        if (result >= 0)
+        {
+            return (int)result;
+        }
+
+        throw new LinuxException(call, Marshal.GetLastPInvokeError());
     }
 
     private static nint Try(int command, in Arguments a)

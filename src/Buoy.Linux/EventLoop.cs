@@ -57,7 +57,11 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
         private readonly EventLoop _loop;
         private Action? _callback;
 
-        internal LoopTimer(EventLoop loop, Action callback) => (_loop, _callback) = (loop, callback);
+        internal LoopTimer(EventLoop loop, Action callback)
+        {
+            _loop = loop;
+            _callback = callback;
+        }
 
         /// <summary>True until it fired or was cancelled.</summary>
         public bool Pending => _callback is not null;
@@ -336,8 +340,15 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
         Check(epoll_ctl(_epoll, op, fd, &ev), "epoll_ctl");
     }
 
-    private static int Check(int rc, string call) =>
-        rc >= 0 ? rc : throw new LinuxException(call, Marshal.GetLastPInvokeError());
+    private static int Check(int rc, string call)
+    {
+        if (rc < 0)
+        {
+            throw new LinuxException(call, Marshal.GetLastPInvokeError());
+        }
+
+        return rc;
+    }
 
     private struct Timespec
     {

@@ -203,7 +203,12 @@ public sealed unsafe partial class IoUring : IDisposable
         });
         thread.Start();
         thread.Join();
-        return refusal is null ? idly : throw refusal;
+        if (refusal is not null)
+        {
+            throw refusal;
+        }
+
+        return idly;
     }
 
     public byte* Buffer(int id) => _buffers + ((nint)id * BufferSize);
@@ -295,9 +300,15 @@ public sealed unsafe partial class IoUring : IDisposable
     }
 
     /// <summary>What passes by itself is returned; anything else would be answered the same for ever.</summary>
-    private static int Refusal(int errno) =>
-        errno is DataSyscalls.EINTR or DataSyscalls.EAGAIN or DataSyscalls.EBUSY or DataSyscalls.ETIME
-            ? errno : throw new LinuxException("io_uring_enter", errno);
+    private static int Refusal(int errno)
+    {
+        if (errno is DataSyscalls.EINTR or DataSyscalls.EAGAIN or DataSyscalls.EBUSY or DataSyscalls.ETIME)
+        {
+            return errno;
+        }
+
+        throw new LinuxException("io_uring_enter", errno);
+    }
 
     /// <summary>
     /// Takes all completions off the ring and keeps them for <see cref="TryTake"/>, so that those which found it full
@@ -368,7 +379,12 @@ public sealed unsafe partial class IoUring : IDisposable
     private byte* Map(nint size, long offset)
     {
         void* p = mmap(null, size, ReadWrite, SharedPopulate, _fd, offset);
-        return p != (void*)-1 ? (byte*)p : throw new LinuxException("mmap of io_uring", *DataSyscalls.ErrnoLocation());
+        if (p == (void*)-1)
+        {
+            throw new LinuxException("mmap of io_uring", *DataSyscalls.ErrnoLocation());
+        }
+
+        return (byte*)p;
     }
 
     [LibraryImport("libc", EntryPoint = "syscall"), SuppressGCTransition]

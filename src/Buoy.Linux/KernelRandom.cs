@@ -12,7 +12,12 @@ public static unsafe partial class KernelRandom
     {
         ushort value;
         nint n = getrandom(&value, sizeof(ushort), 0);
-        return n == sizeof(ushort) ? value : throw new LinuxException("getrandom", Marshal.GetLastPInvokeError());
+        if (n != sizeof(ushort))
+        {
+            throw new LinuxException("getrandom", Marshal.GetLastPInvokeError());
+        }
+
+        return value;
     }
 
     [LibraryImport("libc", SetLastError = true)]

@@ -44,7 +44,12 @@ public static unsafe partial class LocalTime
         }
 
         var difference = TimeSpan.FromMinutes((last & ((1 << OffsetBits) - 1)) - Bias);
-        return moment.UtcDateTime.Year is > 1 and < 9999 ? moment.ToOffset(difference) : moment;
+        if (moment.UtcDateTime.Year is > 1 and < 9999)
+        {
+            return moment.ToOffset(difference);
+        }
+
+        return moment;
     }
 
     /// <summary>Name of the local time at that moment: CET, CEST.</summary>

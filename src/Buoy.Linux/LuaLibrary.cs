@@ -16,8 +16,15 @@ public static unsafe partial class LuaLibrary
     private static readonly Lazy<nint> Handle = new(static () => dlopen(Library, 0x102));
 
     /// <summary>Null, or why there is no Lua.</summary>
-    public static string? Load() => Handle.Value != 0 ? null
-        : $"scripts need Lua 5.4, and {Library} cannot be loaded on this machine. Install it: package liblua5.4-0";
+    public static string? Load()
+    {
+        if (Handle.Value != 0)
+        {
+            return null;
+        }
+
+        return $"scripts need Lua 5.4, and {Library} cannot be loaded on this machine. Install it: package liblua5.4-0";
+    }
 
     /// <summary>The address of lua_error, to be installed as a hook. Managed code must not call it.</summary>
     public static nint ErrorFunction => NativeLibrary.GetExport(Handle.Value, "lua_error");
@@ -37,8 +44,12 @@ public static unsafe partial class LuaLibrary
         // Words of lua_Debug, which has 17 of them.
         const int Source = 4, SourceLength = 5;
         nint* record = stackalloc nint[32];
-        return lua_getstack(l, level, record) != 0 && lua_getinfo(l, "S\0"u8, record) != 0
-            ? new((byte*)record[Source], (int)record[SourceLength]) : default;
+        if (lua_getstack(l, level, record) != 0 && lua_getinfo(l, "S\0"u8, record) != 0)
+        {
+            return new((byte*)record[Source], (int)record[SourceLength]);
+        }
+
+        return default;
     }
 
     /// <summary>.NET keeps its own copy of the environment. C modules and os.execute read that of libc.</summary>

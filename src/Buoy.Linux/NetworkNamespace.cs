@@ -12,7 +12,11 @@ public sealed partial class NetworkNamespace
 
     private readonly int _fd;
 
-    private NetworkNamespace(int fd, string name) => (_fd, Name) = (fd, name);
+    private NetworkNamespace(int fd, string name)
+    {
+        _fd = fd;
+        Name = name;
+    }
 
     public string Name { get; }
 
@@ -37,7 +41,11 @@ public sealed partial class NetworkNamespace
         }
 
         int made = socket(family, type, 0);
-        made = made < 0 ? -Marshal.GetLastPInvokeError() : made;
+        if (made < 0)
+        {
+            made = -Marshal.GetLastPInvokeError();
+        }
+
         if (setns(home, NetworkKind) < 0)
         {
             throw new LinuxException("setns", Marshal.GetLastPInvokeError());

@@ -22,8 +22,18 @@ public static unsafe partial class Ngtcp2
         static () => NativeLibrary.TryLoad(Library, out _) && ngtcp2_version(Oldest) != 0);
 
     /// <summary>Null, or why there is no QUIC. It loads the library, so it must be asked before a chroot.</summary>
-    public static string? Problem => Found.Value ? null
-        : $"QUIC needs {Library}, version 1.11 or later (package libngtcp2-16)";
+    public static string? Problem
+    {
+        get
+        {
+            if (Found.Value)
+            {
+                return null;
+            }
+
+            return $"QUIC needs {Library}, version 1.11 or later (package libngtcp2-16)";
+        }
+    }
 
     /// <summary>Positions in ngtcp2_callbacks.</summary>
     public enum Callback

@@ -31,7 +31,12 @@ public static unsafe class PasswordHash
             fixed (byte* k = key, s = salt)
             {
                 byte* hash = Function(k, s);
-                return hash is null ? [] : MemoryMarshal.CreateReadOnlySpanFromNullTerminated(hash).ToArray();
+                if (hash is null)
+                {
+                    return [];
+                }
+
+                return MemoryMarshal.CreateReadOnlySpanFromNullTerminated(hash).ToArray();
             }
         }
     }

@@ -27,15 +27,26 @@ public sealed unsafe partial class Pcre2Pattern
     private readonly nint _code;
     private readonly bool _skipsChecks;
 
-    private Pcre2Pattern(nint code, bool skipsChecks) => (_code, _skipsChecks) = (code, skipsChecks);
+    private Pcre2Pattern(nint code, bool skipsChecks)
+    {
+        _code = code;
+        _skipsChecks = skipsChecks;
+    }
 
     // The runtime API removes patterns while other threads may still match them.
     ~Pcre2Pattern() => pcre2_code_free_8(_code);
 
     /// <summary>Loads the library. Null, or what the user must install.</summary>
-    public static string? Load() => Loaded.Value ? null
-        : $"regular expressions need PCRE2, and {Library} cannot be loaded on this machine. "
+    public static string? Load()
+    {
+        if (Loaded.Value)
+        {
+            return null;
+        }
+
+        return $"regular expressions need PCRE2, and {Library} cannot be loaded on this machine. "
             + "Install it: package libpcre2-8-0 (Debian, Ubuntu) or pcre2 (Fedora, RHEL)";
+    }
 
     /// <summary>Matches that PCRE2 gave up at one of its limits, since the process started.</summary>
     public static long LimitsReached => Volatile.Read(ref _limitsReached);
@@ -88,7 +99,12 @@ public sealed unsafe partial class Pcre2Pattern
         }
 
         // 0: it has more groups than are reported.
-        return result <= NoMatch ? default : new(work.Offsets, 2 * (result == 0 ? MaxGroups : result));
+        if (result <= NoMatch)
+        {
+            return default;
+        }
+
+        return new(work.Offsets, 2 * (result == 0 ? MaxGroups : result));
     }
 
     /// <summary>What a thread needs for matching.</summary>

@@ -39,7 +39,8 @@ public static unsafe partial class PosixRegex
                     string[] groups = matches[i] = new string[Groups];
                     for (int g = 0; g < Groups; g++)
                     {
-                        (int start, int end) = (offsets[2 * g], offsets[(2 * g) + 1]);
+                        int start = offsets[2 * g];
+                        int end = offsets[(2 * g) + 1];
                         groups[g] = start < 0 || end < start ? "" : Encoding.UTF8.GetString(text, start, end - start);
                     }
                 }
@@ -92,11 +93,13 @@ public static unsafe partial class PosixRegex
             }
             else if (pattern[i] is not ('+' or '*' or '?'))
             {
-                (size, last) = (size + 1, 1);
+                size = size + 1;
+                last = 1;
                 i = pattern[i] == '\\' ? i + 1 : pattern[i] == '[' ? Math.Max(i, pattern.IndexOf(']', i)) : i;
             }
 
-            (size, last) = (size + (last * Math.Max(0, copies - 1)), last * copies);
+            size = size + (last * Math.Max(0, copies - 1));
+            last = last * copies;
             if (size > pattern.Length + MaxCopies || outer.Count > MaxDepth)
             {
                 return true;

@@ -28,10 +28,16 @@ public static partial class SystemRequirements
 
     /// <summary>OpenSSL, which .NET loads for keys and digests, and without which it ends the process.</summary>
     /// <param name="names">Any of them will do.</param>
-    public static string? MissingLibrary(params string[] names) =>
-        Array.Exists(names, static n => NativeLibrary.TryLoad(n, out _)) ? null
-            : $"{names[0]} cannot be loaded: OpenSSL 3 is needed, package libssl3 (Debian, Ubuntu) or openssl-libs "
+    public static string? MissingLibrary(params string[] names)
+    {
+        if (Array.Exists(names, static n => NativeLibrary.TryLoad(n, out _)))
+        {
+            return null;
+        }
+
+        return $"{names[0]} cannot be loaded: OpenSSL 3 is needed, package libssl3 (Debian, Ubuntu) or openssl-libs "
             + $"(Fedora, RHEL)";
+    }
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial nint syscall(nint number, nint a, nint b);

@@ -12,7 +12,11 @@ public sealed unsafe partial class WatchdogDevice : IDisposable
     private const nuint SetTimeout = 0xC0045706, KeepAlive = 0x80045705;
     private int _fd;
 
-    private WatchdogDevice(int fd, int seconds) => (_fd, TimeoutMs) = (fd, seconds * 1000);
+    private WatchdogDevice(int fd, int seconds)
+    {
+        _fd = fd;
+        TimeoutMs = seconds * 1000;
+    }
 
     /// <summary>The time that the device took, ms; it may have rounded.</summary>
     public int TimeoutMs { get; }

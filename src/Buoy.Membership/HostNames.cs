@@ -11,7 +11,15 @@ internal static class HostNames
     public static string Own => HostName.Full;
 
     /// <summary>A node's name from its ring0_addr; empty for an address, which names no node.</summary>
-    public static string InAddress(string? ring0) => ring0 is null || UdpAddress.Parse(ring0) is not null ? "" : ring0;
+    public static string InAddress(string? ring0)
+    {
+        if (ring0 is null || UdpAddress.Parse(ring0) is not null)
+        {
+            return "";
+        }
+
+        return ring0;
+    }
 
     /// <summary>What earlier versions of this program called a node that has no name in corosync.conf.</summary>
     public static IReadOnlyList<string> Former(string name, string? ring0)

@@ -15,8 +15,20 @@ public static class AnnouncementSchedule
     /// <summary>
     /// Milliseconds after the start at which number <paramref name="i"/> (from 0) is sent; null: no more.
     /// </summary>
-    public static int? Offset(int i, int count, int intervalMs) =>
-        i >= count ? null : i < Burst.Length ? Burst[i] : Burst[^1] + ((i - Burst.Length + 1) * intervalMs);
+    public static int? Offset(int i, int count, int intervalMs)
+    {
+        if (i >= count)
+        {
+            return null;
+        }
+
+        if (i < Burst.Length)
+        {
+            return Burst[i];
+        }
+
+        return Burst[^1] + ((i - Burst.Length + 1) * intervalMs);
+    }
 }
 
 /// <summary>
@@ -82,8 +94,15 @@ public sealed class Announcer : IDisposable
     public bool Done { get; private set; }
 
     /// <summary>The protocol that announcements of an address are sent in.</summary>
-    public static ushort ProtocolFor(IPAddress address) =>
-        address.AddressFamily == AddressFamily.InterNetwork ? PacketSocket.ProtocolArp : PacketSocket.ProtocolIPv6;
+    public static ushort ProtocolFor(IPAddress address)
+    {
+        if (address.AddressFamily == AddressFamily.InterNetwork)
+        {
+            return PacketSocket.ProtocolArp;
+        }
+
+        return PacketSocket.ProtocolIPv6;
+    }
 
     /// <summary>Whether neighbours on this link are found by ARP or neighbour discovery at all.</summary>
     public static bool Applies(LinkInfo link) =>

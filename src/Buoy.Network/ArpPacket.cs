@@ -43,13 +43,18 @@ public sealed record ArpPacket(
     }
 
     /// <summary>From the wire; null: not ARP for IPv4 over Ethernet, or cut short.</summary>
-    public static ArpPacket? Read(ReadOnlySpan<byte> b) =>
-        b.Length < Bytes || BinaryPrimitives.ReadUInt16BigEndian(b) != 1
-        || BinaryPrimitives.ReadUInt16BigEndian(b[2..]) != 0x0800 || b[4] != 6 || b[5] != 4
-        || BinaryPrimitives.ReadUInt16BigEndian(b[6..]) is not (1 or 2)
-            ? null
-            : new ArpPacket(
-                b[7] == 2, b[8..14].ToArray(), new IPAddress(b[14..18]), b[18..24].ToArray(), new IPAddress(b[24..28]));
+    public static ArpPacket? Read(ReadOnlySpan<byte> b)
+    {
+        if (b.Length < Bytes || BinaryPrimitives.ReadUInt16BigEndian(b) != 1
+            || BinaryPrimitives.ReadUInt16BigEndian(b[2..]) != 0x0800 || b[4] != 6 || b[5] != 4
+            || BinaryPrimitives.ReadUInt16BigEndian(b[6..]) is not (1 or 2))
+        {
+            return null;
+        }
+
+        return new ArpPacket(
+            b[7] == 2, b[8..14].ToArray(), new IPAddress(b[14..18]), b[18..24].ToArray(), new IPAddress(b[24..28]));
+    }
 }
 
 /// <summary>An unsolicited Neighbour Advertisement (RFC 4861 sections 4.4 and 7.2.6) as a whole IPv6 packet.</summary>

@@ -109,7 +109,11 @@ internal sealed class KernelTables : IDisposable
             before = all.Count;
             int errno = (resized ?? this).Run(request, m =>
             {
-                before = m.Interrupted ? -1 : before;
+                if (m.Interrupted)
+                {
+                    before = -1;
+                }
+
                 _ = entry(m) is { } found && all.TryAdd(key(found), found);
             });
             _ = errno == 0 ? 0 : throw new LinuxException("a dump of rtnetlink", errno);

@@ -37,8 +37,15 @@ public static class NeighbourSolicitation
     }
 
     /// <summary>The target's link address as a packet tells it to this host; null: it is no such answer.</summary>
-    public static byte[]? ReadResponse(ReadOnlySpan<byte> p, IPAddress own, IPAddress target) =>
-        p.Length >= HeaderBytes + FixedBytes + OptionBytes && p[0] >> 4 == 6 && p[6] == 58 && p[40] == Advertisement
+    public static byte[]? ReadResponse(ReadOnlySpan<byte> p, IPAddress own, IPAddress target)
+    {
+        if (p.Length >= HeaderBytes + FixedBytes + OptionBytes && p[0] >> 4 == 6 && p[6] == 58 && p[40] == Advertisement
             && (p[44] & Solicited) != 0 && p[64] == TargetLink && p.Slice(24, 16).SequenceEqual(own.GetAddressBytes())
-            && p.Slice(48, 16).SequenceEqual(target.GetAddressBytes()) ? p.Slice(66, 6).ToArray() : null;
+            && p.Slice(48, 16).SequenceEqual(target.GetAddressBytes()))
+        {
+            return p.Slice(66, 6).ToArray();
+        }
+
+        return null;
+    }
 }

@@ -240,15 +240,29 @@ public static class NetlinkCodec
                 return nothing with { Kind = NetlinkKind.DumpDone };
             case NewLinkType or DelLinkType:
                 var change = type == NewLinkType ? NetlinkKind.NewLink : NetlinkKind.RemovedLink;
-                return ReadLink(body) is { } link ? nothing with { Kind = change, Link = link } : nothing;
+                if (ReadLink(body) is { } link)
+                {
+                    return nothing with { Kind = change, Link = link };
+                }
+
+                return nothing;
             case NewAddressType or DelAddressType:
                 var kind = type == NewAddressType ? NetlinkKind.NewAddress : NetlinkKind.RemovedAddress;
-                return ReadAddress(body) is { } address ? nothing with { Kind = kind, Address = address } : nothing;
+                if (ReadAddress(body) is { } address)
+                {
+                    return nothing with { Kind = kind, Address = address };
+                }
+
+                return nothing;
             case NewNeighbourType:
                 return nothing with { Neighbour = ReadNeighbour(body) };
             case NewRouteType:
-                return ReadRoute(body) is { } route ? nothing with { Kind = NetlinkKind.Route, Route = route }
-                    : nothing;
+                if (ReadRoute(body) is { } route)
+                {
+                    return nothing with { Kind = NetlinkKind.Route, Route = route };
+                }
+
+                return nothing;
             default:
                 return nothing;
         }
@@ -279,7 +293,12 @@ public static class NetlinkCodec
             }
         }
 
-        return address is null || mac is null ? null : new NeighbourInfo(
+        if (address is null || mac is null)
+        {
+            return null;
+        }
+
+        return new NeighbourInfo(
             BinaryPrimitives.ReadInt32LittleEndian(body[4..]), address, mac.Value, (body[8] & fresh) != 0);
     }
 
@@ -316,7 +335,12 @@ public static class NetlinkCodec
             }
         }
 
-        return name is null ? null : new LinkInfo(
+        if (name is null)
+        {
+            return null;
+        }
+
+        return new LinkInfo(
             BinaryPrimitives.ReadInt32LittleEndian(body[4..]), name,
             (LinkFlags)BinaryPrimitives.ReadUInt32LittleEndian(body[8..]), mtu,
             BinaryPrimitives.ReadUInt16LittleEndian(body[2..]), mac) { IsPort = isPort };
@@ -369,18 +393,23 @@ public static class NetlinkCodec
             }
         }
 
-        return (local ?? address) is not { } own ? null : new AddressInfo(
-            BinaryPrimitives.ReadInt32LittleEndian(body[4..]), own, body[1])
+        if ((local ?? address) is not { } own)
         {
-            Peer = own.Equals(address) ? null : address,
-            Broadcast = broadcast,
-            Label = label,
-            Flags = (AddressFlags)flags,
-            Scope = body[3],
-            Protocol = protocol,
-            PreferredLifetime = preferred,
-            ValidLifetime = valid,
-        };
+            return null;
+        }
+
+        return new AddressInfo(
+                BinaryPrimitives.ReadInt32LittleEndian(body[4..]), own, body[1])
+            {
+                Peer = own.Equals(address) ? null : address,
+                Broadcast = broadcast,
+                Label = label,
+                Flags = (AddressFlags)flags,
+                Scope = body[3],
+                Protocol = protocol,
+                PreferredLifetime = preferred,
+                ValidLifetime = valid,
+            };
     }
 
     private static RouteInfo? ReadRoute(ReadOnlySpan<byte> body)

@@ -56,8 +56,12 @@ public sealed class NetworkStack : IDisposable
     public IReadOnlyList<NeighbourInfo> Neighbours(int link = 0)
     {
         List<NeighbourInfo?> all = [];
-        return _kernel.Run(s => NetlinkCodec.DumpNeighbours(s, link), m => all.Add(m.Neighbour))
-            is not 0 and var errno ? throw new LinuxException("RTM_GETNEIGH", errno) : [.. all.OfType<NeighbourInfo>()];
+        if (_kernel.Run(s => NetlinkCodec.DumpNeighbours(s, link), m => all.Add(m.Neighbour)) is not 0 and var errno)
+        {
+            throw new LinuxException("RTM_GETNEIGH", errno);
+        }
+
+        return [.. all.OfType<NeighbourInfo>()];
     }
 
     /// <summary>The route that the kernel would take to an address; null: it is unreachable.</summary>
@@ -238,6 +242,16 @@ public sealed class NetworkStack : IDisposable
     private bool Do(Func<uint, byte[]> request, string call, int expected)
     {
         int errno = _kernel.Run(request);
-        return errno == 0 ? false : errno == expected ? true : throw new LinuxException(call, errno);
+        if (errno == 0)
+        {
+            return false;
+        }
+
+        if (errno == expected)
+        {
+            return true;
+        }
+
+        throw new LinuxException(call, errno);
     }
 }

@@ -71,9 +71,14 @@ public sealed class SocketTable : IDisposable
         {
             _snmp ??= File.OpenHandle("/proc/thread-self/net/snmp");
             var text = _buffer.AsSpan(0, RandomAccess.Read(_snmp, _buffer, 0));
-            return Encoding.ASCII.GetString(text[(text.LastIndexOf("\nTcp:"u8) + 1)..]).Split(' ', 11)
+            if (Encoding.ASCII.GetString(text[(text.LastIndexOf("\nTcp:"u8) + 1)..]).Split(' ', 11)
                 is ["Tcp:", _, _, _, _, _, var accepted, _, _, var open, _]
-                && long.TryParse(accepted, out long a) && long.TryParse(open, out long o) ? (a, o) : null;
+                && long.TryParse(accepted, out long a) && long.TryParse(open, out long o))
+            {
+                return (a, o);
+            }
+
+            return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -91,9 +96,15 @@ public sealed class SocketTable : IDisposable
         return found.Values.ToDictionary(static c => c.Address, static c => c.Flows);
 
         // An IPv4 address as IPv6 sockets have it.
-        static UInt128 Number(ReadOnlySpan<byte> address) => address.Length == 4
-            ? 0xFFFF_0000_0000UL | BinaryPrimitives.ReadUInt32BigEndian(address)
-            : BinaryPrimitives.ReadUInt128BigEndian(address);
+        static UInt128 Number(ReadOnlySpan<byte> address)
+        {
+            if (address.Length == 4)
+            {
+                return 0xFFFF_0000_0000UL | BinaryPrimitives.ReadUInt32BigEndian(address);
+            }
+
+            return BinaryPrimitives.ReadUInt128BigEndian(address);
+        }
     }
 
     /// <summary>
@@ -227,7 +238,8 @@ public sealed class SocketTable : IDisposable
     /// <summary>The other ends of these processes' established connections.</summary>
     public List<IPEndPoint> PeersOf(IEnumerable<int> pids)
     {
-        var (inodes, peers) = (pids.SelectMany(InodesOf).ToHashSet(), new List<IPEndPoint>());
+        var inodes = pids.SelectMany(InodesOf).ToHashSet();
+        var peers = new List<IPEndPoint>();
         Dump(1u << Established, null, (_, s) =>
         {
             if (inodes.Contains(BinaryPrimitives.ReadUInt32LittleEndian(s[68..])))
@@ -366,7 +378,11 @@ public sealed class SocketTable : IDisposable
             // the FIN. A client that ignores its SYN-ACK has repeated its SYN to another node, or has gone.
             bool over = state == SynReceived ? s[3] >= MaxSynAcks
                 : state is not (Established or CloseWait) && BinaryPrimitives.ReadUInt32LittleEndian(s[60..]) <= 1;
-            _alive += over ? 0 : 1;
+            if (!over)
+            {
+                _alive++;
+            }
+
             if (!over && _clients.Count < MaxClients)
             {
                 _clients.TryAdd(flow.Client, flow);

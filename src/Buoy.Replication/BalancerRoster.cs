@@ -64,10 +64,16 @@ public sealed class BalancerRoster
             Body: BitConverter.GetBytes((int)roles));
 
     /// <summary>A daemon of 0.2.0 sends only the stamp.</summary>
-    public static BalancerRoles RolesIn(Frame frame) =>
-        frame.Body.Length >= sizeof(int) ? (BalancerRoles)BitConverter.ToInt32(frame.Body.Span)
-        : BalancerRoles.Current | BalancerRoles.MixedVersions | (frame.Stamp == 1
+    public static BalancerRoles RolesIn(Frame frame)
+    {
+        if (frame.Body.Length >= sizeof(int))
+        {
+            return (BalancerRoles)BitConverter.ToInt32(frame.Body.Span);
+        }
+
+        return BalancerRoles.Current | BalancerRoles.MixedVersions | (frame.Stamp == 1
             ? BalancerRoles.Active | BalancerRoles.Coordinator : BalancerRoles.None);
+    }
 
     /// <param name="isCurrent">Else the process is still starting.</param>
     public BalancerRoles RolesOf(bool isCurrent)

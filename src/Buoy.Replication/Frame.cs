@@ -117,8 +117,12 @@ public sealed record Frame(FrameKind Kind, string Key = "", long Stamp = 0, Read
         using var r = new BinaryReader(new MemoryStream(bytes), Encoding.UTF8);
         try
         {
-            var (kind, bits, stamp) = ((FrameKind)r.ReadByte(), r.ReadByte(), r.ReadInt64());
-            var (scope, key, until) = (r.ReadString(), r.ReadString(), r.ReadString());
+            var kind = (FrameKind)r.ReadByte();
+            byte bits = r.ReadByte();
+            long stamp = r.ReadInt64();
+            string scope = r.ReadString();
+            string key = r.ReadString();
+            string until = r.ReadString();
             return new Frame(kind, key, stamp, bytes.AsMemory((int)r.BaseStream.Position))
             {
                 Scope = scope, Until = until, IsSecret = (bits & SecretBit) != 0, IsLocal = (bits & LocalBit) != 0,

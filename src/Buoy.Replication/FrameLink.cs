@@ -22,7 +22,9 @@ public sealed class FrameLink : IDisposable
     /// <param name="fd">The link closes it.</param>
     public FrameLink(EventLoop loop, int fd, Action<Frame> came)
     {
-        (_loop, _fd, _came) = (loop, fd, came);
+        _loop = loop;
+        _fd = fd;
+        _came = came;
         _ = ProcessControl.MakeNonBlocking(fd);
         loop.Add(fd, PollEvents.Readable, _ => OnReady());
     }
@@ -63,7 +65,11 @@ public sealed class FrameLink : IDisposable
     /// <summary>One buffer each way per turn: a large journal must not hold up the loop's other work.</summary>
     private void OnReady()
     {
-        _unsent = _unsent.IsEmpty ? _buffer.AsMemory(0, _writer.Fill(_buffer)) : _unsent;
+        if (_unsent.IsEmpty)
+        {
+            _unsent = _buffer.AsMemory(0, _writer.Fill(_buffer));
+        }
+
         if (!_unsent.IsEmpty)
         {
             // A failure shows when the socket is read.

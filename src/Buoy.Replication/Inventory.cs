@@ -48,7 +48,12 @@ public sealed record Inventory(
             List(r.ReadString)) { Ports = r.ReadString(), Damage = List(r.ReadString) };
 
         // Balancers of 0.7.0 end here, and its daemons read no further.
-        return r.BaseStream.Position == body.Length ? inventory : inventory with
+        if (r.BaseStream.Position == body.Length)
+        {
+            return inventory;
+        }
+
+        return inventory with
         {
             Certificates = [.. inventory.Certificates.Select(c => c with { Part = (ExpiringPart)r.ReadByte() })],
             Offers = r.ReadBytes(r.ReadInt32()),

@@ -96,12 +96,21 @@ public sealed class Journal(int origin)
     }
 
     /// <summary>Entries that came before this one, and whose effect it would wrongly undo. Oldest first.</summary>
-    public IReadOnlyList<Frame> Overtaken(Frame entry) =>
-        VersionVector.IsSnapshot(entry)
-            ? [.. Below(entry.Key).Where(e => e.Key != entry.Key).OrderBy(static e => e.Stamp)]
-        : _byStamp.Max?.Stamp > entry.Stamp
-            ? [.. Below(entry.Key).Where(e => e.Stamp > entry.Stamp && Reaches(entry, e)).OrderBy(static e => e.Stamp)]
-        : [];
+    public IReadOnlyList<Frame> Overtaken(Frame entry)
+    {
+        if (VersionVector.IsSnapshot(entry))
+        {
+            return [.. Below(entry.Key).Where(e => e.Key != entry.Key).OrderBy(static e => e.Stamp)];
+        }
+
+        if (_byStamp.Max?.Stamp > entry.Stamp)
+        {
+            return [.. Below(entry.Key).Where(e => e.Stamp > entry.Stamp && Reaches(entry, e))
+                .OrderBy(static e => e.Stamp)];
+        }
+
+        return [];
+    }
 
     private bool Reaches(Frame above, Frame below)
     {

@@ -12,7 +12,10 @@ public readonly record struct JournalCommand(ulong Typed, bool Appends, string R
     public static JournalCommand Read(ReadOnlyMemory<byte> body)
     {
         using var r = new BinaryReader(new MemoryStream(body.ToArray()), Encoding.Latin1);
-        var (typed, appends, response, payload) = (r.ReadUInt64(), r.ReadBoolean(), r.ReadString(), r.ReadString());
+        ulong typed = r.ReadUInt64();
+        bool appends = r.ReadBoolean();
+        string response = r.ReadString();
+        string payload = r.ReadString();
         List<string> words = [];
         while (r.BaseStream.Position < body.Length)
         {

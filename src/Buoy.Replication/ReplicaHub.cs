@@ -101,7 +101,9 @@ public sealed class ReplicaHub(int salt)
 
         _peers.IntersectWith(members);
         _incomplete.IntersectWith(members);
-        (_writer, _begins, _hasSentAll) = (new FrameWriter(), true, false);
+        _writer = new FrameWriter();
+        _begins = true;
+        _hasSentAll = false;
         if (members.Count > 1)
         {
             Send(new Frame(FrameKind.Hello));

@@ -29,10 +29,16 @@ public sealed record TlsOffer(IReadOnlyList<int> Ports, IReadOnlyList<OfferedCer
     public static string LineOf(byte[] listed) => Prefix + Convert.ToBase64String(listed);
 
     /// <summary>Null: the check has listed none.</summary>
-    public static byte[]? ListedIn(IEnumerable<string> lines) =>
-        lines.LastOrDefault(static l => l.StartsWith(Prefix, StringComparison.Ordinal)) is { } line
-        && System.Buffers.Text.Base64.IsValid(line.AsSpan(Prefix.Length))
-            ? Convert.FromBase64String(line[Prefix.Length..]) : null;
+    public static byte[]? ListedIn(IEnumerable<string> lines)
+    {
+        if (lines.LastOrDefault(static l => l.StartsWith(Prefix, StringComparison.Ordinal)) is { } line
+            && System.Buffers.Text.Base64.IsValid(line.AsSpan(Prefix.Length)))
+        {
+            return Convert.FromBase64String(line[Prefix.Length..]);
+        }
+
+        return null;
+    }
 
     /// <summary>Whether a name is among some, itself or by a wildcard for one label.</summary>
     public static bool Covers(IReadOnlySet<string> names, string name) =>

@@ -63,21 +63,32 @@ public sealed record TrafficFrame(
             List(() => new DownBackend(r.ReadString(), r.ReadBoolean())));
 
         // Balancers up to 0.6.0 end here, and daemons up to 0.6.0 read no further.
-        frame = r.BaseStream.Position == body.Length ? frame : frame with
+        if (r.BaseStream.Position != body.Length)
         {
-            Counts = [.. frame.Counts.Select(c =>
-                c with { Rejections = new(r.ReadInt32(), r.ReadUInt32(), r.ReadInt32(), r.ReadUInt32()) })],
-        };
+            frame = frame with
+            {
+                Counts = [.. frame.Counts.Select(c =>
+                    c with { Rejections = new(r.ReadInt32(), r.ReadUInt32(), r.ReadInt32(), r.ReadUInt32()) })],
+            };
+        }
 
         // Likewise with 0.7.0.
-        frame = r.BaseStream.Position == body.Length ? frame : frame with
+        if (r.BaseStream.Position != body.Length)
         {
-            Down = [.. frame.Down.Select(d => d with { IsEmpty = r.ReadBoolean() })],
-            KubernetesPorts = List(r.ReadInt32),
-        };
+            frame = frame with
+            {
+                Down = [.. frame.Down.Select(d => d with { IsEmpty = r.ReadBoolean() })],
+                KubernetesPorts = List(r.ReadInt32),
+            };
+        }
 
         // Likewise with 0.8.0.
-        return r.BaseStream.Position == body.Length ? frame : frame with
+        if (r.BaseStream.Position == body.Length)
+        {
+            return frame;
+        }
+
+        return frame with
         {
             Limits = new(
                 List(() => new FullPort(r.ReadInt32(), r.ReadString())), List(r.ReadString), List(r.ReadString)),

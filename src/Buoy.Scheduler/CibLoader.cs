@@ -66,7 +66,11 @@ internal static class CibLoader
                         bool empty = _reader.IsEmptyElement;
                         XElement child = Element();
                         parent.Add(child);
-                        parent = empty ? parent : child;
+                        if (!empty)
+                        {
+                            parent = child;
+                        }
+
                         break;
                     case XmlNodeType.EndElement when _reader.Depth == depth:
                         return root;
@@ -177,7 +181,12 @@ internal static class CibLoader
             }
 
             ref string? known = ref _recent[(uint)string.GetHashCode(value) % RecentCount];
-            return known is not null && value.SequenceEqual(known) ? known : known = value.ToString();
+            if (known is not null && value.SequenceEqual(known))
+            {
+                return known;
+            }
+
+            return known = value.ToString();
         }
     }
 }

@@ -185,8 +185,15 @@ internal sealed class Run
     private bool IsProbed(Resource clone) => Cluster.Nodes.Exists(n => n is { Online: true, Unclean: false }
         && (!clone.ExclusiveDiscovery || clone.DiscoveryModes.GetValueOrDefault(n) == Discovery.Exclusive));
 
-    private static int InstanceNumber(Resource instance) =>
-        int.TryParse(instance.Id.AsSpan(instance.Id.LastIndexOf(':') + 1), out int n) ? n : 0;
+    private static int InstanceNumber(Resource instance)
+    {
+        if (!int.TryParse(instance.Id.AsSpan(instance.Id.LastIndexOf(':') + 1), out int n))
+        {
+            return 0;
+        }
+
+        return n;
+    }
 
     private void GroupColocations(ColocationReader colocations)
     {

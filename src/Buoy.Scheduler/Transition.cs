@@ -43,8 +43,15 @@ public sealed record GraphAction
     /// The key by which a node records and cancels it. <see cref="Key"/> has an instance's number while the instance
     /// has no history, and the next transition may number it otherwise.
     /// </summary>
-    public string KeyOnNode() => Resource is null || Task == "notify" ? Key
-        : string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Resource.Id}_{Task}_{IntervalMs}");
+    public string KeyOnNode()
+    {
+        if (Resource is null || Task == "notify")
+        {
+            return Key;
+        }
+
+        return string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Resource.Id}_{Task}_{IntervalMs}");
+    }
 
     /// <summary>How people see the resource's name; null for actions of no resource.</summary>
     public string? DisplayName { get; init; }

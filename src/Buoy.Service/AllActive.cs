@@ -29,10 +29,15 @@ public sealed record AllActive(IReadOnlyList<CibPrimitive> Shared, IReadOnlyList
             return null;
         }
 
-        var (tied, colocations) = (new ResourceDependencies(cib).Of(clone.Id),
-            new ResourceDependencies(cib, onOneNode: true));
+        var tied = new ResourceDependencies(cib).Of(clone.Id);
+        var colocations = new ResourceDependencies(cib, onOneNode: true);
         List<CibPrimitive> served = [.. addresses[false].Where(p => tied.Contains(p.Id))];
         var families = served.GroupBy(static p => p.Value("ip")?.Contains(':'));
-        return families.Any(same => same.DistinctBy(p => colocations.Of(p.Id)).Count() > 1) ? new([], served) : null;
+        if (!families.Any(same => same.DistinctBy(p => colocations.Of(p.Id)).Count() > 1))
+        {
+            return null;
+        }
+
+        return new([], served);
     }
 }

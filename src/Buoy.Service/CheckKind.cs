@@ -33,12 +33,18 @@ public static class CheckKinds
     /// <summary>The daemon acts on service-of, so that wins where the two disagree. Null: neither is set.</summary>
     public static CheckKind? Declared(CibResources resources, CibPrimitive check)
     {
-        var (mark, kind) = (check.Meta(ServiceChecks.MetaAttribute), Parse(check.Meta(Attribute)));
+        string? mark = check.Meta(ServiceChecks.MetaAttribute);
+        var kind = Parse(check.Meta(Attribute));
         if (ServiceChecks.NamesIn(mark).Any(id => ServiceChecks.AddressesIn(resources, id).Any()))
         {
             return CheckKind.Service;
         }
 
-        return mark == ServiceChecks.None && kind != CheckKind.Role ? CheckKind.Preference : kind;
+        if (mark == ServiceChecks.None && kind != CheckKind.Role)
+        {
+            return CheckKind.Preference;
+        }
+
+        return kind;
     }
 }

@@ -78,14 +78,37 @@ public sealed record ResourceView(
     public string? TargetRole { get; init; }
 
     /// <summary>Started, Stopped, Promoted, Unpromoted.</summary>
-    public string Role => On.Count == 0 ? "Stopped" : On.Any(o => o.Role == "Promoted") ? "Promoted" : On[0].Role;
+    public string Role
+    {
+        get
+        {
+            if (On.Count == 0)
+            {
+                return "Stopped";
+            }
+
+            if (On.Any(o => o.Role == "Promoted"))
+            {
+                return "Promoted";
+            }
+
+            return On[0].Role;
+        }
+    }
 
     /// <summary>Whether all of it is active.</summary>
     public bool IsFullyActive => Kind == "primitive" ? On.Count > 0 : Children.All(c => c.IsFullyActive);
 
     /// <summary>The primitive itself or those below.</summary>
-    public IEnumerable<ResourceView> Primitives() => Kind == "primitive" ? [this] : Children.SelectMany(c =>
-        c.Primitives());
+    public IEnumerable<ResourceView> Primitives()
+    {
+        if (Kind == "primitive")
+        {
+            return [this];
+        }
+
+        return Children.SelectMany(c => c.Primitives());
+    }
 }
 
 /// <summary>A recorded operation.</summary>

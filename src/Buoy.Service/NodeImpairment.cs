@@ -56,8 +56,15 @@ public sealed record NodeImpairment(
 
     public bool IsMinor => Kind is Disk or Quic or Tunnel;
 
-    public static string NameOf(string resource, string kind) =>
-        kind == Start ? StartPrefix + resource : Prefix + kind + (resource.Length > 0 ? "-" + resource : "");
+    public static string NameOf(string resource, string kind)
+    {
+        if (kind == Start)
+        {
+            return StartPrefix + resource;
+        }
+
+        return Prefix + kind + (resource.Length > 0 ? "-" + resource : "");
+    }
 
     public static string PartialName(string resource, string kind) =>
         $"{PartialPrefix}{kind}-{ResourceIds.WithoutInstance(resource)}";

@@ -110,15 +110,22 @@ public sealed record Preemption(
         address.Meta(Attribute) is { } delay && new Preemption(address.Id, delay, [], []).DelayOn(node) == Never;
 
     /// <summary>The checks that have failed on a node, and that another one passes.</summary>
-    public List<string> Failing(XElement cib, string node) => Checks.Count == 0 ? [] :
-    [
-        .. from state in cib.Elements("status").Elements("node_state")
-           where state.NodeName == node
-           from result in NodeImpairment.AttributesOf(state)
-           where result.Value == ServiceChecks.Failed && Checks.Contains(result.Key)
-           where ServiceChecks.Passing(cib, result.Key).Count > 0
-           select result.Key,
-    ];
+    public List<string> Failing(XElement cib, string node)
+    {
+        if (Checks.Count == 0)
+        {
+            return [];
+        }
+
+        return [
+                .. from state in cib.Elements("status").Elements("node_state")
+                   where state.NodeName == node
+                   from result in NodeImpairment.AttributesOf(state)
+                   where result.Value == ServiceChecks.Failed && Checks.Contains(result.Key)
+                   where ServiceChecks.Passing(cib, result.Key).Count > 0
+                   select result.Key,
+            ];
+    }
 
     /// <summary>As a conversion or <c>buoy init --service</c> has stored it.</summary>
     public static bool IsStateless(CibPrimitive address) =>

@@ -87,8 +87,13 @@ public sealed class ProbeSettings
                 $"the URL is '{text}', expected https://NAME/PATH, http://NAME/PATH or tcp://:PORT");
         }
 
-        return url.UserInfo == "" ? url : throw new FormatException("the URL has a user or a password, which the "
-            + "status and the metrics would show; choose a page without a login, or expect its --status 401");
+        if (url.UserInfo != "")
+        {
+            throw new FormatException("the URL has a user or a password, which the "
+                + "status and the metrics would show; choose a page without a login, or expect its --status 401");
+        }
+
+        return url;
 
         static bool HasKnownForm(Uri url) =>
             url is { Port: > 0 } and ({ Scheme: "http" or "https" } or { Scheme: "tcp", PathAndQuery: "/" });
@@ -143,8 +148,15 @@ public sealed class ProbeSettings
 
         string? Value(string name) => values.GetValueOrDefault(name);
 
-        bool Flag(string name) => bool.TryParse(Value(name) ?? "false", out bool isSet) ? isSet
-            : throw new FormatException($"{NamePrefix}{name} is '{Value(name)}', expected true or false");
+        bool Flag(string name)
+        {
+            if (!bool.TryParse(Value(name) ?? "false", out bool isSet))
+            {
+                throw new FormatException($"{NamePrefix}{name} is '{Value(name)}', expected true or false");
+            }
+
+            return isSet;
+        }
 
         int? Number(string name) => Value(name) switch
         {

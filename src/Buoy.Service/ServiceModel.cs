@@ -116,12 +116,25 @@ public sealed class ServiceModel
     /// <summary>Beside a floating IP that all nodes have, the others are only for the servers' responses.</summary>
     public bool IsReturnAddress(FloatingIp ip) => Layout is { Shared.Count: > 0 } && !ip.Resource.IsSharedFloatingIp;
 
-    private static double Count(string value) => value == "INFINITY" ? double.PositiveInfinity
-        : double.TryParse(value, CultureInfo.InvariantCulture, out double n) ? n : 0;
+    private static double Count(string value)
+    {
+        if (value == "INFINITY")
+        {
+            return double.PositiveInfinity;
+        }
+
+        if (double.TryParse(value, CultureInfo.InvariantCulture, out double n))
+        {
+            return n;
+        }
+
+        return 0;
+    }
 
     private Dictionary<string, FloatingIp> ReadFloatingIps()
     {
-        var (ties, colocations) = (new ResourceDependencies(_cib), new ResourceDependencies(_cib, onOneNode: true));
+        var ties = new ResourceDependencies(_cib);
+        var colocations = new ResourceDependencies(_cib, onOneNode: true);
         var placed = Locations.Select(static l => l.Resource).ToHashSet();
         var services = Resources.Primitives
             .Where(static p => !p.IsFloatingIp && p.Provider != "buoy" && p.Class != "stonith").ToList();
@@ -150,8 +163,15 @@ public sealed class ServiceModel
         };
     }
 
-    private CheckKind? Guess(CibPrimitive check) => Guesses.FirstOrDefault(g => g.Id == check.Id) is { } known
-        ? CheckKinds.Parse(known.Kind) : UnclassifiedChecks.Guess(_cib, Resources, check, _scripts);
+    private CheckKind? Guess(CibPrimitive check)
+    {
+        if (Guesses.FirstOrDefault(g => g.Id == check.Id) is { } known)
+        {
+            return CheckKinds.Parse(known.Kind);
+        }
+
+        return UnclassifiedChecks.Guess(_cib, Resources, check, _scripts);
+    }
 
     private IEnumerable<NodeImpairment> ReportedImpairments() =>
         from check in Checks

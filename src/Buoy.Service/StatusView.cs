@@ -108,9 +108,17 @@ public sealed class StatusView : IStatusView
             HasTimes = o.Attribute("exec-time") is not null,
         };
 
-        long Number(string name) => long.TryParse(
-            (string?)o.Attribute(name), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture,
-                out long n) ? n : 0;
+        long Number(string name)
+        {
+            if (!long.TryParse(
+                (string?)o.Attribute(name), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture,
+                    out long n))
+            {
+                return 0;
+            }
+
+            return n;
+        }
     }
 
     /// <summary>The record of a failed action; the history adds what the scheduler does not need.</summary>

@@ -60,7 +60,21 @@ public sealed class ShellServices
     /// </summary>
     public string? CibFile
     {
-        get => _isFileSet ? field : Shadow is { } name ? ShadowFile(name) : Variable("CIB_file");
+        get
+        {
+            if (_isFileSet)
+            {
+                return field;
+            }
+
+            if (Shadow is { } name)
+            {
+                return ShadowFile(name);
+            }
+
+            return Variable("CIB_file");
+        }
+
         init
         {
             field = value;
@@ -110,11 +124,26 @@ public sealed class ShellServices
 
     /// <summary>Why the daemon of this node does not answer and what to do, a line with its end; empty where a file is
     /// worked on or a daemon answers.</summary>
-    public string Absence() => CibFile is null && ControlClient.Absence(ControlSocket) is { } why ? why + "\n" : "";
+    public string Absence()
+    {
+        if (CibFile is null && ControlClient.Absence(ControlSocket) is { } why)
+        {
+            return why + "\n";
+        }
+
+        return "";
+    }
 
     /// <summary>The file, or the running cluster.</summary>
-    public ICibSource Source(ControlConnection connection) => CibFile is { } f ? new FileCibSource(f)
-        : new LiveCibSource(connection);
+    public ICibSource Source(ControlConnection connection)
+    {
+        if (CibFile is { } f)
+        {
+            return new FileCibSource(f);
+        }
+
+        return new LiveCibSource(connection);
+    }
 }
 
 /// <summary>Messages in crmsh's manner: errors on the error output, warnings and notes on the output.</summary>

@@ -16,9 +16,16 @@ public sealed record BackendFinding(string Section, string Front, UnprotectedRea
     /// with zero.
     /// </summary>
     /// <param name="findings">Null: no balancer has a floating IP with protection, so nothing is known.</param>
-    public static byte[] Write(IEnumerable<BackendFinding>? findings) => findings is null ? [0]
-        : [0, .. Encoding.UTF8.GetBytes("\n" + string.Concat(findings.Take(MaxFindings)
+    public static byte[] Write(IEnumerable<BackendFinding>? findings)
+    {
+        if (findings is null)
+        {
+            return [0];
+        }
+
+        return [0, .. Encoding.UTF8.GetBytes("\n" + string.Concat(findings.Take(MaxFindings)
             .Select(static f => $"{f.Section}\t{f.Front}\t{(byte)f.Reason}\t{f.Subject}\n")))];
+    }
 
     /// <summary>Null: nothing is known.</summary>
     public static List<BackendFinding>? Read(ReadOnlySpan<byte> message)

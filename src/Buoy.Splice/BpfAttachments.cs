@@ -87,8 +87,15 @@ internal sealed class BpfAttachments(int arriving, int leaving, bool classic) : 
         _ = DataSyscalls.close(leaving);
     }
 
-    private bool IsAt(int link, bool egress, uint id) =>
-        _tcx ? Bpf.Attached(link, egress)?.FirstOrDefault() == id : TcFilter.Find(link, egress) == id;
+    private bool IsAt(int link, bool egress, uint id)
+    {
+        if (_tcx)
+        {
+            return Bpf.Attached(link, egress)?.FirstOrDefault() == id;
+        }
+
+        return TcFilter.Find(link, egress) == id;
+    }
 
     /// <summary>The new program comes first, so that no packet finds none.</summary>
     private static void Replace(int link, bool egress, int program, uint id)

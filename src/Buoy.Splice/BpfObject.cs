@@ -69,9 +69,12 @@ public sealed class BpfObject
     private string SymbolName(int table, int symbol)
     {
         var symbols = _sections[table];
-        return symbols.Kind == SymbolTable
-            ? Text(_sections[symbols.Link].Offset + (int)U32(symbols.Offset + (symbol * SymbolBytes)))
-            : throw new FormatException("a relocation without a table of symbols");
+        if (symbols.Kind != SymbolTable)
+        {
+            throw new FormatException("a relocation without a table of symbols");
+        }
+
+        return Text(_sections[symbols.Link].Offset + (int)U32(symbols.Offset + (symbol * SymbolBytes)));
     }
 
     private Section Find(string name) =>

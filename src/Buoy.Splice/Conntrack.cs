@@ -40,7 +40,8 @@ internal sealed class Conntrack : IDisposable
     {
         if (_round.Count == 0 && now >= _nextRound)
         {
-            (_round, _nextRound) = (new(_kept), now + RoundMs);
+            _round = new(_kept);
+            _nextRound = now + RoundMs;
         }
 
         for (int i = 0; i < RenewedAtOnce && _round.TryDequeue(out var entry); i++)

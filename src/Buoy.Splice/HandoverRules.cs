@@ -21,11 +21,20 @@ public static class HandoverRules
             ? UnprotectedReason.None : UnprotectedReason.SegmentSize;
 
     /// <summary>The same before the server is connected, by an earlier connection to it.</summary>
-    public static UnprotectedReason Forecast(in TcpInfo client, in TcpInfo server, bool v6) =>
-        (client.Options & ~server.Options & (TcpInfo.Timestamps | TcpInfo.SelectiveAcks)) != 0
-            ? UnprotectedReason.TcpOptions
-        : Takes(server, Largest(client) + client.OptionBytes - server.OptionBytes, v6) ? UnprotectedReason.None
-        : UnprotectedReason.SegmentSize;
+    public static UnprotectedReason Forecast(in TcpInfo client, in TcpInfo server, bool v6)
+    {
+        if ((client.Options & ~server.Options & (TcpInfo.Timestamps | TcpInfo.SelectiveAcks)) != 0)
+        {
+            return UnprotectedReason.TcpOptions;
+        }
+
+        if (Takes(server, Largest(client) + client.OptionBytes - server.OptionBytes, v6))
+        {
+            return UnprotectedReason.None;
+        }
+
+        return UnprotectedReason.SegmentSize;
+    }
 
     /// <summary>A sender that was promised more room than its receiver has would send into a closed window.</summary>
     /// <param name="clientRoom">The client's window, in bytes.</param>
@@ -45,8 +54,15 @@ public static class HandoverRules
             && receiver.SendMss + receiver.OptionBytes + (v6 ? 60 : 40) == receiver.PathMtu);
 
     /// <summary>The largest segment that a peer sends. On lo, a rule has lowered the MSS of both SYNs.</summary>
-    private static uint Largest(in TcpInfo peer) =>
-        peer.PathMtu >= ushort.MaxValue ? Math.Min(peer.AdvertisedMss, peer.SendMss) : peer.AdvertisedMss;
+    private static uint Largest(in TcpInfo peer)
+    {
+        if (peer.PathMtu >= ushort.MaxValue)
+        {
+            return Math.Min(peer.AdvertisedMss, peer.SendMss);
+        }
+
+        return peer.AdvertisedMss;
+    }
 
     private static bool IsBelow(uint room, uint promised) => room != 0 && (ulong)room * 5 / 4 < promised;
 }

@@ -21,7 +21,10 @@ internal sealed unsafe class KernelSlots : IDisposable
     /// <summary>Maps the first block, and those that a former process has added.</summary>
     public KernelSlots(int connections, int settings, int blockMaps, int flowMaps, int first)
     {
-        (_blockMaps, _flowMaps, _first, _gap) = (blockMaps, flowMaps, first, first == Block ? 0 : Block);
+        _blockMaps = blockMaps;
+        _flowMaps = flowMaps;
+        _first = first;
+        _gap = first == Block ? 0 : Block;
         _connections = (KernelConnection*)Bpf.Map(connections, _first * sizeof(KernelConnection));
         _settings = (SpliceSettings*)Bpf.Map(settings, _first * sizeof(SpliceSettings));
         MoreFlows = Find(flowMaps, 0);

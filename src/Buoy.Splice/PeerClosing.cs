@@ -35,7 +35,12 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
         if (kind == CloseKind.IfHere && peer.Packets == peerThen.Packets)
         {
             IsDone = now - since >= TimeoutMs;
-            return !IsDone && IsDue(now) ? TcpSegment.Probe(peer, other) : null;
+            if (!IsDone && IsDue(now))
+            {
+                return TcpSegment.Probe(peer, other);
+            }
+
+            return null;
         }
 
         bool placed = peer.Has(SideFlags.Placed);
@@ -44,7 +49,8 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
         if (!_reset && ((peerThen.Has(SideFlags.Placed) && peer.Payload > peerThen.Payload)
             || (!told && now - since >= (hasAll ? TimeoutMs : InFlightMs))))
         {
-            (_reset, _next) = (true, now);
+            _reset = true;
+            _next = now;
         }
 
         var clock = TcpSegment.ClockFor(peer, other);
@@ -54,10 +60,19 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
             IsDone = _ackedFin || now - since >= TimeoutMs;
             bool acksFin = !_ackedFin && peer.Has(SideFlags.SaidEnd);
             _ackedFin |= acksFin;
-            return acksFin ? new TcpSegment(TcpSegment.AckFlag, peer.Acked, peer.Sequence, clock) : null;
+            if (!acksFin)
+            {
+                return null;
+            }
+
+            return new TcpSegment(TcpSegment.AckFlag, peer.Acked, peer.Sequence, clock);
         }
 
-        _next = !_reset && hasAll && _finAt is null ? now : _next;
+        if (!_reset && hasAll && _finAt is null)
+        {
+            _next = now;
+        }
+
         if (!IsDue(now))
         {
             return null;
@@ -82,7 +97,11 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
     private bool IsDue(long now)
     {
         bool due = now >= _next;
-        _next = due ? now + AgainMs : _next;
+        if (due)
+        {
+            _next = now + AgainMs;
+        }
+
         return due;
     }
 }

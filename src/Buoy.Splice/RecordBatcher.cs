@@ -39,7 +39,13 @@ public sealed class RecordBatcher
     {
         (RecordKind, SpliceRecord)[] all = [.. _pending.Values];
         _pending.Clear();
-        (_urgentFrom, _isUrgent, Due) = (_isUrgent ? now + GapMs : _urgentFrom, false, long.MaxValue);
+        if (_isUrgent)
+        {
+            _urgentFrom = now + GapMs;
+        }
+
+        _isUrgent = false;
+        Due = long.MaxValue;
         return all;
     }
 }

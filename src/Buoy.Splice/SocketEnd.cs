@@ -49,7 +49,8 @@ internal sealed unsafe class SocketEnd(int fd)
         int sent = Try(bytes);
         if (sent >= 0 && sent < bytes.Length)
         {
-            (_rest, _at) = (bytes[sent..].ToArray(), 0);
+            _rest = bytes[sent..].ToArray();
+            _at = 0;
         }
 
         return sent >= 0;
@@ -69,7 +70,8 @@ internal sealed unsafe class SocketEnd(int fd)
             _at += sent;
         }
 
-        (_rest, _at) = ([], 0);
+        _rest = [];
+        _at = 0;
         return true;
     }
 

@@ -65,8 +65,16 @@ public sealed record SpliceMessage(SpliceMessageKind Kind, ulong Tag = 0)
     /// <summary>Of an offer or a port: server and source address. Release 0.2.0 neither sends nor reads them.</summary>
     public Flow Path
     {
-        get => Entries is [var server, var source]
-            ? new Flow(server.Address, source.Address, (ushort)server.Number, 0) : default;
+        get
+        {
+            if (Entries is not [var server, var source])
+            {
+                return default;
+            }
+
+            return new Flow(server.Address, source.Address, (ushort)server.Number, 0);
+        }
+
         init => Entries = [new(value.From, value.FromPortWire), new(value.To, 0)];
     }
 

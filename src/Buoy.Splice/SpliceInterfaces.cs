@@ -48,7 +48,12 @@ internal sealed class SpliceInterfaces(BpfAttachments attachments, ISpliceNetwor
 
             int client = network.LinkTo(record.Client.Address.Address, record.Front.Address.Address);
             int server = network.LinkTo(record.Server.Address.Address, record.Source.Address.Address);
-            return client > 0 && server > 0 && Attach(client) && Attach(server) ? new Links(client, server) : null;
+            if (client > 0 && server > 0 && Attach(client) && Attach(server))
+            {
+                return new Links(client, server);
+            }
+
+            return null;
         }
         catch (LinuxException)
         {

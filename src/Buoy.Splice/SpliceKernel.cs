@@ -97,9 +97,15 @@ public sealed unsafe class SpliceKernel : IDisposable
             opened.ForEach(static fd => DataSyscalls.close(fd));
         }
 
-        int Map(string name, int kind, int key, int value, int entries, uint flags, Func<int, int>? inner = null) =>
-            opened.Find(m => Bpf.NameOf(m) == name) is > 0 and var left ? left
-                : Opened(Bpf.CreateMap(name, kind, key, value, entries, flags, inner is null ? 0 : Opened(inner(1))));
+        int Map(string name, int kind, int key, int value, int entries, uint flags, Func<int, int>? inner = null)
+        {
+            if (opened.Find(m => Bpf.NameOf(m) == name) is > 0 and var left)
+            {
+                return left;
+            }
+
+            return Opened(Bpf.CreateMap(name, kind, key, value, entries, flags, inner is null ? 0 : Opened(inner(1))));
+        }
 
         int Opened(int fd)
         {
@@ -195,8 +201,13 @@ public sealed unsafe class SpliceKernel : IDisposable
         uint value;
         fixed (Flow* f = &flow)
         {
-            return Bpf.Lookup(_flows, f, &value) == 0
-                || (_places.MoreFlows is { } more && Bpf.Lookup(more, f, &value) == 0) ? (int)(value >> 1) : null;
+            if (Bpf.Lookup(_flows, f, &value) == 0
+                || (_places.MoreFlows is { } more && Bpf.Lookup(more, f, &value) == 0))
+            {
+                return (int)(value >> 1);
+            }
+
+            return null;
         }
     }
 

@@ -64,7 +64,10 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     public SpliceService(
         SpliceKernel kernel, ISpliceNetwork network, ISpliceJournal journal, string directory, Action<string> log)
     {
-        (_kernel, _journal, _directory, _log) = (kernel, journal, directory, log);
+        _kernel = kernel;
+        _journal = journal;
+        _directory = directory;
+        _log = log;
         _interfaces = new SpliceInterfaces(kernel.Attachments, network, log);
         _splicer = new Splicer(kernel, this, journal, Sweep);
         _splicer.Post(() =>
@@ -435,7 +438,8 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
 
         if (closed)
         {
-            (balancer.IsGone, balancer.Binds) = (true, []);
+            balancer.IsGone = true;
+            balancer.Binds = [];
             _splicer.Forget(balancer.Fd);
             balancer.Outbox.Dispose();
             _ = _balancers.Remove(balancer);

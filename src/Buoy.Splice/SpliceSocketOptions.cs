@@ -20,11 +20,18 @@ internal static class SpliceSocketOptions
         || (TcpSequenceState.Option(fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_TCLASS : IP_TOS) & ~EcnBits) != 0;
 
     /// <summary>The terms with the socket's keepalive.</summary>
-    public static SplicePeerSettings WithKeepAlive(in SplicePeerSettings settings, int fd) =>
-        TcpSequenceState.Option(fd, SOL_SOCKET, SO_KEEPALIVE) == 0 ? settings : settings with
+    public static SplicePeerSettings WithKeepAlive(in SplicePeerSettings settings, int fd)
+    {
+        if (TcpSequenceState.Option(fd, SOL_SOCKET, SO_KEEPALIVE) == 0)
+        {
+            return settings;
+        }
+
+        return settings with
         {
             KeepIdle = (ushort)TcpSequenceState.Option(fd, IPPROTO_TCP, TCP_KEEPIDLE),
             KeepInterval = (ushort)TcpSequenceState.Option(fd, IPPROTO_TCP, TCP_KEEPINTVL),
             KeepCount = (ushort)TcpSequenceState.Option(fd, IPPROTO_TCP, TCP_KEEPCNT),
         };
+    }
 }

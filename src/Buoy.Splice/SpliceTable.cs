@@ -112,7 +112,9 @@ public sealed class SpliceTable(SpliceKernel kernel)
         {
             if (elsewhere || !side.Has(SideFlags.Placed))
             {
-                (side.Sequence, side.Acked, side.Bytes) = (sent, acked, bytes);
+                side.Sequence = sent;
+                side.Acked = acked;
+                side.Bytes = bytes;
                 side.Flags = ended ? SideFlags.SaidEnd : SideFlags.None;
             }
         }
@@ -124,7 +126,8 @@ public sealed class SpliceTable(SpliceKernel kernel)
         get
         {
             var c = kernel[place];
-            var (client, server) = (Delivered(c.Client, c.Server), Delivered(c.Server, c.Client));
+            var client = Delivered(c.Client, c.Server);
+            var server = Delivered(c.Server, c.Client);
             var settings = kernel.SettingsOf(place) is { BegunAt: > 0 } kept ? kept
                 : SpliceSettings.OfIdleSeconds(c.IdleSeconds);
             return new SpliceRecord(
@@ -171,9 +174,12 @@ public sealed class SpliceTable(SpliceKernel kernel)
         (side.NewFrom, side.NewFromPortWire, side.NewTo, side.NewToPortWire) = (from.Address, from.PortWire,
             to.Address, to.PortWire);
         side.Interface = link;
-        (side.AddSequence, side.AddAck) = (sequence, 0u - back);
-        (side.AddClock, side.AddEcho) = (clock, 0u - clockBack);
-        (side.WindowScale, side.ShiftWindow) = (own, own - told);
+        side.AddSequence = sequence;
+        side.AddAck = 0u - back;
+        side.AddClock = clock;
+        side.AddEcho = 0u - clockBack;
+        side.WindowScale = own;
+        side.ShiftWindow = own - told;
     }
 }
 

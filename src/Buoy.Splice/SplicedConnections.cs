@@ -125,7 +125,11 @@ internal sealed class SplicedConnections(
         _byPlace[c.Place] = c;
         _all++;
         (c.IsOurs, c.IsInherited) = (_held.Contains(c.Record.Home), claim is null);
-        _ours += c.IsOurs ? 1 : 0;
+        if (c.IsOurs)
+        {
+            _ours++;
+        }
+
         _ = Of(c.Record.Home).Add(c);
         Tally(c, 1);
         Direct(c);
@@ -433,7 +437,8 @@ internal sealed class SplicedConnections(
     private void Direct(SplicedConnection c)
     {
         ref var manners = ref kernel[c.Place].Manners;
-        var (home, away) = (c.Record.Home, KernelOptions.None);
+        var home = c.Record.Home;
+        var away = KernelOptions.None;
         if (!_active.Contains(home) && _shared.Contains(home))
         {
             away = KernelOptions.Away | KernelOptions.ServerAway;
@@ -579,15 +584,29 @@ internal sealed class SplicedConnections(
         Finish(c, cause, now);
     }
 
-    private SplicedConnection? Find(in Flow flow) =>
-        kernel.Find(flow) is { } place && _byPlace.TryGetValue(place, out var c) ? c : null;
+    private SplicedConnection? Find(in Flow flow)
+    {
+        if (kernel.Find(flow) is { } place && _byPlace.TryGetValue(place, out var c))
+        {
+            return c;
+        }
+
+        return null;
+    }
 
     /// <summary>That very connection, not another one from the same port.</summary>
     private SplicedConnection? Find(in SpliceRecord record) => Find(record, kernel.Find(record.FromServer));
 
-    private SplicedConnection? Find(in SpliceRecord record, int? place) => _byPlace.TryGetValue(place ?? -1, out var c)
-        && (c.Record.Client, c.Record.Front, c.Record.Numbers) == (record.Client, record.Front, record.Numbers)
-        ? c : null;
+    private SplicedConnection? Find(in SpliceRecord record, int? place)
+    {
+        if (_byPlace.TryGetValue(place ?? -1, out var c)
+            && (c.Record.Client, c.Record.Front, c.Record.Numbers) == (record.Client, record.Front, record.Numbers))
+        {
+            return c;
+        }
+
+        return null;
+    }
 
     /// <summary>Its balancer has room for another. Told once.</summary>
     private void Leave(SplicedConnection c, SpliceCause cause)
@@ -625,7 +644,11 @@ internal sealed class SplicedConnections(
         _ = Of(c.Record.Home).Remove(c);
         _ = _closing.Remove(c);
         _all--;
-        _ours -= c.IsOurs ? 1 : 0;
+        if (c.IsOurs)
+        {
+            _ours--;
+        }
+
         table.Remove(c.Place, c.Record);
         owner.Forgotten(c.Record);
     }

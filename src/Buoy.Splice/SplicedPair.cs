@@ -115,7 +115,8 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
                     {
                         kernel.Switch(place, KernelState.Spliced);
                         _ticket = barrier.Ask();
-                        (State, Due) = (PairState.Settling, now + LastTryMs);
+                        State = PairState.Settling;
+                        Due = now + LastTryMs;
                     }
                 }
 
@@ -130,10 +131,18 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     }
 
     /// <summary>It is to end though both sides could go on.</summary>
-    public void End(SpliceCause cause) => (Cause, State) = (cause, PairState.Over);
+    public void End(SpliceCause cause)
+    {
+        Cause = cause;
+        State = PairState.Over;
+    }
 
     /// <summary>It goes back to its balancer; only before the switch.</summary>
-    public void Refuse(UnprotectedReason reason) => (Refusal, State) = (reason, PairState.Refused);
+    public void Refuse(UnprotectedReason reason)
+    {
+        Refusal = reason;
+        State = PairState.Refused;
+    }
 
     /// <summary>Closes the sockets.</summary>
     public void Close()
@@ -256,7 +265,9 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         (k.Client.Promise, k.Server.Promise) = (UnitsOf(c.ReceiveThreshold), UnitsOf(s.ReceiveThreshold));
         kernel.Switch(place, KernelState.Overlap);
         NoteExpected();
-        (State, _switched, Due) = (PairState.Overlap, now, now);
+        State = PairState.Overlap;
+        _switched = now;
+        Due = now;
     }
 
     private static void Begin(SocketEnd end, ref Side side, ulong bytes, long now)
@@ -265,7 +276,8 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         side.SentTo = end.SentTo;
         side.Expected = side.Sequence = end.Read + unread;
         side.Ack = side.Acked = end.Write - (uint)TcpSequenceState.Unacknowledged(end.Fd);
-        (side.Bytes, side.Last) = (bytes + unread, (ulong)now * 1_000_000);
+        side.Bytes = bytes + unread;
+        side.Last = (ulong)now * 1_000_000;
         side.Flags |= SideFlags.Placed;
     }
 

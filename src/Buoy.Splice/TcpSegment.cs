@@ -20,6 +20,13 @@ internal readonly record struct TcpSegment(byte Flags, uint Sequence, uint Ack, 
         ClockFor(peer, other));
 
     /// <summary>The newest timestamps that the peer has seen and sent.</summary>
-    public static (uint, uint)? ClockFor(in Side peer, in Side other) =>
-        (peer.Flags & other.Flags & SideFlags.HasClock) != 0 ? (other.Clock + other.AddClock + 2, peer.Clock) : null;
+    public static (uint, uint)? ClockFor(in Side peer, in Side other)
+    {
+        if ((peer.Flags & other.Flags & SideFlags.HasClock) == 0)
+        {
+            return null;
+        }
+
+        return (other.Clock + other.AddClock + 2, peer.Clock);
+    }
 }

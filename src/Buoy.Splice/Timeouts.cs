@@ -12,8 +12,17 @@ internal static class Timeouts
         bool toClient = Holds(k.Client, k.Server), toServer = Holds(k.Server, k.Client);
         long client = Allowed(settings.Client, k.Client, k.Server, toClient, toServer);
         long server = Allowed(settings.Server, k.Server, k.Client, toServer, toClient);
-        return quietMs < Math.Min(client, server) ? null
-            : server < client ? SpliceCause.ServerIdle : SpliceCause.ClientIdle;
+        if (quietMs < Math.Min(client, server))
+        {
+            return null;
+        }
+
+        if (server < client)
+        {
+            return SpliceCause.ServerIdle;
+        }
+
+        return SpliceCause.ClientIdle;
     }
 
     /// <summary>A peer's time-out runs only while it is to take something, or to speak.</summary>
@@ -48,7 +57,9 @@ internal struct KeepAlive
     {
         if (packets != _packets || _lastReceived < since)
         {
-            (_packets, _probes, _lastReceived) = (packets, 0, now);
+            _packets = packets;
+            _probes = 0;
+            _lastReceived = now;
         }
 
         if (settings.KeepIdle == 0

@@ -78,7 +78,8 @@ public sealed class CertificateChanges(CertificateStore store)
     public T Aside<T>(Func<T> transaction)
     {
         var own = (Pending, PendingAuthorities);
-        (Pending, PendingAuthorities) = (null, []);
+        Pending = null;
+        PendingAuthorities = [];
         try
         {
             return transaction();

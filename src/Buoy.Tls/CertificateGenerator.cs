@@ -19,8 +19,11 @@ public sealed class CertificateGenerator : IDisposable
     private readonly AsymmetricAlgorithm _key;
     private readonly ConcurrentDictionary<string, TlsServerContext?> _made = new(StringComparer.Ordinal);
 
-    private CertificateGenerator(X509Certificate2 authority, AsymmetricAlgorithm key) =>
-        (_authority, _key) = (authority, key);
+    private CertificateGenerator(X509Certificate2 authority, AsymmetricAlgorithm key)
+    {
+        _authority = authority;
+        _key = key;
+    }
 
     /// <summary>Reads an authority's certificate and key; null where one of them is missing or locked.</summary>
     /// <param name="pem">Both, in any order.</param>

@@ -167,8 +167,12 @@ public sealed class CertificateInfo
         string text = System.Text.Encoding.ASCII.GetString(validity.PeekEncodedValue().Span.Slice(at, length));
 
         // The text has two digits of the year, also after 2049 (configuration manual 7.3.4, ssl_c_notafter).
-        return validity.PeekTag().HasSameClassAndValue(Asn1Tag.UtcTime)
-            ? (validity.ReadUtcTime(), text) : (validity.ReadGeneralizedTime(), text[2..]);
+        if (validity.PeekTag().HasSameClassAndValue(Asn1Tag.UtcTime))
+        {
+            return (validity.ReadUtcTime(), text);
+        }
+
+        return (validity.ReadGeneralizedTime(), text[2..]);
     }
 
     private static List<string> Names(AsnReader extensions)

@@ -101,7 +101,11 @@ public sealed class CertificateStore
         else if (!ReferencedFiles.Exists(path) && !_certificates.ContainsKey(path) && Beside.Contains("bundle"))
         {
             string[] bundle = [.. Kinds.Select(k => path + k).Where(ReferencedFiles.Exists)];
-            files = bundle.Length > 0 ? bundle : files;
+            if (bundle.Length > 0)
+            {
+                files = bundle;
+            }
+
             first = files.Length;
         }
 
@@ -173,7 +177,11 @@ public sealed class CertificateStore
         {
             string? cause = _damage.Remove(name, out string? damage) ? damage
                 : Encryption(path, pem) ?? Encryption(key, texts.Key);
-            problem = cause is null ? problem : $"unable to load certificate from file '{path}': {cause}.";
+            if (cause is not null)
+            {
+                problem = $"unable to load certificate from file '{path}': {cause}.";
+            }
+
             return null;
         }
 
@@ -190,15 +198,31 @@ public sealed class CertificateStore
 
         return _certificates[name] = certificate;
 
-        byte[]? Extra(string ending) => others.TryGetValue(ending, out string? file) ? ReadFile(file)
-            : Beside.Contains(ending[1..]) && NameBeside(path, ending) is var usual && ReferencedFiles.Exists(usual)
-            ? ReadFile(usual) : null;
+        byte[]? Extra(string ending)
+        {
+            if (others.TryGetValue(ending, out string? file))
+            {
+                return ReadFile(file);
+            }
+
+            if (Beside.Contains(ending[1..]) && NameBeside(path, ending) is var usual && ReferencedFiles.Exists(usual))
+            {
+                return ReadFile(usual);
+            }
+
+            return null;
+        }
     }
 
-    private static string? Encryption(string file, ReadOnlySpan<byte> pem) =>
-        pem.IndexOf("BEGIN ENCRYPTED PRIVATE KEY"u8) >= 0 || pem.IndexOf("Proc-Type: 4,ENCRYPTED"u8) >= 0
-            ? $"the private key in '{file}' is encrypted, expected one without a passphrase ('openssl pkey' removes it)"
-            : null;
+    private static string? Encryption(string file, ReadOnlySpan<byte> pem)
+    {
+        if (pem.IndexOf("BEGIN ENCRYPTED PRIVATE KEY"u8) >= 0 || pem.IndexOf("Proc-Type: 4,ENCRYPTED"u8) >= 0)
+        {
+            return $"the private key in '{file}' is encrypted, expected one without a passphrase ('openssl pkey' removes it)";
+        }
+
+        return null;
+    }
 
     /// <summary>Adds a certificate that no file has yet.</summary>
     public void Add(string name, CertificateTexts texts)
@@ -264,8 +288,12 @@ public sealed class CertificateStore
             {
                 undo();
                 listeners.ForEach(static e => e.Renew(out _));
-                return wrong.Problem == ServerProblem.WeakCertificate
-                    ? "its key or a signature in its chain is too weak for 'ssl-security-level'" : $"{wrong.Problem}";
+                if (wrong.Problem == ServerProblem.WeakCertificate)
+                {
+                    return "its key or a signature in its chain is too weak for 'ssl-security-level'";
+                }
+
+                return $"{wrong.Problem}";
             }
         }
 
@@ -335,8 +363,15 @@ public sealed class CertificateStore
     /// <summary>Null: clients are not verified.</summary>
     public TrustPeriods? PeriodsOf(TlsServerSettings settings) => TrustOf(settings)?.Periods;
 
-    internal TrustStore? TrustOf(TlsServerSettings s) =>
-        s.Verification == ClientVerification.None ? null : TrustOf(s.Authorities, s.UntoldAuthorities, s.Revocations);
+    internal TrustStore? TrustOf(TlsServerSettings s)
+    {
+        if (s.Verification == ClientVerification.None)
+        {
+            return null;
+        }
+
+        return TrustOf(s.Authorities, s.UntoldAuthorities, s.Revocations);
+    }
 
     /// <summary>Nobody needs a file of authorities or revocations any more.</summary>
     public void ForgetAuthorities(string path) => _authorities.Remove(path);
@@ -361,7 +396,12 @@ public sealed class CertificateStore
             where pem is not null
             select (TlsCertificate.FirstSubject(pem), file, pem),
         ];
-        return _chains.Find(c => c.Subject == issuer) is (_, { } path, var text) ? (path, text) : null;
+        if (_chains.Find(c => c.Subject == issuer) is not (_, { } path, var text))
+        {
+            return null;
+        }
+
+        return (path, text);
     }
 
     private static byte[]? ReadFile(string path)

@@ -97,11 +97,16 @@ public sealed unsafe class ListenerTlsContext(
         Entries.SelectMany(e => e.Paths.Zip(e.Uses(_store))).Select((one, i) =>
             i < _first && !_strict ? (one.First, one.Second with { Names = [.. one.Second.Names!, "*"] }) : one);
 
-    private TlsServerContext? Make(ReadOnlySpan<char> name) =>
-        Forge is { } forge && Entries.SelectMany(static e => e.Paths).FirstOrDefault() is { } first
-        ? forge.Find(new string(name), _store.Certificates[first], certificate => TlsServerContext.Make(
-            _settings, [certificate], _tickets, _store, out _))
-        : null;
+    private TlsServerContext? Make(ReadOnlySpan<char> name)
+    {
+        if (Forge is { } forge && Entries.SelectMany(static e => e.Paths).FirstOrDefault() is { } first)
+        {
+            return forge.Find(new string(name), _store.Certificates[first], certificate => TlsServerContext.Make(
+                _settings, [certificate], _tickets, _store, out _));
+        }
+
+        return null;
+    }
 
     /// <summary>A client's connection begins.</summary>
     /// <param name="closed">An earlier client's connection on this shard, whose object is reused.</param>

@@ -15,8 +15,12 @@ public sealed unsafe class OcspRequest
     private static readonly TimeSpan ClocksDiffer = TimeSpan.FromMinutes(5);
     private readonly TlsCertificate _certificate;
 
-    private OcspRequest(TlsCertificate certificate, Uri url, byte[] id) =>
-        (_certificate, Url, Id) = (certificate, url, id);
+    private OcspRequest(TlsCertificate certificate, Uri url, byte[] id)
+    {
+        _certificate = certificate;
+        Url = url;
+        Id = id;
+    }
 
     /// <summary>Who answers it.</summary>
     public Uri Url { get; }

@@ -18,8 +18,12 @@ public sealed unsafe class OcspResponse
     private static readonly ConcurrentDictionary<nint, OcspResponse> Known = new();
     private readonly byte[] _response;
 
-    private OcspResponse(byte[] reply, byte[] certificate, DateTimeOffset until) =>
-        (_response, Certificate, Until) = (reply, certificate, until);
+    private OcspResponse(byte[] reply, byte[] certificate, DateTimeOffset until)
+    {
+        _response = reply;
+        Certificate = certificate;
+        Until = until;
+    }
 
     /// <summary>The certificate that it is about, as the answer names it (RFC 6960, 4.1.1), in DER.</summary>
     public byte[] Certificate { get; }

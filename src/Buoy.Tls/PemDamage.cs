@@ -15,8 +15,18 @@ public sealed record PemDamage(int Line, string Cause)
     private static readonly SearchValues<byte> Base64Text =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/= \t\r\n"u8);
 
-    private static byte LastVisible =>
-        RuntimeInformation.ProcessArchitecture == Architecture.X64 ? (byte)0x7f : byte.MaxValue;
+    private static byte LastVisible
+    {
+        get
+        {
+            if (RuntimeInformation.ProcessArchitecture == Architecture.X64)
+            {
+                return (byte)0x7f;
+            }
+
+            return byte.MaxValue;
+        }
+    }
 
     private static ReadOnlySpan<byte> Begin => "-----BEGIN "u8;
 
@@ -132,7 +142,12 @@ public sealed record PemDamage(int Line, string Cause)
             return new(block.Line + body[..(empty + 2)].Count((byte)'\n'), "found an empty line, expected base64");
         }
 
-        return IsComplete(body) ? null : block.Damage("is incomplete: a line or a character is missing");
+        if (IsComplete(body))
+        {
+            return null;
+        }
+
+        return block.Damage("is incomplete: a line or a character is missing");
     }
 
     /// <summary>Whether it has as many bytes as its ASN.1 header announces.</summary>
@@ -155,8 +170,15 @@ public sealed record PemDamage(int Line, string Cause)
         }
     }
 
-    private static PemDamage? OfContent(Block block, ReadOnlySpan<byte> text) =>
-        block.IsCertificateOrList && !TrustStore.IsWhole(text.ToArray()) ? block.Damage("cannot be decoded") : null;
+    private static PemDamage? OfContent(Block block, ReadOnlySpan<byte> text)
+    {
+        if (block.IsCertificateOrList && !TrustStore.IsWhole(text.ToArray()))
+        {
+            return block.Damage("cannot be decoded");
+        }
+
+        return null;
+    }
 
     private sealed record Block(string Label, int Line, Index Start, Index Body)
     {

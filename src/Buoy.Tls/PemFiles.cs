@@ -48,8 +48,12 @@ public static class PemFiles
         string[] endings = [".pem", ".crt", ".cer", ".crl"];
         var files = ReferencedFiles.GetFiles(directory).Where(static f => !Path.GetFileName(f).StartsWith('.'))
             .ToList();
-        return files.Exists(f => endings.Any(Path.GetFileName(f).Contains))
-            ? files.Where(f => endings.Contains(Path.GetExtension(f))) : files;
+        if (files.Exists(f => endings.Any(Path.GetFileName(f).Contains)))
+        {
+            return files.Where(f => endings.Contains(Path.GetExtension(f)));
+        }
+
+        return files;
     }
 
     /// <summary>Where OpenSSL looks if nothing else is said, as Linux distributions build it.</summary>
@@ -74,8 +78,17 @@ public static class PemFiles
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return e is UnauthorizedAccessException ? "Permission denied"
-                : e is FileNotFoundException or DirectoryNotFoundException ? "No such file or directory" : e.Message;
+            if (e is UnauthorizedAccessException)
+            {
+                return "Permission denied";
+            }
+
+            if (e is FileNotFoundException or DirectoryNotFoundException)
+            {
+                return "No such file or directory";
+            }
+
+            return e.Message;
         }
     }
 }

@@ -173,13 +173,19 @@ public sealed class SniTable
     /// <summary>
     /// As in HAProxy, a client that can use ECDSA gets it, even if the list names RSA's ciphers first.
     /// </summary>
-    private static TlsServerSettings EcdsaFirst(TlsServerSettings settings) =>
-        settings.Ciphers is not { } list || list.StartsWith("DEFAULT", StringComparison.Ordinal)
-            ? settings : settings with
+    private static TlsServerSettings EcdsaFirst(TlsServerSettings settings)
+    {
+        if (settings.Ciphers is not { } list || list.StartsWith("DEFAULT", StringComparison.Ordinal))
+        {
+            return settings;
+        }
+
+        return settings with
         {
             Ciphers = string.Join(
                 ':', list.Split(':').OrderBy(c => !c.StartsWith("ECDHE-ECDSA-", StringComparison.Ordinal))),
         };
+    }
 
     private static string Number(TlsCertificate certificate) =>
         certificate.Pointer.ToString(CultureInfo.InvariantCulture);

@@ -169,11 +169,15 @@ public sealed unsafe class TicketKeys
         int half = (key.Length - NameSize) / 2;
         fixed (byte* k = key)
         {
-            return SetHash(hash, k + NameSize + half, half)
+            if (SetHash(hash, k + NameSize + half, half)
                 && EVP_CipherInit_ex(
                     cipher, key.Length == LongKey ? EVP_aes_256_cbc() : EVP_aes_128_cbc(), 0, k + NameSize, vector,
-                    makes) == 1
-                ? result : Failed;
+                    makes) == 1)
+            {
+                return result;
+            }
+
+            return Failed;
         }
     }
 }

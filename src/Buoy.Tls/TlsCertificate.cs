@@ -70,8 +70,18 @@ public sealed unsafe class TlsCertificate : SafeHandle
     /// The earlier of its own end and its intermediate's. Certificates further up are left out: they can be
     /// cross-signed roots, of which clients have their own copy.
     /// </summary>
-    public DateTimeOffset End => IssuerInChain is { } issuer && issuer.NotAfter < Facts.NotAfter && !issuer.IsSelfIssued
-        ? issuer.NotAfter : Facts.NotAfter;
+    public DateTimeOffset End
+    {
+        get
+        {
+            if (IssuerInChain is { } issuer && issuer.NotAfter < Facts.NotAfter && !issuer.IsSelfIssued)
+            {
+                return issuer.NotAfter;
+            }
+
+            return Facts.NotAfter;
+        }
+    }
 
     /// <summary>What its issuer says of it; null = nothing that could be read.</summary>
     public OcspResponse? Status { get; private set; }
@@ -146,7 +156,10 @@ public sealed unsafe class TlsCertificate : SafeHandle
             while (handle != 0 && reader.NextIssuer() is { Certificate: not 0 } next)
             {
                 _chain.Add(next.Certificate);
-                Chain = next.Facts is null ? Chain : [.. Chain, next.Facts];
+                if (next.Facts is not null)
+                {
+                    Chain = [.. Chain, next.Facts];
+                }
             }
 
             IsChainCut = (OpenSslRecords.ERR_peek_error() & ReasonBits) is not (0 or NoMore);
@@ -267,8 +280,25 @@ public sealed unsafe class TlsCertificate : SafeHandle
 
     internal static string KeyNameOf(nint key) => $"{KindOf(key)}{EVP_PKEY_get_bits(key)}";
 
-    private static string KindOf(nint key) => EVP_PKEY_is_a(key, Rsa) == 1 ? Rsa : EVP_PKEY_is_a(key, Ec) == 1 ? Ec
-        : EVP_PKEY_is_a(key, Dsa) == 1 ? Dsa : "other";
+    private static string KindOf(nint key)
+    {
+        if (EVP_PKEY_is_a(key, Rsa) == 1)
+        {
+            return Rsa;
+        }
+
+        if (EVP_PKEY_is_a(key, Ec) == 1)
+        {
+            return Ec;
+        }
+
+        if (EVP_PKEY_is_a(key, Dsa) == 1)
+        {
+            return Dsa;
+        }
+
+        return "other";
+    }
 
     internal static CertificateInfo? FactsOf(nint certificate)
     {

@@ -80,8 +80,17 @@ public sealed unsafe class TlsClientSession : IDisposable
     public HandshakeState Handshake()
     {
         int result = OpenSsl.SSL_do_handshake(_ssl);
-        return result == 1 ? HandshakeState.Done : Error(result) == OpenSsl.ErrorWantRead ? HandshakeState.Waiting
-            : HandshakeState.Failed;
+        if (result == 1)
+        {
+            return HandshakeState.Done;
+        }
+
+        if (Error(result) == OpenSsl.ErrorWantRead)
+        {
+            return HandshakeState.Waiting;
+        }
+
+        return HandshakeState.Failed;
     }
 
     /// <summary>
@@ -96,8 +105,12 @@ public sealed unsafe class TlsClientSession : IDisposable
             count = OpenSsl.SSL_read(_ssl, p, into.Length);
         }
 
-        return count > 0
-            ? count : Error(count) switch { OpenSsl.ErrorWantRead => -1, OpenSsl.ErrorZeroReturn => 0, _ => -2 };
+        if (count > 0)
+        {
+            return count;
+        }
+
+        return Error(count) switch { OpenSsl.ErrorWantRead => -1, OpenSsl.ErrorZeroReturn => 0, _ => -2 };
     }
 
     /// <summary>Encrypts; false = the session is broken.</summary>

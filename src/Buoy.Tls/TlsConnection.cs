@@ -18,7 +18,8 @@ public sealed unsafe class TlsConnection : IDisposable
 
     private TlsConnection(nint ssl, TlsShard shard, bool isClient)
     {
-        (_shard, IsClient) = (shard, isClient);
+        _shard = shard;
+        IsClient = isClient;
         Begin(ssl);
     }
 
@@ -27,7 +28,11 @@ public sealed unsafe class TlsConnection : IDisposable
     {
         Generation++;
         (_ssl, _late, Hello, Secrets, IsStapled) = (ssl, new(), null, [], null);
-        (Error, RefusedCertificate, CertificateError, AuthorityError, AuthorityDepth) = (0, 0, 0, 0, 0);
+        Error = 0;
+        RefusedCertificate = 0;
+        CertificateError = 0;
+        AuthorityError = 0;
+        AuthorityDepth = 0;
         _ = BIO_up_ref(_shard.Bio);
         OpenSsl.SSL_set_bio(ssl, _shard.Bio, _shard.Bio);
     }
@@ -110,7 +115,18 @@ public sealed unsafe class TlsConnection : IDisposable
     public bool? IsStapled { get; private set; }
 
     /// <summary>For <see cref="TlsConnectionInfo"/>; the connection must live.</summary>
-    internal nint Pointer => _ssl != 0 ? _ssl : throw new ObjectDisposedException(nameof(TlsConnection));
+    internal nint Pointer
+    {
+        get
+        {
+            if (_ssl == 0)
+            {
+                throw new ObjectDisposedException(nameof(TlsConnection));
+            }
+
+            return _ssl;
+        }
+    }
 
     /// <summary>A client's connection.</summary>
     internal static TlsConnection Accept(TlsServerContext context, TlsShard shard, TlsConnection? closed)
@@ -152,7 +168,9 @@ public sealed unsafe class TlsConnection : IDisposable
     public HandshakeState Handshake()
     {
         var notes = _shard.Notes;
-        (notes->CertificateError, notes->AuthorityError, notes->AuthorityDepth) = (0, 0, 0);
+        notes->CertificateError = 0;
+        notes->AuthorityError = 0;
+        notes->AuthorityDepth = 0;
 
         // Only a thread that shakes hands here collects secrets, and none of an earlier call's.
         (_keyLogLines ??= []).Clear();
@@ -172,13 +190,19 @@ public sealed unsafe class TlsConnection : IDisposable
 
         if (notes->CertificateError != 0 || notes->AuthorityError != 0)
         {
-            (CertificateError, AuthorityError, AuthorityDepth) =
-                (notes->CertificateError, notes->AuthorityError, notes->AuthorityDepth);
+            CertificateError = notes->CertificateError;
+            AuthorityError = notes->AuthorityError;
+            AuthorityDepth = notes->AuthorityDepth;
         }
 
         if (result != 1)
         {
-            return Why(result) == OpenSsl.ErrorWantRead ? HandshakeState.Waiting : HandshakeState.Failed;
+            if (Why(result) == OpenSsl.ErrorWantRead)
+            {
+                return HandshakeState.Waiting;
+            }
+
+            return HandshakeState.Failed;
         }
 
         PostHandshakeBudget.Watch(_ssl);
@@ -194,8 +218,11 @@ public sealed unsafe class TlsConnection : IDisposable
         TlsLibrary.ClearErrors();
         _late.Lend(_shard.Notes);
         int count = OpenSsl.SSL_read(_ssl, into, length);
-        count = count > 0
-            ? count : Why(count) switch { OpenSsl.ErrorWantRead => -1, OpenSsl.ErrorZeroReturn => 0, _ => -2 };
+        if (count <= 0)
+        {
+            count = Why(count) switch { OpenSsl.ErrorWantRead => -1, OpenSsl.ErrorZeroReturn => 0, _ => -2 };
+        }
+
         return _late.TakeBack(_shard.Notes) ? count : -2;
     }
 
@@ -238,7 +265,9 @@ public sealed unsafe class TlsConnection : IDisposable
             OpenSsl.SSL_free(_ssl);
             OpenSsl.X509_free(RefusedCertificate);
             RefusedCertificate = 0;
-            (_ssl, Hello, Secrets) = (0, null, []);
+            _ssl = 0;
+            Hello = null;
+            Secrets = [];
         }
     }
 

@@ -23,16 +23,31 @@ public static unsafe class TlsConnectionInfo
         };
 
         /// <summary>TLS_AES_256_GCM_SHA384; null before there is one.</summary>
-        public string? Cipher => SSL_get_current_cipher(tls.Pointer) is not 0 and var cipher
-            ? CipherNames.GetOrAdd(cipher, static c => Marshal.PtrToStringUTF8((nint)SSL_CIPHER_get_name(c)) ?? "")
-            : null;
+        public string? Cipher
+        {
+            get
+            {
+                if (SSL_get_current_cipher(tls.Pointer) is not 0 and var cipher)
+                {
+                    return CipherNames.GetOrAdd(
+                        cipher, static c => Marshal.PtrToStringUTF8((nint)SSL_CIPHER_get_name(c)) ?? "");
+                }
+
+                return null;
+            }
+        }
 
         /// <summary>OpenSSL's name for a cipher's number; null = it does not know it.</summary>
         public string? CipherName(ushort number)
         {
             byte* bytes = stackalloc byte[] { (byte)(number >> 8), (byte)number };
             nint cipher = SSL_CIPHER_find(tls.Pointer, bytes);
-            return cipher == 0 ? null : Marshal.PtrToStringUTF8((nint)SSL_CIPHER_get_name(cipher));
+            if (cipher == 0)
+            {
+                return null;
+            }
+
+            return Marshal.PtrToStringUTF8((nint)SSL_CIPHER_get_name(cipher));
         }
 
         /// <summary>It goes on with the keys of an earlier one.</summary>
@@ -58,8 +73,18 @@ public static unsafe class TlsConnectionInfo
         }
 
         /// <summary>Bits of the cipher's key that are secret.</summary>
-        public int SecretBits => SSL_get_current_cipher(tls.Pointer) is not 0 and var cipher
-            ? SSL_CIPHER_get_bits(cipher, null) : 0;
+        public int SecretBits
+        {
+            get
+            {
+                if (SSL_get_current_cipher(tls.Pointer) is not 0 and var cipher)
+                {
+                    return SSL_CIPHER_get_bits(cipher, null);
+                }
+
+                return 0;
+            }
+        }
 
         /// <summary>
         /// OpenSSL's number for what is wrong with the peer's certificate; 0 = nothing, or it has none.
@@ -91,15 +116,34 @@ public static unsafe class TlsConnectionInfo
         }
 
         /// <summary>The group of the key exchange: X25519; null before there is one.</summary>
-        public string? Curve => tls.Cipher is not null
-            && SSL_ctrl(tls.Pointer, GetNegotiatedGroup, 0, 0) is not 0 and var group
-            ? Marshal.PtrToStringUTF8(SSL_group_to_name(tls.Pointer, (int)group))?.ToUpperInvariant() : null;
+        public string? Curve
+        {
+            get
+            {
+                if (tls.Cipher is not null && SSL_ctrl(tls.Pointer, GetNegotiatedGroup, 0, 0) is not 0 and var group)
+                {
+                    return Marshal.PtrToStringUTF8(SSL_group_to_name(tls.Pointer, (int)group))?.ToUpperInvariant();
+                }
+
+                return null;
+            }
+        }
 
         /// <summary>The authority at which this handshake's verification ended well; null = none did.</summary>
-        public CertificateInfo? PeerRoot => tls is { VerifyResult: 0, CertificateError: 0, AuthorityError: 0 }
-            && SSL_get0_verified_chain(tls.Pointer) is not 0 and var chain
-            && OpenSslCertificates.OPENSSL_sk_num(chain) is > 0 and var count
-            ? TlsCertificate.FactsOf(OpenSslCertificates.OPENSSL_sk_value(chain, count - 1)) : null;
+        public CertificateInfo? PeerRoot
+        {
+            get
+            {
+                if (tls is { VerifyResult: 0, CertificateError: 0, AuthorityError: 0 }
+                    && SSL_get0_verified_chain(tls.Pointer) is not 0 and var chain
+                    && OpenSslCertificates.OPENSSL_sk_num(chain) is > 0 and var count)
+                {
+                    return TlsCertificate.FactsOf(OpenSslCertificates.OPENSSL_sk_value(chain, count - 1));
+                }
+
+                return null;
+            }
+        }
 
         /// <summary>The alternative names of the peer's certificate, as OpenSSL prints them.</summary>
         public string? PeerNames
@@ -122,12 +166,32 @@ public static unsafe class TlsConnectionInfo
         }
 
         /// <summary>Our own certificate.</summary>
-        public CertificateInfo? OwnCertificate =>
-            SSL_get_certificate(tls.Pointer) is not 0 and var own ? TlsCertificate.FactsOf(own) : null;
+        public CertificateInfo? OwnCertificate
+        {
+            get
+            {
+                if (SSL_get_certificate(tls.Pointer) is not 0 and var own)
+                {
+                    return TlsCertificate.FactsOf(own);
+                }
+
+                return null;
+            }
+        }
 
         /// <summary>Kind and length of our own certificate's key: <c>RSA2048</c>.</summary>
-        public string? OwnKeyName => SSL_get_certificate(tls.Pointer) is not 0 and var own
-            ? TlsCertificate.KeyNameOf(OpenSslCertificates.X509_get0_pubkey(own)) : null;
+        public string? OwnKeyName
+        {
+            get
+            {
+                if (SSL_get_certificate(tls.Pointer) is not 0 and var own)
+                {
+                    return TlsCertificate.KeyNameOf(OpenSslCertificates.X509_get0_pubkey(own));
+                }
+
+                return null;
+            }
+        }
 
         /// <summary>
         /// The certificates that the peer sent with its own, as they were sent, one behind the other.

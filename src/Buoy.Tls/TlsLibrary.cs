@@ -13,13 +13,31 @@ public static class TlsLibrary
     public static string? Problem => Found.Value;
 
     /// <summary>Its version, as <c>3.0.19</c>; null = there is none. It is loaded to tell.</summary>
-    public static unsafe string? Version =>
-        Problem is null ? Marshal.PtrToStringUTF8((nint)OpenSsl.OpenSSL_version(6)) : null;
+    public static unsafe string? Version
+    {
+        get
+        {
+            if (Problem is not null)
+            {
+                return null;
+            }
+
+            return Marshal.PtrToStringUTF8((nint)OpenSsl.OpenSSL_version(6));
+        }
+    }
 
     /// <summary>Any digest that OpenSSL knows, into 64 bytes. Gives its length, or 0 after a failure.</summary>
-    public static int Digest(string name, ReadOnlySpan<byte> data, Span<byte> into) => Problem is null
-        && OpenSslCertificates.EVP_Q_digest(0, name, 0, data, (nuint)data.Length, into[..64], out nuint length) == 1
-        ? (int)length : 0;
+    public static int Digest(string name, ReadOnlySpan<byte> data, Span<byte> into)
+    {
+        if (Problem is null
+            && OpenSslCertificates.EVP_Q_digest(
+                0, name, 0, data, (nuint)data.Length, into[..64], out nuint length) == 1)
+        {
+            return (int)length;
+        }
+
+        return 0;
+    }
 
     /// <summary>
     /// Before SSL_read. The runtime's cryptography leaves its errors in the same queue, and OpenSSL would take one of
@@ -38,8 +56,12 @@ public static class TlsLibrary
     {
         try
         {
-            return first() == 1
-                ? null : "OpenSSL could not be initialised (is its configuration file, openssl.cnf, right?).";
+            if (first() == 1)
+            {
+                return null;
+            }
+
+            return "OpenSSL could not be initialised (is its configuration file, openssl.cnf, right?).";
         }
         catch (Exception e) when (e is DllNotFoundException or EntryPointNotFoundException)
         {

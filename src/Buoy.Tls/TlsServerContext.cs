@@ -218,7 +218,12 @@ public sealed unsafe class TlsServerContext : SafeHandle
         Trust.UseIn(handle, !Settings.NoCaNames);
 
         // Ticket keys outlive a reload, so a session counts only while the files hold what it was verified with.
-        return Trust.Problem != ServerProblem.None ? Trust.Problem : SetSessionContext(
+        if (Trust.Problem != ServerProblem.None)
+        {
+            return Trust.Problem;
+        }
+
+        return SetSessionContext(
             $"{Settings.Verification}\n{Settings.Authorities}\n{Settings.UntoldAuthorities}\n"
             + $"{Settings.Revocations}\n{Settings.IgnoredErrors}\n{Settings.IgnoredAuthorityErrors}\n{Trust.Digests}");
     }
@@ -289,7 +294,8 @@ public sealed unsafe class TlsServerContext : SafeHandle
         int error = X509_STORE_CTX_get_error(verification), depth = X509_STORE_CTX_get_error_depth(verification);
         if (depth > 0 && notes->AuthorityError == 0)
         {
-            (notes->AuthorityError, notes->AuthorityDepth) = (error, depth);
+            notes->AuthorityError = error;
+            notes->AuthorityDepth = depth;
         }
         else if (depth == 0 && notes->CertificateError == 0)
         {
@@ -302,7 +308,11 @@ public sealed unsafe class TlsServerContext : SafeHandle
         }
 
         nint refused = X509_STORE_CTX_get0_cert(verification);
-        notes->Refused = notes->Refused == 0 && X509_up_ref(refused) == 1 ? refused : notes->Refused;
+        if (notes->Refused == 0 && X509_up_ref(refused) == 1)
+        {
+            notes->Refused = refused;
+        }
+
         return 0;
     }
 }

@@ -18,9 +18,16 @@ public sealed class TlsSession : SafeHandle
     public TlsSession? Copy() => CopyOf(handle);
 
     /// <summary>Null where it cannot be resumed.</summary>
-    internal static TlsSession? CopyOf(nint session) =>
-        session != 0 && OpenSslRecords.SSL_SESSION_is_resumable(session) == 1
-        && OpenSslRecords.SSL_SESSION_dup(session) is not 0 and var copy ? new TlsSession(copy) : null;
+    internal static TlsSession? CopyOf(nint session)
+    {
+        if (session != 0 && OpenSslRecords.SSL_SESSION_is_resumable(session) == 1
+            && OpenSslRecords.SSL_SESSION_dup(session) is not 0 and var copy)
+        {
+            return new TlsSession(copy);
+        }
+
+        return null;
+    }
 
     /// <inheritdoc/>
     protected override bool ReleaseHandle()

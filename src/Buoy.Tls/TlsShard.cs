@@ -78,7 +78,11 @@ public sealed unsafe class TlsShard : IDisposable
     internal RecordBuffers* Notes => _trays;
 
     /// <summary>So many bytes stand in <see cref="In"/>.</summary>
-    public void Fill(int length) => (_trays->InAt, _trays->InEnd) = (0, length);
+    public void Fill(int length)
+    {
+        _trays->InAt = 0;
+        _trays->InEnd = length;
+    }
 
     /// <summary>Empties <see cref="In"/>. The records that nobody read stay valid until it is filled again.</summary>
     public ReadOnlySpan<byte> TakeUnread()

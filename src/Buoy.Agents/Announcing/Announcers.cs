@@ -33,12 +33,21 @@ internal sealed class Announcers(
     {
         if (address.Address.AddressFamily == AddressFamily.InterNetwork)
         {
-            return settings.Kind == AnnounceKind.Route && BgpSessions.HasFrr ? RouteAnnouncer.ForFrr(address) : address;
+            if (settings.Kind == AnnounceKind.Route && BgpSessions.HasFrr)
+            {
+                return RouteAnnouncer.ForFrr(address);
+            }
+
+            return address;
         }
 
         // Else IPv6 may choose it as the source of the tunnel, or of the BGP session.
-        return settings.IsBeyondSegment || settings.UsesTunnel == true
-            ? address with { PreferredLifetime = 0 } : address;
+        if (settings.IsBeyondSegment || settings.UsesTunnel == true)
+        {
+            return address with { PreferredLifetime = 0 };
+        }
+
+        return address;
     }
 
     /// <summary>Whether a resource's kernel was made with these terms. Being cloned needs no new one.</summary>
@@ -68,7 +77,8 @@ internal sealed class Announcers(
 
     public AddressKernelOptions WithAnnouncer(AddressKernelOptions kernel, AnnounceSettings settings)
     {
-        var (id, address) = (kernel.Resource, kernel.Address.Address);
+        var id = kernel.Resource;
+        var address = kernel.Address.Address;
         _settings[id] = settings;
         loop.Post(CheckAnnouncers);
         return kernel with

@@ -49,7 +49,11 @@ internal sealed class BgpExports
     public void OnResponse(IPAddress address, bool isExported, long now)
     {
         var search = _searches[address];
-        search.Since = search.Misses == 0 ? now : search.Since;
+        if (search.Misses == 0)
+        {
+            search.Since = now;
+        }
+
         (search.Misses, search.Session) = isExported ? (0, search.Session) : (search.Misses + 1, search.Session + 1);
         _ = isExported ? _missing.Remove(address)
             : search.Misses > search.Sessions && now - search.Since >= GraceMs && _missing.Add(address);

@@ -51,10 +51,27 @@ internal sealed partial class BgpSessions(
     internal static string? Judge(string name, string output, int version)
     {
         var sessions = SessionsOf(output);
-        return sessions.Exists(s => s.IsUp && Carries(s.Section, version)) ? null
-            : sessions.Exists(static s => s.IsUp) ? $"{name} has no established BGP session that exports IPv{version}"
-            : sessions.Count > 0 ? $"{name} has no established BGP session"
-            : Interior().IsMatch(output) ? null : $"{name} has no BGP neighbour";
+        if (sessions.Exists(s => s.IsUp && Carries(s.Section, version)))
+        {
+            return null;
+        }
+
+        if (sessions.Exists(static s => s.IsUp))
+        {
+            return $"{name} has no established BGP session that exports IPv{version}";
+        }
+
+        if (sessions.Count > 0)
+        {
+            return $"{name} has no established BGP session";
+        }
+
+        if (Interior().IsMatch(output))
+        {
+            return null;
+        }
+
+        return $"{name} has no BGP neighbour";
     }
 
     private static List<(bool IsUp, string Section)> SessionsOf(string output) =>
@@ -83,7 +100,8 @@ internal sealed partial class BgpSessions(
     /// <summary>Ends the looks, until the next <see cref="Begin"/>.</summary>
     public void Dispose()
     {
-        (_isPolling, _problem) = (false, default);
+        _isPolling = false;
+        _problem = default;
         _timer?.Cancel();
         _run?.Abort();
     }
@@ -104,7 +122,8 @@ internal sealed partial class BgpSessions(
         Run(speaker, speaker.Arguments, (output, isWell) =>
         {
             string? silent = isWell ? null : $"{speaker.Name} {Catalog.BuiltInAgents.UnresponsiveBgpDaemon}";
-            var (v4, v6) = (silent ?? Judge(speaker.Name, output, 4), silent ?? Judge(speaker.Name, output, 6));
+            string? v4 = silent ?? Judge(speaker.Name, output, 4);
+            string? v6 = silent ?? Judge(speaker.Name, output, 6);
             var first = problem ?? new(v4, v6);
             AskForRoute(speaker, output,
                 () => Ask(index + 1, new(v4 is null ? null : first.V4, v6 is null ? null : first.V6)));

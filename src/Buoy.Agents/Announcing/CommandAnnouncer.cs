@@ -26,8 +26,12 @@ internal sealed class CommandAnnouncer : IAnnouncer
         EventLoop loop, AgentExecutorOptions options, string resource, string command, IPAddress address,
         Action changed)
     {
-        (_loop, _options, _resource, _command, _address, _changed) =
-            (loop, options, resource, command, address, changed);
+        _loop = loop;
+        _options = options;
+        _resource = resource;
+        _command = command;
+        _address = address;
+        _changed = changed;
         Plan();
     }
 

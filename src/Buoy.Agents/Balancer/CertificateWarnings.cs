@@ -21,7 +21,8 @@ public static class CertificateWarnings
             return [];
         }
 
-        var (before, next) = (TlsOffer.Read(running.Offers), TlsOffer.Read(listed));
+        var before = TlsOffer.Read(running.Offers);
+        var next = TlsOffer.Read(listed);
         var warnings = Flaws(CertificatesOf(before), CertificatesOf(next), now)
             .Concat(before.SelectMany(listener => LostNames(listener, next, now)));
         return ReloadWarnings.Limited(MaxNamed, warnings.Select(static w => $"{w}; to go back: buoy apply --undo"),

@@ -58,7 +58,8 @@ internal sealed class ListenerWatch(
 
         if (pids.Length == 0)
         {
-            (Finding, _judged) = (null, []);
+            Finding = null;
+            _judged = [];
             return;
         }
 
@@ -79,7 +80,8 @@ internal sealed class ListenerWatch(
                 log(news);
             }
 
-            (Finding, _judged) = (found, [.. all.Keys]);
+            Finding = found;
+            _judged = [.. all.Keys];
         }), TaskScheduler.Default);
     }
 

@@ -50,8 +50,12 @@ public static class ReloadWarnings
         var objects = from entry in Entries(Contents)
                       select $"the changes of {entry.Key.Split(Journal.Separator, 3)[1]}";
         var all = Limited(MaxNamed, commands.OfType<string>().Except(lasting).Concat(objects), "more");
-        return all is [] ? []
-            : [$"a reload forgets this runtime state, unless the files have it too: {string.Join("; ", all)}"];
+        if (all is [])
+        {
+            return [];
+        }
+
+        return [$"a reload forgets this runtime state, unless the files have it too: {string.Join("; ", all)}"];
 
         IEnumerable<Frame> Entries(string[] kinds) =>
             kinds.SelectMany(kind => journal.Below(Journal.KeyOf(kind)).Take(MaxEntries));

@@ -64,7 +64,8 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
         switch (request.Task)
         {
             case "stop":
-                (device.Started, device.Listed) = (false, null);
+                device.Started = false;
+                device.Listed = null;
                 end(new Outcome(Ocf.Ok));
                 return null;
             case "monitor" when request.IntervalMs == 0 && !request.Attributes.ContainsKey(FenceTask.Device):

@@ -25,13 +25,17 @@ public sealed record FenceMetaData(IReadOnlySet<string> Actions, string PlugPara
             var root = XElement.Parse(xml);
             var parameters = root.Descendants("parameter").Select(p => p.NameAttribute).ToHashSet();
             var actions = root.Descendants("action").Select(a => a.NameAttribute ?? "").ToHashSet();
-            return actions.Count == 0 ? Unknown
-                : new(actions, parameters.Contains("plug") && !parameters.Contains("port") ? "plug" : "port")
-                {
-                    OnTarget = [.. root.Descendants("action")
-                        .Where(a => (string?)a.Attribute("on_target") is "1" or "true" or "yes")
-                        .Attributes("name").Select(name => name.Value)],
-                };
+            if (actions.Count == 0)
+            {
+                return Unknown;
+            }
+
+            return new(actions, parameters.Contains("plug") && !parameters.Contains("port") ? "plug" : "port")
+            {
+                OnTarget = [.. root.Descendants("action")
+                    .Where(a => (string?)a.Attribute("on_target") is "1" or "true" or "yes")
+                    .Attributes("name").Select(name => name.Value)],
+            };
         }
         catch (XmlException)
         {

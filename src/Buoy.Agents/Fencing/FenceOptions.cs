@@ -62,7 +62,18 @@ public sealed class FenceOptions
     public string? HostArgument => Text("pcmk_host_argument");
 
     /// <summary>Actions at once on this device; 0 or less: no limit.</summary>
-    public int ActionLimit => int.TryParse(Text("pcmk_action_limit"), CultureInfo.InvariantCulture, out int n) ? n : 1;
+    public int ActionLimit
+    {
+        get
+        {
+            if (int.TryParse(Text("pcmk_action_limit"), CultureInfo.InvariantCulture, out int n))
+            {
+                return n;
+            }
+
+            return 1;
+        }
+    }
 
     /// <summary>Reads them from all of a device's parameters.</summary>
     public static FenceOptions Read(IReadOnlyDictionary<string, string> parameters) => new(parameters);
@@ -88,15 +99,27 @@ public sealed class FenceOptions
         ?? (action is "reboot" or "off" && Text("action") is { } given and not "reboot" ? given : action);
 
     /// <summary>Milliseconds that an action has, tries included.</summary>
-    public int TimeoutMs(string action, int otherwise) =>
-        Text($"pcmk_{action}_timeout") is { } t && Interval.Parse(t, 1000) is > 0 and var ms
-            ? (int)Math.Min(ms, int.MaxValue / 2) : otherwise;
+    public int TimeoutMs(string action, int otherwise)
+    {
+        if (Text($"pcmk_{action}_timeout") is { } t && Interval.Parse(t, 1000) is > 0 and var ms)
+        {
+            return (int)Math.Min(ms, int.MaxValue / 2);
+        }
+
+        return otherwise;
+    }
 
     /// <summary>How often an action is tried while there is time; <c>pcmk_*_retries</c> counts the first try
     /// too.</summary>
-    public int Tries(string action) =>
-        int.TryParse(Text($"pcmk_{action}_retries"), CultureInfo.InvariantCulture, out int n) ? Math.Max(1, n)
-            : DefaultTries;
+    public int Tries(string action)
+    {
+        if (int.TryParse(Text($"pcmk_{action}_retries"), CultureInfo.InvariantCulture, out int n))
+        {
+            return Math.Max(1, n);
+        }
+
+        return DefaultTries;
+    }
 
     /// <summary>Longest wait before a machine is fenced, ms: <c>pcmk_delay_max</c>, at least the base.</summary>
     public long LongestDelayMs(string target) => Math.Max(BaseDelayMs(target), Time(Text("pcmk_delay_max")));
@@ -122,13 +145,25 @@ public sealed class FenceOptions
     private long BaseDelayMs(string target)
     {
         string? text = Text("pcmk_delay_base");
-        return text is null || !text.Contains(':') ? Time(text) : Time(ReadMap(text).GetValueOrDefault(target));
+        if (text is null || !text.Contains(':'))
+        {
+            return Time(text);
+        }
+
+        return Time(ReadMap(text).GetValueOrDefault(target));
     }
 
     private static long Time(string? text) => text is null ? 0 : Interval.Parse(text.Trim(), 1000) ?? 0;
 
-    private string? Text(string name) =>
-        _parameters.TryGetValue(name, out string? value) && value.Trim() is { Length: > 0 } text ? text : null;
+    private string? Text(string name)
+    {
+        if (_parameters.TryGetValue(name, out string? value) && value.Trim() is { Length: > 0 } text)
+        {
+            return text;
+        }
+
+        return null;
+    }
 
     /// <summary><c>node1:1;node2:2,3</c>: pairs parted by semicolons or blanks; a backslash keeps the next
     /// character.</summary>

@@ -11,10 +11,16 @@ internal static class GluePlugin
         new HashSet<string> { "on", "off", "reboot", "list", "monitor", "status" }, "none");
 
     /// <summary>Its program, where a type is the name of such a plugin and no fence agent's; else null.</summary>
-    public static string? Find(string type, AgentExecutorOptions options) =>
-        type.StartsWith("fence_", StringComparison.Ordinal) || type.Split('/') is not ([_] or ["external", _])
-            || type.EndsWith('/') ? null
-            : options.FenceDirectories.Select(f => Path.Combine(f, "stonith")).FirstOrDefault(File.Exists);
+    public static string? Find(string type, AgentExecutorOptions options)
+    {
+        if (type.StartsWith("fence_", StringComparison.Ordinal) || type.Split('/') is not ([_] or ["external", _])
+            || type.EndsWith('/'))
+        {
+            return null;
+        }
+
+        return options.FenceDirectories.Select(f => Path.Combine(f, "stonith")).FirstOrDefault(File.Exists);
+    }
 
     /// <summary>What the program is called with for an action of the fence agents' interface.</summary>
     /// <param name="target">The machine, as the device calls it.</param>

@@ -20,8 +20,12 @@ internal sealed class AddressPlacement(NetworkStack stack, LinkHealth links, Fun
     public bool? Tentative(IpAddressParameters p)
     {
         var address = Same(p).FirstOrDefault();
-        return address is null || address.Flags.HasFlag(AddressFlags.DadFailed)
-            ? null : address.Flags.HasFlag(AddressFlags.Tentative);
+        if (address is null || address.Flags.HasFlag(AddressFlags.DadFailed))
+        {
+            return null;
+        }
+
+        return address.Flags.HasFlag(AddressFlags.Tentative);
     }
 
     /// <summary>Where the address belongs; an outcome: nowhere.</summary>

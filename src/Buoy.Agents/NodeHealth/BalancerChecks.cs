@@ -21,8 +21,13 @@ internal sealed class BalancerChecks(AddressNode node)
 
     public void Note(string resource, Frame frame, bool isActive)
     {
-        var (fitness, now) = (node.Health, node.Clock.Now);
-        _standbyFrom = isActive || node.HoldsAny ? now + MovedMs : _standbyFrom;
+        var fitness = node.Health;
+        long now = node.Clock.Now;
+        if (isActive || node.HoldsAny)
+        {
+            _standbyFrom = now + MovedMs;
+        }
+
         fitness.Note(new(resource, HealthRequirement.Descriptors),
             frame.Stamp == 1 ? "the balancer is out of descriptors" : null);
         fitness.Unchecked[resource] = [];

@@ -51,7 +51,8 @@ internal sealed partial class CheckResults
         _contrary = succeeded == IsGood ? 0 : _contrary + 1;
         if (_contrary >= (succeeded ? rise : fall))
         {
-            (IsGood, _contrary) = (succeeded, 0);
+            IsGood = succeeded;
+            _contrary = 0;
         }
 
         IsUndecided &= succeeded && IsGood == false;

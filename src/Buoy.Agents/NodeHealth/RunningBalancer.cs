@@ -27,7 +27,12 @@ public sealed class RunningBalancer
 
     internal void Note(TrafficFrame frame)
     {
-        (Ports, Down) = (frame.Ports.Count > 0 ? frame.Ports.ToHashSet() : Ports, frame.Down);
+        if (frame.Ports.Count > 0)
+        {
+            Ports = frame.Ports.ToHashSet();
+        }
+
+        Down = frame.Down;
         Limits = frame.Limits;
         KubernetesPorts.UnionWith(frame.KubernetesPorts);
         Counts.AddRange(frame.Counts);

@@ -166,8 +166,15 @@ internal sealed class OperationQueues
     }
 
     /// <summary>A resource's recurring operations.</summary>
-    public IReadOnlyList<Operation> Recurring(string resource) =>
-        _queues.TryGetValue(resource, out var queue) ? [.. queue.Recurring.Values] : [];
+    public IReadOnlyList<Operation> Recurring(string resource)
+    {
+        if (!_queues.TryGetValue(resource, out var queue))
+        {
+            return [];
+        }
+
+        return [.. queue.Recurring.Values];
+    }
 
     /// <summary>Ends everything; what runs now is to be aborted.</summary>
     public IReadOnlyList<Operation> Clear()

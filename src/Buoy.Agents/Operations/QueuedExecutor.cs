@@ -27,7 +27,8 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
 
     private protected QueuedExecutor(ILoopClock loop, AddressNode? addresses)
     {
-        (_loop, _node) = (loop, addresses);
+        _loop = loop;
+        _node = addresses;
         Failures = new TransientFailures(() => loop.Now, (ms, look) => _ = loop.Schedule(ms, look), OnReasonGone);
         addresses?.Operations = this;
         addresses?.Changed += ReportArrivals;

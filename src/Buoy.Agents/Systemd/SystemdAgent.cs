@@ -88,8 +88,12 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
         string Value(string name) =>
             lines.FirstOrDefault(l => l.StartsWith(name, StringComparison.Ordinal))?[name.Length..] ?? "";
         string state = Value("ActiveState=");
-        return r.End.Code != 0 ? new Outcome(Ocf.Error, string.Join("; ", r.Errors), OperationStatus.Error)
-            : State(unit, Value("LoadState="), state);
+        if (r.End.Code != 0)
+        {
+            return new Outcome(Ocf.Error, string.Join("; ", r.Errors), OperationStatus.Error);
+        }
+
+        return State(unit, Value("LoadState="), state);
     }
 
     private static Outcome NotInstalled(string unit) =>
@@ -234,8 +238,12 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
 
             string method = task != "start" ? "StopUnit" : BalancerUnit.IsHandle(unit) ? "RestartUnit" : "StartUnit";
             string result = await bus.Do(method, unit, stop).ConfigureAwait(false);
-            return result == "done" ? new Outcome(Ocf.Ok)
-                : new Outcome(Ocf.Error, $"systemd unit {unit}: {task} ended as {result}");
+            if (result == "done")
+            {
+                return new Outcome(Ocf.Ok);
+            }
+
+            return new Outcome(Ocf.Error, $"systemd unit {unit}: {task} ended as {result}");
         }
     }
 }

@@ -121,8 +121,12 @@ internal sealed partial class SystemdBus(string address) : IDisposable
     {
         try
         {
-            return await signals.WaitToReadAsync(stop).AsTask().WaitAsync(PollInterval, stop).ConfigureAwait(false)
-                ? true : throw new DBusConnectionClosedException("systemd's bus was closed");
+            if (await signals.WaitToReadAsync(stop).AsTask().WaitAsync(PollInterval, stop).ConfigureAwait(false))
+            {
+                return true;
+            }
+
+            throw new DBusConnectionClosedException("systemd's bus was closed");
         }
         catch (TimeoutException)
         {

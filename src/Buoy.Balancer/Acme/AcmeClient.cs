@@ -23,17 +23,32 @@ internal sealed record AcmeResponse(Uri Url, int Status, Uri? Location, TimeSpan
     public string State => Json.Member("status");
 
     /// <summary>A URL in this response, which may be relative (RFC 9110, 10.2.2).</summary>
-    public Uri Link(string? text, string what) =>
-        text is { Length: > 0 } && Uri.TryCreate(Url, text, out var url) && url.Scheme is "http" or "https" ? url
-        : throw new AcmeException($"{Url}: the response has no valid URL for {what}");
+    public Uri Link(string? text, string what)
+    {
+        if (text is { Length: > 0 } && Uri.TryCreate(Url, text, out var url) && url.Scheme is "http" or "https")
+        {
+            return url;
+        }
+
+        throw new AcmeException($"{Url}: the response has no valid URL for {what}");
+    }
 
     /// <summary>What is wrong, in the CA's words (RFC 7807).</summary>
     public string Problem()
     {
         var found = Json.Members("challenges").Prepend(Json).Select(static part => part.Child("error"))
             .FirstOrDefault(static e => e.ValueKind == JsonValueKind.Object, Json);
-        return found.Member("detail") is { Length: > 0 } detail ? detail
-            : found.Member("type") is { Length: > 0 } type ? type : "refused";
+        if (found.Member("detail") is { Length: > 0 } detail)
+        {
+            return detail;
+        }
+
+        if (found.Member("type") is { Length: > 0 } type)
+        {
+            return type;
+        }
+
+        return "refused";
     }
 }
 
@@ -58,9 +73,15 @@ internal sealed class AcmeClient(HttpClient http, Uri directory, Func<TimeSpan, 
     public async Task<JsonElement> Directory() => (_directory ??= await Get(directory, "the directory")).Json;
 
     /// <summary>A URL of the directory.</summary>
-    public async Task<Uri> Resource(string name) => (await Directory()).Member(name) is { Length: > 0 } url
-        ? _directory!.Link(url, name)
-        : throw new AcmeException($"{directory} is no ACME directory: it has no \"{name}\"");
+    public async Task<Uri> Resource(string name)
+    {
+        if ((await Directory()).Member(name) is not { Length: > 0 } url)
+        {
+            throw new AcmeException($"{directory} is no ACME directory: it has no \"{name}\"");
+        }
+
+        return _directory!.Link(url, name);
+    }
 
     public Task<AcmeResponse> Get(Uri url, string what) =>
         Exchange(what, () => Task.FromResult(new HttpRequestMessage(HttpMethod.Get, url)));
@@ -84,9 +105,15 @@ internal sealed class AcmeClient(HttpClient http, Uri directory, Func<TimeSpan, 
     });
 
     /// <summary>Waits before something that is under way is polled again.</summary>
-    public Task Wait(TimeSpan time, string what) => time <= MaxWait
-        ? delay(time < MinWait ? MinWait : time)
-        : throw new AcmeException($"{what}: the CA needs more time") { IsTransient = true, RetryAfter = time };
+    public Task Wait(TimeSpan time, string what)
+    {
+        if (time <= MaxWait)
+        {
+            return delay(time < MinWait ? MinWait : time);
+        }
+
+        throw new AcmeException($"{what}: the CA needs more time") { IsTransient = true, RetryAfter = time };
+    }
 
     private async Task<AcmeResponse> Exchange(string what, Func<Task<HttpRequestMessage>> make)
     {
@@ -121,7 +148,10 @@ internal sealed class AcmeClient(HttpClient http, Uri directory, Func<TimeSpan, 
         {
             using var response = await http.SendAsync(request, cancel);
             var headers = response.Headers;
-            _nonce = headers.TryGetValues("Replay-Nonce", out var nonces) ? nonces.First() : _nonce;
+            if (headers.TryGetValues("Replay-Nonce", out var nonces))
+            {
+                _nonce = nonces.First();
+            }
 
             // A date is the CA's, and so is the clock that it is compared with.
             var retryAfter = headers.RetryAfter?.Delta

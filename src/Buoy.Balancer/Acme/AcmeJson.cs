@@ -25,12 +25,26 @@ internal static class AcmeJson
     }
 
     /// <summary>A member of any kind; undefined = it is not there.</summary>
-    public static JsonElement Child(this JsonElement value, string name) =>
-        value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var member) ? member : default;
+    public static JsonElement Child(this JsonElement value, string name)
+    {
+        if (value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var member))
+        {
+            return member;
+        }
+
+        return default;
+    }
 
     /// <summary>A member that is a string; empty = it is not there.</summary>
-    public static string Member(this JsonElement value, string name) =>
-        value.Child(name) is { ValueKind: JsonValueKind.String } member ? member.GetString()! : "";
+    public static string Member(this JsonElement value, string name)
+    {
+        if (value.Child(name) is not { ValueKind: JsonValueKind.String } member)
+        {
+            return "";
+        }
+
+        return member.GetString()!;
+    }
 
     /// <summary>The members of a list; none where there is no list.</summary>
     public static IEnumerable<JsonElement> Members(this JsonElement value, string name) =>

@@ -59,8 +59,15 @@ internal sealed class AcmeKey : IDisposable
     }
 
     /// <summary>A new private key as the section wants it.</summary>
-    public static AsymmetricAlgorithm New(AcmeConfig section) =>
-        section.UsesRsa ? RSA.Create(section.Bits) : ECDsa.Create(CurveOf(section));
+    public static AsymmetricAlgorithm New(AcmeConfig section)
+    {
+        if (section.UsesRsa)
+        {
+            return RSA.Create(section.Bits);
+        }
+
+        return ECDsa.Create(CurveOf(section));
+    }
 
     /// <summary>Bytes as JSON has them in this protocol.</summary>
     public static string Encode(ReadOnlySpan<byte> bytes) => Base64Url.EncodeToString(bytes);

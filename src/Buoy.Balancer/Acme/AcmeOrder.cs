@@ -72,9 +72,15 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
     }
 
     /// <summary>Null if the earlier order has failed or expired, or is another account's.</summary>
-    private async Task<(PlacedOrder, AcmeResponse)?> Resume() =>
-        Earlier is not null && await TryPost(Earlier.Url, "", "an order") is { State: not "invalid" } order
-            ? (Earlier, order) : null;
+    private async Task<(PlacedOrder, AcmeResponse)?> Resume()
+    {
+        if (Earlier is not null && await TryPost(Earlier.Url, "", "an order") is { State: not "invalid" } order)
+        {
+            return (Earlier, order);
+        }
+
+        return null;
+    }
 
     private async Task<(PlacedOrder, AcmeResponse)> Place()
     {
@@ -99,10 +105,18 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
     {
         string[] offered = directory.Child("meta").Child("profiles") is { ValueKind: JsonValueKind.Object } profiles
             ? [.. profiles.EnumerateObject().Select(static p => p.Name)] : [];
-        return section.Profile is not { } profile ? ""
-            : offered.Contains(profile) ? $",\"profile\":{AcmeJson.Text(profile)}"
-            : throw new AcmeException(
-                $"the CA has no profile '{profile}'; it offers {string.Join(", ", offered.DefaultIfEmpty("none"))}");
+        if (section.Profile is not { } profile)
+        {
+            return "";
+        }
+
+        if (offered.Contains(profile))
+        {
+            return $",\"profile\":{AcmeJson.Text(profile)}";
+        }
+
+        throw new AcmeException(
+            $"the CA has no profile '{profile}'; it offers {string.Join(", ", offered.DefaultIfEmpty("none"))}");
     }
 
     /// <summary>Proves control of one host (RFC 8555, 7.5 and 8.3).</summary>
@@ -159,7 +173,12 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
             var response = await Post(url, "", what);
             if (response.State is not ("pending" or "ready" or "processing"))
             {
-                return response.State == "valid" ? response : throw new AcmeException($"{what}: {response.Problem()}");
+                if (response.State != "valid")
+                {
+                    throw new AcmeException($"{what}: {response.Problem()}");
+                }
+
+                return response;
             }
 
             await client.Wait(response.RetryAfter ?? UsualWait, what);

@@ -29,8 +29,12 @@ internal sealed class AcmeParser(ParseContext context, string name)
                 $"config : [{Place}] : acme section '{name}' needs both 'eab-key-id' and 'eab-mac-key', or neither.");
         }
 
-        return _keyId is null || _macKey is null ? _section
-            : _section with { External = new ExternalAccount(_keyId, _macKey, _macAlgorithm) };
+        if (_keyId is null || _macKey is null)
+        {
+            return _section;
+        }
+
+        return _section with { External = new ExternalAccount(_keyId, _macKey, _macAlgorithm) };
     }
 
     public void Parse()
@@ -141,7 +145,12 @@ internal sealed class AcmeParser(ParseContext context, string name)
     {
         try
         {
-            return File.ReadAllText(context.FilePath(context[1])).Trim() is { Length: > 0 } text ? text : null;
+            if (File.ReadAllText(context.FilePath(context[1])).Trim() is not { Length: > 0 } text)
+            {
+                return null;
+            }
+
+            return text;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

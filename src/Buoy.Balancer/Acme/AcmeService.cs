@@ -126,7 +126,8 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
 
     private void FetchRenewalInfo(ManagedCertificate certificate)
     {
-        var (ca, id) = (ClientOf(certificate), certificate.Id!);
+        var ca = ClientOf(certificate);
+        string id = certificate.Id!;
         Run(certificate, () => RenewalInfo.Fetch(ca, id, Now), info => certificate.SetRenewal(id, info), why =>
         {
             certificate.RenewalInfoFailed(id, why, Now);
@@ -136,8 +137,11 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
 
     private void Order(ManagedCertificate certificate, AcmeStore store)
     {
-        var (line, section, served) = (certificate.Line, certificate.Section, certificate.Served!);
-        (certificate.State, certificate.IsRequested) = ("Running", false);
+        var line = certificate.Line;
+        var section = certificate.Section;
+        var served = certificate.Served!;
+        certificate.State = "Running";
+        certificate.IsRequested = false;
         Log(Severity.Notice, $"acme: {line.Name}: Starting update of the certificate.");
         AcmeKey account;
         string? key = null;

@@ -47,7 +47,12 @@ internal sealed class AcmeSharedState : IDisposable
             Path.Combine(Path.GetDirectoryName(beside)!, SharedSecrets.FileName), DateTimeOffset.UtcNow);
 
         _listener = new(_loop, Path.ChangeExtension(beside, SharedSecrets.SocketEnd), fd => _daemon.Add(fd, Known.All));
-        return _listener.Problem is { } why ? $"nothing is shared with other nodes: {why}" : problem;
+        if (_listener.Problem is { } why)
+        {
+            return $"nothing is shared with other nodes: {why}";
+        }
+
+        return problem;
     }
 
     /// <summary>All are to know it, unless they know better.</summary>

@@ -22,7 +22,8 @@ internal sealed class AcmeStateFile(string path) : IDisposable
         _file.Use(file =>
         {
             var state = (RandomAccess.GetLength(file), File.GetLastWriteTimeUtc(file));
-            (found, _seen) = (state == _seen ? [] : Read(file), state);
+            found = state == _seen ? [] : Read(file);
+            _seen = state;
         });
         return found;
     }

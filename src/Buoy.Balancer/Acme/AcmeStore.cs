@@ -150,8 +150,15 @@ internal sealed class AcmeStore : IDisposable
     }
 
     /// <summary>The lines of a note on a certificate; none if it has expired.</summary>
-    public string[] Note(string kind, AcmeCertificate wanted) =>
-        _share.Known[NameOf(kind, wanted)] is { } note && note.Until > Now ? note.Text.Split('\n') : [];
+    public string[] Note(string kind, AcmeCertificate wanted)
+    {
+        if (_share.Known[NameOf(kind, wanted)] is { } note && note.Until > Now)
+        {
+            return note.Text.Split('\n');
+        }
+
+        return [];
+    }
 
     public void SetNote(string kind, AcmeCertificate wanted, TimeSpan life, params string[] lines) =>
         Put(SectionOf(wanted), NameOf(kind, wanted), string.Join('\n', lines), life);
@@ -218,9 +225,15 @@ internal sealed class AcmeStore : IDisposable
     }
 
     /// <summary>Will the next process have it?</summary>
-    private bool Append(AcmeConfig section, SharedSecret secret) =>
-        _stateFiles.TryGetValue(section.AccountKey, out var file)
-            ? Try(section.AccountKey, () => file.Append(secret)) : _share.IsKept;
+    private bool Append(AcmeConfig section, SharedSecret secret)
+    {
+        if (_stateFiles.TryGetValue(section.AccountKey, out var file))
+        {
+            return Try(section.AccountKey, () => file.Append(secret));
+        }
+
+        return _share.IsKept;
+    }
 
     private void EachStateFile(Action<AcmeStateFile> work)
     {

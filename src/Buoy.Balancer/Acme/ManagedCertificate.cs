@@ -37,19 +37,61 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
         : (Facts, AcmeStore.IsIssued(Facts, line) ? RenewalInfo.IdOf(Facts) : null)).Id;
 
     /// <summary>The unfinished order for the successor of the served certificate.</summary>
-    public PlacedOrder? Order => store.Note("order", line) is [var purpose, var url, .. var key] && purpose == Purpose
-        && Uri.TryCreate(url, UriKind.Absolute, out var link) ? new PlacedOrder(link, string.Join('\n', key)) : null;
+    public PlacedOrder? Order
+    {
+        get
+        {
+            if (store.Note("order", line) is [var purpose, var url, .. var key] && purpose == Purpose
+                && Uri.TryCreate(url, UriKind.Absolute, out var link))
+            {
+                return new PlacedOrder(link, string.Join('\n', key));
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>What the CA has last said about the served certificate.</summary>
-    public RenewalInfo? Renewal => store.Note("renewal", line) is [var id, var at, var poll] && id == Id
-        ? new RenewalInfo(Time(at), Time(poll) ?? default) : null;
+    public RenewalInfo? Renewal
+    {
+        get
+        {
+            if (store.Note("renewal", line) is [var id, var at, var poll] && id == Id)
+            {
+                return new RenewalInfo(Time(at), Time(poll) ?? default);
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>When the CA suggests; else with a third of the lifetime left.</summary>
-    public DateTimeOffset DueAt => Renewal?.RenewAt is { } at && at < Facts.NotAfter ? at : UsualDue(Facts);
+    public DateTimeOffset DueAt
+    {
+        get
+        {
+            if (Renewal?.RenewAt is { } at && at < Facts.NotAfter)
+            {
+                return at;
+            }
+
+            return UsualDue(Facts);
+        }
+    }
 
     /// <summary>Only <c>acme renew</c> orders it before that.</summary>
-    public DateTimeOffset PausedUntil =>
-        store.Note("retry", line) is [var text] && Time(text) is { } time && time > _pausedUntil ? time : _pausedUntil;
+    public DateTimeOffset PausedUntil
+    {
+        get
+        {
+            if (store.Note("retry", line) is [var text] && Time(text) is { } time && time > _pausedUntil)
+            {
+                return time;
+            }
+
+            return _pausedUntil;
+        }
+    }
 
     private CertificateInfo Facts => Served!.Facts;
 
@@ -76,8 +118,15 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
         (DueAt <= now || !AcmeStore.Covers(Facts, line) || Order is not null) && PausedUntil <= now;
 
     /// <summary>Why the last order has failed. Null: it has not, or the certificate needs no successor.</summary>
-    public AcmeException? RenewalError(DateTimeOffset now) =>
-        _failure.Of == Facts && (DueAt <= now || !AcmeStore.IsIssued(Facts, line)) ? _failure.Why : null;
+    public AcmeException? RenewalError(DateTimeOffset now)
+    {
+        if (_failure.Of == Facts && (DueAt <= now || !AcmeStore.IsIssued(Facts, line)))
+        {
+            return _failure.Why;
+        }
+
+        return null;
+    }
 
     /// <summary>An expired certificate is not asked about (RFC 9773, 4.3).</summary>
     public bool NeedsRenewalInfo(DateTimeOffset now) =>
@@ -98,7 +147,9 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
             store.SetNote("retry", line, Week);
         }
 
-        (State, _failures, _pausedUntil) = ("Scheduled", 0, now + Hour);
+        State = "Scheduled";
+        _failures = 0;
+        _pausedUntil = now + Hour;
     }
 
     /// <summary>The pause: <see cref="PauseAfter"/>, or the CA's if longer.</summary>
@@ -109,7 +160,10 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
         {
             var asked = Limited(why.RetryAfter.Value) + TimeSpan.FromSeconds(1);
             store.SetNote("retry", line, asked, Text(now + asked));
-            pause = asked > pause ? asked : pause;
+            if (asked > pause)
+            {
+                pause = asked;
+            }
         }
 
         if (!why.IsTransient && store.Note("order", line).Length > 1)
@@ -130,6 +184,13 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
 
     private static string Text(DateTimeOffset? time) => time?.ToString("u", CultureInfo.InvariantCulture) ?? "";
 
-    private static DateTimeOffset? Time(string text) =>
-        DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out var time) ? time : null;
+    private static DateTimeOffset? Time(string text)
+    {
+        if (!DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out var time))
+        {
+            return null;
+        }
+
+        return time;
+    }
 }

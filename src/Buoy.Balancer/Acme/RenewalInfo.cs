@@ -19,9 +19,13 @@ internal sealed record RenewalInfo(DateTimeOffset? RenewAt, DateTimeOffset NextP
         try
         {
             using var certificate = X509CertificateLoader.LoadCertificate(facts.Der);
-            return certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault()?.KeyIdentifier
-                is { } issuer ? $"{AcmeKey.Encode(issuer.Span)}.{AcmeKey.Encode(certificate.SerialNumberBytes.Span)}"
-                : null;
+            if (certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault()?.KeyIdentifier
+                is { } issuer)
+            {
+                return $"{AcmeKey.Encode(issuer.Span)}.{AcmeKey.Encode(certificate.SerialNumberBytes.Span)}";
+            }
+
+            return null;
         }
         catch (CryptographicException)
         {
@@ -50,8 +54,16 @@ internal sealed record RenewalInfo(DateTimeOffset? RenewAt, DateTimeOffset NextP
         double poll = Math.Clamp(response.RetryAfter?.TotalSeconds ?? UsualPoll, Minute, Day);
         return new RenewalInfo(start + ((end - start) * share), now.AddSeconds(poll));
 
-        DateTimeOffset? Time(string name) => DateTimeOffset.TryParse(
-            response.Json.Child("suggestedWindow").Member(name), CultureInfo.InvariantCulture,
-            DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var time) ? time : null;
+        DateTimeOffset? Time(string name)
+        {
+            if (!DateTimeOffset.TryParse(
+                response.Json.Child("suggestedWindow").Member(name), CultureInfo.InvariantCulture,
+                DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var time))
+            {
+                return null;
+            }
+
+            return time;
+        }
     }
 }

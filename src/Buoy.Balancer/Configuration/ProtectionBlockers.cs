@@ -28,7 +28,13 @@ public static class ProtectionBlockers
     }
 
     /// <summary>After how long keepalives give a silent server up; null: the section does not say.</summary>
-    public static long? KeepAliveMs(ProxyConfig proxy) =>
-        proxy is { TcpKeepAliveServer: true, ServerKeepAlive: { Idle: > 0, Count: > 0, Interval: > 0 } k }
-            ? 1000 * (k.Idle + ((long)k.Count * k.Interval)) : null;
+    public static long? KeepAliveMs(ProxyConfig proxy)
+    {
+        if (proxy is { TcpKeepAliveServer: true, ServerKeepAlive: { Idle: > 0, Count: > 0, Interval: > 0 } k })
+        {
+            return 1000 * (k.Idle + ((long)k.Count * k.Interval));
+        }
+
+        return null;
+    }
 }

@@ -34,14 +34,30 @@ public sealed record ServerConfig
         || (WebSockets == "auto" && Protocol is null && Tls.IsOn && Tls.TrafficProtocols.Contains("http/1.1"));
 
     /// <summary>The line as it counts for the connection of a WebSocket: a handshake offers one version.</summary>
-    internal ServerConfig ForWebSockets =>
-        !Tls.IsOn || Tls.TrafficProtocols.Count == 0 || (!WebSocketsInHttp1 && WebSockets != "h2") ? this
-        : this with { Tls = Tls with { TrafficWire = CheckTls.Wire([WebSockets == "h2" ? "h2" : "http/1.1"]) } };
+    internal ServerConfig ForWebSockets
+    {
+        get
+        {
+            if (!Tls.IsOn || Tls.TrafficProtocols.Count == 0 || (!WebSocketsInHttp1 && WebSockets != "h2"))
+            {
+                return this;
+            }
+
+            return this with { Tls =
+                Tls with { TrafficWire = CheckTls.Wire([WebSockets == "h2" ? "h2" : "http/1.1"]) } };
+        }
+    }
 
     /// <summary>Does a connection speak HTTP/2 although no handshake has agreed on it?</summary>
-    internal bool UsesHttp2(bool webSocket) => webSocket && WebSockets != "auto"
-        ? WebSockets == "h2" && (!Tls.IsOn || Protocol == "h2")
-        : Protocol == "h2";
+    internal bool UsesHttp2(bool webSocket)
+    {
+        if (webSocket && WebSockets != "auto")
+        {
+            return WebSockets == "h2" && (!Tls.IsOn || Protocol == "h2");
+        }
+
+        return Protocol == "h2";
+    }
 
     /// <summary><c>check-proto</c>, as <see cref="Protocol"/>.</summary>
     public string? CheckProtocol { get; init; }

@@ -76,8 +76,15 @@ public sealed record TuningConfig
             Files = Number("fd-hard-limit", 0), Dumpable = kept.GetValueOrDefault("set-dumpable", "off") != "off",
         };
 
-        int Number(string keyword, int otherwise) =>
-            kept.TryGetValue(keyword, out string? text) && Units.Atoi(text) is > 0 and var n ? n : otherwise;
+        int Number(string keyword, int otherwise)
+        {
+            if (kept.TryGetValue(keyword, out string? text) && Units.Atoi(text) is > 0 and var n)
+            {
+                return n;
+            }
+
+            return otherwise;
+        }
     }
 }
 

@@ -21,8 +21,23 @@ public sealed partial class ControlPlane
     private readonly Queue<int> _freeSlots = [];
 
     /// <summary>The slot a new server would get; -1 = all are in use.</summary>
-    internal int NextSlot => _byIndex.Count < State.Servers.Count ? _byIndex.Count : _freeSlots.TryPeek(out int slot)
-        ? slot : -1;
+    internal int NextSlot
+    {
+        get
+        {
+            if (_byIndex.Count < State.Servers.Count)
+            {
+                return _byIndex.Count;
+            }
+
+            if (_freeSlots.TryPeek(out int slot))
+            {
+                return slot;
+            }
+
+            return -1;
+        }
+    }
 
     /// <summary>Takes in a server whose index is <see cref="NextSlot"/>.</summary>
     internal void AddServer(ServerConfig config)

@@ -182,8 +182,15 @@ public sealed partial class ControlPlane : IDisposable
 
     internal IReadOnlyList<ProxyRuntime> Proxies => _proxies;
 
-    internal ProxyRuntime? FindProxy(ProxySide side, string name) =>
-        State.Config.FindProxy(side, name) is { } found ? _proxies[found.Index] : null;
+    internal ProxyRuntime? FindProxy(ProxySide side, string name)
+    {
+        if (State.Config.FindProxy(side, name) is not { } found)
+        {
+            return null;
+        }
+
+        return _proxies[found.Index];
+    }
 
     /// <summary>Commands may also name a proxy by its ID, with or without "#".</summary>
     internal ProxyRuntime? FindProxyOrId(ProxySide side, string name) => FindProxy(side, name)
@@ -274,7 +281,8 @@ public sealed partial class ControlPlane : IDisposable
     {
         _dataPlane = dataPlane;
         _startWarnings.ForEach(problem => State.Console?.Invoke(Severity.Warning, problem));
-        (ConnectionRateLimit, SessionRateLimit) = (State.Config.Global.ConnectionRate, State.Config.Global.SessionRate);
+        ConnectionRateLimit = State.Config.Global.ConnectionRate;
+        SessionRateLimit = State.Config.Global.SessionRate;
         if (ConnectionRateLimit + SessionRateLimit > 0)
         {
             LimitRates();

@@ -46,7 +46,9 @@ internal sealed class HandshakePacer(EventLoop loop)
     private void EndTurn()
     {
         int begins = _isBehind ? 0 : BeginsPerTurn;
-        (_busySince, _isBehind, _isScheduled) = (null, false, false);
+        _busySince = null;
+        _isBehind = false;
+        _isScheduled = false;
         if (_urgent.Count + _due.Count > begins)
         {
             AwaitEndOfTurn();

@@ -144,8 +144,15 @@ public sealed partial class HealthChecker : IDisposable
 
     private const long DefaultAgentInterval = 2000;
 
-    private static long Interval(ServerCheck c) => c.IsAgent ? c.Server.Agent!.Config.Inter ?? DefaultAgentInterval
-        : c.Server.Config.Inter;
+    private static long Interval(ServerCheck c)
+    {
+        if (c.IsAgent)
+        {
+            return c.Server.Agent!.Config.Inter ?? DefaultAgentInterval;
+        }
+
+        return c.Server.Config.Inter;
+    }
 
     private static long Next(ServerRuntime s) =>
         s.Health.NextInterval(s.Config.Inter, s.Config.FastInter, s.Config.DownInter);
@@ -154,7 +161,11 @@ public sealed partial class HealthChecker : IDisposable
     {
         // Waking up costs more than a check, so those of many servers begin together.
         const int GridMs = 50;
-        delay += delay < 20 * GridMs ? 0 : (GridMs / 2) - ((EventLoop.Now + delay + (GridMs / 2)) % GridMs);
+        if (delay >= 20 * GridMs)
+        {
+            delay += (GridMs / 2) - ((EventLoop.Now + delay + (GridMs / 2)) % GridMs);
+        }
+
         c.Next?.Cancel();
         c.DeadlineAt = EventLoop.Now + delay;
         c.Next = _loop.Schedule(delay, () => OnDue(c));
@@ -462,17 +473,25 @@ public sealed partial class HealthChecker : IDisposable
         string? line = c.Rule is null or { Default: true }
             ? server.CheckProtocol ?? (server.CheckPort is null || server.Protocol == "h2" ? server.Protocol : null)
             : null;
-        return !c.IsAgent && c.Server.CheckSection.Check == CheckKind.Http
-            ? c.Rule?.Protocol ?? (c.Tls is { Protocol: { Length: > 0 } agreed } ? agreed : line) : null;
+        if (!c.IsAgent && c.Server.CheckSection.Check == CheckKind.Http)
+        {
+            return c.Rule?.Protocol ?? (c.Tls is { Protocol: { Length: > 0 } agreed } ? agreed : line);
+        }
+
+        return null;
     }
 
     /// <summary>A server that would take HTTP/1.0 without a host may choose HTTP/2, and refuse that.</summary>
     private static byte[] WithHost(ServerCheck c, byte[] request)
     {
         string text = ByteText.Of(request);
-        return c.Tls?.Protocol != "h2" || text.Contains("\nhost:", StringComparison.OrdinalIgnoreCase) ? request
-            : ByteText.Bytes(text.Insert(text.IndexOf('\n') + 1,
-                $"host: {c.Rule?.ServerName ?? c.Server.Config.Tls.ServerName ?? "localhost"}\r\n"));
+        if (c.Tls?.Protocol != "h2" || text.Contains("\nhost:", StringComparison.OrdinalIgnoreCase))
+        {
+            return request;
+        }
+
+        return ByteText.Bytes(text.Insert(text.IndexOf('\n') + 1,
+            $"host: {c.Rule?.ServerName ?? c.Server.Config.Tls.ServerName ?? "localhost"}\r\n"));
     }
 
     /// <summary>Clear bytes came from the server: the run hears what they say.</summary>
@@ -564,7 +583,12 @@ public sealed partial class HealthChecker : IDisposable
         {
             c.Ended = true;
             c.Sent = c.Out.Length;
-            return c.Tls is null ? c.Run!.OnClosed(ControlSocket.ErrorText(-n)) : Broken(c, c.Tls, -n);
+            if (c.Tls is null)
+            {
+                return c.Run!.OnClosed(ControlSocket.ErrorText(-n));
+            }
+
+            return Broken(c, c.Tls, -n);
         }
 
         c.Sent += Math.Max(0, n);
@@ -632,8 +656,12 @@ public sealed partial class HealthChecker : IDisposable
     private long Spread(long interval)
     {
         int percent = _config.Global.SpreadChecks;
-        return percent <= 0 ? interval
-            : interval + (interval * percent * (KernelRandom.UInt16() - 32768) / (100L * 32768));
+        if (percent <= 0)
+        {
+            return interval;
+        }
+
+        return interval + (interval * percent * (KernelRandom.UInt16() - 32768) / (100L * 32768));
     }
 
     private void Close(ServerCheck c)

@@ -100,7 +100,11 @@ internal sealed class LogBackend : ILogBackend
             return null;
         }
 
-        return key.Convert(_scope, ref sample) && SampleCasts.Apply(_scope, ref sample, SampleType.Str)
-            ? Hashes.Of(_proxy.HashType, sample.Bytes) : null;
+        if (key.Convert(_scope, ref sample) && SampleCasts.Apply(_scope, ref sample, SampleType.Str))
+        {
+            return Hashes.Of(_proxy.HashType, sample.Bytes);
+        }
+
+        return null;
     }
 }

@@ -47,7 +47,8 @@ internal sealed class ResolvedServers(
         }
 
         Leave(s);
-        (s.Fqdn, s.Resolution) = (name, r);
+        s.Fqdn = name;
+        s.Resolution = r;
         _users.TryAdd(r, []);
         _users[r].Add(s);
         return true;
@@ -117,7 +118,8 @@ internal sealed class ResolvedServers(
                 && r.Restore(saved.Fqdn, saved.Port, now) is var number
                 && !s.Backend.Servers.Exists(o => o.ServiceResolution == r && o.ServiceNumber == number))
             {
-                (s.ServiceNumber, s.Fqdn) = (number, saved.Fqdn);
+                s.ServiceNumber = number;
+                s.Fqdn = saved.Fqdn;
                 s.Health.SetAdmin(AdminFlags.NameSet, now);
                 return;
             }

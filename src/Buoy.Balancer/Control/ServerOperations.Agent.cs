@@ -46,7 +46,9 @@ public sealed partial class ServerOperations
         }
 
         bool news = agent.Status != report.Status;
-        (agent.Status, agent.Info, agent.Duration) = (report.Status, report.Info, duration);
+        agent.Status = report.Status;
+        agent.Info = report.Info;
+        agent.Duration = duration;
         int before = s.Health.AgentHealth;
         bool stopping = IsStopping(s);
         var effect = s.Health.OnAgent(report.Status == CheckStatus.L7Ok, report.Status == CheckStatus.L7Status, now);

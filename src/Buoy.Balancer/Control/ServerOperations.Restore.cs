@@ -14,11 +14,15 @@ public sealed partial class ServerOperations
         var line = s.Config;
         if (s.Service is null)
         {
-            (s.UserWeight, s.Port) = (line.Weight, line.Port);
+            s.UserWeight = line.Weight;
+            s.Port = line.Port;
         }
 
-        (s.CheckStatus, s.CheckResult) = (CheckStatus.Initializing, CheckResult.Unknown);
-        (s.CheckEnabled, s.CheckAddress, s.CheckPort) = (line.Check, line.CheckAddress, line.CheckPort ?? 0);
+        s.CheckStatus = CheckStatus.Initializing;
+        s.CheckResult = CheckResult.Unknown;
+        s.CheckEnabled = line.Check;
+        s.CheckAddress = line.CheckAddress;
+        s.CheckPort = line.CheckPort ?? 0;
         if (s.Agent is { } agent)
         {
             agent.Enabled = s.Health.HasAgent = true;
@@ -74,7 +78,11 @@ public sealed partial class ServerOperations
             s.CheckStatus = (CheckStatus)saved.CheckStatus;
             s.CheckResult = (CheckResult)saved.CheckResult;
             s.CheckEnabled = !WasDisabled(saved.CheckState);
-            s.CheckPort = saved.CheckPort > 0 ? saved.CheckPort : s.CheckPort;
+            if (saved.CheckPort > 0)
+            {
+                s.CheckPort = saved.CheckPort;
+            }
+
             s.CheckAddress = saved.CheckAddress ?? s.CheckAddress;
         }
 
@@ -82,7 +90,10 @@ public sealed partial class ServerOperations
         {
             agent.Enabled = s.Health.HasAgent = !WasDisabled(saved.AgentState);
             agent.Address = saved.AgentAddress ?? agent.Address;
-            agent.Port = saved.AgentPort > 0 ? saved.AgentPort : agent.Port;
+            if (saved.AgentPort > 0)
+            {
+                agent.Port = saved.AgentPort;
+            }
         }
 
         // What the configuration did to the server ends with the line that did it: "disabled" was taken out, or

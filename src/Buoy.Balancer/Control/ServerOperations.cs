@@ -193,7 +193,11 @@ public sealed partial class ServerOperations(
 
         if ((s.Health.Admin & AdminFlags.ResolutionMaintenance) != 0)
         {
-            s.CheckStatus = s.CheckResult == CheckResult.Unknown ? CheckStatus.Initializing : s.CheckStatus;
+            if (s.CheckResult == CheckResult.Unknown)
+            {
+                s.CheckStatus = CheckStatus.Initializing;
+            }
+
             LeaveMaintenance(s, AdminFlags.ResolutionMaintenance, "resolves again", now);
             Log(s, Notice, $"{Server(s)} administratively READY thanks to valid DNS answer.");
             Resolved?.Invoke(s);
@@ -369,21 +373,38 @@ public sealed partial class ServerOperations(
             text += $", info: \"{Printable(s.CheckInfo)}\"";
         }
 
-        return s.CheckDuration < 0
-            ? text : text + FormattableString.Invariant($", check duration: {s.CheckDuration}ms");
+        if (s.CheckDuration < 0)
+        {
+            return text;
+        }
+
+        return text + FormattableString.Invariant($", check duration: {s.CheckDuration}ms");
     }
 
     /// <summary>
     /// What a check heard, as a line of a log can carry it: what is not printable becomes &lt;XX&gt;.
     /// </summary>
-    private static string Printable(string info) => !info.Any(IsSpecial) ? info
-        : string.Concat(info.Select(c => IsSpecial(c) ? $"<{(int)c:X2}>" : c.ToString()));
+    private static string Printable(string info)
+    {
+        if (!info.Any(IsSpecial))
+        {
+            return info;
+        }
+
+        return string.Concat(info.Select(c => IsSpecial(c) ? $"<{(int)c:X2}>" : c.ToString()));
+    }
 
     private static bool IsSpecial(char c) => c is < ' ' or > '~' or '"' or '<';
 
-    private static string Progress(ServerRuntime s) => s.Health.State == OperationalState.Stopped
-        ? FormattableString.Invariant($"{s.Health.Health}/{s.Health.Rise} DOWN")
-        : FormattableString.Invariant($"{s.Health.Health - s.Health.Rise + 1}/{s.Health.Fall} UP");
+    private static string Progress(ServerRuntime s)
+    {
+        if (s.Health.State == OperationalState.Stopped)
+        {
+            return FormattableString.Invariant($"{s.Health.Health}/{s.Health.Rise} DOWN");
+        }
+
+        return FormattableString.Invariant($"{s.Health.Health - s.Health.Rise + 1}/{s.Health.Fall} UP");
+    }
 
     private string Left(ServerRuntime s)
     {
@@ -404,7 +425,20 @@ public sealed partial class ServerOperations(
             + FormattableString.Invariant($" 0 sessions requeued, {queue} total in queue.");
     }
 
-    private static string Kind(ServerRuntime s, bool capital) => s.Config.Backup ? capital ? "Backup " : "backup " : "";
+    private static string Kind(ServerRuntime s, bool capital)
+    {
+        if (!s.Config.Backup)
+        {
+            return "";
+        }
+
+        if (capital)
+        {
+            return "Backup ";
+        }
+
+        return "backup ";
+    }
 
     private static string Server(ServerRuntime s) => $"{Kind(s, true)}Server {s.FullName}";
 

@@ -117,8 +117,15 @@ public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPA
         Health.Usable && Health.State != OperationalState.Stopping && !Health.Draining && UserWeight > 0;
 
     /// <summary>Weight in sixteenths after drain and slowstart.</summary>
-    public int EffectiveWeight(long now) =>
-        Health.Draining || Health.State == OperationalState.Stopping ? 0 : UserWeight * Health.Throttle(now);
+    public int EffectiveWeight(long now)
+    {
+        if (Health.Draining || Health.State == OperationalState.Stopping)
+        {
+            return 0;
+        }
+
+        return UserWeight * Health.Throttle(now);
+    }
 }
 
 /// <summary>One proxy at work.</summary>

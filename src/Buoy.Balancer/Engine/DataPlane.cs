@@ -83,7 +83,11 @@ public sealed class DataPlane : IDataPlane
     public IReadOnlyList<(ProxyConfig Proxy, BindConfig Bind, string Error)> Bind()
     {
         var failed = Bind(_state.Config.Binds.Where(static b => b.Quic is null).Concat(_state.Config.UdpBinds));
-        failed = _plane.Transport is { } transport ? [.. failed, .. Bind(transport)] : failed;
+        if (_plane.Transport is { } transport)
+        {
+            failed = [.. failed, .. Bind(transport)];
+        }
+
         _inherited?.CloseRest();
         return failed;
     }

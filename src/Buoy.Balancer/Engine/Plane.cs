@@ -356,7 +356,12 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         ref var slot = ref State.Servers[server];
         int max = slot.MaxConn, min = _minConn[server], withheld = slot.Withheld;
         int limit = min == 0 || min >= max ? max : Ramp(server, min, max);
-        return withheld == 0 || limit <= 0 ? limit : (int)Math.Max(1, limit * (1000L - withheld) / 1000);
+        if (withheld == 0 || limit <= 0)
+        {
+            return limit;
+        }
+
+        return (int)Math.Max(1, limit * (1000L - withheld) / 1000);
     }
 
     public bool HasCapacity(int server) => Limit(server) is var limit && (limit <= 0 || Connections(server) < limit);

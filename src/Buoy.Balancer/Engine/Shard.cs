@@ -81,7 +81,11 @@ internal sealed unsafe class Shard<TPoller> : IShard
         var carried = new MultiplexedStreams(_shard, _work, destinations, streams, deadlines, _runQueue);
         _multiplexer = new Http2Streams<TPoller>(
             _shard, _work, carried, deadlines, new Http2Pool(_shard, names, sockets), _wire, _wheel, _runQueue);
-        _multiplexer = plane.Transport is null ? _multiplexer : new CompositeMultiplexer(_multiplexer);
+        if (plane.Transport is not null)
+        {
+            _multiplexer = new CompositeMultiplexer(_multiplexer);
+        }
+
         _pool = new ConnectionPool<TPoller>(_shard, destinations, sockets, names, _multiplexer, _wire, _wheel);
         _acceptor = new Acceptor<TPoller>(_shard, destinations, sockets, _wire, _wheel, _runQueue);
         var relay = new Relay<TPoller>(_shard, _work, streams, _wire, _runQueue, _wheel);

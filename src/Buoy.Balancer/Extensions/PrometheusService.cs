@@ -15,8 +15,15 @@ namespace Buoy.Balancer.Extensions;
 /// <summary>The Prometheus exporter in a server's place. The control thread reads its values.</summary>
 internal sealed class PrometheusService : ConfigurationExtension, IGateway
 {
-    public override IExtension? FindService(string name, bool http) =>
-        http && name == LocalServerAction.Prometheus ? this : null;
+    public override IExtension? FindService(string name, bool http)
+    {
+        if (http && name == LocalServerAction.Prometheus)
+        {
+            return this;
+        }
+
+        return null;
+    }
 
     public IGatewayChannel Open(GatewayLink link, ServerConfig server) => new Channel(link, server.Proxy);
 
@@ -66,7 +73,11 @@ internal sealed class PrometheusService : ConfigurationExtension, IGateway
         {
         }
 
-        public void Close() => (_isClosed, _parts) = (true, null);
+        public void Close()
+        {
+            _isClosed = true;
+            _parts = null;
+        }
 
         /// <summary>The response marks its own end, so the channel reports none.</summary>
         public void Take(IEnumerable<ReadOnlyMemory<byte>> response)

@@ -29,7 +29,11 @@ internal sealed class RuntimeVariables
         const int MaxNames = 100_000;
         string whole = new(text);
         var found = VariableName.Parse(whole, out error, create ? MaxNames : 0);
-        error = found is null && create && error.Length == 0 ? $"there are {MaxNames} variable names already" : error;
+        if (found is null && create && error.Length == 0)
+        {
+            error = $"there are {MaxNames} variable names already";
+        }
+
         return found is { } value ? _known[whole] = value : null;
     }
 }

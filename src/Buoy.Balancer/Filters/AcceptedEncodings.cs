@@ -116,17 +116,55 @@ internal static class AcceptedEncodings
         return codings == ContentCodings.None ? ContentCodings.Identity : codings;
     }
 
-    private static ContentCodings Coding(ReadOnlySpan<byte> token) =>
-        Is(token, "gzip"u8) || Is(token, "x-gzip"u8) ? ContentCodings.Gzip
-        : Is(token, "deflate"u8) ? ContentCodings.Deflate
-        : Is(token, "br"u8) ? ContentCodings.Brotli
-        : Is(token, "identity"u8) ? ContentCodings.Identity
-        : Is(token, "compress"u8) || Is(token, "x-compress"u8) ? ContentCodings.Compress
-        : Is(token, "zstd"u8) ? ContentCodings.Zstandard
-        : Is(token, "exi"u8) ? ContentCodings.Exi
-        : Is(token, "pack200-gzip"u8) ? ContentCodings.Pack200
-        : Is(token, "aes128gcm"u8) ? ContentCodings.AesGcm
-        : ContentCodings.Unknown;
+    private static ContentCodings Coding(ReadOnlySpan<byte> token)
+    {
+        if (Is(token, "gzip"u8) || Is(token, "x-gzip"u8))
+        {
+            return ContentCodings.Gzip;
+        }
+
+        if (Is(token, "deflate"u8))
+        {
+            return ContentCodings.Deflate;
+        }
+
+        if (Is(token, "br"u8))
+        {
+            return ContentCodings.Brotli;
+        }
+
+        if (Is(token, "identity"u8))
+        {
+            return ContentCodings.Identity;
+        }
+
+        if (Is(token, "compress"u8) || Is(token, "x-compress"u8))
+        {
+            return ContentCodings.Compress;
+        }
+
+        if (Is(token, "zstd"u8))
+        {
+            return ContentCodings.Zstandard;
+        }
+
+        if (Is(token, "exi"u8))
+        {
+            return ContentCodings.Exi;
+        }
+
+        if (Is(token, "pack200-gzip"u8))
+        {
+            return ContentCodings.Pack200;
+        }
+
+        if (Is(token, "aes128gcm"u8))
+        {
+            return ContentCodings.AesGcm;
+        }
+
+        return ContentCodings.Unknown;
+    }
 
     private static bool Is(ReadOnlySpan<byte> token, ReadOnlySpan<byte> name) => Ascii.EqualsIgnoreCase(token, name);
 }

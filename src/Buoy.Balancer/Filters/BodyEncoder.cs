@@ -32,7 +32,11 @@ internal sealed class BodyEncoder(EncodedBytes into)
     /// <summary>Begins a body.</summary>
     public void Start(CompressionAlgorithm algorithm)
     {
-        (_algorithm, _adler, _length, _begun, _ended) = (algorithm, 1, 0, false, false);
+        _algorithm = algorithm;
+        _adler = 1;
+        _length = 0;
+        _begun = false;
+        _ended = false;
         _crc.Reset();
         Taken = Given = 0;
     }

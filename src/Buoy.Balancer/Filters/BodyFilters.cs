@@ -65,13 +65,22 @@ internal sealed class BodyFilters
             }
         }
 
-        trailers = chunked ? _chunks.Trailers : trailers;
+        if (chunked)
+        {
+            trailers = _chunks.Trailers;
+        }
+
         for (int i = 0; last && i < _count; i++)
         {
             _filters[i]!.Complete(trailers);
         }
 
-        return Encoder is null ? bytes : Encoder.End(last, DropsTrailers ? default : trailers);
+        if (Encoder is null)
+        {
+            return bytes;
+        }
+
+        return Encoder.End(last, DropsTrailers ? default : trailers);
     }
 
     /// <summary>Asks the pacers for up to that many bytes, unless some are still granted. False: none yet.</summary>
@@ -107,7 +116,11 @@ internal sealed class BodyFilters
     {
         Array.Clear(_filters);
         DropsTrailers = false;
-        (_count, Encoder, IsPaced, Granted, RetryAt) = (0, null, false, 0, long.MaxValue);
+        _count = 0;
+        Encoder = null;
+        IsPaced = false;
+        Granted = 0;
+        RetryAt = long.MaxValue;
         _chunks.Reset();
     }
 }

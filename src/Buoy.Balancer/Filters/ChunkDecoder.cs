@@ -15,7 +15,12 @@ internal struct ChunkDecoder
     private bool _skipsTrailers;
 
     /// <summary>Ready for another body.</summary>
-    public void Reset() => (_part, _left, _trailerLength) = (Part.Size, 0, 0);
+    public void Reset()
+    {
+        _part = Part.Size;
+        _left = 0;
+        _trailerLength = 0;
+    }
 
     /// <summary>The last chunk and the trailers were read.</summary>
     public readonly bool Done => _part == Part.Done;
@@ -50,7 +55,8 @@ internal struct ChunkDecoder
     /// <summary>Copies the content of a body's beginning, and gives its length.</summary>
     public static int Decode(ReadOnlySpan<byte> bytes, Span<byte> into)
     {
-        var (decoder, length) = (new ChunkDecoder { _skipsTrailers = true }, 0);
+        var decoder = new ChunkDecoder { _skipsTrailers = true };
+        int length = 0;
         while (!bytes.IsEmpty && !decoder.Done)
         {
             bytes = bytes[decoder.Read(bytes, out var content)..];

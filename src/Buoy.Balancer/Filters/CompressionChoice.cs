@@ -37,7 +37,8 @@ internal static unsafe class CompressionChoice
                 if (quality > bestQuality
                     && Find(config.Algorithms, token) is not CompressionAlgorithm.None and var found)
                 {
-                    (best, bestQuality) = (found, quality);
+                    best = found;
+                    bestQuality = quality;
                 }
             }
         }
@@ -52,7 +53,12 @@ internal static unsafe class CompressionChoice
             return best;
         }
 
-        return config.Algorithms.Contains(CompressionAlgorithm.Identity) ? CompressionAlgorithm.Identity : best;
+        if (config.Algorithms.Contains(CompressionAlgorithm.Identity))
+        {
+            return CompressionAlgorithm.Identity;
+        }
+
+        return best;
     }
 
     /// <summary>
@@ -215,7 +221,11 @@ internal static unsafe class CompressionChoice
         }
 
         var tag = m.Lines[at].ValueBytes;
-        tag = tag.StartsWith("W/"u8) ? tag[2..] : tag;
+        if (tag.StartsWith("W/"u8))
+        {
+            tag = tag[2..];
+        }
+
         return tag.Length >= 2 && tag[0] == '"' && tag[^1] == '"' && m.Find("etag"u8, at + 1) < 0;
     }
 

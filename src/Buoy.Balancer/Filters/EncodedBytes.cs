@@ -15,7 +15,11 @@ internal sealed class EncodedBytes
 
     private int Count => _end - Front;
 
-    public void Reset() => (_end, _gathered) = (Front, 0);
+    public void Reset()
+    {
+        _end = Front;
+        _gathered = 0;
+    }
 
     public void Compress(ReadOnlySpan<byte> content)
     {

@@ -63,7 +63,8 @@ public sealed record AgentReply
                 if (int.TryParse(w[7..^(isRelative ? 1 : 0)], NumberStyles.None, null, out int n)
                     && (isRelative || n <= 256))
                 {
-                    (percent, weight) = (isRelative ? n : null, isRelative ? null : n);
+                    percent = isRelative ? n : null;
+                    weight = isRelative ? null : n;
                 }
                 else
                 {
@@ -79,7 +80,8 @@ public sealed record AgentReply
                 else if (int.TryParse(
                     w.AsSpan(0, w.Length - 1), NumberStyles.None, CultureInfo.InvariantCulture, out int n))
                 {
-                    (percent, weight) = (n, null);
+                    percent = n;
+                    weight = null;
                 }
                 else
                 {

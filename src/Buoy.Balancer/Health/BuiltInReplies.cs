@@ -46,7 +46,12 @@ internal static class BuiltInReplies
         {
             var version = data[5..(length + 4)];
             int end = version.IndexOf((byte)0);
-            return second ? Good : new CheckReport(CheckStatus.L7Ok, 0, end < 0 ? "" : ByteText.Of(version[..end]));
+            if (second)
+            {
+                return Good;
+            }
+
+            return new CheckReport(CheckStatus.L7Ok, 0, end < 0 ? "" : ByteText.Of(version[..end]));
         }
 
         if (length < 3)
@@ -85,8 +90,12 @@ internal static class BuiltInReplies
             return other;
         }
 
-        return data[at + 2] == 0 ? new CheckReport(CheckStatus.L7Ok, 0, "Success")
-            : new CheckReport(CheckStatus.L7Status, data[at + 2],
+        if (data[at + 2] == 0)
+        {
+            return new CheckReport(CheckStatus.L7Ok, 0, "Success");
+        }
+
+        return new CheckReport(CheckStatus.L7Status, data[at + 2],
             "See RFC: http://tools.ietf.org/html/rfc4511#section-4.1.9");
     }
 

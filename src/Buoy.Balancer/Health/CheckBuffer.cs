@@ -28,6 +28,7 @@ internal sealed class CheckBuffer(int size) : IDisposable
             ArrayPool<byte>.Shared.Return(_bytes);
         }
 
-        (_bytes, Count) = (null, 0);
+        _bytes = null;
+        Count = 0;
     }
 }

@@ -113,9 +113,13 @@ public sealed partial class CheckRun
                 e.Regex!(ByteText.Bytes(_code.ToString(System.Globalization.CultureInfo.InvariantCulture))),
             _ => HasHeader(_http, e),
         };
-        return match != e.Inverse ? Pass(e)
-            : Fail(e.ErrorStatus ?? CheckStatus.L7Status, Code(e),
-                WithComment(ExpectText(e.OnError) ?? _http.Reason, e));
+        if (match != e.Inverse)
+        {
+            return Pass(e);
+        }
+
+        return Fail(e.ErrorStatus ?? CheckStatus.L7Status, Code(e),
+            WithComment(ExpectText(e.OnError) ?? _http.Reason, e));
     }
 
     private bool HasHeader(HttpCheckReply reply, CheckExpect e)
@@ -130,7 +134,12 @@ public sealed partial class CheckRun
         var body = reply.Body;
         if (body.Length == 0)
         {
-            return more ? new(CheckAction.Read) : Fail(e.ErrorStatus ?? CheckStatus.L7Response, Code(e),
+            if (more)
+            {
+                return new(CheckAction.Read);
+            }
+
+            return Fail(e.ErrorStatus ?? CheckStatus.L7Response, Code(e),
                 WithComment(ExpectText(e.OnError) ?? "HTTP content check could not find a response body", e));
         }
 
@@ -154,7 +163,11 @@ public sealed partial class CheckRun
         }
 
         string how = e.Inverse ? "HTTP check matched unwanted content" : "HTTP content check did not match";
-        return match != e.Inverse ? Pass(e)
-            : Fail(e.ErrorStatus ?? CheckStatus.L7Response, Code(e), WithComment(ExpectText(e.OnError) ?? how, e));
+        if (match != e.Inverse)
+        {
+            return Pass(e);
+        }
+
+        return Fail(e.ErrorStatus ?? CheckStatus.L7Response, Code(e), WithComment(ExpectText(e.OnError) ?? how, e));
     }
 }

@@ -37,7 +37,18 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     /// <summary>Evaluates what is not literal; null where nothing is, or in a test.</summary>
     internal CheckSamples? Samples { get; init; }
 
-    private CheckStep? Current => _at >= 0 && _at < script.Steps.Count ? script.Steps[_at] : null;
+    private CheckStep? Current
+    {
+        get
+        {
+            if (_at >= 0 && _at < script.Steps.Count)
+            {
+                return script.Steps[_at];
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>The Host header without its port; null if there is none, or if a rule says how to connect.</summary>
     public string? Host()
@@ -45,7 +56,12 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
         var send = script.ImplicitConnect ? script.Steps.OfType<CheckHttpSend>().FirstOrDefault() : null;
         var header = send?.Headers.FirstOrDefault(
             static h => h.Name.Equals("host", StringComparison.OrdinalIgnoreCase)).Value;
-        return header?.Evaluate(Samples).Split(':')[0] is { Length: > 0 } host ? host : null;
+        if (header?.Evaluate(Samples).Split(':')[0] is not { Length: > 0 } host)
+        {
+            return null;
+        }
+
+        return host;
     }
 
     /// <summary>Nothing is sent or expected on the connection that is being opened.</summary>
@@ -66,7 +82,8 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     public CheckEffect OnConnected()
     {
         _connected = true;
-        (_encrypted, _shaking) = (_shaking, false);
+        _encrypted = _shaking;
+        _shaking = false;
         _closed = false;
         _data.Clear();
         _http = null;
@@ -101,7 +118,17 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     public CheckEffect OnData(ReadOnlySpan<byte> data)
     {
         _data.Add(data);
-        return Current is CheckExpect e ? MatchExpect(e) : script.PassesInSilence ? Passed() : new(CheckAction.Read);
+        if (Current is CheckExpect e)
+        {
+            return MatchExpect(e);
+        }
+
+        if (script.PassesInSilence)
+        {
+            return Passed();
+        }
+
+        return new(CheckAction.Read);
     }
 
     /// <summary>No more will come: an orderly end, or the system's words for an error.</summary>
@@ -113,14 +140,39 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             return Fail(CheckStatus.SocketError, 0, error + Place());
         }
 
-        return Current is CheckExpect e ? MatchExpect(e) : script.PassesInSilence ? Passed() : new(CheckAction.Read);
+        if (Current is CheckExpect e)
+        {
+            return MatchExpect(e);
+        }
+
+        if (script.PassesInSilence)
+        {
+            return Passed();
+        }
+
+        return new(CheckAction.Read);
     }
 
     /// <summary>Time is up.</summary>
-    public CheckEffect OnExpired() => script.PassesInSilence && _connected ? Passed()
-        : _shaking ? Fail(CheckStatus.L6Timeout, 0, Place()) : !_connected || Current is CheckConnect
-        ? Fail(CheckStatus.L4Timeout, 0, Place())
-        : Fail((Current as CheckExpect)?.TimeoutStatus ?? CheckStatus.L7Timeout, 0, Place());
+    public CheckEffect OnExpired()
+    {
+        if (script.PassesInSilence && _connected)
+        {
+            return Passed();
+        }
+
+        if (_shaking)
+        {
+            return Fail(CheckStatus.L6Timeout, 0, Place());
+        }
+
+        if (!_connected || Current is CheckConnect)
+        {
+            return Fail(CheckStatus.L4Timeout, 0, Place());
+        }
+
+        return Fail((Current as CheckExpect)?.TimeoutStatus ?? CheckStatus.L7Timeout, 0, Place());
+    }
 
     private CheckEffect Next()
     {
@@ -168,9 +220,16 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     /// <summary>
     /// A rule whose port is an expression, with the port that it gives now; none, or 0, is the server's.
     /// </summary>
-    private CheckConnect Fixed(CheckConnect rule) => rule.PortExpression is not { } expression ? rule
-        : rule with { Port = (int)((Samples?.Number(expression) ?? 0) & ushort.MaxValue) is > 0 and var port
+    private CheckConnect Fixed(CheckConnect rule)
+    {
+        if (rule.PortExpression is not { } expression)
+        {
+            return rule;
+        }
+
+        return rule with { Port = (int)((Samples?.Number(expression) ?? 0) & ushort.MaxValue) is > 0 and var port
             ? port : null };
+    }
 
     /// <summary>The bytes that a text makes; null where it should be hexadecimal digits and is not.</summary>
     private byte[]? Made(CheckText text, bool hexadecimal)
@@ -272,7 +331,11 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             return Fail(report.Status, report.Code, report.Info);
         }
 
-        _note = report.Info.Length > 0 ? report.Info : _note;
+        if (report.Info.Length > 0)
+        {
+            _note = report.Info;
+        }
+
         return Pass(e);
     }
 

@@ -52,8 +52,17 @@ internal sealed unsafe class CheckSamples(SampleScope scope, int backend, int se
         }
 
         // Bytes have no cast to a number: here the digits that they begin with are one.
-        return sample.Type == SampleType.Bin ? Units.Atol(ByteText.Of(sample.Bytes), out _)
-            : SampleCasts.Apply(scope, ref sample, SampleType.Sint) ? sample.Integer : null;
+        if (sample.Type == SampleType.Bin)
+        {
+            return Units.Atol(ByteText.Of(sample.Bytes), out _);
+        }
+
+        if (SampleCasts.Apply(scope, ref sample, SampleType.Sint))
+        {
+            return sample.Integer;
+        }
+
+        return null;
     }
 
     /// <summary>set-var, set-var-fmt: without a sample the variable stays as it was.</summary>

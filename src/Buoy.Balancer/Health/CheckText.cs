@@ -13,5 +13,13 @@ public sealed record CheckText(string Text)
     internal IFormatString? Format { get; init; }
 
     /// <summary>The value at this moment of a check, Latin-1.</summary>
-    internal string Evaluate(CheckSamples? samples) => Format is { } f && samples is not null ? samples.Text(f) : Text;
+    internal string Evaluate(CheckSamples? samples)
+    {
+        if (Format is { } f && samples is not null)
+        {
+            return samples.Text(f);
+        }
+
+        return Text;
+    }
 }

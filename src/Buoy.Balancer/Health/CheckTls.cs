@@ -113,10 +113,15 @@ public sealed record CheckTls
     }
 
     /// <summary>The text of a check whose server has a certificate for another name.</summary>
-    public string OtherName(CheckConnect? rule) =>
-        (rule?.ServerName ?? (rule is null or { Default: true } ? ServerName : null)) is null
-        ? "Server presented an SSL certificate different from the configured one"
-        : "Server presented an SSL certificate different from the expected one";
+    public string OtherName(CheckConnect? rule)
+    {
+        if ((rule?.ServerName ?? (rule is null or { Default: true } ? ServerName : null)) is null)
+        {
+            return "Server presented an SSL certificate different from the configured one";
+        }
+
+        return "Server presented an SSL certificate different from the expected one";
+    }
 
     /// <summary>Protocols as the wire has them: each name behind its length.</summary>
     internal static byte[] Wire(IEnumerable<string> protocols) =>

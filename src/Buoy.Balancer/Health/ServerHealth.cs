@@ -152,11 +152,25 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
     public bool IsInDoubt => Usable && Health < Full;
 
     /// <summary>Time in ms until the next check is due after this one.</summary>
-    public int NextInterval(int inter, int? fastInter, int? downInter) =>
-        State == OperationalState.Stopped && Health == 0 ? downInter ?? inter
-        : Health == Full ? inter
-        : Health < Full && (State != OperationalState.Stopped || Health > 0) ? fastInter ?? inter
-        : inter;
+    public int NextInterval(int inter, int? fastInter, int? downInter)
+    {
+        if (State == OperationalState.Stopped && Health == 0)
+        {
+            return downInter ?? inter;
+        }
+
+        if (Health == Full)
+        {
+            return inter;
+        }
+
+        if (Health < Full && (State != OperationalState.Stopped || Health > 0))
+        {
+            return fastInter ?? inter;
+        }
+
+        return inter;
+    }
 
     /// <summary>Sets the time from which the first state counts.</summary>
     public void Begin(long now, AdminFlags admin)
@@ -224,12 +238,20 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
 
         if (result == CheckResult.ConditionallyPassed)
         {
-            return !AgentAgrees || State is OperationalState.Stopping
-                ? HealthEffect.None : Enter(OperationalState.Stopping, now);
+            if (!AgentAgrees || State is OperationalState.Stopping)
+            {
+                return HealthEffect.None;
+            }
+
+            return Enter(OperationalState.Stopping, now);
         }
 
-        return State is OperationalState.Stopped or OperationalState.Stopping && AgentAgrees
-            ? EnterUp(now) : HealthEffect.None;
+        if (State is OperationalState.Stopped or OperationalState.Stopping && AgentAgrees)
+        {
+            return EnterUp(now);
+        }
+
+        return HealthEffect.None;
     }
 
     /// <summary>
@@ -254,10 +276,20 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
 
         if (down)
         {
-            return State == OperationalState.Stopped ? HealthEffect.None : Enter(OperationalState.Stopped, now);
+            if (State == OperationalState.Stopped)
+            {
+                return HealthEffect.None;
+            }
+
+            return Enter(OperationalState.Stopped, now);
         }
 
-        return State == OperationalState.Stopped && (!HasCheck || Health >= Rise) ? EnterUp(now) : HealthEffect.None;
+        if (State == OperationalState.Stopped && (!HasCheck || Health >= Rise))
+        {
+            return EnterUp(now);
+        }
+
+        return HealthEffect.None;
     }
 
     /// <summary>No agent speaks against it.</summary>
@@ -273,10 +305,22 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
             return HealthEffect.None;
         }
 
-        AgentHealth = state == OperationalState.Running ? 1 : AgentHealth;
-        return State == state ? HealthEffect.None
-            : state == OperationalState.Running ? EnterUp(now)
-            : Enter(state, now);
+        if (state == OperationalState.Running)
+        {
+            AgentHealth = 1;
+        }
+
+        if (State == state)
+        {
+            return HealthEffect.None;
+        }
+
+        if (state == OperationalState.Running)
+        {
+            return EnterUp(now);
+        }
+
+        return Enter(state, now);
     }
 
     /// <summary>The tracked server went this way (<c>track</c>): so does this one.</summary>
@@ -289,12 +333,34 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
 
         bool up = state is OperationalState.Running or OperationalState.Starting;
         bool isUp = State is OperationalState.Running or OperationalState.Starting;
-        return up ? isUp ? HealthEffect.None : EnterUp(now) : State == state ? HealthEffect.None : Enter(state, now);
+        if (up)
+        {
+            if (isUp)
+            {
+                return HealthEffect.None;
+            }
+
+            return EnterUp(now);
+        }
+
+        if (State == state)
+        {
+            return HealthEffect.None;
+        }
+
+        return Enter(state, now);
     }
 
     /// <summary>Time passes: ends slowstart.</summary>
-    public HealthEffect OnTick(long now) =>
-        State == OperationalState.Starting && now - LastChange >= SlowStart ? EnterRunning() : HealthEffect.None;
+    public HealthEffect OnTick(long now)
+    {
+        if (State == OperationalState.Starting && now - LastChange >= SlowStart)
+        {
+            return EnterRunning();
+        }
+
+        return HealthEffect.None;
+    }
 
     /// <summary>Sets maintenance or drain flags. Entering maintenance takes the server down.</summary>
     public HealthEffect SetAdmin(AdminFlags flags, long now)
@@ -307,7 +373,12 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
         }
 
         Health = 0;
-        return State == OperationalState.Stopped ? HealthEffect.None : Enter(OperationalState.Stopped, now);
+        if (State == OperationalState.Stopped)
+        {
+            return HealthEffect.None;
+        }
+
+        return Enter(OperationalState.Stopped, now);
     }
 
     /// <summary>
@@ -323,7 +394,11 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
             return HealthEffect.None;
         }
 
-        Health = HasCheck ? FirstHealth : Health;
+        if (HasCheck)
+        {
+            Health = FirstHealth;
+        }
+
         AgentHealth = 1;
         return BeginsDown ? HealthEffect.None : EnterUp(now);
     }

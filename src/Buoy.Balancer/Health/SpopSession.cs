@@ -86,7 +86,8 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
 
             var frame = new SpopReader(input.Slice(4, (int)length));
             input = input[(4 + (int)length)..];
-            var (type, isWhole) = (frame.Byte(), frame.Take(4) is [.., var flags] && (flags & 3) == 1);
+            byte type = frame.Byte();
+            bool isWhole = frame.Take(4) is [.., var flags] && (flags & 3) == 1;
             (stream, ulong number) = (frame.Number(), frame.Number());
             Status = frame.HasFailed ? SpopStatus.Invalid : type == AgentDisconnect ? ReadDisconnect(frame)
                 : (type == AgentHello) == IsOpen ? SpopStatus.Invalid : !isWhole ? SpopStatus.Fragmented
@@ -107,7 +108,9 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
     /// <summary>The first value that is wrong gives the status, and one that is missing only after that.</summary>
     private int? ReadHello(SpopReader frame)
     {
-        var (hasVersion, size, capabilities) = (false, (long?)null, "");
+        bool hasVersion = false;
+        long? size = null;
+        var capabilities = "";
         while (!frame.Rest.IsEmpty)
         {
             string name = ByteText.Of(frame.Text());
@@ -125,13 +128,30 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
             }
 
             hasVersion |= name == "version";
-            size = name == "max-frame-size" ? value.Number : size;
-            capabilities = name == "capabilities" ? ByteText.Of(value.Bytes) : capabilities;
+            if (name == "max-frame-size")
+            {
+                size = value.Number;
+            }
+
+            if (name == "capabilities")
+            {
+                capabilities = ByteText.Of(value.Bytes);
+            }
         }
 
         Pipelines &= capabilities.Split(',', StringSplitOptions.TrimEntries).Contains("pipelining");
         FrameSize = (int)(size ?? FrameSize);
-        return !hasVersion ? SpopStatus.NoVersion : size is null ? SpopStatus.NoFrameSize : null;
+        if (!hasVersion)
+        {
+            return SpopStatus.NoVersion;
+        }
+
+        if (size is null)
+        {
+            return SpopStatus.NoFrameSize;
+        }
+
+        return null;
     }
 
     /// <summary>2.0, which may be written as 2.00.</summary>
@@ -144,9 +164,16 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
         {
             var name = frame.Text();
             var value = frame.Value();
-            Message = name.SequenceEqual("message"u8) ? ByteText.Of(value.Bytes) : Message;
-            status = name.SequenceEqual("status-code"u8)
-                && value is { Type: SampleType.Sint, Number: >= 0 and <= ushort.MaxValue } ? (int)value.Number : status;
+            if (name.SequenceEqual("message"u8))
+            {
+                Message = ByteText.Of(value.Bytes);
+            }
+
+            if (name.SequenceEqual("status-code"u8)
+                && value is { Type: SampleType.Sint, Number: >= 0 and <= ushort.MaxValue })
+            {
+                status = (int)value.Number;
+            }
         }
 
         return status;

@@ -57,7 +57,10 @@ internal sealed class BalancerProcess : IDisposable
     public BalancerProcess(
         BalancerState state, IDataPlane plane, IControlPlane control, Messages messages, bool notify)
     {
-        (_state, _plane, _control, _messages) = (state, plane, control, messages);
+        _state = state;
+        _plane = plane;
+        _control = control;
+        _messages = messages;
         _notify = notify;
         _supervisor = new SupervisorLink(_loop, plane, control, SetServing) { Superseded = OnSuperseded };
         state.Warnings = () => messages.Warnings;
@@ -72,7 +75,11 @@ internal sealed class BalancerProcess : IDisposable
     /// </summary>
     /// <param name="role">What the master said.</param>
     /// <param name="nullDescriptor">/dev/null, where the role wants the standard streams detached.</param>
-    public void Work(WorkerRole role, int nullDescriptor) => (_worker, _nullDescriptor) = (role, nullDescriptor);
+    public void Work(WorkerRole role, int nullDescriptor)
+    {
+        _worker = role;
+        _nullDescriptor = nullDescriptor;
+    }
 
     /// <summary>Starts everything and returns the exit code when it has ended.</summary>
     public int Run()
@@ -413,6 +420,13 @@ internal sealed class BalancerProcess : IDisposable
         _pinging = false;
     }
 
-    private static int? Descriptor(string variable) =>
-        int.TryParse(Environment.GetEnvironmentVariable(variable), out int fd) && fd > 2 ? fd : null;
+    private static int? Descriptor(string variable)
+    {
+        if (int.TryParse(Environment.GetEnvironmentVariable(variable), out int fd) && fd > 2)
+        {
+            return fd;
+        }
+
+        return null;
+    }
 }

@@ -114,7 +114,12 @@ public static class BalancerProgram
         try
         {
             string words = ConditionEvaluator.Words(condition, Environment.GetEnvironmentVariable);
-            return ConditionEvaluator.Evaluate(words, Environment.GetEnvironmentVariable) ? 0 : 1;
+            if (ConditionEvaluator.Evaluate(words, Environment.GetEnvironmentVariable))
+            {
+                return 0;
+            }
+
+            return 1;
         }
         catch (ConditionException e)
         {
@@ -223,8 +228,12 @@ public static class BalancerProgram
         }
 
         output.Flush();
-        return Limits.Apply(config, line.MaxConn, line.ProxyMaxConn, messages) is { } limited
-            ? Serve(ClusterSocket.AddTo(limited), addresses, line, role, parts, messages) : 1;
+        if (Limits.Apply(config, line.MaxConn, line.ProxyMaxConn, messages) is { } limited)
+        {
+            return Serve(ClusterSocket.AddTo(limited), addresses, line, role, parts, messages);
+        }
+
+        return 1;
     }
 
     /// <summary>This process becomes the master; what it read so far is garbage by then.</summary>

@@ -68,8 +68,16 @@ public static class Limits
 
         // UDP flows have descriptors of their own, so that a flood of datagrams cannot lock TCP clients out.
         var udp = config.Proxies.Where(p => p.Udp is not null && !p.Disabled).ToList();
-        int Flows(ProxyConfig p) =>
-            p.MaxConn > 0 ? p.MaxConn : (int)Math.Clamp(hard / 8 / Math.Max(1, udp.Count), 1, UdpConfig.DefaultFlows);
+        int Flows(ProxyConfig p)
+        {
+            if (p.MaxConn > 0)
+            {
+                return p.MaxConn;
+            }
+
+            return (int)Math.Clamp(hard / 8 / Math.Max(1, udp.Count), 1, UdpConfig.DefaultFlows);
+        }
+
         long flows = udp.Sum(p => Flows(p) + ((long)shards * UdpConfig.SpareSockets(Flows(p), shards)));
         own += flows + udp.Sum(p => (long)shards * p.Udp!.Binds.Count);
 

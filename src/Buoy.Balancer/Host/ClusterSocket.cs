@@ -20,8 +20,14 @@ internal static class ClusterSocket
         || Environment.GetEnvironmentVariable(Replica) is not null;
 
     /// <summary>The configuration with the cluster's socket, where there is one.</summary>
-    public static BalancerConfig AddTo(BalancerConfig config) =>
-        Environment.GetEnvironmentVariable(Socket) is not { Length: > 0 } path ? config : config with
+    public static BalancerConfig AddTo(BalancerConfig config)
+    {
+        if (Environment.GetEnvironmentVariable(Socket) is not { Length: > 0 } path)
+        {
+            return config;
+        }
+
+        return config with
         {
             ClusterSocket = path,
             Global = config.Global with
@@ -37,17 +43,31 @@ internal static class ClusterSocket
                 ],
             },
         };
+    }
 
     /// <summary>The cluster's state for the statistics page; null without a cluster, or where it is off.</summary>
-    public static Stats.ClusterPanel? OpenPanel() =>
-        Environment.GetEnvironmentVariable("BUOY_STATS_CLUSTER") != "off"
-        && Path.GetDirectoryName(Environment.GetEnvironmentVariable(Socket)) is { } directory
-            ? Stats.ClusterPanel.Open(directory) : null;
+    public static Stats.ClusterPanel? OpenPanel()
+    {
+        if (Environment.GetEnvironmentVariable("BUOY_STATS_CLUSTER") != "off"
+            && Path.GetDirectoryName(Environment.GetEnvironmentVariable(Socket)) is { } directory)
+        {
+            return Stats.ClusterPanel.Open(directory);
+        }
+
+        return null;
+    }
 
     /// <summary>The socket on which the daemon replicates the runtime state; null: there is none.</summary>
-    public static int? OpenReplica() =>
-        int.TryParse(Environment.GetEnvironmentVariable(Replica), CultureInfo.InvariantCulture, out int fd)
-        && DescriptorPassing.SetInheritable(fd, false) ? fd : null;
+    public static int? OpenReplica()
+    {
+        if (int.TryParse(Environment.GetEnvironmentVariable(Replica), CultureInfo.InvariantCulture, out int fd)
+            && DescriptorPassing.SetInheritable(fd, false))
+        {
+            return fd;
+        }
+
+        return null;
+    }
 
     /// <summary>SIGUSR2 came to a process that is no master.</summary>
     public static void AskForReload(Messages messages)

@@ -71,8 +71,12 @@ internal sealed class CommandLine
             }
         }
 
-        return line.Files.Count > 0 || line.Version || line.Condition is not null || line.Refused is not null
-            ? line : null;
+        if (line.Files.Count > 0 || line.Version || line.Condition is not null || line.Refused is not null)
+        {
+            return line;
+        }
+
+        return null;
     }
 
     private bool Option(IReadOnlyList<string> args, ref int i)

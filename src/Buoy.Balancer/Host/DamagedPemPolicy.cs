@@ -24,8 +24,12 @@ internal static class DamagedPemPolicy
 
         if (!line.Check)
         {
-            return role is { Former: >= 0 } ? RunsThisProgram($"{role.Master}")
-                : line.OldPids.Any(static pid => RunsThisProgram($"{pid}"));
+            if (role is { Former: >= 0 })
+            {
+                return RunsThisProgram($"{role.Master}");
+            }
+
+            return line.OldPids.Any(static pid => RunsThisProgram($"{pid}"));
         }
 
         // A unit has a main process during ExecReload, and none during ExecStartPre (systemd.exec(5)).

@@ -32,7 +32,11 @@ internal static class FileListingLoader
             // A full /run must not keep a balancer from serving. The daemon reports that it has no list.
         }
 
-        return loaded.Config is not { } config ? loaded
-            : loaded with { Config = config with { Files = new LoadedFiles(list, paths) } };
+        if (loaded.Config is not { } config)
+        {
+            return loaded;
+        }
+
+        return loaded with { Config = config with { Files = new LoadedFiles(list, paths) } };
     }
 }

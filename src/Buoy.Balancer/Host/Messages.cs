@@ -26,7 +26,10 @@ internal sealed class Messages(TextWriter output, bool quiet)
         {
             bool before = HasWarnings;
             Write(d.Severity, d.Text);
-            HasWarnings = d.Advisory ? before : HasWarnings;
+            if (d.Advisory)
+            {
+                HasWarnings = before;
+            }
         }
     }
 
@@ -43,7 +46,11 @@ internal sealed class Messages(TextWriter output, bool quiet)
     public void Write(Severity severity, string text)
     {
         HasWarnings |= severity == Severity.Warning;
-        Warnings += severity == Severity.Warning ? 1 : 0;
+        if (severity == Severity.Warning)
+        {
+            Warnings++;
+        }
+
         if (quiet)
         {
             return;
@@ -62,7 +69,11 @@ internal sealed class Messages(TextWriter output, bool quiet)
     /// <summary>A message of the running process, which is none of its start's.</summary>
     public void Log(Severity severity, string text)
     {
-        Warnings += severity == Severity.Warning ? 1 : 0;
+        if (severity == Severity.Warning)
+        {
+            Warnings++;
+        }
+
         if (!quiet)
         {
             output.WriteLine(new Diagnostic(severity, text).Format(ProcessId));

@@ -18,8 +18,20 @@ internal static class RuntimeDirectories
         config.Global.StatsSockets.Concat(config.Binds).Select(static b => b.UnixPath);
 
     /// <summary>The path in the address of a Unix socket; null: the address is of another kind.</summary>
-    public static string? PathOf(string address) =>
-        address.StartsWith("unix@", StringComparison.Ordinal) ? address[5..] : address.StartsWith('/') ? address : null;
+    public static string? PathOf(string address)
+    {
+        if (address.StartsWith("unix@", StringComparison.Ordinal))
+        {
+            return address[5..];
+        }
+
+        if (address.StartsWith('/'))
+        {
+            return address;
+        }
+
+        return null;
+    }
 
     /// <summary>Would a start make this folder?</summary>
     public static bool Covers(string path)

@@ -54,10 +54,17 @@ internal static class SocketTransfer
     private static int Connect(string from)
     {
         const string Pair = "sockpair@";
-        return from.StartsWith(Pair, StringComparison.Ordinal)
-            ? int.TryParse(from.AsSpan(Pair.Length), NumberStyles.None, CultureInfo.InvariantCulture, out int n)
-            ? Over(n) : -1
-            : DescriptorPassing.ConnectUnix(from.StartsWith("unix@", StringComparison.Ordinal) ? from[5..] : from);
+        if (!from.StartsWith(Pair, StringComparison.Ordinal))
+        {
+            return DescriptorPassing.ConnectUnix(from.StartsWith("unix@", StringComparison.Ordinal) ? from[5..] : from);
+        }
+
+        if (int.TryParse(from.AsSpan(Pair.Length), NumberStyles.None, CultureInfo.InvariantCulture, out int n))
+        {
+            return Over(n);
+        }
+
+        return -1;
     }
 
     /// <summary>

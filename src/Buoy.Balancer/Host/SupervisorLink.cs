@@ -58,7 +58,8 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
     /// <param name="sharesListeners">With the daemon's copies, clients wait if this process dies.</param>
     public void ReportReady(bool sharesListeners)
     {
-        (_isReady, _sharesListeners) = (true, sharesListeners);
+        _isReady = true;
+        _sharesListeners = sharesListeners;
         Introduce();
     }
 
@@ -92,9 +93,16 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
         Close(ref _daemon);
     }
 
-    private static int? Inherited(string variable) =>
-        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out int fd)
-        && ControlSocket.Adopt(fd) == 0 ? fd : null;
+    private static int? Inherited(string variable)
+    {
+        if (int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out int fd)
+            && ControlSocket.Adopt(fd) == 0)
+        {
+            return fd;
+        }
+
+        return null;
+    }
 
     private void Accept()
     {

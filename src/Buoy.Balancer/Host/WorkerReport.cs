@@ -57,7 +57,8 @@ internal sealed record WorkerReport(
         var programs = new List<ProgramConfig>();
         while (texts.TryDequeue(out string? name) && name.Length > 0)
         {
-            var (user, group) = (Parsed(texts.Dequeue()), Parsed(texts.Dequeue()));
+            var user = Parsed(texts.Dequeue());
+            var group = Parsed(texts.Dequeue());
             bool again = texts.Dequeue() == "1";
             int words = Parsed(texts.Dequeue()) ?? 0;
             programs.Add(new ProgramConfig(
@@ -69,6 +70,13 @@ internal sealed record WorkerReport(
 
     private static string Number(int? n) => n?.ToString(CultureInfo.InvariantCulture) ?? "-";
 
-    private static int? Parsed(string text) =>
-        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int n) ? n : null;
+    private static int? Parsed(string text)
+    {
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int n))
+        {
+            return null;
+        }
+
+        return n;
+    }
 }

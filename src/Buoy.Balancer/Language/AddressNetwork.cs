@@ -28,8 +28,12 @@ public sealed class AddressNetwork
         }
 
         byte[] bytes = address.GetAddressBytes();
-        return (parts.Length < 2 ? Bits(bytes.Length * 8, bytes.Length) : Mask(parts[1], bytes.Length)) is { } mask
-            ? new AddressNetwork(bytes, mask) : null;
+        if ((parts.Length < 2 ? Bits(bytes.Length * 8, bytes.Length) : Mask(parts[1], bytes.Length)) is not { } mask)
+        {
+            return null;
+        }
+
+        return new AddressNetwork(bytes, mask);
     }
 
     /// <summary>An IPv4 client of an IPv6 listener is in no network of IPv4, as in the original.</summary>
@@ -63,9 +67,13 @@ public sealed class AddressNetwork
 
         try
         {
-            return text.Length == 0 || text.Contains(':') ? null
-                : Array.Find(Dns.GetHostAddresses(ByteText.ToSystem(text)),
-                    a => a.AddressFamily == AddressFamily.InterNetwork);
+            if (text.Length == 0 || text.Contains(':'))
+            {
+                return null;
+            }
+
+            return Array.Find(Dns.GetHostAddresses(ByteText.ToSystem(text)),
+                a => a.AddressFamily == AddressFamily.InterNetwork);
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
@@ -76,10 +84,22 @@ public sealed class AddressNetwork
     private static byte[]? Mask(string text, int size)
     {
         const int V4 = 4;
-        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int bits)
-            ? bits <= size * 8 ? Bits(bits, size) : null
-            : size == V4 && text.Contains('.') && IPAddress.TryParse(text, out var dotted)
-            ? dotted.GetAddressBytes() : null;
+        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int bits))
+        {
+            if (bits <= size * 8)
+            {
+                return Bits(bits, size);
+            }
+
+            return null;
+        }
+
+        if (size == V4 && text.Contains('.') && IPAddress.TryParse(text, out var dotted))
+        {
+            return dotted.GetAddressBytes();
+        }
+
+        return null;
     }
 
     private static byte[] Bits(int count, int size)

@@ -83,10 +83,12 @@ internal static class AddressParser
                 case "fd" when !descriptors:
                     throw new ConfigurationException($"a file descriptor is not acceptable here in '{text}'");
                 case "fd":
-                    return int.TryParse(rest, out int fd) && fd >= 0
-                        ? new("", null, 0, 0, "") { Fd = OpenSocket(fd) }
-                        : throw new ConfigurationException(
-                            $"file descriptor '{rest}' is not a valid integer in '{text}'");
+                    if (int.TryParse(rest, out int fd) && fd >= 0)
+                    {
+                        return new("", null, 0, 0, "") { Fd = OpenSocket(fd) };
+                    }
+
+                    throw new ConfigurationException($"file descriptor '{rest}' is not a valid integer in '{text}'");
                 case "udp" or "udp4" or "udp6" or "uxdg" or "dgram+ip" or "dgram+ipv4" or "dgram+ipv6" or "dgram+unix"
                     or "dgram+abns":
                     throw new ConfigurationException($"dgram-type address not acceptable in '{text}'");
@@ -98,9 +100,12 @@ internal static class AddressParser
                 case "abnsz" or "rhttp" or "backend":
                     throw new ConfigurationException($"'{prefix}@' is not supported yet");
                 case "sockpair" when int.TryParse(rest, out int pair):
-                    return OpenSocket(pair) >= 0 && isOfProxy
-                        ? new("", null, 0, 0, "") { Fd = pair, IsSocketPair = true }
-                        : throw new ConfigurationException($"'{text}' is not supported yet");
+                    if (OpenSocket(pair) >= 0 && isOfProxy)
+                    {
+                        return new("", null, 0, 0, "") { Fd = pair, IsSocketPair = true };
+                    }
+
+                    throw new ConfigurationException($"'{text}' is not supported yet");
                 case "sockpair":
                     throw new ConfigurationException($"file descriptor '{rest}' is not a valid integer in '{text}'");
                 default:
@@ -156,7 +161,11 @@ internal static class AddressParser
 
         int name = dollar + 1;
         bool braces = name < text.Length && text[name] == '{';
-        name += braces ? 1 : 0;
+        if (braces)
+        {
+            name++;
+        }
+
         int end = name;
         while (end < text.Length && (char.IsAsciiLetterOrDigit(text[end]) || text[end] == '_'))
         {
@@ -171,10 +180,17 @@ internal static class AddressParser
     private static int OpenSocket(int fd)
     {
         string? target = new FileInfo($"/proc/self/fd/{fd}").LinkTarget;
-        return target is null
-            ? throw new ConfigurationException($"cannot use file descriptor '{fd}' : Bad file descriptor.")
-            : target.StartsWith("socket:", StringComparison.Ordinal) ? fd
-            : throw new ConfigurationException($"cannot use file descriptor '{fd}' : Socket operation on non-socket.");
+        if (target is null)
+        {
+            throw new ConfigurationException($"cannot use file descriptor '{fd}' : Bad file descriptor.");
+        }
+
+        if (target.StartsWith("socket:", StringComparison.Ordinal))
+        {
+            return fd;
+        }
+
+        throw new ConfigurationException($"cannot use file descriptor '{fd}' : Socket operation on non-socket.");
     }
 
     private static (int First, int Last) Ports(ParseContext context, string text, string port, bool range, bool offsets)
@@ -222,15 +238,24 @@ internal static class AddressParser
             throw new ConfigurationException($"port range not permitted here in '{text}'");
         }
 
-        return numbers[1] >= numbers[0] ? (numbers[0], numbers[1])
-            : throw new ConfigurationException($"invalid port range '{port}'");
+        if (numbers[1] < numbers[0])
+        {
+            throw new ConfigurationException($"invalid port range '{port}'");
+        }
+
+        return (numbers[0], numbers[1]);
     }
 
     private static IPAddress? Host(string text, string host, AddressFamily family, bool names)
     {
         if (host is "" or "*")
         {
-            return family == AddressFamily.InterNetworkV6 ? IPAddress.IPv6Any : IPAddress.Any;
+            if (family == AddressFamily.InterNetworkV6)
+            {
+                return IPAddress.IPv6Any;
+            }
+
+            return IPAddress.Any;
         }
 
         string bare = host.StartsWith('[') && host.EndsWith(']') ? host[1..^1] : host;
@@ -245,7 +270,12 @@ internal static class AddressParser
         }
 
         bool isName = !bare.Contains(':') && !host.StartsWith('[');
-        return isName && names && family == AddressFamily.Unspecified ? null : (isName ? Lookup(bare, family) : null)
+        if (isName && names && family == AddressFamily.Unspecified)
+        {
+            return null;
+        }
+
+        return (isName ? Lookup(bare, family) : null)
             ?? throw new ConfigurationException($"invalid address: '{host}' in '{text}'");
     }
 

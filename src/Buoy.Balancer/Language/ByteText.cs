@@ -20,12 +20,26 @@ public static class ByteText
     public static int Bytes(ReadOnlySpan<char> text, Span<byte> into) => Encoding.Latin1.GetBytes(text, into);
 
     /// <summary>The bytes of an ordinary text, one character each.</summary>
-    public static string FromSystem(string text) =>
-        Ascii.IsValid(text) ? text : Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
+    public static string FromSystem(string text)
+    {
+        if (Ascii.IsValid(text))
+        {
+            return text;
+        }
+
+        return Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
+    }
 
     /// <summary>The ordinary text whose bytes these characters are.</summary>
-    public static string ToSystem(string bytes) =>
-        Ascii.IsValid(bytes) ? bytes : Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(bytes));
+    public static string ToSystem(string bytes)
+    {
+        if (Ascii.IsValid(bytes))
+        {
+            return bytes;
+        }
+
+        return Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(bytes));
+    }
 
     /// <summary>Bytes of a string of hexadecimal digits; null with the reason where it is not one.</summary>
     public static byte[]? Hex(string text, out string wrong)

@@ -49,8 +49,13 @@ internal sealed class ConditionEvaluator
 
         var e = new ConditionEvaluator(text, variable, options ?? new RuntimeOptions(), version);
         bool value = e.Or();
-        return e.Skip() == text.Length ? value : throw new ConditionException(
-            $"unexpected character '{text[e._at]}' at the end of conditional expression '{text}'", e._at);
+        if (e.Skip() != text.Length)
+        {
+            throw new ConditionException(
+                $"unexpected character '{text[e._at]}' at the end of conditional expression '{text}'", e._at);
+        }
+
+        return value;
     }
 
     /// <summary>
@@ -59,7 +64,12 @@ internal sealed class ConditionEvaluator
     public static string Words(string text, Func<string, string?> variable)
     {
         var (words, error, position) = LineReader.Split(text, variable);
-        return error is null ? string.Join(' ', words) : throw new ConditionException(error, position);
+        if (error is not null)
+        {
+            throw new ConditionException(error, position);
+        }
+
+        return string.Join(' ', words);
     }
 
     private bool Or()
@@ -137,11 +147,19 @@ internal sealed class ConditionEvaluator
     private bool? Integer()
     {
         int at = _at;
-        at += at < _text.Length && _text[at] is '+' or '-' ? 1 : 0;
+        if (at < _text.Length && _text[at] is '+' or '-')
+        {
+            at++;
+        }
+
         int digits = at;
         bool hex = at + 2 < _text.Length && _text[at] == '0' && _text[at + 1] is 'x' or 'X'
             && char.IsAsciiHexDigit(_text[at + 2]);
-        at += hex ? 2 : 0;
+        if (hex)
+        {
+            at += 2;
+        }
+
         bool zero = true;
         int first = at;
         for (; at < _text.Length && (hex ? char.IsAsciiHexDigit(_text[at]) : char.IsAsciiDigit(_text[at])); at++)

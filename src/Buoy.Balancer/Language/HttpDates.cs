@@ -12,9 +12,13 @@ internal static class HttpDates
     public static long? Read(string text)
     {
         text = text.Trim();
-        return DateTimeOffset.TryParseExact(
+        if (!DateTimeOffset.TryParseExact(
             text[(text.IndexOf(' ') + 1)..], DateForms, CultureInfo.InvariantCulture,
-            DateTimeStyles.AssumeUniversal | DateTimeStyles.AllowInnerWhite, out var date)
-        ? date.ToUnixTimeSeconds() : null;
+            DateTimeStyles.AssumeUniversal | DateTimeStyles.AllowInnerWhite, out var date))
+        {
+            return null;
+        }
+
+        return date.ToUnixTimeSeconds();
     }
 }

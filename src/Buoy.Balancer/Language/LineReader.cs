@@ -42,11 +42,15 @@ internal static class LineReader
             }
             else if (c == '"')
             {
-                (quote, quoteAt, inWord) = (quote == '"' ? '\0' : '"', i, true);
+                quote = quote == '"' ? '\0' : '"';
+                quoteAt = i;
+                inWord = true;
             }
             else if (c == '\'' && quote == '\0')
             {
-                (quote, quoteAt, inWord) = ('\'', i, true);
+                quote = '\'';
+                quoteAt = i;
+                inWord = true;
             }
             else if (c == '\\')
             {
@@ -138,7 +142,11 @@ internal static class LineReader
         int at = i + 1;
         bool brace = at < line.Length && line[at] == '{';
         int open = at;
-        at += brace ? 1 : 0;
+        if (brace)
+        {
+            at++;
+        }
+
         int start = at;
         if (at >= line.Length || !(char.IsAsciiLetter(line[at]) || line[at] is '_' or '.'))
         {
@@ -162,7 +170,11 @@ internal static class LineReader
         if (brace)
         {
             bool split = at + 2 < line.Length && line.AsSpan(at, 3).SequenceEqual("[*]");
-            at += split ? 3 : 0;
+            if (split)
+            {
+                at += 3;
+            }
+
             if (at < line.Length && line[at] == '-')
             {
                 int end = line.IndexOfAny(['}', '"'], at);

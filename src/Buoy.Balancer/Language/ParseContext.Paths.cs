@@ -7,15 +7,21 @@ internal partial class ParseContext
     private string _pathOrigin = "";
 
     /// <summary>The path, for the system, of a file that the configuration names.</summary>
-    public string FilePath(string path) =>
-        ByteText.ToSystem(path) is var name && (name.StartsWith('/') || name.Length == 0)
-        ? name : _pathMode switch
+    public string FilePath(string path)
     {
-        "config" => Path.Combine(Path.GetDirectoryName(Path.GetFullPath(Place.File)) ?? "/", name),
-        "parent" => Path.Combine(Path.GetDirectoryName(Path.GetFullPath(Place.File)) ?? "/", "..", name),
-        "origin" => Path.Combine(ByteText.ToSystem(_pathOrigin), name),
-        _ => name,
-    };
+        if (ByteText.ToSystem(path) is var name && (name.StartsWith('/') || name.Length == 0))
+        {
+            return name;
+        }
+
+        return _pathMode switch
+        {
+            "config" => Path.Combine(Path.GetDirectoryName(Path.GetFullPath(Place.File)) ?? "/", name),
+            "parent" => Path.Combine(Path.GetDirectoryName(Path.GetFullPath(Place.File)) ?? "/", "..", name),
+            "origin" => Path.Combine(ByteText.ToSystem(_pathOrigin), name),
+            _ => name,
+        };
+    }
 
     /// <summary>ca-base; null = not set.</summary>
     public string? AuthorityBase { get; set; }
@@ -27,8 +33,15 @@ internal partial class ParseContext
     public string? KeyBase { get; set; }
 
     /// <summary>As above, where relative names begin at a folder of their own.</summary>
-    public string FilePath(string path, string? directory) =>
-        directory is null || path.StartsWith('/') ? FilePath(path) : $"{directory}/{path}";
+    public string FilePath(string path, string? directory)
+    {
+        if (directory is null || path.StartsWith('/'))
+        {
+            return FilePath(path);
+        }
+
+        return $"{directory}/{path}";
+    }
 
     /// <summary>Reads the line (configuration manual 3.1).</summary>
     public void DefaultPath()

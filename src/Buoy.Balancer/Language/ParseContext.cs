@@ -86,7 +86,10 @@ internal partial class ParseContext(Func<string, string?> environment)
     public void Add(Severity severity, string text)
     {
         Diagnostics.Add(new Diagnostic(severity, text));
-        Alerts += severity == Severity.Alert ? 1 : 0;
+        if (severity == Severity.Alert)
+        {
+            Alerts++;
+        }
     }
 
     /// <summary>What was warned of makes the configuration wrong.</summary>
@@ -157,7 +160,8 @@ internal partial class ParseContext(Func<string, string?> environment)
     /// </summary>
     public string? Attempt(Action read)
     {
-        var (before, alerts) = (Diagnostics.Count, Alerts);
+        int before = Diagnostics.Count;
+        int alerts = Alerts;
         try
         {
             read();

@@ -26,13 +26,17 @@ internal static class Suggestions
             int shared = 0;
             foreach (var p in pairs)
             {
-                shared += other.Remove(p) ? 1 : 0;
+                if (other.Remove(p))
+                {
+                    shared++;
+                }
             }
 
             double s = 2.0 * shared / total;
             if (s > score || (best is null && s >= score))
             {
-                (best, score) = (k, s);
+                best = k;
+                score = s;
             }
         }
 

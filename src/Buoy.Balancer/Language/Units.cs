@@ -20,7 +20,11 @@ internal static class Units
         }
 
         int start = i;
-        i += i < text.Length && text[i] is '-' or '+' ? 1 : 0;
+        if (i < text.Length && text[i] is '-' or '+')
+        {
+            i++;
+        }
+
         int digits = i;
         while (i < text.Length && char.IsAsciiDigit(text[i]))
         {
@@ -34,15 +38,31 @@ internal static class Units
         }
 
         rest = text[i..];
-        return long.TryParse(
-            text.AsSpan(start, i - start), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long v)
-            ? v : text[start] == '-' ? long.MinValue : long.MaxValue;
+        if (long.TryParse(
+            text.AsSpan(start, i - start), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long v))
+        {
+            return v;
+        }
+
+        if (text[start] == '-')
+        {
+            return long.MinValue;
+        }
+
+        return long.MaxValue;
     }
 
     /// <summary>A size in bytes, with <c>k</c>, <c>m</c> or <c>g</c>; null if it is none, or beyond 32 bits.</summary>
-    public static long? Size(string text) =>
-        text is [>= '0' and <= '9', ..] && Size(text, out string rest) is <= uint.MaxValue and var size
-        && rest.Length == 0 ? size : null;
+    public static long? Size(string text)
+    {
+        if (text is [>= '0' and <= '9', ..] && Size(text, out string rest) is <= uint.MaxValue and var size
+            && rest.Length == 0)
+        {
+            return size;
+        }
+
+        return null;
+    }
 
     /// <summary>The size at the start of the text; <paramref name="rest"/> is what follows its unit.</summary>
     public static long Size(string text, out string rest)
@@ -123,7 +143,12 @@ internal static class Units
         }
 
         milliseconds = (int)ms;
-        return value > 0 && value * factor < 1 && suffix == "us" && ms == 0 ? TimeError.Underflow : TimeError.None;
+        if (value > 0 && value * factor < 1 && suffix == "us" && ms == 0)
+        {
+            return TimeError.Underflow;
+        }
+
+        return TimeError.None;
     }
 
     /// <summary>Is every character one that names of sections and servers may have?</summary>

@@ -12,7 +12,15 @@ internal sealed record UnixBind
     public int? Group { get; init; }
 
     /// <summary>The path with the prefix before it; abstract names have none.</summary>
-    public string? Path(string? path) => path is null || path.StartsWith('\0') ? path : Prefix + path;
+    public string? Path(string? path)
+    {
+        if (path is null || path.StartsWith('\0'))
+        {
+            return path;
+        }
+
+        return Prefix + path;
+    }
 
     /// <summary>Reads the line.</summary>
     public static void Parse(ParseContext context)

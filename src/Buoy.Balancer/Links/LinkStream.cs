@@ -55,7 +55,12 @@ internal sealed class LinkStream : IDisposable
         {
             var result = ProxyProtocol.Read(buffer[..count], out start, out var source, out _);
             _expectsHeader = result is not (ProxyHeaderResult.Addresses or ProxyHeaderResult.Own);
-            (count, Client) = (_expectsHeader ? -ControlSocket.EInvalid : count, Engine.Sockets.Read(&source));
+            if (_expectsHeader)
+            {
+                count = -ControlSocket.EInvalid;
+            }
+
+            Client = Engine.Sockets.Read(&source);
         }
 
         if (count <= 0)
@@ -93,8 +98,22 @@ internal sealed class LinkStream : IDisposable
         }
 
         (int sent, _encrypted) = (_encrypted, 0);
-        return _tls is null ? ControlSocket.Send(Fd, data)
-            : _tls.IsOpen ? sent : HasEnded ? -ControlSocket.ENotConn : Again;
+        if (_tls is null)
+        {
+            return ControlSocket.Send(Fd, data);
+        }
+
+        if (_tls.IsOpen)
+        {
+            return sent;
+        }
+
+        if (HasEnded)
+        {
+            return -ControlSocket.ENotConn;
+        }
+
+        return Again;
     }
 
     /// <summary>Sends what the socket takes, and removes it from the list. False: the connection is broken.</summary>
@@ -120,6 +139,16 @@ internal sealed class LinkStream : IDisposable
     {
         int sent = _wire.Count == 0 ? 0 : ControlSocket.Send(Fd, CollectionsMarshal.AsSpan(_wire));
         _wire.RemoveRange(0, Math.Max(sent, 0));
-        return sent < 0 ? sent : _wire.Count > 0 ? Again : 0;
+        if (sent < 0)
+        {
+            return sent;
+        }
+
+        if (_wire.Count > 0)
+        {
+            return Again;
+        }
+
+        return 0;
     }
 }

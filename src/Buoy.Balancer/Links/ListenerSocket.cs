@@ -48,7 +48,8 @@ internal static unsafe class ListenerSocket
             return OpenUnix(bind.UnixPath!, bind, bind.Backlog ?? backlog!.Value, out error);
         }
 
-        var (address, name) = (DatagramAddress.Of(end), $"{end.Address}:{end.Port}");
+        var address = DatagramAddress.Of(end);
+        string name = $"{end.Address}:{end.Port}";
         int kind = (backlog is null ? SOCK_DGRAM : SOCK_STREAM) | SOCK_NONBLOCK | SOCK_CLOEXEC;
         int family = address.IsV6 ? AF_INET6 : AF_INET;
         int fd = bind.Namespace is { } space ? space.Socket(family, kind) : socket(family, kind, 0);
@@ -185,12 +186,25 @@ internal static unsafe class ListenerSocket
         return -1;
     }
 
-    private static string Shown(string path) => path is ['\0', .. var name, '\0'] ? "abnsz@" + name
-        : path.StartsWith('\0') ? "abns@" + path[1..] : path;
+    private static string Shown(string path)
+    {
+        if (path is ['\0', .. var name, '\0'])
+        {
+            return "abnsz@" + name;
+        }
+
+        if (path.StartsWith('\0'))
+        {
+            return "abns@" + path[1..];
+        }
+
+        return path;
+    }
 
     private static int Get(int fd, int level, int name)
     {
-        var (value, size) = (0, (uint)sizeof(int));
+        int value = 0;
+        uint size = (uint)sizeof(int);
         return getsockopt(fd, level, name, &value, &size) == 0 ? value : 0;
     }
 

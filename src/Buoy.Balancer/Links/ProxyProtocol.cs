@@ -55,7 +55,12 @@ internal static unsafe class ProxyProtocol
         source = destination = default;
         if (Starts(data, "PROXY "u8))
         {
-            return data.Length < 6 ? ProxyHeaderResult.Truncated : Line(data, out length, ref source, ref destination);
+            if (data.Length < 6)
+            {
+                return ProxyHeaderResult.Truncated;
+            }
+
+            return Line(data, out length, ref source, ref destination);
         }
 
         if (!Starts(data, Signature))
@@ -63,8 +68,12 @@ internal static unsafe class ProxyProtocol
             return ProxyHeaderResult.NotOne;
         }
 
-        return data.Length < Fixed
-            ? ProxyHeaderResult.Truncated : Binary(data, out length, ref source, ref destination);
+        if (data.Length < Fixed)
+        {
+            return ProxyHeaderResult.Truncated;
+        }
+
+        return Binary(data, out length, ref source, ref destination);
     }
 
     /// <summary>
@@ -101,9 +110,15 @@ internal static unsafe class ProxyProtocol
     }
 
     /// <summary>All values behind the addresses of a good header, each behind its type and length.</summary>
-    public static ReadOnlySpan<byte> Values(ReadOnlySpan<byte> header) =>
-        !header.StartsWith(Signature) || header[12] == 0x20 ? default
-        : header[13] switch { 0x11 => header[(Fixed + 12)..], 0x21 => header[(Fixed + 36)..], _ => default };
+    public static ReadOnlySpan<byte> Values(ReadOnlySpan<byte> header)
+    {
+        if (!header.StartsWith(Signature) || header[12] == 0x20)
+        {
+            return default;
+        }
+
+        return header[13] switch { 0x11 => header[(Fixed + 12)..], 0x21 => header[(Fixed + 36)..], _ => default };
+    }
 
     private static bool Starts(ReadOnlySpan<byte> data, ReadOnlySpan<byte> with)
     {
@@ -121,8 +136,12 @@ internal static unsafe class ProxyProtocol
         {
             if (end < 0)
             {
-                return data.Length < MaxLine && !words.Contains((byte)'\n')
-                    ? ProxyHeaderResult.Truncated : ProxyHeaderResult.Invalid;
+                if (data.Length < MaxLine && !words.Contains((byte)'\n'))
+                {
+                    return ProxyHeaderResult.Truncated;
+                }
+
+                return ProxyHeaderResult.Invalid;
             }
 
             bool six = words[3] == '6';
@@ -135,7 +154,12 @@ internal static unsafe class ProxyProtocol
         {
             bool begun = end < 0 && data.Length < MaxLine
                 && (Starts(words, "TCP4 "u8) || Starts(words, "TCP6 "u8) || Starts(words, "UNKNOWN"u8));
-            return begun ? ProxyHeaderResult.Truncated : ProxyHeaderResult.UnhandledProtocol;
+            if (begun)
+            {
+                return ProxyHeaderResult.Truncated;
+            }
+
+            return ProxyHeaderResult.UnhandledProtocol;
         }
 
         if (end < 0 || end + 1 >= data.Length)
@@ -149,8 +173,12 @@ internal static unsafe class ProxyProtocol
         }
 
         length = end + 2;
-        return *(ushort*)System.Runtime.CompilerServices.Unsafe.AsPointer(ref source) != 0
-            ? ProxyHeaderResult.Addresses : ProxyHeaderResult.Own;
+        if (*(ushort*)System.Runtime.CompilerServices.Unsafe.AsPointer(ref source) != 0)
+        {
+            return ProxyHeaderResult.Addresses;
+        }
+
+        return ProxyHeaderResult.Own;
     }
 
     /// <summary><c>SOURCE DESTINATION PORT PORT</c>, one space between them.</summary>

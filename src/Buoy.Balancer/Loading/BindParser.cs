@@ -225,23 +225,39 @@ internal static class BindParser
         {
             case "maxconn":
                 int max = context.Number(value);
-                return max >= 0 ? bind with { MaxConn = max }
-                    : throw new ConfigurationException($"{head} : 'maxconn' : invalid value {max}, must be >= 0");
+                if (max < 0)
+                {
+                    throw new ConfigurationException($"{head} : 'maxconn' : invalid value {max}, must be >= 0");
+                }
+
+                return bind with { MaxConn = max };
             case "backlog":
                 int backlog = context.Number(value);
-                return backlog >= 0 ? bind with { Backlog = backlog > 0 ? backlog : null }
-                    : throw new ConfigurationException($"{head} : 'backlog' : invalid value {backlog}, must be > 0");
+                if (backlog < 0)
+                {
+                    throw new ConfigurationException($"{head} : 'backlog' : invalid value {backlog}, must be > 0");
+                }
+
+                return bind with { Backlog = backlog > 0 ? backlog : null };
             case "mss" when Units.Atoi(value) is < 0 and >= -65535:
                 context.Ignored($"mss {value}", "give the size itself, not its distance from the client's");
                 return bind;
             case "mss":
                 int mss = context.Number(value);
-                return Math.Abs(mss) is >= 1 and <= 65535 ? bind with { Mss = mss } : throw new ConfigurationException(
+                if (Math.Abs(mss) is >= 1 and <= 65535)
+                {
+                    return bind with { Mss = mss };
+                }
+
+                throw new ConfigurationException(
                     $"{head} : 'mss' : expects an MSS with and absolute value between 1 and 65535");
             case "tcp-ut":
-                return context.Time(value, out int patience, out _) == Units.TimeError.None
-                    ? bind with { TcpUserTimeout = patience }
-                    : throw new ConfigurationException($"{head} : 'tcp-ut' : expects a positive delay in milliseconds");
+                if (context.Time(value, out int patience, out _) != Units.TimeError.None)
+                {
+                    throw new ConfigurationException($"{head} : 'tcp-ut' : expects a positive delay in milliseconds");
+                }
+
+                return bind with { TcpUserTimeout = patience };
             case "guid-prefix":
                 return bind with { GuidPrefix = value };
             case "proto" when value is "h1" or "h2" or "none":
@@ -252,9 +268,13 @@ internal static class BindParser
                     : $"{head} : 'proto' :  unknown MUX protocol '{value}'");
             case "accept-netscaler-cip":
                 uint magic = (uint)context.LongNumber(value);
-                return magic > 0 ? bind with { NetScalerMagic = magic }
-                    : throw new ConfigurationException(
+                if (magic <= 0)
+                {
+                    throw new ConfigurationException(
                         $"{head} : 'accept-netscaler-cip' : invalid value 0, must be >= 0");
+                }
+
+                return bind with { NetScalerMagic = magic };
             case "name":
                 return bind with { Name = value };
             case "interface":

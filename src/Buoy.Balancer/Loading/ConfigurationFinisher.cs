@@ -98,8 +98,15 @@ internal sealed class ConfigurationFinisher(
     }
 
     /// <summary>The resolvers section of the system, unless one is called so (configuration manual 5.3.2).</summary>
-    private ResolversConfig[] DefaultResolvers() => resolvers.TrueForAll(r => r.Name != "default")
-        && ResolversParser.Default(context) is { } section ? [section] : [];
+    private ResolversConfig[] DefaultResolvers()
+    {
+        if (resolvers.TrueForAll(r => r.Name != "default") && ResolversParser.Default(context) is { } section)
+        {
+            return [section];
+        }
+
+        return [];
+    }
 
     /// <summary>
     /// Numbers the sections as the original does: each one takes a number, also where it has an id of its own.
@@ -111,7 +118,11 @@ internal sealed class ConfigurationFinisher(
         int next = 1;
         foreach (var p in proxies)
         {
-            next += p.Index == context.RuntimeProxyAt ? 1 : 0;
+            if (p.Index == context.RuntimeProxyAt)
+            {
+                next++;
+            }
+
             while (p.Id is null && !taken.Add(next))
             {
                 next++;

@@ -57,7 +57,12 @@ public sealed class ConfigurationLoader
     {
         options ??= new LoadOptions();
         var loaded = LoadForEitherVersion(paths, options);
-        return options.RefusesDamagedPem ? TlsParsers.DamagedFiles.Refuse(loaded) : loaded;
+        if (options.RefusesDamagedPem)
+        {
+            return TlsParsers.DamagedFiles.Refuse(loaded);
+        }
+
+        return loaded;
     }
 
     private static LoadResult LoadForEitherVersion(IReadOnlyList<string> paths, LoadOptions options)
@@ -81,8 +86,12 @@ public sealed class ConfigurationLoader
         }
 
         // A pipe has nothing for a second attempt.
-        return released.Count == 0 || blocks.Differing.Count == 0 ? first
-            : result with { Diagnostics = [.. SkippedBlocks(first, released), .. result.Diagnostics] };
+        if (released.Count == 0 || blocks.Differing.Count == 0)
+        {
+            return first;
+        }
+
+        return result with { Diagnostics = [.. SkippedBlocks(first, released), .. result.Diagnostics] };
     }
 
     private static IEnumerable<Diagnostic> SkippedBlocks(LoadResult refused, HashSet<SourcePlace> blocks) =>

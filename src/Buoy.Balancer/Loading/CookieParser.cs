@@ -26,13 +26,16 @@ internal static class CookieParser
             switch (context[i])
             {
                 case "rewrite":
-                    (cookie, modes) = (cookie with { Mode = CookieMode.Rewrite }, modes + 1);
+                    cookie = cookie with { Mode = CookieMode.Rewrite };
+                    modes = modes + 1;
                     break;
                 case "insert":
-                    (cookie, modes) = (cookie with { Mode = CookieMode.Insert }, modes + 1);
+                    cookie = cookie with { Mode = CookieMode.Insert };
+                    modes = modes + 1;
                     break;
                 case "prefix":
-                    (cookie, modes) = (cookie with { Mode = CookieMode.Prefix }, modes + 1);
+                    cookie = cookie with { Mode = CookieMode.Prefix };
+                    modes = modes + 1;
                     break;
                 case "indirect":
                     cookie = cookie with { Indirect = true };

@@ -420,7 +420,8 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         else
         {
             _global = k == "ca-base" ? _global with { CaBase = a } : _global with { CrtBase = a };
-            (context.AuthorityBase, context.CertificateBase) = (_global.CaBase, _global.CrtBase);
+            context.AuthorityBase = _global.CaBase;
+            context.CertificateBase = _global.CrtBase;
         }
     }
 
@@ -596,8 +597,23 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
     }
 
     /// <summary>Programs get the address in HAPROXY_CLI, so it must have no variable or host name.</summary>
-    private static string Resolved(BindConfig bind) =>
-        bind.Text.Split('@')[^1] is var text && bind.EndPoint is { } end
-            ? text.StartsWith("*:", StringComparison.Ordinal) || !text.Any(char.IsLetter) ? bind.Text : $"{end}"
-            : bind.UnixPath is ['/', ..] path && text.Contains('$') ? ByteText.FromSystem(path) : bind.Text;
+    private static string Resolved(BindConfig bind)
+    {
+        if (bind.Text.Split('@')[^1] is var text && bind.EndPoint is { } end)
+        {
+            if (text.StartsWith("*:", StringComparison.Ordinal) || !text.Any(char.IsLetter))
+            {
+                return bind.Text;
+            }
+
+            return $"{end}";
+        }
+
+        if (bind.UnixPath is ['/', ..] path && text.Contains('$'))
+        {
+            return ByteText.FromSystem(path);
+        }
+
+        return bind.Text;
+    }
 }

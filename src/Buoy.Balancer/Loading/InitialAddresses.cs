@@ -115,18 +115,28 @@ public sealed record InitialAddresses(IReadOnlyList<IPAddress?> Addresses, IRead
     }
 
     /// <summary>The address that a state file remembers, if it is one of the name that the server has.</summary>
-    private static IPAddress? Last(BalancerConfig config, ServerConfig server) =>
-        config.SavedServers.TryGetValue((config.Proxies[server.Proxy].Name, server.Name), out var saved)
+    private static IPAddress? Last(BalancerConfig config, ServerConfig server)
+    {
+        if (config.SavedServers.TryGetValue((config.Proxies[server.Proxy].Name, server.Name), out var saved)
             && (server.Host.Equals(saved.Fqdn, StringComparison.OrdinalIgnoreCase) || server.Host.StartsWith('_')
-                || ((AdminFlags)saved.Admin).HasFlag(AdminFlags.NameSet))
-            ? saved.Address : null;
+                || ((AdminFlags)saved.Admin).HasFlag(AdminFlags.NameSet)))
+        {
+            return saved.Address;
+        }
+
+        return null;
+    }
 
     /// <summary>The first address of the preferred family, else the first of all.</summary>
     private static IPAddress? Preferred(IReadOnlyList<IPAddress> addresses, string? prefer)
     {
         var family = prefer == "ipv4" ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6;
-        return prefer is null ? addresses.FirstOrDefault()
-            : addresses.FirstOrDefault(a => a.AddressFamily == family) ?? addresses.FirstOrDefault();
+        if (prefer is null)
+        {
+            return addresses.FirstOrDefault();
+        }
+
+        return addresses.FirstOrDefault(a => a.AddressFamily == family) ?? addresses.FirstOrDefault();
     }
 
     private static IReadOnlyList<IPAddress> Lookup(string name)

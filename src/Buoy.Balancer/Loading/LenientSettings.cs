@@ -92,9 +92,12 @@ internal static class LenientSettings
             string path = context.FilePath(context[1]);
             byte[] pem = ReferencedFiles.ReadAllBytes(path);
             context.Certificates.Inspect(path, path, pem);
-            return TlsLibrary.Problem is null && DhParameters.AreIn(pem)
-                ? global with { DhParameters = Encoding.Latin1.GetString(pem) }
-                : Ignore(context, global, TlsLibrary.Problem ?? $"'{context[1]}' has no DH parameters in PEM");
+            if (TlsLibrary.Problem is null && DhParameters.AreIn(pem))
+            {
+                return global with { DhParameters = Encoding.Latin1.GetString(pem) };
+            }
+
+            return Ignore(context, global, TlsLibrary.Problem ?? $"'{context[1]}' has no DH parameters in PEM");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

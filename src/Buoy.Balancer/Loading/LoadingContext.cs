@@ -29,8 +29,15 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
     public List<(Acme.AcmeCertificate Certificate, SourcePlace Place)> Ordered { get; } = [];
 
     /// <summary>The name among <see cref="Certificates"/> of what a line calls so: an alias, or a file.</summary>
-    public string CertificateName(string text) => Certificates.Aliases.TryGetValue(text, out string? name)
-        ? name : FilePath(text, CertificateBase);
+    public string CertificateName(string text)
+    {
+        if (Certificates.Aliases.TryGetValue(text, out string? name))
+        {
+            return name;
+        }
+
+        return FilePath(text, CertificateBase);
+    }
 
     /// <summary>What session tickets of clients are sealed with; made when the first bind line asks for TLS.</summary>
     public TicketKeys? Tickets { get; set; }

@@ -48,8 +48,9 @@ internal static class LogFormatParser
             case "log-format":
                 Overrides(context, proxy, settings, "'log-format'");
                 Ignored(context, proxy, k);
-                (settings.LogFormat, settings.LogFormatPlace, settings.Format) =
-                    (LogFormatKind.Custom, context.Place, format);
+                settings.LogFormat = LogFormatKind.Custom;
+                settings.LogFormatPlace = context.Place;
+                settings.Format = format;
                 break;
             case "log-steps":
                 Ignored(context, proxy, k);
@@ -108,7 +109,9 @@ internal static class LogFormatParser
         };
         Overrides(context, proxy, settings, $"'{name}'");
         Ignored(context, proxy, $"option {o}");
-        (settings.LogFormat, settings.LogFormatPlace, settings.Format) = (kind, context.Place, null);
+        settings.LogFormat = kind;
+        settings.LogFormatPlace = context.Place;
+        settings.Format = null;
         if (o == "tcplog" && context[2] == "clf")
         {
             settings.LogFormat = LogFormatKind.Custom;

@@ -161,7 +161,11 @@ internal sealed class PeersParser(LoadingContext context, string name)
             ?? throw new ConfigurationException($"the address '{context[2]}' is not supported yet here"), a.Port);
 
         // Unlike a bind line, this one starts without a port.
-        _own = self ? [Listeners(a.Port > 0 ? context[2] : ":1", [])[0] with { EndPoint = address }] : _own;
+        if (self)
+        {
+            _own = [Listeners(a.Port > 0 ? context[2] : ":1", [])[0] with { EndPoint = address }];
+        }
+
         Add(peer, address, 3);
     }
 

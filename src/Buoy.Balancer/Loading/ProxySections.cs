@@ -128,7 +128,12 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         var parser = new ProxyParser(context, proxy, proxy.Settings, k, () => global.Logs,
             () => global.Description) { Others = All };
         proxy.Udp = isUdp ? new() : null;
-        return isUdp ? new UdpSectionParser(context, proxy, parser).Parse : parser.Parse;
+        if (isUdp)
+        {
+            return new UdpSectionParser(context, proxy, parser).Parse;
+        }
+
+        return parser.Parse;
     }
 
     /// <summary>Rules of a defaults section are for one side only.</summary>

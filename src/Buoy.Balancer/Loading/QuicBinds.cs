@@ -83,8 +83,20 @@ internal sealed class QuicBinds(LoadingContext context)
     }
 
     /// <summary>Null unless it is a size from 10k to 4g.</summary>
-    public static long? SendWindow(string text) =>
-        text == "4g" ? 1L << 32 : Units.Size(text) is >= 10240 and var size ? size : null;
+    public static long? SendWindow(string text)
+    {
+        if (text == "4g")
+        {
+            return 1L << 32;
+        }
+
+        if (Units.Size(text) is >= 10240 and var size)
+        {
+            return size;
+        }
+
+        return null;
+    }
 
     /// <summary>Adds them behind the other binds, whose numbers in logs and statistics so stay as they were.</summary>
     public void Finish(List<ProxyBuilder> proxies, BindTlsFinisher tls)

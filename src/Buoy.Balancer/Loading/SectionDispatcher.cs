@@ -25,7 +25,12 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
     public List<AcmeParser> Acme { get; } = [];
 
     /// <summary>A section ends with its file.</summary>
-    public void BeginFile() => (_line, _refusedSection, context.Section) = (null, false, "");
+    public void BeginFile()
+    {
+        _line = null;
+        _refusedSection = false;
+        context.Section = "";
+    }
 
     /// <summary>Takes the line that begins with the keyword <paramref name="k"/>.</summary>
     public void Dispatch(string k)

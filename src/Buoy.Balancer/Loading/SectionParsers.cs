@@ -20,7 +20,12 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
     public static ResolversConfig? Default(LoadingContext context)
     {
         var parser = new ResolversParser(context, "default", new SourcePlace(ResolvConfPath, 0));
-        return parser.ReadResolvConf() && parser._servers.Count > 0 ? parser.Build() : null;
+        if (parser.ReadResolvConf() && parser._servers.Count > 0)
+        {
+            return parser.Build();
+        }
+
+        return null;
     }
 
     public void Parse()

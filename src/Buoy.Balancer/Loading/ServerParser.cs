@@ -82,7 +82,12 @@ internal static class ServerParser
             Options(context, proxy, Address(context, proxy, defaults), 3, isDefault: false));
         string? problem = ServerCheckParser.Problem(server)
             ?? (proxy.Udp is null ? null : UdpSectionParser.Problem(server));
-        return problem is null ? server : throw new ConfigurationException(problem);
+        if (problem is not null)
+        {
+            throw new ConfigurationException(problem);
+        }
+
+        return server;
     }
 
     private static ServerConfig Options(
@@ -102,8 +107,8 @@ internal static class ServerParser
         if ((proxy.Settings.IsForLogs || proxy.Udp is not null)
             && text.Split('@', 2) is [("udp" or "udp4" or "udp6" or "uxdg") and var kind, var to])
         {
-            (text, defaults) =
-                (kind == "uxdg" ? $"unix@{to}" : $"tcp{kind[3..]}@{to}", defaults with { TakesDatagrams = true });
+            text = kind == "uxdg" ? $"unix@{to}" : $"tcp{kind[3..]}@{to}";
+            defaults = defaults with { TakesDatagrams = true };
         }
 
         var a = AddressParser.Parse(
@@ -222,27 +227,46 @@ internal static class ServerParser
         {
             case "weight":
                 long weight = context.LongNumber(a);
-                return weight is >= 0 and <= MaxWeight ? server with { Weight = (int)weight }
-                    : throw new ConfigurationException($"weight of server {server.Name} is not within 0 and 256"
-                        + $" ({weight})..");
+                if (weight is >= 0 and <= MaxWeight)
+                {
+                    return server with { Weight = (int)weight };
+                }
+
+                throw new ConfigurationException($"weight of server {server.Name} is not within 0 and 256"
+                    + $" ({weight})..");
             case "shard" when proxy is { Index: < 0 }:
-                return int.TryParse(a, out int shard) && shard >= 0 ? server with { Shard = shard }
-                    : throw new ConfigurationException($"'shard' expects a number but got '{a}'.");
+                if (int.TryParse(a, out int shard) && shard >= 0)
+                {
+                    return server with { Shard = shard };
+                }
+
+                throw new ConfigurationException($"'shard' expects a number but got '{a}'.");
             case "shard":
                 context.Ignored(o, "it applies to peers only");
                 return server;
             case "guid":
                 return server with { Guid = a };
             case "hash-key":
-                return a is "id" or "addr" or "addr-port" ? server with { HashKey = a }
-                    : throw new ConfigurationException(
-                        $"'hash-key' expects 'id', 'addr' or 'addr-port' but got '{a}'.");
+                if (a is "id" or "addr" or "addr-port")
+                {
+                    return server with { HashKey = a };
+                }
+
+                throw new ConfigurationException($"'hash-key' expects 'id', 'addr' or 'addr-port' but got '{a}'.");
             case "log-bufsize":
-                return Units.Size(a) is > 0 and <= int.MaxValue and var size ? server with { LogBuffer = (int)size }
-                    : throw new ConfigurationException($"'log-bufsize' expects a size but got '{a}'.");
+                if (Units.Size(a) is > 0 and <= int.MaxValue and var size)
+                {
+                    return server with { LogBuffer = (int)size };
+                }
+
+                throw new ConfigurationException($"'log-bufsize' expects a size but got '{a}'.");
             case "pool-conn-name":
-                return SampleParser.Parse(a, Samples(context, proxy, o), out string error) is { } name
-                    ? server with { PoolName = name } : throw new ConfigurationException($"'{o}' : {error}.");
+                if (SampleParser.Parse(a, Samples(context, proxy, o), out string error) is not { } name)
+                {
+                    throw new ConfigurationException($"'{o}' : {error}.");
+                }
+
+                return server with { PoolName = name };
             case var _ when o.StartsWith("set-proxy-v2-tlv-fmt", StringComparison.Ordinal):
                 return WithProxyValue(Samples(context, proxy, o), server, o, a);
             case "proxy-v2-options":
@@ -254,7 +278,12 @@ internal static class ServerParser
                 int count = a.Length == 0 ? throw new ConfigurationException($"'{o}' expects an integer argument..")
                     : context.Number(a) is > 0 and var n ? n
                     : throw new ConfigurationException($"'{o}' has to be > 0..");
-                return o == "rise" ? server with { Rise = count } : server with { Fall = count };
+                if (o == "rise")
+                {
+                    return server with { Rise = count };
+                }
+
+                return server with { Fall = count };
             case "inter":
                 return server with { Inter = Delay(context, server, o, a) };
             case "fastinter":
@@ -275,19 +304,36 @@ internal static class ServerParser
             case "pool-max-conn" or "max-reuse":
                 int pool = a.Length == 0 ? throw new ConfigurationException($"'{o}' expects <value> as argument..")
                     : context.Number(a);
-                return o == "max-reuse" ? server with { MaxReuse = Math.Max(-1, pool) }
-                    : pool >= -1 ? server with { PoolMaxConn = pool }
-                    : throw new ConfigurationException("'pool-max-conn' must be >= -1.");
+                if (o == "max-reuse")
+                {
+                    return server with { MaxReuse = Math.Max(-1, pool) };
+                }
+
+                if (pool >= -1)
+                {
+                    return server with { PoolMaxConn = pool };
+                }
+
+                throw new ConfigurationException("'pool-max-conn' must be >= -1.");
             case "pool-low-conn":
-                return a.Length > 0 ? server with { PoolLowConn = context.Number(a) }
-                    : throw new ConfigurationException("'pool-low-conn' expects <value> as argument..");
+                if (a.Length <= 0)
+                {
+                    throw new ConfigurationException("'pool-low-conn' expects <value> as argument..");
+                }
+
+                return server with { PoolLowConn = context.Number(a) };
             case "pool-purge-delay":
-                return a.Length == 0
-                    ? throw new ConfigurationException("'pool-purge-delay' expects <value> as argument..")
-                    : context.Time(a, out int purge, out string wrong) == Units.TimeError.None
-                    ? server with { PoolPurgeDelay = purge }
-                    : throw new ConfigurationException(
-                        $"unexpected character '{wrong}' in argument to <pool-purge-delay>..");
+                if (a.Length == 0)
+                {
+                    throw new ConfigurationException("'pool-purge-delay' expects <value> as argument..");
+                }
+
+                if (context.Time(a, out int purge, out string wrong) == Units.TimeError.None)
+                {
+                    return server with { PoolPurgeDelay = purge };
+                }
+
+                throw new ConfigurationException($"unexpected character '{wrong}' in argument to <pool-purge-delay>..");
             case "port":
                 int port = a.Length == 0
                     ? throw new ConfigurationException("'port' expects a port number as argument..")
@@ -299,21 +345,40 @@ internal static class ServerParser
             case "resolvers":
                 return server with { Resolvers = a };
             case "resolve-prefer":
-                return a is "ipv4" or "ipv6" ? server with { ResolvePrefer = a }
-                    : throw new ConfigurationException("'resolve-prefer' expects either ipv4 or ipv6 as argument..");
+                if (a is "ipv4" or "ipv6")
+                {
+                    return server with { ResolvePrefer = a };
+                }
+
+                throw new ConfigurationException("'resolve-prefer' expects either ipv4 or ipv6 as argument..");
             case "init-addr":
                 return server with { InitAddr = InitAddr(a) };
             case "cookie":
-                return a.Length > 0 ? server with { Cookie = a }
-                    : throw new ConfigurationException("'cookie' expects <value> as argument..");
+                if (a.Length <= 0)
+                {
+                    throw new ConfigurationException("'cookie' expects <value> as argument..");
+                }
+
+                return server with { Cookie = a };
             case "redir":
-                return a.Length > 0 ? server with { Redirect = a }
-                    : throw new ConfigurationException("'redir' expects <prefix> as argument..");
+                if (a.Length <= 0)
+                {
+                    throw new ConfigurationException("'redir' expects <prefix> as argument..");
+                }
+
+                return server with { Redirect = a };
             case "tcp-ut":
-                return a.Length == 0 ? throw new ConfigurationException("'tcp-ut' : missing TCP User Timeout value.")
-                    : context.Time(a, out int patience, out _) == Units.TimeError.None
-                    ? server with { TcpUserTimeout = patience }
-                    : throw new ConfigurationException("'tcp-ut' : expects a positive delay in milliseconds.");
+                if (a.Length == 0)
+                {
+                    throw new ConfigurationException("'tcp-ut' : missing TCP User Timeout value.");
+                }
+
+                if (context.Time(a, out int patience, out _) == Units.TimeError.None)
+                {
+                    return server with { TcpUserTimeout = patience };
+                }
+
+                throw new ConfigurationException("'tcp-ut' : expects a positive delay in milliseconds.");
             case "namespace":
                 return a switch
                 {
@@ -337,19 +402,35 @@ internal static class ServerParser
             case "init-state":
                 return server with { InitialState = InitialStateOf(a) };
             case "ws":
-                return a is "auto" or "h1" or "h2" ? server with { WebSockets = a }
-                    : throw new ConfigurationException("'ws' has to be 'auto', 'h1' or 'h2'.");
+                if (a is "auto" or "h1" or "h2")
+                {
+                    return server with { WebSockets = a };
+                }
+
+                throw new ConfigurationException("'ws' has to be 'auto', 'h1' or 'h2'.");
             case "log-proto":
-                return a is "legacy" or "octet-count" ? server with { CountsOctets = a != "legacy" }
-                    : throw new ConfigurationException(
-                        $"'log-proto' expects one of 'legacy' or 'octet-count' but got '{a}'.");
+                if (a is "legacy" or "octet-count")
+                {
+                    return server with { CountsOctets = a != "legacy" };
+                }
+
+                throw new ConfigurationException(
+                    $"'log-proto' expects one of 'legacy' or 'octet-count' but got '{a}'.");
             case "on-marked-down":
-                return a == "shutdown-sessions" ? server with { OnMarkedDown = a }
-                    : throw new ConfigurationException($"'on-marked-down' expects 'shutdown-sessions' but got '{a}'.");
+                if (a != "shutdown-sessions")
+                {
+                    throw new ConfigurationException($"'on-marked-down' expects 'shutdown-sessions' but got '{a}'.");
+                }
+
+                return server with { OnMarkedDown = a };
             case "on-marked-up":
-                return a == "shutdown-backup-sessions" ? server with { OnMarkedUp = a }
-                    : throw new ConfigurationException(
+                if (a != "shutdown-backup-sessions")
+                {
+                    throw new ConfigurationException(
                         $"'on-marked-up' expects 'shutdown-backup-sessions' but got '{a}'.");
+                }
+
+                return server with { OnMarkedUp = a };
             default:
                 return server with { Id = Id(context, proxy!, a), ForcedId = true };
         }
@@ -415,10 +496,13 @@ internal static class ServerParser
             throw new ConfigurationException("'id' : custom id has to be > 0.");
         }
 
-        return proxy.Servers.Find(s => s.Id == id) is { } other
-            ? throw new ConfigurationException(
-                $"'id' : custom id {id} already used at {other.Place} ('server {other.Name}').")
-            : id;
+        if (proxy.Servers.Find(s => s.Id == id) is { } other)
+        {
+            throw new ConfigurationException(
+                $"'id' : custom id {id} already used at {other.Place} ('server {other.Name}').");
+        }
+
+        return id;
     }
 
     private static int Delay(LoadingContext context, ServerConfig server, string o, string a)
@@ -429,8 +513,12 @@ internal static class ServerParser
         }
 
         int ms = Time(context, server, o, "agent-inter", a, "timer overflow");
-        return ms > 0
-            ? ms : throw new ConfigurationException($"invalid value 0 for argument '{o}' of server {server.Name}..");
+        if (ms <= 0)
+        {
+            throw new ConfigurationException($"invalid value 0 for argument '{o}' of server {server.Name}..");
+        }
+
+        return ms;
     }
 
     private static int Time(

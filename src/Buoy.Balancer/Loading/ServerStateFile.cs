@@ -82,7 +82,16 @@ internal static class ServerStateFile
         }
 
         int At(int i) => i < c.Length ? Units.Atoi(c[i]) : 0;
-        IPAddress? AddressAt(int i) => i < c.Length && IPAddress.TryParse(c[i], out var a) ? a : null;
+        IPAddress? AddressAt(int i)
+        {
+            if (i < c.Length && IPAddress.TryParse(c[i], out var a))
+            {
+                return a;
+            }
+
+            return null;
+        }
+
         foreach (int i in (int[])[0, 2, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 18])
         {
             if (!long.TryParse(c[i], NumberStyles.None, CultureInfo.InvariantCulture, out long n) || n > int.MaxValue)
@@ -92,7 +101,12 @@ internal static class ServerStateFile
         }
 
         bool sound = At(5) <= 3 && At(7) <= 256 && At(8) <= 256 && At(18) <= 65535 && At(11) <= 4;
-        return !sound ? null : new SavedServer
+        if (!sound)
+        {
+            return null;
+        }
+
+        return new SavedServer
         {
             Backend = c[1], Name = c[3], Address = AddressAt(4), State = At(5), Admin = At(6), UserWeight = At(7),
             InitialWeight = At(8), Age = At(9), CheckStatus = At(10), CheckResult = At(11), CheckHealth = At(12),

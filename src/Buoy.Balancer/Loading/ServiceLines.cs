@@ -25,7 +25,8 @@ internal sealed class ServiceLines(LoadingContext context)
     public List<BindConfig> Bind(LineKind kind, string section, string text, IEnumerable<string> options, string head)
     {
         string[] words = ["bind", text, .. options];
-        var (isUdp, holder) = (kind == LineKind.Datagrams, NewOwner(section));
+        bool isUdp = kind == LineKind.Datagrams;
+        var holder = NewOwner(section);
         var binds = Named(() => text.Split(',', StringSplitOptions.RemoveEmptyEntries).DefaultIfEmpty("")
             .SelectMany(one => BindParser.Addresses(context, Blank, isUdp ? AsTcp(one) : one)
                 .Select(b => b.IsSocketPair || (isUdp && b.UnixPath is not null)
@@ -59,7 +60,12 @@ internal sealed class ServiceLines(LoadingContext context)
     {
         var line = Read(kind, Keywords.Bind, options, address ?? Blank,
             (bind, ref i) => BindParser.Option(context, bind, ref i, head));
-        return line.Level is "user" or "operator" or "admin" ? line : throw new ConfigurationException(
+        if (line.Level is "user" or "operator" or "admin")
+        {
+            return line;
+        }
+
+        throw new ConfigurationException(
             $"{head} : 'level' only supports 'user', 'operator', and 'admin' (got '{line.Level}')");
     }
 
@@ -137,7 +143,8 @@ internal sealed class ServiceLines(LoadingContext context)
     {
         for (int i = 1; i < context.Words.Count; i++)
         {
-            var (option, changed) = (context[i], line);
+            string option = context[i];
+            var changed = line;
             var status = known.GetValueOrDefault(option.Split('(')[0], KeywordStatus.Refused);
             bool applies = kind.Applies(option), isStrict = status == KeywordStatus.Refused
                 || (applies && (LineKind.IsTls(option) ? context.Words.Contains("ssl")
@@ -149,8 +156,16 @@ internal sealed class ServiceLines(LoadingContext context)
             }
 
             string? problem = context.Attempt(() => changed = parse(line, ref i));
-            i += problem is not null && context[i] == option && !known.ContainsKey(context[i + 1]) ? 1 : 0;
-            line = applies ? changed : line;
+            if (problem is not null && context[i] == option && !known.ContainsKey(context[i + 1]))
+            {
+                i++;
+            }
+
+            if (applies)
+            {
+                line = changed;
+            }
+
             if (!applies && status == KeywordStatus.Supported)
             {
                 problem = !kind.Refuses ? $"it does not apply to {kind.Name}"

@@ -130,7 +130,12 @@ internal static class SourceParser
                 throw new ConfigurationException($"'usesrc' expects hdr_ip(<name>[,<occurrence>]) but got '{a}'.");
             }
 
-            return occurrence == 0 ? source : source with { Use = UseSource.Header, Header = header };
+            if (occurrence == 0)
+            {
+                return source;
+            }
+
+            return source with { Use = UseSource.Header, Header = header };
         }
 
         try

@@ -130,7 +130,11 @@ internal static class StatsParser
             return (context[2] == "unless", "TRUE");
         }
 
-        return context.Words.Count == 4 && condition is "TRUE" or "FALSE" or "LOCALHOST"
-            ? (context[2] == "unless", condition) : null;
+        if (context.Words.Count == 4 && condition is "TRUE" or "FALSE" or "LOCALHOST")
+        {
+            return (context[2] == "unless", condition);
+        }
+
+        return null;
     }
 }

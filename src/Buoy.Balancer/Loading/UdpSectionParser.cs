@@ -28,12 +28,25 @@ internal sealed class UdpSectionParser(LoadingContext context, ProxyBuilder prox
     public static bool IsServerOption(string option) =>
         ServerOptions.Contains(option) || option.Split('-') is ["agent" or "check" or "resolve", _, ..];
 
-    public static string? Problem(ServerConfig server) =>
-        server.UnixPath is not null ? "a UDP server needs an IP address or a name." : Problem(server.Source);
+    public static string? Problem(ServerConfig server)
+    {
+        if (server.UnixPath is not null)
+        {
+            return "a UDP server needs an IP address or a name.";
+        }
 
-    private static string? Problem(SourceConfig? source) =>
-        source is null or { Port: 0, Use: UseSource.None, Interface: null } ? null
-        : "'source' takes only an address in a 'udp-lb' section.";
+        return Problem(server.Source);
+    }
+
+    private static string? Problem(SourceConfig? source)
+    {
+        if (source is null or { Port: 0, Use: UseSource.None, Interface: null })
+        {
+            return null;
+        }
+
+        return "'source' takes only an address in a 'udp-lb' section.";
+    }
 
     public void Parse()
     {
@@ -130,6 +143,9 @@ internal sealed class UdpSectionParser(LoadingContext context, ProxyBuilder prox
             context.AlertAt(proxy.Place, $"udp-lb '{proxy.Name}' : {error}");
         }
 
-        s.LogFormat = s is { LogFormat: LogFormatKind.None, Logs.Count: > 0 } ? LogFormatKind.Tcp : s.LogFormat;
+        if (s is { LogFormat: LogFormatKind.None, Logs.Count: > 0 })
+        {
+            s.LogFormat = LogFormatKind.Tcp;
+        }
     }
 }

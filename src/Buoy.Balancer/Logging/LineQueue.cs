@@ -54,6 +54,8 @@ internal sealed class LineQueue
             bounds[i] = _bounds[_first + i] - start;
         }
 
-        (_bytes, _bounds, _first) = (bytes, bounds, 0);
+        _bytes = bytes;
+        _bounds = bounds;
+        _first = 0;
     }
 }

@@ -35,8 +35,13 @@ public readonly unsafe struct LogAddress
     {
         SocketAddressBytes raw = default;
         uint length = (uint)sizeof(SocketAddressBytes);
-        return (remote ? Linux.DataSyscalls.getpeername(fd, &raw, &length)
-            : Linux.DataSyscalls.getsockname(fd, &raw, &length)) == 0 ? Of(raw) : null;
+        if ((remote ? Linux.DataSyscalls.getpeername(fd, &raw, &length)
+            : Linux.DataSyscalls.getsockname(fd, &raw, &length)) != 0)
+        {
+            return null;
+        }
+
+        return Of(raw);
     }
 
     /// <summary>Where a socket has tried to connect. Unlike getpeername, SO_PEERNAME needs no connection.</summary>
@@ -45,9 +50,13 @@ public readonly unsafe struct LogAddress
         const int PeerName = 28;
         SocketAddressBytes raw = default;
         uint length = (uint)sizeof(SocketAddressBytes);
-        return Linux.DataSyscalls.getsockname(fd, &raw, &length) == 0 && Of(raw) is not null
-            && Linux.DataSyscalls.getsockopt(fd, Linux.DataSyscalls.SOL_SOCKET, PeerName, &raw, &length) == 0
-            ? Of(raw) : null;
+        if (Linux.DataSyscalls.getsockname(fd, &raw, &length) == 0 && Of(raw) is not null
+            && Linux.DataSyscalls.getsockopt(fd, Linux.DataSyscalls.SOL_SOCKET, PeerName, &raw, &length) == 0)
+        {
+            return Of(raw);
+        }
+
+        return null;
     }
 
     /// <summary>Writes the address alone.</summary>

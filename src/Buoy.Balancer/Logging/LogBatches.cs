@@ -41,7 +41,11 @@ internal sealed class LogBatches(LogTarget[] targets)
     {
         var batch = _batches[target.Index] ??= new(target);
         var lines = batch.Lines;
-        batch.Since = lines.Count == 0 ? now : batch.Since;
+        if (lines.Count == 0)
+        {
+            batch.Since = now;
+        }
+
         lines.Add(line);
         if (!CountAndAskBusy(now) || lines.Count >= BatchLines || lines.Size >= target.BatchSize)
         {
@@ -72,7 +76,11 @@ internal sealed class LogBatches(LogTarget[] targets)
                 Send(batch, now);
             }
 
-            wait = batch.IsRefused ? 1 : wait;
+            if (batch.IsRefused)
+            {
+                wait = 1;
+            }
+
             if (batch.Lines.Count == 0)
             {
                 batch.IsPending = false;
@@ -107,7 +115,11 @@ internal sealed class LogBatches(LogTarget[] targets)
     {
         int before = batch.Lines.Count;
         batch.Target.Send(batch.Lines, now);
-        batch.Since = batch.Lines.Count < before ? now : batch.Since;
+        if (batch.Lines.Count < before)
+        {
+            batch.Since = now;
+        }
+
         if (now - batch.Since > LogTarget.DropAfterMs)
         {
             batch.Target.Drop(batch.Lines, batch.Lines.Count);
@@ -121,7 +133,9 @@ internal sealed class LogBatches(LogTarget[] targets)
         long window = now / WindowMs;
         if (window != _window)
         {
-            (_linesBefore, _lines, _window) = (window == _window + 1 ? _lines : 0, 0, window);
+            _linesBefore = window == _window + 1 ? _lines : 0;
+            _lines = 0;
+            _window = window;
         }
 
         return Math.Max(++_lines, _linesBefore) > BusyLines;

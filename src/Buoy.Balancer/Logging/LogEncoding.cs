@@ -60,12 +60,29 @@ internal static class LogEncoding
         var into = new LogText(new byte[(6 * name.Length) + 18]);
         Text(ref into, flags, ByteText.Bytes(name));
         string text = ByteText.Of(into.Written);
-        return (flags & LogFlags.Cbor) != 0 ? text : $"{(isFirst ? "" : ", ")}{text}: ";
+        if ((flags & LogFlags.Cbor) != 0)
+        {
+            return text;
+        }
+
+        return $"{(isFirst ? "" : ", ")}{text}: ";
     }
 
     /// <summary>What an object begins and ends with.</summary>
-    public static (string Open, string Close) Braces(LogFlags flags) => (flags & LogFlags.Cbor) == 0 ? ("{", "}")
-        : (flags & LogFlags.Binary) != 0 ? ("\xBF", "\xFF") : ("BF", "FF");
+    public static (string Open, string Close) Braces(LogFlags flags)
+    {
+        if ((flags & LogFlags.Cbor) == 0)
+        {
+            return ("{", "}");
+        }
+
+        if ((flags & LogFlags.Binary) != 0)
+        {
+            return ("\xBF", "\xFF");
+        }
+
+        return ("BF", "FF");
+    }
 
     private static void Literal(ref LogText into, LogFlags flags, scoped ReadOnlySpan<byte> json, byte cbor)
     {

@@ -42,8 +42,12 @@ internal sealed unsafe partial class LogFormat : IFormatString
             context.Added?.UsesRequestNumber = true;
         }
 
-        return error.Length > 0
-            ? null : new LogFormat(reader.Parts) { _samples = [.. samples], ForMessage = forMessage };
+        if (error.Length > 0)
+        {
+            return null;
+        }
+
+        return new LogFormat(reader.Parts) { _samples = [.. samples], ForMessage = forMessage };
 
         int Take(string expression, string rest, out string wrong)
         {
@@ -68,9 +72,15 @@ internal sealed unsafe partial class LogFormat : IFormatString
     }
 
     /// <summary>Converters may follow as words of their own.</summary>
-    private static List<string> Words(string expression) =>
-        expression.Contains('(', StringComparison.Ordinal) ? [expression]
-            : [.. expression.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
+    private static List<string> Words(string expression)
+    {
+        if (expression.Contains('(', StringComparison.Ordinal))
+        {
+            return [expression];
+        }
+
+        return [.. expression.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
+    }
 
     /// <summary>One sample in a log line.</summary>
     private void Logged(ref LogText into, SampleScope? scope, in Part p, LogFlags all)

@@ -172,8 +172,12 @@ internal sealed unsafe partial class LogFormat
             {
                 [_, "str"] => SampleType.Str, [_, "sint"] => SampleType.Sint, [_, "bool"] => SampleType.Bool, _ => null,
             });
-            return words.Length > 1 && _label.Type is null
-                ? $"unexpected output type '{words[1]}', expected str, sint or bool" : null;
+            if (words.Length > 1 && _label.Type is null)
+            {
+                return $"unexpected output type '{words[1]}', expected str, sint or bool";
+            }
+
+            return null;
         }
 
         private void Flush()
@@ -227,13 +231,25 @@ internal sealed unsafe partial class LogFormat
                 c = text[_at];
 
                 // Only %o can set it (manual 8.2.6).
-                flags = c == 'o' ? flags : (flags & ~LogFlags.Binary) | (_all & LogFlags.Binary);
+                if (c != 'o')
+                {
+                    flags = (flags & ~LogFlags.Binary) | (_all & LogFlags.Binary);
+                }
             }
 
-            return c == '[' ? Sample(flags) : char.IsAsciiLetter(c) ? Variable(flags)
-                : $"unexpected variable name near '{c}' at position {_at - start + start} line : '{text}'. Maybe you "
-                    + "want to write "
-                    + "a single '%', use the syntax '%%'";
+            if (c == '[')
+            {
+                return Sample(flags);
+            }
+
+            if (char.IsAsciiLetter(c))
+            {
+                return Variable(flags);
+            }
+
+            return $"unexpected variable name near '{c}' at position {_at - start + start} line : '{text}'. Maybe you "
+                + "want to write "
+                + "a single '%', use the syntax '%%'";
         }
 
         private string? Variable(LogFlags flags)
@@ -294,7 +310,10 @@ internal sealed unsafe partial class LogFormat
                 char c = text[at];
                 if (quote != '\0')
                 {
-                    quote = c == quote ? '\0' : quote;
+                    if (c == quote)
+                    {
+                        quote = '\0';
+                    }
                 }
                 else if (c == '\\' && depth > 0)
                 {

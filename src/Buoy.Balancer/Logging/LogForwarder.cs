@@ -197,7 +197,9 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
     /// </summary>
     internal static bool Next(ReadOnlySpan<byte> data, out int start, out int length, out int next, bool lines = false)
     {
-        (start, length, next) = (0, 0, 0);
+        start = 0;
+        length = 0;
+        next = 0;
         if (data.IsEmpty)
         {
             return false;
@@ -224,7 +226,9 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
             return true;
         }
 
-        (start, length, next) = (space + 1, count, space + 1 + count);
+        start = space + 1;
+        length = count;
+        next = space + 1 + count;
         return data.Length >= next;
     }
 }

@@ -100,8 +100,17 @@ internal static class LogParser
     private static int Level(string text, string what, int absent)
     {
         int level = Array.IndexOf(Levels, text);
-        return text.Length == 0 ? absent : level >= 0
-            ? level : throw new ConfigurationException($"unknown {what} '{text}'");
+        if (text.Length == 0)
+        {
+            return absent;
+        }
+
+        if (level >= 0)
+        {
+            return level;
+        }
+
+        throw new ConfigurationException($"unknown {what} '{text}'");
     }
 
     private static string Address(ParseContext context, string text)
@@ -141,6 +150,13 @@ internal static class LogParser
     public static bool IsFormat(string text) =>
         text is "local" or "rfc3164" or "rfc5424" or "priority" or "short" or "timed" or "iso" or "raw";
 
-    private static string Bracketed(ParsedAddress a) =>
-        a.Address!.ToString() is var s && s.Contains(':') ? $"[{s}]" : s;
+    private static string Bracketed(ParsedAddress a)
+    {
+        if (a.Address!.ToString() is var s && s.Contains(':'))
+        {
+            return $"[{s}]";
+        }
+
+        return s;
+    }
 }

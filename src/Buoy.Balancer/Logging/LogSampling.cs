@@ -52,8 +52,13 @@ public sealed record LogSampling(IReadOnlyList<(int Low, int High)> Ranges, int 
             }
         }
 
-        return size >= list[^1].High ? new LogSampling(list, (int)size) : throw new ConfigurationException(
-            $"sample size {size} should be greater or equal to {list[^1].High} the maximum of the high ranges limits");
+        if (size < list[^1].High)
+        {
+            throw new ConfigurationException(
+                $"sample size {size} should be greater or equal to {list[^1].High} the maximum of the high ranges limits");
+        }
+
+        return new LogSampling(list, (int)size);
     }
 
     /// <summary>Is message number <paramref name="n"/>, counted from 0, one of the sample?</summary>
@@ -72,6 +77,13 @@ public sealed record LogSampling(IReadOnlyList<(int Low, int High)> Ranges, int 
         return false;
     }
 
-    private static int Number(string text) =>
-        Units.Atol(text, out string rest) is > 0 and <= int.MaxValue and var n && rest.Length == 0 ? (int)n : 0;
+    private static int Number(string text)
+    {
+        if (Units.Atol(text, out string rest) is > 0 and <= int.MaxValue and var n && rest.Length == 0)
+        {
+            return (int)n;
+        }
+
+        return 0;
+    }
 }

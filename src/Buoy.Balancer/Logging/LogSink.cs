@@ -61,25 +61,39 @@ public sealed class LogSink : ILogSink, IDisposable
                 return hidden;
             }
 
-            return address.StartsWith("ring@", StringComparison.Ordinal)
-                ? _rings.GetValueOrDefault(address[5..])
-                : _hidden.GetValueOrDefault(address);
+            if (address.StartsWith("ring@", StringComparison.Ordinal))
+            {
+                return _rings.GetValueOrDefault(address[5..]);
+            }
+
+            return _hidden.GetValueOrDefault(address);
         }
 
-        LogDescriptor? Descriptor(string address) => LogTarget.DescriptorOf(address) is not (>= 0 and var fd) ? null
-            : _descriptors.GetValueOrDefault(fd) ?? (_descriptors[fd] = new(fd));
+        LogDescriptor? Descriptor(string address)
+        {
+            if (LogTarget.DescriptorOf(address) is not (>= 0 and var fd))
+            {
+                return null;
+            }
+
+            return _descriptors.GetValueOrDefault(fd) ?? (_descriptors[fd] = new(fd));
+        }
 
         LogTarget[] Of(IEnumerable<LogTargetConfig> lines) => [.. lines.Select(l => One(l, null))];
 
         LogTarget One(LogTargetConfig l, Func<IPEndPoint?>? locate)
         {
             var key = l with { Place = default };
-            return known.TryGetValue(key, out var t) ? t
-                : known[key] = new LogTarget(l, identity, Ring(l.Address), Descriptor(l.Address))
-                {
-                    Balanced = l.Backend is { } name ? Members(l, backends!(name)) : null,
-                    Index = known.Count, Locate = locate,
-                };
+            if (known.TryGetValue(key, out var t))
+            {
+                return t;
+            }
+
+            return known[key] = new LogTarget(l, identity, Ring(l.Address), Descriptor(l.Address))
+            {
+                Balanced = l.Backend is { } name ? Members(l, backends!(name)) : null,
+                Index = known.Count, Locate = locate,
+            };
         }
 
         (ILogBackend, LogTarget[]) Members(LogTargetConfig l, ILogBackend backend)

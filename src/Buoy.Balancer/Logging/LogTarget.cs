@@ -112,7 +112,11 @@ internal sealed class LogTarget(
             return buffer[..length].TrimEnd((byte)'\n');
         }
 
-        length = config.Length > 1 ? Math.Min(length, config.Length - 1) : length;
+        if (config.Length > 1)
+        {
+            length = Math.Min(length, config.Length - 1);
+        }
+
         buffer[length] = (byte)'\n';
         return buffer[..(length + 1)];
     }
@@ -137,8 +141,16 @@ internal sealed class LogTarget(
             int sent = SendSome(lines);
 
             // An ICMP error for an earlier datagram says nothing about this one: once more on the same socket.
-            sent = sent == -ControlSocket.EConnRefused && !IsUnix ? SendSome(lines) : sent;
-            sent = sent is < 0 and not -ControlSocket.EAgain && Reconnect(now) ? SendSome(lines) : sent;
+            if (sent == -ControlSocket.EConnRefused && !IsUnix)
+            {
+                sent = SendSome(lines);
+            }
+
+            if (sent is < 0 and not -ControlSocket.EAgain && Reconnect(now))
+            {
+                sent = SendSome(lines);
+            }
+
             if (sent == -ControlSocket.EAgain)
             {
                 return;
@@ -176,8 +188,15 @@ internal sealed class LogTarget(
     private bool IsUnix =>
         config.Address.StartsWith('/') || config.Address.StartsWith("unix@", StringComparison.Ordinal);
 
-    private int SendSome(LineQueue lines) =>
-        _fd < 0 ? -ControlSocket.ENotConn : Datagrams.Send(_fd, lines.Buffer, lines.Bounds);
+    private int SendSome(LineQueue lines)
+    {
+        if (_fd < 0)
+        {
+            return -ControlSocket.ENotConn;
+        }
+
+        return Datagrams.Send(_fd, lines.Buffer, lines.Bounds);
+    }
 
     private bool Reconnect(long now)
     {
@@ -197,7 +216,11 @@ internal sealed class LogTarget(
             : to is not null ? ControlSocket.ConnectUdp(to) : -1;
         lock (_connecting)
         {
-            _located = fd < 0 ? _located : to;
+            if (fd >= 0)
+            {
+                _located = to;
+            }
+
             if (_fd < 0)
             {
                 _fd = fd;
@@ -282,7 +305,10 @@ internal sealed class LogTarget(
         string a = address;
         foreach (string p in (string[])["udp@", "ipv4@", "ipv6@"])
         {
-            a = a.StartsWith(p, StringComparison.Ordinal) ? a[p.Length..] : a;
+            if (a.StartsWith(p, StringComparison.Ordinal))
+            {
+                a = a[p.Length..];
+            }
         }
 
         int colon = a.LastIndexOf(':');
@@ -291,8 +317,12 @@ internal sealed class LogTarget(
             return new IPEndPoint(alone, 514);
         }
 
-        return colon > 0 && IPAddress.TryParse(a.AsSpan(0, colon), out var ip)
-            && ushort.TryParse(a.AsSpan(colon + 1), out ushort port)
-            ? new IPEndPoint(ip, port) : null;
+        if (colon > 0 && IPAddress.TryParse(a.AsSpan(0, colon), out var ip)
+            && ushort.TryParse(a.AsSpan(colon + 1), out ushort port))
+        {
+            return new IPEndPoint(ip, port);
+        }
+
+        return null;
     }
 }

@@ -116,7 +116,10 @@ internal sealed class LogWriter(
                 isMade = true;
                 number = route.IsNumbered ? Interlocked.Increment(ref route.Lines) - 1 : 0;
                 text = Format(SessionLine.Of(route.Section!), log, number, Text);
-                data = route.Section!.Formats?.Structured is { } format ? Format(format, log, number, Data) : data;
+                if (route.Section!.Formats?.Structured is { } format)
+                {
+                    data = Format(format, log, number, Data);
+                }
             }
 
             var body = own?.Format is null ? text : Format(own.Format, log, number, OwnText);
@@ -142,7 +145,10 @@ internal sealed class LogWriter(
         if (!isFlushed && !batches.IsEmpty)
         {
             bool waits = now >= _waitsAgainAt;
-            _waitsAgainAt = !batches.Drain(waits ? now + WaitMs : 0) && waits ? now + PauseMs : _waitsAgainAt;
+            if (!batches.Drain(waits ? now + WaitMs : 0) && waits)
+            {
+                _waitsAgainAt = now + PauseMs;
+            }
         }
     }
 

@@ -37,7 +37,8 @@ internal sealed class RingFile : IDisposable
 
         // An empty file is not rotated, so after a reload two processes would write to it.
         _file.SetLength(size);
-        (_handle, _size) = (_file.SafeFileHandle, size);
+        _handle = _file.SafeFileHandle;
+        _size = size;
     }
 
     public void Add(ReadOnlySpan<byte> line) => _lines.Append(line).Append("\n"u8);

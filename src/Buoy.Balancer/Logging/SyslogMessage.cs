@@ -24,7 +24,8 @@ internal sealed record SyslogMessage(
         if (text.StartsWith('<') && close is > 1 and < 5
             && int.TryParse(text.AsSpan(1, close - 1), NumberStyles.None, CultureInfo.InvariantCulture, out int p))
         {
-            (priority, text) = (p, text[(close + 1)..]);
+            priority = p;
+            text = text[(close + 1)..];
         }
 
         if (priority >= 0 && text.StartsWith("1 ", StringComparison.Ordinal))
@@ -32,8 +33,12 @@ internal sealed record SyslogMessage(
             return Structured(priority, text[2..]);
         }
 
-        return priority >= 0 && Bsd(priority, text) is { } bsd ? bsd
-            : new SyslogMessage(priority, false, null, null, null, null, null, null, text);
+        if (priority >= 0 && Bsd(priority, text) is { } bsd)
+        {
+            return bsd;
+        }
+
+        return new SyslogMessage(priority, false, null, null, null, null, null, null, text);
     }
 
     private static SyslogMessage Structured(int priority, string text)
@@ -66,7 +71,11 @@ internal sealed record SyslogMessage(
             char c = text[i];
             if (quoted)
             {
-                i += c == '\\' ? 1 : 0;
+                if (c == '\\')
+                {
+                    i++;
+                }
+
                 quoted = c != '"';
             }
             else if (c == '"' && depth > 0)
@@ -118,7 +127,8 @@ internal sealed record SyslogMessage(
         int open = tag.IndexOf('[');
         if (open >= 0 && tag.EndsWith(']'))
         {
-            (pid, tag) = (tag[(open + 1)..^1], tag[..open]);
+            pid = tag[(open + 1)..^1];
+            tag = tag[..open];
         }
 
         return new SyslogMessage(priority, false, time, host, tag, pid, null, null, rest[(end + 2)..]);
@@ -158,18 +168,28 @@ internal sealed record SyslogMessage(
         string.Create(CultureInfo.InvariantCulture, $"{at:MMM} {at.Day,2} {at:HH:mm:ss}");
 
     /// <summary>The year is now's, the zone unknown.</summary>
-    private static string FromBsd(string time, DateTimeOffset now) =>
-        DateTime.TryParseExact(
-            time, ["MMM  d HH:mm:ss", "MMM dd HH:mm:ss"], CultureInfo.InvariantCulture, DateTimeStyles.None, out var at)
-            ? string.Create(CultureInfo.InvariantCulture, $"{now.Year:D4}-{at:MM-dd}T{at:HH:mm:ss}-00:00")
-            : IsoText(now);
+    private static string FromBsd(string time, DateTimeOffset now)
+    {
+        if (DateTime.TryParseExact(
+            time, ["MMM  d HH:mm:ss", "MMM dd HH:mm:ss"], CultureInfo.InvariantCulture, DateTimeStyles.None,
+            out var at))
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"{now.Year:D4}-{at:MM-dd}T{at:HH:mm:ss}-00:00");
+        }
+
+        return IsoText(now);
+    }
 
     /// <summary>The time as written, whatever its zone.</summary>
     private static string? FromIso(string time)
     {
         const int Seconds = 19;
-        return time.Length >= Seconds && DateTime.TryParseExact(
-            time[..Seconds], "yyyy-MM-ddTHH:mm:ss", CultureInfo.InvariantCulture, DateTimeStyles.None, out var at)
-            ? string.Create(CultureInfo.InvariantCulture, $"{at:MMM} {at.Day,2} {at:HH:mm:ss}") : null;
+        if (time.Length >= Seconds && DateTime.TryParseExact(
+            time[..Seconds], "yyyy-MM-ddTHH:mm:ss", CultureInfo.InvariantCulture, DateTimeStyles.None, out var at))
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"{at:MMM} {at.Day,2} {at:HH:mm:ss}");
+        }
+
+        return null;
     }
 }

@@ -107,7 +107,8 @@ internal sealed class MailService(
                 return;
             }
 
-            (_message, _step) = (message, 0);
+            _message = message;
+            _step = 0;
             _fd = ControlSocket.ConnectTcp(address);
             if (_fd < 0)
             {

@@ -47,7 +47,13 @@ internal sealed class BuoyMetrics(ControlPlane plane) : IMetricSource
     }
 
     /// <summary>proc_pid_statm(5), which a chroot hides from the runtime.</summary>
-    private static double ResidentPages() =>
-        ProcSelf.Read("statm")?.Split(' ') is [_, var resident, ..]
-            ? double.Parse(resident, CultureInfo.InvariantCulture) : double.NaN;
+    private static double ResidentPages()
+    {
+        if (ProcSelf.Read("statm")?.Split(' ') is [_, var resident, ..])
+        {
+            return double.Parse(resident, CultureInfo.InvariantCulture);
+        }
+
+        return double.NaN;
+    }
 }

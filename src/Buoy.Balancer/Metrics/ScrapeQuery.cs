@@ -37,7 +37,12 @@ internal sealed class ScrapeQuery
     {
         var query = new ScrapeQuery();
         string parameters = target.Split('?', 2) is [_, var rest] ? rest : "";
-        return parameters.Split('&', StringSplitOptions.RemoveEmptyEntries).All(query.Take) ? query : null;
+        if (!parameters.Split('&', StringSplitOptions.RemoveEmptyEntries).All(query.Take))
+        {
+            return null;
+        }
+
+        return query;
     }
 
     public bool Wants(string metric) => _named.GetValueOrDefault(metric, !_wantsOnlyNamed);

@@ -16,11 +16,29 @@ internal sealed class OcspUpdateSettings(IReadOnlyDictionary<string, string> kep
     /// <inheritdoc cref="MinDelay"/>
     public int MaxDelay => Seconds("maxdelay", 3600);
 
-    public Uri? Proxy => kept.TryGetValue("ocsp-update.httpproxy", out string? address) ? ProxyAt(address) : null;
+    public Uri? Proxy
+    {
+        get
+        {
+            if (!kept.TryGetValue("ocsp-update.httpproxy", out string? address))
+            {
+                return null;
+            }
+
+            return ProxyAt(address);
+        }
+    }
 
     /// <summary>Null where it is not <c>host[:port]</c>.</summary>
-    public static Uri? ProxyAt(string address) =>
-        !address.Contains('/') && Uri.TryCreate($"http://{address}", UriKind.Absolute, out var url) ? url : null;
+    public static Uri? ProxyAt(string address)
+    {
+        if (!address.Contains('/') && Uri.TryCreate($"http://{address}", UriKind.Absolute, out var url))
+        {
+            return url;
+        }
+
+        return null;
+    }
 
     /// <summary>A status is renewed with half of its time left, so that there is room for failures.</summary>
     public TimeSpan Delay(TimeSpan left) => TimeSpan.FromSeconds(Math.Clamp(left.TotalSeconds / 2, MinDelay, MaxDelay));
@@ -29,6 +47,14 @@ internal sealed class OcspUpdateSettings(IReadOnlyDictionary<string, string> kep
     public TimeSpan Retry(int failures) =>
         TimeSpan.FromSeconds(Math.Min(MaxDelay, Math.Min(60, MinDelay) * Math.Pow(2, failures - 1)));
 
-    private int Seconds(string name, int usual) => (kept.GetValueOrDefault($"ocsp-update.{name}")
-        ?? kept.GetValueOrDefault($"tune.ssl.ocsp-update.{name}")) is { } text ? Units.Atoi(text) : usual;
+    private int Seconds(string name, int usual)
+    {
+        if ((kept.GetValueOrDefault($"ocsp-update.{name}")
+            ?? kept.GetValueOrDefault($"tune.ssl.ocsp-update.{name}")) is { } text)
+        {
+            return Units.Atoi(text);
+        }
+
+        return usual;
+    }
 }

@@ -42,9 +42,20 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
         && _store.Certificates.Count > 0;
 
     /// <summary>The certificates that are looked after, as the store has them now.</summary>
-    public IEnumerable<OcspUpdateState> All => !IsOn ? [] : _store.Certificates.Keys
-        .Where(path => _store.UpdatesStatus.GetValueOrDefault(path, _settings.IsUsual))
-        .Select(Of).Where(static u => u.Query is not null);
+    public IEnumerable<OcspUpdateState> All
+    {
+        get
+        {
+            if (!IsOn)
+            {
+                return [];
+            }
+
+            return _store.Certificates.Keys
+                .Where(path => _store.UpdatesStatus.GetValueOrDefault(path, _settings.IsUsual))
+                .Select(Of).Where(static u => u.Query is not null);
+        }
+    }
 
     /// <summary>Asks for what is due; to be called again and again.</summary>
     public void Poll()
@@ -110,7 +121,8 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
     {
         if (_open.Add(update))
         {
-            var (http, request) = (client.Through(_settings.Proxy), Request(update.Query!));
+            var http = client.Through(_settings.Proxy);
+            var request = Request(update.Query!);
             client.Run(() => Fetch(http, request), fetched => End(update, fetched));
         }
     }
@@ -120,7 +132,12 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
     {
         byte[] der = query.Write();
         string url = $"{query.Url.AbsoluteUri.TrimEnd('/')}/{Uri.EscapeDataString(Convert.ToBase64String(der))}";
-        return url.Length <= 255 ? new(HttpMethod.Get, url) : new(HttpMethod.Post, query.Url)
+        if (url.Length <= 255)
+        {
+            return new(HttpMethod.Get, url);
+        }
+
+        return new(HttpMethod.Post, query.Url)
         {
             Content = new ByteArrayContent(der) { Headers = { ContentType = new("application/ocsp-request") } },
         };
@@ -131,9 +148,17 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
     {
         using var response = await http.SendAsync(request);
         string? type = response.Content.Headers.ContentType?.MediaType;
-        return response.StatusCode != HttpStatusCode.OK ? throw new IOException($"status {(int)response.StatusCode}")
-            : "application/ocsp-response".Equals(type, StringComparison.OrdinalIgnoreCase)
-            ? await response.Content.ReadAsByteArrayAsync() : null;
+        if (response.StatusCode != HttpStatusCode.OK)
+        {
+            throw new IOException($"status {(int)response.StatusCode}");
+        }
+
+        if ("application/ocsp-response".Equals(type, StringComparison.OrdinalIgnoreCase))
+        {
+            return await response.Content.ReadAsByteArrayAsync();
+        }
+
+        return null;
     }
 
     private void End(OcspUpdateState update, Task<byte[]?> fetched)
@@ -147,7 +172,8 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
             : (1, "Update successful");
         if (code == 1)
         {
-            (update.Last, update.FailuresInARow) = (now, 0);
+            update.Last = now;
+            update.FailuresInARow = 0;
             update.Successes++;
             update.Next = now + _settings.Delay(update.Certificate.Status!.Until - now);
         }

@@ -91,8 +91,15 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
     }
 
     /// <summary>Why a request got no response. A task that timed out has no exception.</summary>
-    public static string Problem(Exception? e) => e is null or OperationCanceledException
-        ? $"no response within {TimeoutSeconds} s" : e.GetBaseException().Message.TrimEnd('.');
+    public static string Problem(Exception? e)
+    {
+        if (e is null or OperationCanceledException)
+        {
+            return $"no response within {TimeoutSeconds} s";
+        }
+
+        return e.GetBaseException().Message.TrimEnd('.');
+    }
 
     /// <inheritdoc/>
     public void Dispose()

@@ -414,7 +414,12 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
 
         // Both have called each other: one call is enough.
         bool theirs = name == section.Config.Local || string.CompareOrdinal(name, section.Config.Local) < 0;
-        return link.Peer.Link is { Ours: true } && !theirs ? "300" : "200";
+        if (link.Peer.Link is { Ours: true } && !theirs)
+        {
+            return "300";
+        }
+
+        return "200";
     }
 
     private void Begin(Link link)
@@ -471,7 +476,11 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
             return;
         }
 
-        link.LastOut = link.Out.Count < waiting ? EventLoop.Now : link.LastOut;
+        if (link.Out.Count < waiting)
+        {
+            link.LastOut = EventLoop.Now;
+        }
+
         loop.Modify(link.Stream.Fd, link.Stream.Interest(link.Out.Count > 0 || link.Session is { IsTeaching: true }));
     }
 

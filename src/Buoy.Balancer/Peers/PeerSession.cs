@@ -114,7 +114,11 @@ internal sealed class PeerSession
                 Push(walk.Table, e, now, timed: end is not null);
             }
         }, () => Out.Count < SliceBytes);
-        _lesson = walk.IsOver ? null : _lesson;
+        if (walk.IsOver)
+        {
+            _lesson = null;
+        }
+
         if (walk.IsOver && end is { } word)
         {
             SendControl(word);

@@ -235,7 +235,8 @@ internal sealed class PeerTable(StickTable table, string name, int id)
     {
         public void Visit(StickEntry e, StickLayout layout, long now)
         {
-            var (id, name) = (e.ServerId, e.ServerKey);
+            int id = e.ServerId;
+            string? name = e.ServerKey;
             Span<long> own = stackalloc long[e.Data.Length];
             e.Data.CopyTo(own);
             Update.Visit(e, layout, now);

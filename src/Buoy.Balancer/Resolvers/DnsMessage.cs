@@ -93,13 +93,24 @@ public static class DnsMessage
         }
 
         m.AddRange([0, 0, (byte)type, 0, 1]);
-        return payloadSize == 0 ? [.. m]
-            : [.. m, 0, 0, 41, (byte)(payloadSize >> 8), (byte)payloadSize, 0, 0, 0, 0, 0, 0];
+        if (payloadSize == 0)
+        {
+            return [.. m];
+        }
+
+        return [.. m, 0, 0, 41, (byte)(payloadSize >> 8), (byte)payloadSize, 0, 0, 0, 0, 0, 0];
     }
 
     /// <summary>The id of a message, null when it is too short to have one.</summary>
-    public static ushort? Id(ReadOnlySpan<byte> message) =>
-        message.Length < 12 ? null : BinaryPrimitives.ReadUInt16BigEndian(message);
+    public static ushort? Id(ReadOnlySpan<byte> message)
+    {
+        if (message.Length < 12)
+        {
+            return null;
+        }
+
+        return BinaryPrimitives.ReadUInt16BigEndian(message);
+    }
 
     /// <summary>
     /// Does a server say that it does not understand the question? So do those that do not know EDNS (RFC 6891 7).
@@ -134,11 +145,20 @@ public static class DnsMessage
         at += 4;
         if ((m[2] & 2) != 0)
         {
-            return type != DnsType.Srv || rcode != 0 ? Failed(DnsOutcome.Truncated)
-                : ReadRecords(m, at, answers, name, type) with { Outcome = DnsOutcome.Truncated };
+            if (type != DnsType.Srv || rcode != 0)
+            {
+                return Failed(DnsOutcome.Truncated);
+            }
+
+            return ReadRecords(m, at, answers, name, type) with { Outcome = DnsOutcome.Truncated };
         }
 
-        return rcode != 0 ? Failed(OfCode(rcode)) : ReadRecords(m, at, answers, name, type);
+        if (rcode != 0)
+        {
+            return Failed(OfCode(rcode));
+        }
+
+        return ReadRecords(m, at, answers, name, type);
     }
 
     private static DnsAnswer ReadRecords(ReadOnlySpan<byte> m, int at, int count, string name, DnsType type)

@@ -115,7 +115,11 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         {
             _triesLeft = Math.Max(1, section.ResolveRetries);
             _bothAsked = IsService || section.Family is not null;
-            _failingSince = Status is ResolutionStatus.None or ResolutionStatus.Valid ? now : _failingSince;
+            if (Status is ResolutionStatus.None or ResolutionStatus.Valid)
+            {
+                _failingSince = now;
+            }
+
             return Ask(Preferred, now);
         }
 
@@ -145,8 +149,17 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         }
 
         _failure = Of(_failed[nameServer] = answer.Outcome);
-        return _failed.Count < section.NameServers.Count ? ResolutionEffect.None
-            : MayAskOther(now) ? AskOther(now) : End(_failure, now);
+        if (_failed.Count < section.NameServers.Count)
+        {
+            return ResolutionEffect.None;
+        }
+
+        if (MayAskOther(now))
+        {
+            return AskOther(now);
+        }
+
+        return End(_failure, now);
     }
 
     /// <summary>A family that is in use is left when all nameservers deny it, or after the hold time.</summary>
@@ -225,9 +238,20 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         return ResolutionEffect.Ended;
     }
 
-    private static DnsType First(ResolversConfig section, string name, bool preferIpv4) =>
-        name.StartsWith('_') ? DnsType.Srv
-        : (section.Family is { } only ? only == AddressFamily.InterNetwork : preferIpv4) ? DnsType.A : DnsType.Aaaa;
+    private static DnsType First(ResolversConfig section, string name, bool preferIpv4)
+    {
+        if (name.StartsWith('_'))
+        {
+            return DnsType.Srv;
+        }
+
+        if (section.Family is { } only ? only == AddressFamily.InterNetwork : preferIpv4)
+        {
+            return DnsType.A;
+        }
+
+        return DnsType.Aaaa;
+    }
 
     private static ResolutionStatus Of(DnsOutcome outcome) => outcome switch
     {

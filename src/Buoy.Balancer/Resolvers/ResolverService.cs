@@ -281,7 +281,11 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         e.Timer = loop.Schedule(r.Deadline - EventLoop.Now, () => OnDeadline(s, e));
         if (effect == ResolutionEffect.Ended)
         {
-            Failed += r.Status == ResolutionStatus.Valid ? 0 : 1;
+            if (r.Status != ResolutionStatus.Valid)
+            {
+                Failed++;
+            }
+
             s.Begun.Remove(e);
             ended(r);
             return;
@@ -362,7 +366,11 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
     /// </summary>
     private void OnClosed(NameServer n, bool failed)
     {
-        n.Counters.SendErrors += failed ? 1 : 0;
+        if (failed)
+        {
+            n.Counters.SendErrors++;
+        }
+
         var open = n.Truncated.ToList();
         n.Truncated.Clear();
         foreach (var (id, part) in open)

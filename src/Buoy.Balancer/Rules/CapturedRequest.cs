@@ -28,7 +28,10 @@ internal sealed class CapturedRequest
     /// <param name="major">2 = the client speaks HTTP/2.</param>
     public void Keep(HttpMessage m, int major)
     {
-        (_method, _uri, Minor, Present) = (m.MethodLength, m.UriLength, m.Minor, true);
+        _method = m.MethodLength;
+        _uri = m.UriLength;
+        Minor = m.Minor;
+        Present = true;
         m.WriteRequestLine(major, _text);
     }
 

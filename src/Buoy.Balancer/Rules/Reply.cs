@@ -195,8 +195,23 @@ internal sealed unsafe class Reply
             || m.Add(ContentTypeName.Data, ContentTypeName.Length, ContentType.Data, ContentType.Length);
     }
 
-    private static KnownField Known(ReadOnlySpan<byte> name) =>
-        name.SequenceEqual("content-length"u8) ? KnownField.ContentLength
-            : name.SequenceEqual("transfer-encoding"u8) ? KnownField.TransferEncoding
-            : name.SequenceEqual("connection"u8) ? KnownField.Connection : KnownField.Other;
+    private static KnownField Known(ReadOnlySpan<byte> name)
+    {
+        if (name.SequenceEqual("content-length"u8))
+        {
+            return KnownField.ContentLength;
+        }
+
+        if (name.SequenceEqual("transfer-encoding"u8))
+        {
+            return KnownField.TransferEncoding;
+        }
+
+        if (name.SequenceEqual("connection"u8))
+        {
+            return KnownField.Connection;
+        }
+
+        return KnownField.Other;
+    }
 }

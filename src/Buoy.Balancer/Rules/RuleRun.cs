@@ -88,7 +88,8 @@ internal sealed unsafe class RuleRun : IDisposable
     /// <summary>Parks the stream, for at most that many ms. The action returns the result.</summary>
     public RuleResult Wait(IPendingAction pending, long ms)
     {
-        (Stream.Pending, Stream.WaitUntil) = (pending, Scope.Now + ms);
+        Stream.Pending = pending;
+        Stream.WaitUntil = Scope.Now + ms;
         return RuleResult.Wait;
     }
 
@@ -103,9 +104,14 @@ internal sealed unsafe class RuleRun : IDisposable
     /// <param name="inspectDelay">How long its conditions may wait for bytes, ms.</param>
     public RuleResult Continue(RuleList rules, int inspectDelay)
     {
-        var (st, result) = (Stream, RuleResult.Continue);
+        var st = Stream;
+        var result = RuleResult.Continue;
         ref var at = ref st.Cursor;
-        at.InspectUntil = at.InspectUntil > 0 ? at.InspectUntil : Scope.Now + inspectDelay;
+        if (at.InspectUntil <= 0)
+        {
+            at.InspectUntil = Scope.Now + inspectDelay;
+        }
+
         Scope.Final = NothingMore || Scope.Now >= at.InspectUntil;
         if (st.Pending is { } pending)
         {
@@ -118,10 +124,15 @@ internal sealed unsafe class RuleRun : IDisposable
             Record(rules[at.Index++], result);
         }
 
-        result = result == RuleResult.Continue ? Run(rules, ref at.Index, ref at.Restart) : result;
+        if (result == RuleResult.Continue)
+        {
+            result = Run(rules, ref at.Index, ref at.Restart);
+        }
+
         if (result != RuleResult.Wait)
         {
-            (at, st.WaitUntil) = (default, 0);
+            at = default;
+            st.WaitUntil = 0;
         }
         else if (st.Pending is null)
         {
@@ -157,7 +168,11 @@ internal sealed unsafe class RuleRun : IDisposable
                 continue;
             }
 
-            restart = rule.Action.RunsOnce ? index + 1 : restart;
+            if (rule.Action.RunsOnce)
+            {
+                restart = index + 1;
+            }
+
             var mark = Scope.Temporary.Mark;
             var result = Checked(rule.Action.Run(this));
             if (!rule.Action.KeepsMemory)
@@ -216,7 +231,11 @@ internal sealed unsafe class RuleRun : IDisposable
     public ReadOnlySpan<char> FormatName(IFormatString format)
     {
         var text = FormatOnce(format);
-        _name = _name.Length < text.Length ? new char[2 * text.Length] : _name;
+        if (_name.Length < text.Length)
+        {
+            _name = new char[2 * text.Length];
+        }
+
         return _name.AsSpan(0, System.Text.Encoding.Latin1.GetChars(text, _name));
     }
 

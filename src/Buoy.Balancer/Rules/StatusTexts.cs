@@ -65,16 +65,23 @@ internal static class StatusTexts
     /// <summary>The page of a status; of one that has none, that of 500.</summary>
     public static Reply Page(int status) => BuiltIn.TryGetValue(status, out var page) ? page : BuiltIn[500];
 
-    public static string Reason(int status) =>
-        Known.TryGetValue(status, out string? reason) ? reason : (status / 100) switch
+    public static string Reason(int status)
     {
-        1 => "Informational",
-        2 => "Success",
-        3 => "Redirection",
-        4 => "Client Error",
-        5 => "Server Error",
-        _ => "Other",
-    };
+        if (Known.TryGetValue(status, out string? reason))
+        {
+            return reason;
+        }
+
+        return (status / 100) switch
+        {
+            1 => "Informational",
+            2 => "Success",
+            3 => "Redirection",
+            4 => "Client Error",
+            5 => "Server Error",
+            _ => "Other",
+        };
+    }
 
     private static Reply Page((int Status, string Reason, string Text) page)
     {

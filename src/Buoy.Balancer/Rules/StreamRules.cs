@@ -124,7 +124,11 @@ internal sealed class StreamRules : IDisposable
     private void EndRules()
     {
         var pending = Pending;
-        (Pending, Phase, Cursor, WaitUntil, NextFilters) = (null, RulePhase.None, default, 0, 0);
+        Pending = null;
+        Phase = RulePhase.None;
+        Cursor = default;
+        WaitUntil = 0;
+        NextFilters = 0;
         pending?.Cancel();
         RequestFilters?.Clear();
         ResponseFilters?.Clear();
@@ -324,18 +328,22 @@ internal sealed class StreamRules : IDisposable
         EndRules();
         LogLevel = ResponseMinor = -1;
         ServerTimeout = TunnelTimeout = ClientTimeout = null;
-        (Retries, CachedHeaders, ServerStatus) = (null, null, 0);
+        Retries = null;
+        CachedHeaders = null;
+        ServerStatus = 0;
         Server = Page = -1;
         StickKeys.Reset(0);
         Captures.Reset(0, 0);
         Strict = NoReplay = IsConnected = StatsAdmin = false;
-        (ServerError, ServerResetCode) = (null, null);
+        ServerError = null;
+        ServerResetCode = null;
         PriorityClass = PriorityOffset = 0;
         RequestBytesSaved = ResponseBytesSaved = 0;
         RequestCookie?.Clear();
         ResponseCookie?.Clear();
         HeldToTheEnd = false;
-        (ServerMark, ServerTos) = (null, null);
+        ServerMark = null;
+        ServerTos = null;
         Compression = CompressionAlgorithm.None;
         CompressionOf = null;
         CacheRequest?.Reset();
@@ -357,7 +365,8 @@ internal sealed class StreamRules : IDisposable
         SessionDestination = connection.SessionDestination;
         ProxyValues = connection.ProxyValues;
         ReceivedProxy = connection.ReceivedProxy;
-        (ProxyAuthority, ProxyUniqueId) = (connection.ProxyAuthority, connection.ProxyUniqueId);
+        ProxyAuthority = connection.ProxyAuthority;
+        ProxyUniqueId = connection.ProxyUniqueId;
     }
 
     /// <summary>Forgets everything: ready for another connection.</summary>

@@ -35,8 +35,15 @@ internal sealed class StreamScope : SampleScope, ILoggedScope
     public StreamRules? Stream { get; set; }
 
     /// <summary>It takes up to three system calls, so later stages and requests get the same result.</summary>
-    protected override Engine.SocketAddressBytes AskDestination() =>
-        Stream is null ? base.AskDestination() : Stream.ConnectionDestination = base.AskDestination();
+    protected override Engine.SocketAddressBytes AskDestination()
+    {
+        if (Stream is null)
+        {
+            return base.AskDestination();
+        }
+
+        return Stream.ConnectionDestination = base.AskDestination();
+    }
 
 }
 
@@ -60,8 +67,19 @@ internal static class StreamScopeExtensions
         /// <summary>
         /// The tracked counter of a number, the connection's before the stream's; without an entry where there is none.
         /// </summary>
-        public TrackedCounter Tracked(long number) => scope is not StreamScope s ? default
-            : s.SessionCounters is { Any: true } session && session[number] is { Entry: not null } counter
-                ? counter : s.StreamCounters?[number] ?? default;
+        public TrackedCounter Tracked(long number)
+        {
+            if (scope is not StreamScope s)
+            {
+                return default;
+            }
+
+            if (s.SessionCounters is { Any: true } session && session[number] is { Entry: not null } counter)
+            {
+                return counter;
+            }
+
+            return s.StreamCounters?[number] ?? default;
+        }
     }
 }

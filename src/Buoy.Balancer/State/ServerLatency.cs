@@ -29,16 +29,34 @@ public sealed class ServerLatency(int room)
     private long _replacements;
 
     /// <summary>Null where it is turned off.</summary>
-    public static ServerLatency? Open(int room) =>
-        Environment.GetEnvironmentVariable(Variable) == "off" ? null : new ServerLatency(room);
+    public static ServerLatency? Open(int room)
+    {
+        if (Environment.GetEnvironmentVariable(Variable) == "off")
+        {
+            return null;
+        }
+
+        return new ServerLatency(room);
+    }
 
     /// <summary>Streams that another server took since the process started, because theirs was silent.</summary>
     public long Replacements => Interlocked.Read(ref _replacements);
 
     /// <summary>How long, in ms, an answer of this server is waited for before another one is asked.</summary>
-    public int HedgeDelay(int server, long now) => IsUnresponsive(server, now) ? 0
-        : Volatile.Read(ref _responseMs[server]) is > 0 and var usual
-            ? Math.Max(MinDelayMs, RoundTrips * usual) : First;
+    public int HedgeDelay(int server, long now)
+    {
+        if (IsUnresponsive(server, now))
+        {
+            return 0;
+        }
+
+        if (Volatile.Read(ref _responseMs[server]) is > 0 and var usual)
+        {
+            return Math.Max(MinDelayMs, RoundTrips * usual);
+        }
+
+        return First;
+    }
 
     /// <summary>It did not answer in time, or did not take a connection, and has taken none since.</summary>
     public bool IsUnresponsive(int server, long now) => now < Volatile.Read(ref _unresponsiveUntil[server]);

@@ -45,9 +45,15 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
     private static long ProcessorTime => (long)Environment.CpuUsage.TotalTime.TotalMicroseconds;
 
     /// <summary>A limit of the global section that is only told; 0 = none.</summary>
-    private long Limit(string name) =>
-        state.Config.Global.Kept.TryGetValue(name, out string? text)
-            ? Math.Max(0, Language.Units.Atol(text, out _)) : 0;
+    private long Limit(string name)
+    {
+        if (!state.Config.Global.Kept.TryGetValue(name, out string? text))
+        {
+            return 0;
+        }
+
+        return Math.Max(0, Language.Units.Atol(text, out _));
+    }
 
     /// <summary>Share of the last second that the shards' threads had nothing to do.</summary>
     private long Idle(long now)

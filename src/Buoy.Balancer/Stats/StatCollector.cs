@@ -365,9 +365,16 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
     }
 
     /// <summary>The value that a cookie has by the server's address; null where there is none.</summary>
-    private string? DynamicCookie(ServerRuntime s) =>
-        state.DynamicCookies[s.Backend.Config.Index]?.Now is { Enabled: true, Key: { } key } && s.Address is { } address
-            ? DynamicCookies.Value(key, address, s.Port) : null;
+    private string? DynamicCookie(ServerRuntime s)
+    {
+        if (state.DynamicCookies[s.Backend.Config.Index]?.Now is { Enabled: true, Key: { } key }
+            && s.Address is { } address)
+        {
+            return DynamicCookies.Value(key, address, s.Port);
+        }
+
+        return null;
+    }
 
     private static void Check(StatRow r, ServerRuntime s)
     {
@@ -496,9 +503,17 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         var h = s.Health;
         if (h.InMaintenance)
         {
-            return (h.Admin & AdminFlags.ForcedMaintenance) != 0 ? "MAINT"
-                : (h.Admin & AdminFlags.InheritedMaintenance) != 0 ? $"MAINT (via {s.Tracked?.FullName})"
-                : "MAINT (resolution)";
+            if ((h.Admin & AdminFlags.ForcedMaintenance) != 0)
+            {
+                return "MAINT";
+            }
+
+            if ((h.Admin & AdminFlags.InheritedMaintenance) != 0)
+            {
+                return $"MAINT (via {s.Tracked?.FullName})";
+            }
+
+            return "MAINT (resolution)";
         }
 
         var root = s.Root;
@@ -506,9 +521,17 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         bool agent = root.Agent is { Enabled: true };
         if (h.State == OperationalState.Stopped)
         {
-            return agent && counters.AgentHealth == 0
-                ? "DOWN (agent)" : !root.CheckEnabled || counters.Health == 0 ? "DOWN"
-                : FormattableString.Invariant($"DOWN {counters.Health}/{counters.Rise}");
+            if (agent && counters.AgentHealth == 0)
+            {
+                return "DOWN (agent)";
+            }
+
+            if (!root.CheckEnabled || counters.Health == 0)
+            {
+                return "DOWN";
+            }
+
+            return FormattableString.Invariant($"DOWN {counters.Health}/{counters.Rise}");
         }
 
         string name = h.Draining ? agent && !root.CheckEnabled ? "DRAIN (agent)" : "DRAIN"
@@ -518,8 +541,12 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
             return name == "UP" ? "no check" : name;
         }
 
-        return counters.Health >= counters.Full ? name
-            : FormattableString.Invariant($"{name} {counters.Health - counters.Rise + 1}/{counters.Fall}");
+        if (counters.Health >= counters.Full)
+        {
+            return name;
+        }
+
+        return FormattableString.Invariant($"{name} {counters.Health - counters.Rise + 1}/{counters.Fall}");
     }
 
     /// <summary>address:port, as HAProxy prints it.</summary>

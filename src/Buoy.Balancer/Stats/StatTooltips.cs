@@ -82,8 +82,14 @@ internal static class StatTooltips
         }
     }
 
-    private static string? Share(string? part, string? all) =>
-        part is not null && long.TryParse(all, CultureInfo.InvariantCulture, out long sum) && sum > 0
-            ? FormattableString.Invariant($"{part} ({long.Parse(part, CultureInfo.InvariantCulture) * Percent / sum}%)")
-            : part;
+    private static string? Share(string? part, string? all)
+    {
+        if (part is not null && long.TryParse(all, CultureInfo.InvariantCulture, out long sum) && sum > 0)
+        {
+            return FormattableString.Invariant(
+                $"{part} ({long.Parse(part, CultureInfo.InvariantCulture) * Percent / sum}%)");
+        }
+
+        return part;
+    }
 }

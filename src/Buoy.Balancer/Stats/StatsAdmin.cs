@@ -110,7 +110,22 @@ internal static class StatsAdmin
         }
 
         plane.Flush();
-        return known < servers.Count ? done > 0 ? "PART" : "ERRP" : done > 0 ? "DONE" : "NONE";
+        if (known < servers.Count)
+        {
+            if (done > 0)
+            {
+                return "PART";
+            }
+
+            return "ERRP";
+        }
+
+        if (done > 0)
+        {
+            return "DONE";
+        }
+
+        return "NONE";
 
         string? Last(string key) => fields.FindLast(f => f.Key == key).Value;
     }

@@ -45,14 +45,16 @@ internal static class StatsFile
 
     public static unsafe List<string> Read(BalancerState state, IEnumerable<string> lines)
     {
-        var (problems, names, entities) = (new List<string>(), Array.Empty<string>(), (ILookup<string, int>?)null);
+        var problems = new List<string>();
+        var names = Array.Empty<string>();
+        ILookup<string, int>? entities = null;
         foreach (var (index, line) in lines.Index().Where(static l => l.Item.Trim() is not ("" or ['/', '/', ..])))
         {
             string[] cells = line.TrimEnd(',', ' ').Split(',', StringSplitOptions.TrimEntries);
             if (cells[0] is "#fe guid" or "#be guid")
             {
-                (names, entities) =
-                    (cells, Named(state, cells[0][..3]).ToLookup(static n => n.Guid, static n => n.Entity));
+                names = cells;
+                entities = Named(state, cells[0][..3]).ToLookup(static n => n.Guid, static n => n.Entity);
                 continue;
             }
 
@@ -76,7 +78,8 @@ internal static class StatsFile
 
     private static IEnumerable<(string Guid, int Entity)> Named(BalancerState state, string side)
     {
-        var (proxies, counters) = (state.Config.Proxies, state.Counters);
+        var proxies = state.Config.Proxies;
+        var counters = state.Counters;
         var all = side == "#be"
             ? proxies.Where(static p => p.HasBackend).SelectMany(
                 p => p.Servers.Select(s => (s.Guid, counters.Server(s.Index)))

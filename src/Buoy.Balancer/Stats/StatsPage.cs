@@ -224,8 +224,15 @@ internal static class StatsPage
         }
     }
 
-    private static string Box(StatRow r) => r.Type != StatObject.Server ? ""
-        : $"<input class='{Text(r.Proxy.Name)}-checkbox' type=\"checkbox\" name=\"s\" value=\"{Text(r["svname"]!)}\">";
+    private static string Box(StatRow r)
+    {
+        if (r.Type != StatObject.Server)
+        {
+            return "";
+        }
+
+        return $"<input class='{Text(r.Proxy.Name)}-checkbox' type=\"checkbox\" name=\"s\" value=\"{Text(r["svname"]!)}\">";
+    }
 
     private static string Name(StatRow r) => r.Type switch
     {
@@ -244,9 +251,15 @@ internal static class StatsPage
         return r.Type == StatObject.Server ? kind : kind + " total";
     }
 
-    private static string Legend(StatRow r, StatsConfig stats) =>
-        stats.ShowLegends && r["addr"] is { } a
-            ? $" title=\"{Text(a)}, id #{r.Id.ToString(CultureInfo.InvariantCulture)}\"" : "";
+    private static string Legend(StatRow r, StatsConfig stats)
+    {
+        if (stats.ShowLegends && r["addr"] is { } a)
+        {
+            return $" title=\"{Text(a)}, id #{r.Id.ToString(CultureInfo.InvariantCulture)}\"";
+        }
+
+        return "";
+    }
 
     private static string Value(StatRow r, string field) => field switch
     {
@@ -281,7 +294,14 @@ internal static class StatsPage
     /// <summary>
     /// Text with what HTML would take for its own as references; bytes beyond ASCII stay as they are.
     /// </summary>
-    private static string Text(string s) =>
-        s.AsSpan().IndexOfAny("&<>\"'") < 0 ? s : s.Replace("&", "&amp;").Replace("<", "&lt;")
-        .Replace(">", "&gt;").Replace("\"", "&quot;").Replace("'", "&#39;");
+    private static string Text(string s)
+    {
+        if (s.AsSpan().IndexOfAny("&<>\"'") < 0)
+        {
+            return s;
+        }
+
+        return s.Replace("&", "&amp;").Replace("<", "&lt;")
+            .Replace(">", "&gt;").Replace("\"", "&quot;").Replace("'", "&#39;");
+    }
 }

@@ -18,7 +18,8 @@ internal sealed class StickKeyStore
         }
 
         _keys.AsSpan(0, rules).Fill((-1, 0));
-        (_rules, _used) = (rules, 0);
+        _rules = rules;
+        _used = 0;
     }
 
     public void Set(int rule, ReadOnlySpan<byte> key)

@@ -64,8 +64,15 @@ internal sealed class StickLayout
     public bool RecordsEdits { get; set; }
 
     /// <summary>An element's place in <see cref="StickEntry.Data"/>; null: it has none.</summary>
-    public int? PlaceOf(StickData type, int index) => type.IsServer() || (uint)index >= (uint)_slots[(int)type].Count
-        ? null : _slots[(int)type].Offset + (index * Width(type));
+    public int? PlaceOf(StickData type, int index)
+    {
+        if (type.IsServer() || (uint)index >= (uint)_slots[(int)type].Count)
+        {
+            return null;
+        }
+
+        return _slots[(int)type].Offset + (index * Width(type));
+    }
 
     /// <summary>Is it stored under this very name? Not where an array stands for it.</summary>
     public bool Stores(StickData type) => _stored[(int)type];
@@ -76,8 +83,17 @@ internal sealed class StickLayout
     public Span<long> Numbers(StickEntry e, StickData type, int index)
     {
         var slot = _slots[(int)type];
-        return !_stored[(int)type] || type.IsServer() || (uint)index >= (uint)slot.Count ? default
-            : type.IsRate() ? Rate(e, slot, index) : e.Data.Slice(slot.Offset + index, 1);
+        if (!_stored[(int)type] || type.IsServer() || (uint)index >= (uint)slot.Count)
+        {
+            return default;
+        }
+
+        if (type.IsRate())
+        {
+            return Rate(e, slot, index);
+        }
+
+        return e.Data.Slice(slot.Offset + index, 1);
     }
 
     /// <summary>The value of an element; false where it is not stored.</summary>

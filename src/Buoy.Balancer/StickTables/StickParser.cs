@@ -37,8 +37,16 @@ internal static class StickParser
                     {
                         length = context.Number(context[i + 3]);
                         keySize = length + 1;
-                        value = length > 0 ? value : context[i + 3];
-                        type = length > 0 ? type : null;
+                        if (length <= 0)
+                        {
+                            value = context[i + 3];
+                        }
+
+                        if (length <= 0)
+                        {
+                            type = null;
+                        }
+
                         i += 2;
                     }
 
@@ -122,8 +130,17 @@ internal static class StickParser
             }
         }
 
-        return size == 0 ? Fail(context, "missing size.") : type is null ? Fail(context, "missing type.")
-            : new StickTableConfig(
+        if (size == 0)
+        {
+            return Fail(context, "missing size.");
+        }
+
+        if (type is null)
+        {
+            return Fail(context, "missing type.");
+        }
+
+        return new StickTableConfig(
                 type.Value, length, size, expire, noPurge, [.. stores.OrderBy(s => s.Type)], address)
             {
                 Peers = peers, KeySize = keySize, ByteRateFactor = factor, OnlyReceives = onlyReceives,

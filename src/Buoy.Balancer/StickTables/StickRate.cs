@@ -42,7 +42,8 @@ internal static class StickRate
         long current = rate[1], past = rate[2];
         if (remain < 0)
         {
-            (past, current) = (current, 0);
+            past = current;
+            current = 0;
             remain += period;
             if (remain < 0)
             {
@@ -50,6 +51,11 @@ internal static class StickRate
             }
         }
 
-        return past <= 1 && current == 0 ? past : current + (period == 0 ? 0 : past * remain / period);
+        if (past <= 1 && current == 0)
+        {
+            return past;
+        }
+
+        return current + (period == 0 ? 0 : past * remain / period);
     }
 }

@@ -80,7 +80,9 @@ internal sealed unsafe class StickStripe(int numbers, StickNames names)
         }
 
         var slot = (StickSlot*)PoolOf(key.Length).Take();
-        (slot->Hash, slot->KeyLength, slot->IsLive) = (HashOf(key), key.Length, true);
+        slot->Hash = HashOf(key);
+        slot->KeyLength = key.Length;
+        slot->IsLive = true;
         key.CopyTo(new Span<byte>((long*)(slot + 1) + numbers, key.Length));
         Chain(slot);
         var e = new StickEntry(this, slot);

@@ -20,7 +20,8 @@ internal sealed class StickTable
     /// <param name="servers">Rules store servers in it.</param>
     public StickTable(string name, StickTableConfig config, bool servers)
     {
-        (Name, Config) = (name, config);
+        Name = name;
+        Config = config;
         var stores = new List<StickStore>(config.Stores);
         foreach (var type in servers ? [StickData.ServerId, StickData.ServerKey] : (StickData[])[])
         {
@@ -380,7 +381,8 @@ internal sealed class StickTable
             {
                 if (stripe.Oldest is { } e && (e.Expires <= now ? long.MinValue : e.LastUse) is var use && use < first)
                 {
-                    (oldest, first) = (stripe, use);
+                    oldest = stripe;
+                    first = use;
                 }
             }
 

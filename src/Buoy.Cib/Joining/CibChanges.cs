@@ -140,7 +140,18 @@ public sealed record CibChanges(IReadOnlyList<CibOperation> Operations, bool Nee
     }
 
     /// <summary>XPath has no escapes: a text with both kinds of quotes is put together.</summary>
-    private static string Literal(string text) => !text.Contains('\'') ? $"'{text}'"
-        : !text.Contains('"') ? $"\"{text}\""
-        : $"concat('{text.Replace("'", "',\"'\",'", StringComparison.Ordinal)}')";
+    private static string Literal(string text)
+    {
+        if (!text.Contains('\''))
+        {
+            return $"'{text}'";
+        }
+
+        if (!text.Contains('"'))
+        {
+            return $"\"{text}\"";
+        }
+
+        return $"concat('{text.Replace("'", "',\"'\",'", StringComparison.Ordinal)}')";
+    }
 }

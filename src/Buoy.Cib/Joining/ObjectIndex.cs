@@ -33,8 +33,12 @@ internal sealed class ObjectIndex(XElement configuration)
         }
 
         string rest = xpath[(end + 2)..];
-        return rest.Length == 0 ? [o]
-            : [.. o.XPathSelectElements(rest[0] == '/' ? "." + rest : "self::node()" + rest)];
+        if (rest.Length == 0)
+        {
+            return [o];
+        }
+
+        return [.. o.XPathSelectElements(rest[0] == '/' ? "." + rest : "self::node()" + rest)];
     }
 
     private static string Key(XElement o) => $"{o.Parent!.Name}/{o.Name}{Id}{o.Id}']";

@@ -23,7 +23,10 @@ public sealed class CibHistory
             writers.Remove(key);
         }
 
-        (Origin, Parts, Writers, Conflicts) = (origin, parts, writers, conflicts);
+        Origin = origin;
+        Parts = parts;
+        Writers = writers;
+        Conflicts = conflicts;
         _seen = [.. Current];
         Superseded = [.. superseded.Except(_seen).TakeLast(MaxSuperseded)];
         _seen.UnionWith(Superseded);

@@ -19,7 +19,8 @@ public sealed class CibMerge
 
     private CibMerge(CibHistory first, CibHistory second)
     {
-        (_first, _second) = (first, second);
+        _first = first;
+        _second = second;
         _newInFirst = first.Writers.Where(w => !second.HasSeen(w.Value.Id)).ToDictionary();
         _newInSecond = second.Writers.Where(w => !first.HasSeen(w.Value.Id)).ToDictionary();
     }
@@ -99,7 +100,8 @@ public sealed class CibMerge
             var cib = Build(Choose(_newInSecond.Where(w => tried.Contains(w.Value)).ToDictionary()));
             if (countProblems(cib) <= allowed)
             {
-                (best, accepted) = (cib, tried);
+                best = cib;
+                accepted = tried;
             }
             else if (more.Length > 1)
             {
@@ -118,7 +120,8 @@ public sealed class CibMerge
     private HashSet<ulong> Choose(Dictionary<ulong, CibChange> offered)
     {
         var taken = Winners(offered);
-        var (first, second) = (_first.Parts, _second.Parts);
+        var first = _first.Parts;
+        var second = _second.Parts;
         foreach (var keys in first.Keys.Union(second.Keys).GroupBy(key => (first[key] ?? second[key])!.Owner))
         {
             // An object that one side deleted, or both created, comes whole from one side: a mix is nobody's wish.
@@ -141,7 +144,8 @@ public sealed class CibMerge
 
     private XElement Build(HashSet<ulong> taken)
     {
-        var (first, second) = (_first.Parts, _second.Parts);
+        var first = _first.Parts;
+        var second = _second.Parts;
         var chosen = first.Keys.Union(second.Keys).ToDictionary(static k => k, k => Side(k)[k]);
         foreach (var (key, part) in chosen.Where(static c => c.Value is not null).ToList())
         {

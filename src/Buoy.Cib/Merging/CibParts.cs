@@ -64,7 +64,10 @@ internal sealed class CibParts
     private void Add(XElement e, ulong key, ulong parent, ulong owner, int depth)
     {
         // cib, configuration, a section, an object.
-        owner = depth <= 3 || CibThreeWayMerge.IsResource(e) ? key : owner;
+        if (depth <= 3 || CibThreeWayMerge.IsResource(e))
+        {
+            owner = key;
+        }
 
         // A sum, because tools write attributes in different orders.
         ulong content = e.Attributes().Aggregate(Hash(parent, e.Name.LocalName),

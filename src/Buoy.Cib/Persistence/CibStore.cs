@@ -117,7 +117,12 @@ public sealed class CibStore
         const int MaxLength = 256;
         try
         {
-            return new FileInfo(file).Length > MaxLength ? null : File.ReadAllText(file).Trim();
+            if (new FileInfo(file).Length > MaxLength)
+            {
+                return null;
+            }
+
+            return File.ReadAllText(file).Trim();
         }
         catch (IOException)
         {
@@ -159,8 +164,15 @@ public sealed class CibStore
         stream.Flush(flushToDisk: true);
     }
 
-    private static long Number(string backup) =>
-        long.TryParse(Path.GetFileName(backup)["cib-".Length..^".raw".Length], out long n) ? n : -1;
+    private static long Number(string backup)
+    {
+        if (!long.TryParse(Path.GetFileName(backup)["cib-".Length..^".raw".Length], out long n))
+        {
+            return -1;
+        }
+
+        return n;
+    }
 
     private long NextNumber() =>
         Directory.GetFiles(_directory, BackupPattern).Select(Number).DefaultIfEmpty(-1).Max() + 1;

@@ -26,9 +26,16 @@ public static class CibSchema
     }
 
     /// <summary>The version in a schema's name; null for <c>none</c> and for what is no schema.</summary>
-    public static Version? VersionOf(string? validateWith) =>
-        validateWith is not null && validateWith.StartsWith("pacemaker-", StringComparison.Ordinal)
-            && Version.TryParse(validateWith["pacemaker-".Length..], out Version? v) ? v : null;
+    public static Version? VersionOf(string? validateWith)
+    {
+        if (validateWith is not null && validateWith.StartsWith("pacemaker-", StringComparison.Ordinal)
+            && Version.TryParse(validateWith["pacemaker-".Length..], out Version? v))
+        {
+            return v;
+        }
+
+        return null;
+    }
 
     private sealed class Walk(bool older)
     {
@@ -98,7 +105,8 @@ public static class CibSchema
                 List<string> found = Faults(e, form);
                 if (least is null || found.Count < least.Count)
                 {
-                    (best, least) = (form, found);
+                    best = form;
+                    least = found;
                 }
 
                 if (found.Count == 0)

@@ -43,8 +43,12 @@ internal sealed record ChildRule(string[] Names, int Least, int MaxCount);
 /// <summary>One form that an element may take: a line of <see cref="CibGrammar"/>.</summary>
 internal sealed class SchemaForm
 {
-    private SchemaForm(string element, AttributeRule[] attributes, ChildRule[]? children) =>
-        (Element, Attributes, Children) = (element, attributes, children);
+    private SchemaForm(string element, AttributeRule[] attributes, ChildRule[]? children)
+    {
+        Element = element;
+        Attributes = attributes;
+        Children = children;
+    }
 
     public string Element { get; }
 
@@ -87,9 +91,17 @@ internal sealed class SchemaForm
         string name = end < 0 ? text : text[..end];
         bool required = end >= 0 && text[end] == '!';
         string rest = end < 0 ? "" : text[(required ? end + 1 : end)..];
-        return rest.Length == 0 ? new AttributeRule(name, required, ValueKind.Text, [])
-            : rest[0] == '=' ? new AttributeRule(name, required, ValueKind.Word, rest[1..].Split('|'))
-            : new AttributeRule(name, required, Enum.Parse<ValueKind>(rest[1..], ignoreCase: true), []);
+        if (rest.Length == 0)
+        {
+            return new AttributeRule(name, required, ValueKind.Text, []);
+        }
+
+        if (rest[0] == '=')
+        {
+            return new AttributeRule(name, required, ValueKind.Word, rest[1..].Split('|'));
+        }
+
+        return new AttributeRule(name, required, Enum.Parse<ValueKind>(rest[1..], ignoreCase: true), []);
     }
 
     private static ChildRule Child(string text)

@@ -31,11 +31,27 @@ internal static class SchemaUpgrade
     public static string? Fault(string option)
     {
         string name = option.Replace('_', '-');
-        return Moved.TryGetValue(name, out var to) ? $"option {option} is {to.Name} in {to.Section} now"
-            : Underscored.Contains(option) ? $"option {option} is written {name}"
-            : option == "transition_idle_timeout" ? $"option {option} is cluster-delay now"
-            : option == "expected-quorum-votes" ? $"option {option} is gone: the votes are counted"
-            : null;
+        if (Moved.TryGetValue(name, out var to))
+        {
+            return $"option {option} is {to.Name} in {to.Section} now";
+        }
+
+        if (Underscored.Contains(option))
+        {
+            return $"option {option} is written {name}";
+        }
+
+        if (option == "transition_idle_timeout")
+        {
+            return $"option {option} is cluster-delay now";
+        }
+
+        if (option == "expected-quorum-votes")
+        {
+            return $"option {option} is gone: the votes are counted";
+        }
+
+        return null;
     }
 
     public static void Renew(XElement cib)
@@ -61,7 +77,11 @@ internal static class SchemaUpgrade
         foreach (XElement pair in configuration.Elements("crm_config").Descendants("nvpair").ToList())
         {
             string name = (pair.NameAttribute ?? "").Replace('_', '-');
-            name = name == "transition-idle-timeout" ? "cluster-delay" : name;
+            if (name == "transition-idle-timeout")
+            {
+                name = "cluster-delay";
+            }
+
             if (Gone.Contains(name))
             {
                 pair.Remove();

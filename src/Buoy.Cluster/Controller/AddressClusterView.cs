@@ -43,7 +43,11 @@ internal sealed class AddressClusterView
         ClusterController controller, AddressNode node, NodeMacTable macs, IClusterScheduler scheduler,
         Func<RingVotes> votes)
     {
-        (_controller, _node, _macs, _scheduler, _votes) = (controller, node, macs, scheduler, votes);
+        _controller = controller;
+        _node = node;
+        _macs = macs;
+        _scheduler = scheduler;
+        _votes = votes;
         _awake = new ResponsivenessGauge(node.Clock.Now, AddressTimes.LeaseMs);
     }
 
@@ -122,7 +126,8 @@ internal sealed class AddressClusterView
         var configured = (_controller.Version with { NumUpdates = 0 }, _node.HasWitness, _node.TokenMs);
         if (configured != _configured)
         {
-            (_configured, _foreseen) = (configured, null);
+            _configured = configured;
+            _foreseen = null;
             Configure();
         }
 
@@ -174,9 +179,16 @@ internal sealed class AddressClusterView
             n => _node.Health.Fails(n, balancer, HealthRequirement.Servers) && n == _node.ServerOf(address))
         && MayMoveHere(address);
 
-    private bool MayMoveHere(string address) => _mayMoveHere.TryGetValue(address, out bool may) ? may
-        : _mayMoveHere[address] =
+    private bool MayMoveHere(string address)
+    {
+        if (_mayMoveHere.TryGetValue(address, out bool may))
+        {
+            return may;
+        }
+
+        return _mayMoveHere[address] =
             EarlyTakeoverPolicy.MayMoveTo(_controller.Cib, address, _controller.NodeName, _scheduler, _controller.Wall);
+    }
 
     private void Judge() => _node.SetDenied(_quorate || _controller.KeepsWithoutQuorum
         ? _node.Balancers?.Fault ?? _node.Yield.Reason : "this node has no quorum");

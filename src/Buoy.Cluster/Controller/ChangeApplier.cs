@@ -157,13 +157,20 @@ internal sealed class ChangeApplier(
     /// "crm node online" must beat an earlier "standby" that only an absent node knows, though it changes nothing here.
     /// It counts once in a view, because agents repeat their attributes in every monitor.
     /// </summary>
-    private HashSet<string> Repeated(List<CibOperation> operations) =>
-        !context.Cib.KeepsHistory || state.KnownNodeIds().All(context.Names.ContainsKey) ? [] : [.. operations
+    private HashSet<string> Repeated(List<CibOperation> operations)
+    {
+        if (!context.Cib.KeepsHistory || state.KnownNodeIds().All(context.Names.ContainsKey))
+        {
+            return [];
+        }
+
+        return [.. operations
             .Where(static o => o is { Kind: CibOperationKind.Modify or CibOperationKind.Create, Xml: not null }
                 && CibDocument.TouchesConfiguration([o]))
             .SelectMany(static o => XElement.Parse(o.Xml!).DescendantsAndSelf())
             .Where(static e => e.Name.LocalName is "nvpair" or "rsc_location").Attributes("id")
             .Select(static id => id.Value).Where(state.SetInView.Add)];
+    }
 
     /// <summary>
     /// Versions are the cluster's to write: those of the edit are put back, but a higher admin_epoch is meant. The live

@@ -75,7 +75,8 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
     /// <summary>No member's epoch goes back, or stays with another content. True: it was raised.</summary>
     public bool RaiseEpoch(long at, string dc)
     {
-        var (version, history) = (context.Cib.Version, context.Cib.HistoryMark);
+        var version = context.Cib.Version;
+        var history = context.Cib.HistoryMark;
         var newest = States.Values.Where(s => s.Version.AdminEpoch == version.AdminEpoch
                 && (s.Version.Epoch > version.Epoch
                     || (Merges && s.Version.Epoch == version.Epoch && s.History != history)))
@@ -97,11 +98,14 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
 
     private void Adopt(List<uint> senders)
     {
-        var (best, cib, own) = (States[senders[0]], _transfers[senders[0]].Received!, context.Cib.History);
+        var best = States[senders[0]];
+        var cib = _transfers[senders[0]].Received!;
+        var own = context.Cib.History;
         var history = CibHistory.TakeFrom(cib);
         foreach (uint id in senders.Skip(1))
         {
-            var (before, other) = (history.Digest, CibHistory.TakeFrom(_transfers[id].Received!));
+            ulong before = history.Digest;
+            var other = CibHistory.TakeFrom(_transfers[id].Received!);
             bool isRelated = NewestCib.AreRelated(best, States[id]);
             var common = States.Values.All(static s => s.Protocol > ClusterProtocol.Fourth)
                 ? new MergeSafetyCheck(cib, _transfers[id].Received!, [.. States.Values.Select(static s => s.Name)],
@@ -116,7 +120,11 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
             }
         }
 
-        history = Merges ? history : CibMerge.Overrule(history, own);
+        if (!Merges)
+        {
+            history = CibMerge.Overrule(history, own);
+        }
+
         bool differs = !XNode.DeepEquals(context.Cib.Configuration, cib.Element("configuration"));
         ReplacedBy = differs && !Merges ? best.Name : null;
         HasChanged = differs || (Merges && history.Digest != own.Digest);

@@ -92,7 +92,11 @@ internal sealed class CibPersistence(ControllerContext context, ViewState state)
             return;
         }
 
-        Written = p.Error is null ? version : Written;
+        if (p.Error is null)
+        {
+            Written = version;
+        }
+
         if (state.View?.Members.Count > 1)
         {
             context.Send(new WrittenMessage(version));

@@ -122,7 +122,11 @@ internal sealed class CibReplica(XElement root)
         HadQuorum = (string?)Root.Attribute("have-quorum") != "0";
 
         // Ring numbers begin anew on a new node or engine.
-        _quorate.Ring = HadQuorum ? Math.Max(Ring, _quorate.Ring) : _quorate.Ring;
+        if (HadQuorum)
+        {
+            _quorate.Ring = Math.Max(Ring, _quorate.Ring);
+        }
+
         var rank = client == OwnClient ? ChangeRank.Automatic
             : HadQuorum || ServesAlone() ? ChangeRank.WithQuorum : ChangeRank.WithoutQuorum;
         History = History.After(new CibChange(rank, at, origin, user), Root, repeated);

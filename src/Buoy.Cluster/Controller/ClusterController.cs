@@ -97,8 +97,18 @@ public sealed class ClusterController
     public bool AllKnow => _state.AllKnow;
 
     /// <summary>The agreed view's ring, if all its members request a token that rests early.</summary>
-    public Membership.RingId? RestingRing =>
-        !Syncing && _state.Protocols.Values.All(static p => p > ClusterProtocol.Third) ? _state.View?.RingId : null;
+    public Membership.RingId? RestingRing
+    {
+        get
+        {
+            if (!Syncing && _state.Protocols.Values.All(static p => p > ClusterProtocol.Third))
+            {
+                return _state.View?.RingId;
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>Whether all members exchange statuses of floating IPs.</summary>
     public bool AllExchangeStatuses => _state.Protocols.Values.All(static p => p >= ClusterProtocol.Third);

@@ -36,8 +36,12 @@ internal static class ClusterProtocol
     public static string? FirstRefuses(XElement before, XElement after)
     {
         string? id = NewIds(after).Except(NewIds(before)).FirstOrDefault();
-        return id is null ? null
-            : $"the id '{id}' is not known to a member of an older release: expected letters, digits, "
+        if (id is null)
+        {
+            return null;
+        }
+
+        return $"the id '{id}' is not known to a member of an older release: expected letters, digits, "
             + "'.', '-' and '_' until all nodes are upgraded";
     }
 

@@ -14,9 +14,16 @@ internal static class DuplicateNodeNames
         members.All(static s => s.Protocol > ClusterProtocol.Fifth);
 
     /// <summary>The members that have the name of one that was there before them.</summary>
-    public static List<uint> Clones(ClusterView view, IReadOnlyDictionary<uint, StateMessage> states) =>
-        !AreHandledBy(states.Values) ? [] : [.. view.Members.OrderBy(static m => (m.Joined, m.NodeId))
+    public static List<uint> Clones(ClusterView view, IReadOnlyDictionary<uint, StateMessage> states)
+    {
+        if (!AreHandledBy(states.Values))
+        {
+            return [];
+        }
+
+        return [.. view.Members.OrderBy(static m => (m.Joined, m.NodeId))
             .GroupBy(m => states[m.NodeId].Name, static m => m.NodeId).SelectMany(static same => same.Skip(1))];
+    }
 
     /// <summary>Removes the absent nodes' entries that have a member's name. True: there was one.</summary>
     /// <param name="section">The status, or the configuration's nodes.</param>

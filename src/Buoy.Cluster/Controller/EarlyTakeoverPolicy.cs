@@ -24,7 +24,8 @@ public static class EarlyTakeoverPolicy
     public static Dictionary<string, AddressPlan> Plans(XElement cib, int tokenMs, bool hasWitness)
     {
         var plans = new Dictionary<string, AddressPlan>();
-        var (resources, ties) = (new CibResources(cib), new ResourceDependencies(cib));
+        var resources = new CibResources(cib);
+        var ties = new ResourceDependencies(cib);
         foreach (var together in resources.Primitives.Where(static p => p.IsBuiltInFloatingIp)
             .GroupBy(p => ties.Of(p.Id)))
         {
@@ -71,7 +72,8 @@ public static class EarlyTakeoverPolicy
     {
         var found = new List<EarlyTakeoverChoice>();
         var starts = new Dictionary<XElement, HashSet<string>?>();
-        var (resources, ties) = (new CibResources(cib), new ResourceDependencies(cib));
+        var resources = new CibResources(cib);
+        var ties = new ResourceDependencies(cib);
         var allowed = new Dictionary<IReadOnlySet<string>, string?>();
         foreach (string address in resources.Primitives.Where(static p => IsWanted(p) && !p.IsSharedFloatingIp)
             .Select(static p => p.Id))

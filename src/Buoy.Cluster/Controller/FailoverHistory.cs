@@ -128,7 +128,8 @@ internal sealed class FailoverHistory(ControllerContext context)
             _outages.Clear();
         }
 
-        (_open, _change) = (null, null);
+        _open = null;
+        _change = null;
     }
 
     /// <param name="cause">What happened.</param>

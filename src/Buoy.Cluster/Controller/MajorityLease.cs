@@ -18,8 +18,18 @@ internal sealed class MajorityLease(Func<long> backedAt)
     public bool Applies { get; set; }
 
     /// <summary>Its end; <see cref="long.MaxValue"/>: there is none.</summary>
-    public long Until => Applies && backedAt() is var at and < long.MaxValue
-        ? at + LastsMs(TokenMs) : long.MaxValue;
+    public long Until
+    {
+        get
+        {
+            if (Applies && backedAt() is var at and < long.MaxValue)
+            {
+                return at + LastsMs(TokenMs);
+            }
+
+            return long.MaxValue;
+        }
+    }
 
     /// <summary>
     /// How long a node that this one has left may still have its right from this one. Nobody waits for a node that is

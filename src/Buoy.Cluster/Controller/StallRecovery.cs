@@ -22,8 +22,15 @@ internal sealed class StallRecovery(
 
     /// <summary>The stops that this node offers in its state message.</summary>
     /// <param name="own">This node's element of the status.</param>
-    public List<InFlight> Offer(XElement? own) => StalledMs > 0 && own is not null
-        ? StallResolution.Stops(own, runner.LastOrders, context.Options, dispatcher.NextNumber()) : [];
+    public List<InFlight> Offer(XElement? own)
+    {
+        if (StalledMs > 0 && own is not null)
+        {
+            return StallResolution.Stops(own, runner.LastOrders, context.Options, dispatcher.NextNumber());
+        }
+
+        return [];
+    }
 
     /// <summary>
     /// A node that slept finds what it ran running elsewhere: it stops its own, and the others' goes on. The DC waits
@@ -50,7 +57,11 @@ internal sealed class StallRecovery(
             }
         }
 
-        StalledMs = states.Count == 1 ? StalledMs : 0;
+        if (states.Count != 1)
+        {
+            StalledMs = 0;
+        }
+
         if (states.Count > 1 && state.KnownNodeIds().All(states.ContainsKey))
         {
             SleepsCountFrom = context.Now.Ms;

@@ -65,8 +65,15 @@ internal static class StallResolution
     /// Of two that slept, the one that answers for an address has taken over last. Where that tells nothing, the one
     /// that slept longer was taken over from: on a busy machine everybody is late now and then.
     /// </summary>
-    private static bool GivesWay(StateMessage sleeper, StateMessage other) =>
-        other.SleptMs > 0 && other.Speaks != sleeper.Speaks ? other.Speaks : other.SleptMs < sleeper.SleptMs;
+    private static bool GivesWay(StateMessage sleeper, StateMessage other)
+    {
+        if (other.SleptMs > 0 && other.Speaks != sleeper.Speaks)
+        {
+            return other.Speaks;
+        }
+
+        return other.SleptMs < sleeper.SleptMs;
+    }
 
     /// <summary>The floating IP's epochs say where the clients are, as after any split brain.</summary>
     private static bool FollowsEpochs(string type) => type is "IPaddr2" or "haproxy";

@@ -285,16 +285,26 @@ internal static class StatusWriter
             }
 
             string rest = name[prefix.Length..];
-            return operation is null
-                ? rest == resource || rest.StartsWith(resource + "#", StringComparison.Ordinal)
-                : rest == $"{resource}#{operation}";
+            if (operation is null)
+            {
+                return rest == resource || rest.StartsWith(resource + "#", StringComparison.Ordinal);
+            }
+
+            return rest == $"{resource}#{operation}";
         }
 
         return false;
     }
 
-    private static string OperationId(ResultMessage r) =>
-        r.IntervalMs > 0 || r.Task is "migrate_to" or "migrate_from" ? r.Key : $"{r.Resource.Id}_last_0";
+    private static string OperationId(ResultMessage r)
+    {
+        if (r.IntervalMs > 0 || r.Task is "migrate_to" or "migrate_from")
+        {
+            return r.Key;
+        }
+
+        return $"{r.Resource.Id}_last_0";
+    }
 
     private static XElement Resource(XElement node, ResultMessage r)
     {

@@ -244,7 +244,11 @@ internal sealed class ViewAgreement(
         parts.InFlight.Replace(states.Values.SelectMany(s => s.InFlight));
     }
 
-    private void EndExchange() => (_sync, state.Syncing) = (null, false);
+    private void EndExchange()
+    {
+        _sync = null;
+        state.Syncing = false;
+    }
 
     /// <summary>The others would start what runs here before its watchdog has ended it.</summary>
     private bool EndsForWatchdog(bool wasEstablished)

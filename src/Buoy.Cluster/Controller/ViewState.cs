@@ -73,13 +73,37 @@ internal sealed class ViewState(ControllerContext context)
     }
 
     /// <summary>Until when a daemon that has just started expects its cluster's other nodes; null: no more.</summary>
-    public long? RejoinsUntil => !Quorate && !HadQuorum && StartedAt + RejoinMs is { } until && context.Now.Ms < until
-        ? until : null;
+    public long? RejoinsUntil
+    {
+        get
+        {
+            if (!Quorate && !HadQuorum && StartedAt + RejoinMs is { } until && context.Now.Ms < until)
+            {
+                return until;
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>A node that ignores the quorum is the cluster once its start-up window is over.</summary>
-    private int RejoinMs =>
-        !IgnoresQuorum && KnownNodeIds().Any(id => id != context.NodeId && !context.Names.ContainsKey(id))
-        ? DeferredChanges.MaxForKnownMs : Established ? 0 : DeferredChanges.MaxMs;
+    private int RejoinMs
+    {
+        get
+        {
+            if (!IgnoresQuorum && KnownNodeIds().Any(id => id != context.NodeId && !context.Names.ContainsKey(id)))
+            {
+                return DeferredChanges.MaxForKnownMs;
+            }
+
+            if (Established)
+            {
+                return 0;
+            }
+
+            return DeferredChanges.MaxMs;
+        }
+    }
 
     public void SetQuorate(bool quorate)
     {

@@ -38,16 +38,50 @@ internal sealed class WitnessCoordinator : IAddressQuorum
         ClusterController controller, AddressNode? guard, WitnessClient client, IReadOnlyList<uint> configured,
         Func<uint, PeerLiveness?> signs, Func<long> backedAt)
     {
-        (_controller, _guard, Client, _configured, _signs) = (controller, guard, client, configured, signs);
+        _controller = controller;
+        _guard = guard;
+        Client = client;
+        _configured = configured;
+        _signs = signs;
         _majority = new MajorityLease(backedAt);
         guard?.Quorum = this;
     }
 
-    long IAddressQuorum.LeaseUntil => Client.Applies ? Client.LeaseUntil(Peer, _guard!.ShortLeaseUntil)
-        : _majority.Until is < long.MaxValue and var until ? Math.Min(until, _guard!.IsolatedUntil) : long.MaxValue;
+    long IAddressQuorum.LeaseUntil
+    {
+        get
+        {
+            if (Client.Applies)
+            {
+                return Client.LeaseUntil(Peer, _guard!.ShortLeaseUntil);
+            }
 
-    long IAddressQuorum.TakeFrom =>
-        Client.Applies ? Client.TakeFrom : _majority.Applies ? _controller.LeasesEndAt : long.MinValue;
+            if (_majority.Until is < long.MaxValue and var until)
+            {
+                return Math.Min(until, _guard!.IsolatedUntil);
+            }
+
+            return long.MaxValue;
+        }
+    }
+
+    long IAddressQuorum.TakeFrom
+    {
+        get
+        {
+            if (Client.Applies)
+            {
+                return Client.TakeFrom;
+            }
+
+            if (_majority.Applies)
+            {
+                return _controller.LeasesEndAt;
+            }
+
+            return long.MinValue;
+        }
+    }
 
     bool IAddressQuorum.RunsElsewhere(string resource) => (Client.Applies || _majority.Applies) && States.Any(n =>
         (string?)n.Attribute("in_ccm") is not "false" && n.Id != $"{_controller.NodeId}"
@@ -147,6 +181,13 @@ internal sealed class WitnessCoordinator : IAddressQuorum
     private bool Without => _ringQuorate
         || (HostOf(_controller.Cib) is not null && _controller.IgnoresQuorum);
 
-    private static string? Option(XElement cib, string name) =>
-        Cib.ClusterProperties.Value(cib, name) is { Length: > 0 } value ? value : null;
+    private static string? Option(XElement cib, string name)
+    {
+        if (Cib.ClusterProperties.Value(cib, name) is not { Length: > 0 } value)
+        {
+            return null;
+        }
+
+        return value;
+    }
 }

@@ -29,8 +29,13 @@ internal sealed class AddressMembership : IDisposable, IAddressCluster
 
     public AddressMembership(DaemonParts parts, AddressNode context, DaemonCore core)
     {
-        (_loop, _host, _engine) = (parts.Loop, parts.Host, parts.Engine);
-        (_context, _core, _controller, _table) = (context, core, core.Controller, core.Macs);
+        _loop = parts.Loop;
+        _host = parts.Host;
+        _engine = parts.Engine;
+        _context = context;
+        _core = core;
+        _controller = core.Controller;
+        _table = core.Macs;
         _problem = text => Log.Guard(parts.Logger, text);
         _clusterView = new AddressClusterView(_controller, context, _table, parts.Scheduler, Votes);
         context.Node = _engine.LocalNodeId;

@@ -38,6 +38,13 @@ internal static class RingReport
         };
     }
 
-    private static string TransportOf(EngineStatus ring, int link) =>
-        link == ring.SpareLink ? "udp (spare)" : ring.Transport.Replace("knet", "udp");
+    private static string TransportOf(EngineStatus ring, int link)
+    {
+        if (link == ring.SpareLink)
+        {
+            return "udp (spare)";
+        }
+
+        return ring.Transport.Replace("knet", "udp");
+    }
 }

@@ -36,7 +36,12 @@ internal sealed class WitnessHost : IDisposable
         ILoopClock loop, IClusterEngine engine, AddressNode? guard, ClusterController controller, Action<byte[]> send,
         Action<bool> judged, Action<string> log, IDaemonHost host)
     {
-        (_loop, _engine, _controller, _send, _judged, _log) = (loop, engine, controller, send, judged, log);
+        _loop = loop;
+        _engine = engine;
+        _controller = controller;
+        _send = send;
+        _judged = judged;
+        _log = log;
         _host = host;
         ulong first = host.NewNonce() >> 1;
         var client = new WitnessClient(engine.LocalNodeId, first, _loop.Now) { TokenMs = engine.TokenMs };

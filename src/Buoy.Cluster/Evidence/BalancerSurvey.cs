@@ -31,7 +31,8 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
 
         if (!ReferenceEquals(inventory, _inventory) || Math.Abs(now - _checkedAt) >= AgainSeconds)
         {
-            (_inventory, _checkedAt) = (inventory, now);
+            _inventory = inventory;
+            _checkedAt = now;
             Update(ref _binds, [.. inventory.Addresses.Take(MaxAddresses).Select(b =>
                 new BindDiagnostics($"{b.Address}", b.Place, b.MustBeLocal && isMissing(b.Address)))]);
             Update(ref _certificates, Certificates(inventory, now, MaxBytes / balancers));

@@ -40,7 +40,11 @@ internal sealed class EvidenceHost : IDisposable
     public EvidenceHost(EventLoop loop, IClusterEngine engine, ClusterController controller,
         ClusterDaemonOptions options, Action<byte[]> send)
     {
-        (_loop, _engine, _controller, _options, _send) = (loop, engine, controller, options, send);
+        _loop = loop;
+        _engine = engine;
+        _controller = controller;
+        _options = options;
+        _send = send;
         _worker = new FileWorker(loop);
         _checks = new CheckSurvey(options.ReadScript);
         _timer = loop.ScheduleAligned(PollMs, Tick);
@@ -92,7 +96,8 @@ internal sealed class EvidenceHost : IDisposable
 
     private void Poll()
     {
-        var (shared, node) = (_options.Balancers, _engine.LocalNodeName);
+        var shared = _options.Balancers;
+        string node = _engine.LocalNodeName;
         var balancers = (
             from setup in shared?.Setups ?? []
             group shared!.StateOf(setup.Resource) by setup.Name into instances
@@ -121,7 +126,8 @@ internal sealed class EvidenceHost : IDisposable
     {
         _isSent &= _own is not null && _own.Node == evidence.Node && _own.Machine == evidence.Machine
             && _own.Balancers.SequenceEqual(evidence.Balancers);
-        (_own, _isBusy) = (evidence, false);
+        _own = evidence;
+        _isBusy = false;
         if (!_isSent && _controller.AllKnow)
         {
             _isSent = true;

@@ -25,13 +25,16 @@ internal sealed class ExitRecord : IClusterScheduler, IDisposable
 
     public ExitRecord(string runDirectory, IClusterScheduler scheduler)
     {
-        (_path, _scheduler) = (Path.Combine(runDirectory, "exits"), scheduler);
+        _path = Path.Combine(runDirectory, "exits");
+        _scheduler = scheduler;
         string line = "";
         Try(() => line = File.Exists(_path) ? File.ReadAllText(_path) : "");
         if (line.TrimEnd().Split(' ') is ["1", (Running or Scheduling) and var phase, var a, var b, var version]
             && int.TryParse(a, out int exits) && int.TryParse(b, out int deaths))
         {
-            (UncleanExits, _deaths, _version) = (exits + 1, deaths + (phase == Scheduling ? 1 : 0), version);
+            UncleanExits = exits + 1;
+            _deaths = deaths + (phase == Scheduling ? 1 : 0);
+            _version = version;
         }
     }
 
@@ -61,7 +64,12 @@ internal sealed class ExitRecord : IClusterScheduler, IDisposable
     private T Run<T>(XElement cib, Func<T> work)
     {
         string version = $"{(string?)cib.Attribute("admin_epoch")}.{(string?)cib.Attribute("epoch")}";
-        (_deaths, _version) = (version == _version ? _deaths : 0, version);
+        if (version != _version)
+        {
+            _deaths = 0;
+        }
+
+        _version = version;
         if (_deaths >= MaxDeaths)
         {
             throw new InvalidOperationException($"the daemon died {_deaths} times while it scheduled CIB {version}");

@@ -32,7 +32,10 @@ internal sealed class AcmeHost : IDisposable
     /// <param name="send">Into the total order.</param>
     public AcmeHost(EventLoop loop, IClusterEngine engine, ClusterDaemonOptions options, Action<byte[]> send)
     {
-        (_loop, _engine, _options, _send) = (loop, engine, options, send);
+        _loop = loop;
+        _engine = engine;
+        _options = options;
+        _send = send;
         _file = Path.GetFullPath(Path.Combine(options.StateDirectory, "..", SharedSecrets.FileName));
         _balancers = new SecretLinks(loop, secret => loop.Contain(FaultReport.Acme, () =>
         {

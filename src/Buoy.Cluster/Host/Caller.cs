@@ -39,8 +39,12 @@ internal sealed record Caller(string User, string Groups)
             return new Caller("root", "");
         }
 
-        return id is { } number && ProcessAccounts.FindAccount(number) is { } account
-            ? new Caller(account.Name, string.Join(',', ProcessAccounts.GroupsOf(account))) : new Caller("nobody", "");
+        if (id is { } number && ProcessAccounts.FindAccount(number) is { } account)
+        {
+            return new Caller(account.Name, string.Join(',', ProcessAccounts.GroupsOf(account)));
+        }
+
+        return new Caller("nobody", "");
     }
 
     /// <summary>

@@ -20,8 +20,15 @@ internal sealed class ChunkQueue(ChunkQueue.Store store)
         private const int MaxKept = 32;
         private readonly Stack<byte[]> _free = new();
 
-        public byte[] Take() => _free.TryPop(out byte[]? chunk) ? chunk
-            : GC.AllocateUninitializedArray<byte>(ChunkSize);
+        public byte[] Take()
+        {
+            if (_free.TryPop(out byte[]? chunk))
+            {
+                return chunk;
+            }
+
+            return GC.AllocateUninitializedArray<byte>(ChunkSize);
+        }
 
         public void GiveBack(byte[] chunk)
         {
@@ -68,7 +75,10 @@ internal sealed class ChunkQueue(ChunkQueue.Store store)
         {
             store.GiveBack(_chunks.Dequeue());
             _begin = 0;
-            _end = Length == 0 ? Store.ChunkSize : _end;
+            if (Length == 0)
+            {
+                _end = Store.ChunkSize;
+            }
         }
     }
 

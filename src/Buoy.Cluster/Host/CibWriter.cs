@@ -45,8 +45,23 @@ internal sealed class CibWriter : IDisposable
     }
 
     /// <summary>What is wrong with the disk, as far as the last write shows; null: nothing.</summary>
-    public string? Problem => EventLoop.Now - Volatile.Read(ref _writesSince) > HangMs
-        ? "a write of the CIB to its disk hangs" : _hasFailed ? "the CIB cannot be written to its disk" : null;
+    public string? Problem
+    {
+        get
+        {
+            if (EventLoop.Now - Volatile.Read(ref _writesSince) > HangMs)
+            {
+                return "a write of the CIB to its disk hangs";
+            }
+
+            if (_hasFailed)
+            {
+                return "the CIB cannot be written to its disk";
+            }
+
+            return null;
+        }
+    }
 
     public void Write(long sequence, string xml)
     {
@@ -82,7 +97,9 @@ internal sealed class CibWriter : IDisposable
             bool stopping;
             lock (_lock)
             {
-                (next, _next, stopping) = (_next, null, _stopping);
+                next = _next;
+                _next = null;
+                stopping = _stopping;
             }
 
             if (next is { } work)

@@ -80,8 +80,12 @@ public sealed partial class ClusterDaemon
     {
         // The tools that ask end with the status, which after an apply must have the new certificates.
         _evidence.Refresh();
-        return text.StartsWith(ProbeRequest.Prefix, StringComparison.Ordinal)
-            ? _probes.Serve(text[ProbeRequest.Prefix.Length..]) : Task.Run(() => _options.Probe(text));
+        if (text.StartsWith(ProbeRequest.Prefix, StringComparison.Ordinal))
+        {
+            return _probes.Serve(text[ProbeRequest.Prefix.Length..]);
+        }
+
+        return Task.Run(() => _options.Probe(text));
     }
 
     private ControlResponse Drain(ControlRequest r)

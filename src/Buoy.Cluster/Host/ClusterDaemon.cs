@@ -175,8 +175,18 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         }, text => Log.Control(_log, text));
     }
 
-    string? IDaemonHost.DiskProblem =>
-        Disks.IsReadOnly(_options.StateDirectory) ? $"{_options.StateDirectory} is read-only" : _writer.Problem;
+    string? IDaemonHost.DiskProblem
+    {
+        get
+        {
+            if (Disks.IsReadOnly(_options.StateDirectory))
+            {
+                return $"{_options.StateDirectory} is read-only";
+            }
+
+            return _writer.Problem;
+        }
+    }
 
     bool IDaemonHost.IsApplyPending(string balancer) => _sharing?.IsApplyPending(balancer) == true;
 
@@ -423,10 +433,16 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     void IDaemonHost.StoreStations(string text) => _guard?.StoreMacs(text);
 
     IWitnessLink IDaemonHost.LinkToWitness(
-        string name, string key, string? authority, Action<WitnessResponse> answered, Action<string> problem) =>
-        name.StartsWith(LeaseAddress.Scheme, StringComparison.Ordinal)
-            ? new LeaseLink(_loop, new LeaseApi(LeaseAddress.Parse(name), key, authority ?? ""), answered, problem)
-            : new DatagramLink(_loop, name, key, answered, problem);
+        string name, string key, string? authority, Action<WitnessResponse> answered, Action<string> problem)
+    {
+        if (name.StartsWith(LeaseAddress.Scheme, StringComparison.Ordinal))
+        {
+            return new LeaseLink(
+                _loop, new LeaseApi(LeaseAddress.Parse(name), key, authority ?? ""), answered, problem);
+        }
+
+        return new DatagramLink(_loop, name, key, answered, problem);
+    }
 
     void IDaemonHost.OnView(ClusterView view)
     {
@@ -503,7 +519,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
 
     void IDaemonHost.Exit(int status, bool inOrder)
     {
-        (_status, _hasLeft) = (status, inOrder);
+        _status = status;
+        _hasLeft = inOrder;
         _engine.Leave();
         _loop.Stop();
     }
@@ -555,9 +572,15 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     }
 
     /// <summary>A ring without a node list knows no names; the CIB does.</summary>
-    private string NameOf(uint id, string? name) => !string.IsNullOrEmpty(name) && name != id.ToString()
-        ? name
-        : _controller.Cib.Elements("status").Elements("node_state")
+    private string NameOf(uint id, string? name)
+    {
+        if (!string.IsNullOrEmpty(name) && name != id.ToString())
+        {
+            return name;
+        }
+
+        return _controller.Cib.Elements("status").Elements("node_state")
             .FirstOrDefault(n => n.Id == id.ToString())?.NodeName
                 ?? id.ToString();
+    }
 }

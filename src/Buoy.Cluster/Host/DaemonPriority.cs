@@ -19,8 +19,12 @@ public static class DaemonPriority
         string? moved = settings.RootGroup == RootGroupUse.Yes ? MoveToRootGroup() : null;
         if (settings.RoundRobin != true)
         {
-            return Be(settings.Nice) ? moved
-                : $"priority: a nice value of {settings.Nice} was not granted; {moved}".TrimEnd(' ', ';');
+            if (Be(settings.Nice))
+            {
+                return moved;
+            }
+
+            return $"priority: a nice value of {settings.Nice} was not granted; {moved}".TrimEnd(' ', ';');
         }
 
         int errno = RealTime.UseRoundRobin();

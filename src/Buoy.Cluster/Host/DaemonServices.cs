@@ -156,9 +156,13 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
                 }
 
                 var reply = Answer(map.Set(Argument("key"), new MapValue(Argument("type"), Argument("value"))));
-                return reply.Status == ControlStatus.Ok && Argument("key") == "quorum.cancel_wait_for_all"
-                    && Argument("value") == "1" && _engine.CancelWaitForAll() is { } refused
-                    ? new ControlResponse(ControlStatus.Error, "", refused) : reply;
+                if (reply.Status == ControlStatus.Ok && Argument("key") == "quorum.cancel_wait_for_all"
+                    && Argument("value") == "1" && _engine.CancelWaitForAll() is { } refused)
+                {
+                    return new ControlResponse(ControlStatus.Error, "", refused);
+                }
+
+                return reply;
             case ControlCommand.MapDelete:
                 RefreshMap();
                 return Answer(map == _statistics ? MapStatus.Access : map.Delete(Argument("key")));

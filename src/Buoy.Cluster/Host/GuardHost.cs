@@ -57,7 +57,11 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
         }
     }
 
-    public void OnView() => (_pathsAt, _floating.Version) = (long.MinValue, null);
+    public void OnView()
+    {
+        _pathsAt = long.MinValue;
+        _floating.Version = null;
+    }
 
     public void StoreMacs(string text) => _link.Save(text);
 
@@ -86,7 +90,11 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
 
         // The paths take turns while all is well. Each stays in use, and a broken one costs single heartbeats.
         bool takesOne = _context.IsCalm && Heartbeats.Is(datagram);
-        _heartbeatCount += takesOne ? 1 : 0;
+        if (takesOne)
+        {
+            _heartbeatCount++;
+        }
+
         foreach (var paths in _paths)
         {
             foreach (var path in takesOne ? paths.AsSpan((int)(_heartbeatCount % paths.Length), 1) : paths)

@@ -51,8 +51,12 @@ internal sealed class NodeLock : IDisposable
             try
             {
                 // A disk that has become read-only must not keep a daemon from starting again.
-                return Disks.IsReadOnly(path) ? new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.None)
-                    : new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+                if (Disks.IsReadOnly(path))
+                {
+                    return new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.None);
+                }
+
+                return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
             }
             catch (IOException e) when (e.HResult == WouldBlock)
             {
@@ -102,7 +106,12 @@ internal sealed class NodeLock : IDisposable
         try
         {
             string text = File.ReadAllText(Path.Combine(runDirectory, "cluster.pid"));
-            return int.TryParse(text, out int pid) && pid > 0 ? pid : null;
+            if (int.TryParse(text, out int pid) && pid > 0)
+            {
+                return pid;
+            }
+
+            return null;
         }
         catch (IOException)
         {

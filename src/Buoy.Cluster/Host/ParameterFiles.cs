@@ -14,8 +14,15 @@ internal sealed partial class ParameterFiles(string runDirectory, Action<string>
     private const int Format = 1;
     private readonly string _directory = Path.Combine(runDirectory, "parameters");
 
-    public List<ParameterSet> Load() =>
-        Directory.Exists(_directory) ? [.. Directory.GetFiles(_directory, "*.json").SelectMany(Read)] : [];
+    public List<ParameterSet> Load()
+    {
+        if (!Directory.Exists(_directory))
+        {
+            return [];
+        }
+
+        return [.. Directory.GetFiles(_directory, "*.json").SelectMany(Read)];
+    }
 
     public void Store(string resource, IReadOnlyList<ParameterSet> sets)
     {
@@ -42,8 +49,13 @@ internal sealed partial class ParameterFiles(string runDirectory, Action<string>
     {
         try
         {
-            return JsonSerializer.Deserialize(File.ReadAllBytes(path), Json.Default.Stored) is { Format: Format } stored
-                ? stored.Sets : throw new JsonException($"expected format {Format}");
+            if (JsonSerializer.Deserialize(
+                File.ReadAllBytes(path), Json.Default.Stored) is not { Format: Format } stored)
+            {
+                throw new JsonException($"expected format {Format}");
+            }
+
+            return stored.Sets;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {

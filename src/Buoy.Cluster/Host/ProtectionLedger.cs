@@ -91,15 +91,21 @@ internal sealed class ProtectionLedger
     public IEnumerable<uint> Older => _figures.Keys.Except(_findings.Keys);
 
     /// <summary>What the members' balancers have found; null: none has reported.</summary>
-    public IReadOnlyList<BackendReport>? Findings(Func<uint, string> name) =>
-        _findings.Values.All(static f => f is null) ? null :
-        [
-            .. from member in _findings.OrderBy(static m => m.Key)
-               from f in member.Value ?? []
-               let reason = f.Reason == UnprotectedReason.None ? new(BackendReport.Keywords, "")
-                   : UnprotectedReasons.Of(f.Reason)
-               select new BackendReport(f.Section, name(member.Key), f.Front, reason.Label, reason.Text, f.Subject),
-        ];
+    public IReadOnlyList<BackendReport>? Findings(Func<uint, string> name)
+    {
+        if (_findings.Values.All(static f => f is null))
+        {
+            return null;
+        }
+
+        return [
+                .. from member in _findings.OrderBy(static m => m.Key)
+                   from f in member.Value ?? []
+                   let reason = f.Reason == UnprotectedReason.None ? new(BackendReport.Keywords, "")
+                       : UnprotectedReasons.Of(f.Reason)
+                   select new BackendReport(f.Section, name(member.Key), f.Front, reason.Label, reason.Text, f.Subject),
+            ];
+    }
 
     /// <summary>Whether another member has a floating IP, and continues its connections.</summary>
     public bool IsContinued(IPAddress address, uint own) =>

@@ -151,13 +151,21 @@ internal sealed class ReloadHost(
         bad.AddRange(asked.Missing.Select(static n => $"node {n} does not respond"));
         if (good.Count + bad.Count == 0)
         {
-            return asked.Resource is null ? new ControlResponse(ControlStatus.Ok)
-                : new ControlResponse(ControlStatus.NoSuchObject, "",
-                    $"no node has a program of '{asked.Resource}' that can reload");
+            if (asked.Resource is null)
+            {
+                return new ControlResponse(ControlStatus.Ok);
+            }
+
+            return new ControlResponse(ControlStatus.NoSuchObject, "",
+                $"no node has a program of '{asked.Resource}' that can reload");
         }
 
         string done = string.Concat(good.Select(static l => l + "\n"));
-        return bad.Count == 0 ? new ControlResponse(ControlStatus.Ok, done).WithWarnings(warnings)
-            : new ControlResponse(ControlStatus.Error, done, string.Join('\n', [.. good, .. bad]));
+        if (bad.Count == 0)
+        {
+            return new ControlResponse(ControlStatus.Ok, done).WithWarnings(warnings);
+        }
+
+        return new ControlResponse(ControlStatus.Error, done, string.Join('\n', [.. good, .. bad]));
     }
 }

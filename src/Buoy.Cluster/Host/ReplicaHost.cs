@@ -23,7 +23,10 @@ internal sealed class ReplicaHost
     /// <param name="send">Into the total order.</param>
     public ReplicaHost(EventLoop loop, IClusterEngine engine, ReplicaHub hub, Action<byte[]> send)
     {
-        (_loop, _engine, _hub, _send) = (loop, engine, hub, send);
+        _loop = loop;
+        _engine = engine;
+        _hub = hub;
+        _send = send;
         _chunk[0] = KindByte;
         hub.Self = engine.LocalNodeId;
         hub.HasOutput = () => Plan(0);

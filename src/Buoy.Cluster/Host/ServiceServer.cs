@@ -257,7 +257,10 @@ internal sealed class ServiceServer : IDisposable
             int end = c.Have;
             c.Have = 0;
             OnFrame(c, c.In.AsSpan(4, end - 4));
-            c.In = c.In.Length > KeptFrame ? new byte[4] : c.In;
+            if (c.In.Length > KeptFrame)
+            {
+                c.In = new byte[4];
+            }
         }
 
         return taken;

@@ -54,7 +54,12 @@ internal sealed class SpliceHost : IDisposable
         EventLoop loop, IClusterEngine engine, SpliceContext context, ClusterController controller,
         Func<IEnumerable<IPAddress>> nodes, Action<byte[]> send, Action<string> log, string directory)
     {
-        (_loop, _engine, _controller, _send, _log, _directory) = (loop, engine, controller, send, log, directory);
+        _loop = loop;
+        _engine = engine;
+        _controller = controller;
+        _send = send;
+        _log = log;
+        _directory = directory;
         (_context, _plan) = (context, new ProtectionPlan([], context.Variable));
         _nodes = new NodeAddresses(engine, nodes);
         _isLeft = SpliceNetwork.IsLeft();
@@ -89,9 +94,15 @@ internal sealed class SpliceHost : IDisposable
     public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == KindByte;
 
     /// <summary>Which share of the open connections would outlive their node; null: none is meant to.</summary>
-    public IReadOnlyList<ProtectionReport>? Protection(Func<uint, string> name) =>
-        _ledger.Shares(name) is var shares && (shares.Count > 0 || _ledger.AnyWants) && !_plan.IsQuiet(_ledger)
-            ? shares : null;
+    public IReadOnlyList<ProtectionReport>? Protection(Func<uint, string> name)
+    {
+        if (_ledger.Shares(name) is var shares && (shares.Count > 0 || _ledger.AnyWants) && !_plan.IsQuiet(_ledger))
+        {
+            return shares;
+        }
+
+        return null;
+    }
 
     /// <summary>Why the others would not.</summary>
     public ProtectionDetails Details(Func<uint, string> name) => new(
@@ -110,7 +121,10 @@ internal sealed class SpliceHost : IDisposable
         _ledger.OnView(view.Members, EventLoop.Now);
         (IsQuorate, _viewAt) = (view.Quorate, EventLoop.Now);
         _nodes.Forget();
-        (_sentNote, _sentFigures, _sentFindings, _stale) = (null, null, null, true);
+        _sentNote = null;
+        _sentFigures = null;
+        _sentFindings = null;
+        _stale = true;
         Update();
         _replication.OnView(view.Members.Count);
     }

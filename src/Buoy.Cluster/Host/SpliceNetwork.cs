@@ -60,8 +60,20 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
         || plain.Interface != marked.Interface || !Equals(plain.Gateway, marked.Gateway);
 
     /// <inheritdoc/>
-    public int LinkTo(IPAddress peer, IPAddress source) => _own.Contains(peer) ? Splice.Links.Loopback
-        : RouteTo(peer, source) is { } route && _ethernet.Contains(route.Interface) ? route.Interface : 0;
+    public int LinkTo(IPAddress peer, IPAddress source)
+    {
+        if (_own.Contains(peer))
+        {
+            return Splice.Links.Loopback;
+        }
+
+        if (RouteTo(peer, source) is { } route && _ethernet.Contains(route.Interface))
+        {
+            return route.Interface;
+        }
+
+        return 0;
+    }
 
     /// <summary>
     /// Linux names no IPv4 route from an address that it lacks. A standby asks with its own address in that subnet.
@@ -74,7 +86,12 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
             _since = EventLoop.Now;
         }
 
-        return _known.TryGetValue((peer, source, mark), out var route) ? route : _known[(peer, source, mark)] =
+        if (_known.TryGetValue((peer, source, mark), out var route))
+        {
+            return route;
+        }
+
+        return _known[(peer, source, mark)] =
             stack.RouteTo(peer, source, mark) ?? stack.RouteTo(peer, Beside(source), mark);
     }
 

@@ -44,7 +44,8 @@ internal sealed class SpliceReplication(
     /// <summary>A node that joins needs all records. So does one that was back before it was missed.</summary>
     public void OnView(int members)
     {
-        (_members, _underWay) = (members, 0);
+        _members = members;
+        _underWay = 0;
         loop.Post(Send);
         SendAll();
     }
@@ -54,7 +55,8 @@ internal sealed class SpliceReplication(
     {
         _later?.Cancel();
         _pace?.Cancel();
-        (_members, _hasMore) = (0, false);
+        _members = 0;
+        _hasMore = false;
     }
 
     /// <inheritdoc/>
@@ -124,7 +126,11 @@ internal sealed class SpliceReplication(
     private void Resync()
     {
         _ = Flush(DataSyscalls.MonotonicMs(), all: true);
-        _resync = _resync?.MoveNext() == true ? _resync : null;
+        if (_resync?.MoveNext() != true)
+        {
+            _resync = null;
+        }
+
         if (_resync is not null)
         {
             Post(_resync.Current, hasMore: true);

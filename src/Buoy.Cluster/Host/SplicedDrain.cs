@@ -49,7 +49,11 @@ internal sealed class SplicedDrain(Func<SpliceService?> service) : ISplicedDrain
     {
         if (service() is not { Count: not (_, 0, 0) } open)
         {
-            _known = _known.Count == 0 ? _known : [];
+            if (_known.Count != 0)
+            {
+                _known = [];
+            }
+
             return [];
         }
 
@@ -103,6 +107,7 @@ internal sealed class SplicedDrain(Func<SpliceService?> service) : ISplicedDrain
             clients.Add(Key(r.Client, r.Front));
         }
 
-        (_known, _version) = (known, version);
+        _known = known;
+        _version = version;
     }
 }

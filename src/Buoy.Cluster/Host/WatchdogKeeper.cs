@@ -60,9 +60,12 @@ internal sealed class WatchdogKeeper
             return $"cannot use the watchdog: {e.Message}";
         }
 
-        return _device?.TimeoutMs > _watchdog.TimeoutMs && _device.TimeoutMs >= waitMs
-            ? $"the watchdog takes {_device.TimeoutMs} ms, expected less than stonith-watchdog-timeout ({waitMs} ms)"
-            : null;
+        if (_device?.TimeoutMs > _watchdog.TimeoutMs && _device.TimeoutMs >= waitMs)
+        {
+            return $"the watchdog takes {_device.TimeoutMs} ms, expected less than stonith-watchdog-timeout ({waitMs} ms)";
+        }
+
+        return null;
     }
 
     /// <summary>Also after the run directory was removed.</summary>

@@ -82,7 +82,12 @@ internal static class ProbeClient
             missing = "no complete body";
             var result = Judge(probe, response);
             limit.Token.ThrowIfCancellationRequested();
-            return result is { Passed: false, Status: < 500 } ? BlameOwnCertificate(result, probe, tls) : result;
+            if (result is { Passed: false, Status: < 500 })
+            {
+                return BlameOwnCertificate(result, probe, tls);
+            }
+
+            return result;
         }
         catch (AuthenticationException) when (tls?.Refusal is { } refusal)
         {
@@ -96,7 +101,12 @@ internal static class ProbeClient
             or HttpRequestException)
         {
             var failure = new ProbeResult(false, Printable($"{missing} ({e.GetBaseException().Message.TrimEnd('.')})"));
-            return missing == NoConnection ? failure : BlameOwnCertificate(failure, probe, tls);
+            if (missing == NoConnection)
+            {
+                return failure;
+            }
+
+            return BlameOwnCertificate(failure, probe, tls);
         }
     }
 
@@ -153,8 +163,12 @@ internal static class ProbeClient
         }
 
         using var body = response.Content.ReadAsStream();
-        return ReadAndFind(body, Encoding.UTF8.GetBytes(probe.Text ?? "")) ? failure with { Passed = true }
-            : failure with { Got = $"status {status} without that text" };
+        if (ReadAndFind(body, Encoding.UTF8.GetBytes(probe.Text ?? "")))
+        {
+            return failure with { Passed = true };
+        }
+
+        return failure with { Got = $"status {status} without that text" };
     }
 
     /// <summary>It reads on after the text, because a body that stalls or breaks off fails a client too.</summary>

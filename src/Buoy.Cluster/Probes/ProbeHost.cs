@@ -87,7 +87,12 @@ internal sealed class ProbeHost(
             var known = _watches.GetValueOrDefault(probe)?.Report?.Result;
             var run = Run(probe, Math.Clamp(request.Requests, 1, ProbeRequest.Tries));
             bool mayRecall = known is { Passed: false } && request.Optional?.Contains(probe) == true;
-            return mayRecall && await Task.WhenAny(run, Task.Delay(OptionalMs)) != run ? known! : await run;
+            if (mayRecall && await Task.WhenAny(run, Task.Delay(OptionalMs)) != run)
+            {
+                return known!;
+            }
+
+            return await run;
         }
     }
 
@@ -178,7 +183,8 @@ internal sealed class ProbeHost(
     /// <summary>It begins on the loop, and ends on another thread.</summary>
     private async Task<ProbeResult> Run(Probe probe, int requests)
     {
-        var (began, seconds) = (EventLoop.Now, DateTimeOffset.UtcNow.ToUnixTimeSeconds());
+        long began = EventLoop.Now;
+        long seconds = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         var watch = _watches.GetValueOrDefault(probe);
         watch?.OnBegin();
         var result = await ProbeClient.Send(probe, requests, source => Post(() => AddSource(source)));

@@ -47,7 +47,12 @@ public sealed class ProbeTls : IDisposable
             return NotValidNow(_client);
         }
 
-        return issuers.Count == 0 || issuers.Exists(IsValidNow) ? null : NotValidNow(issuers[0]);
+        if (issuers.Count == 0 || issuers.Exists(IsValidNow))
+        {
+            return null;
+        }
+
+        return NotValidNow(issuers[0]);
     }
 
     /// <summary>Accepts any certificate, and reads no authority from the disk or the network.</summary>
@@ -128,7 +133,12 @@ public sealed class ProbeTls : IDisposable
     {
         X509Certificate2Collection all = [];
         all.ImportFromPemFile(path);
-        return all.Count > 0 ? all : throw new CryptographicException();
+        if (all.Count <= 0)
+        {
+            throw new CryptographicException();
+        }
+
+        return all;
     }
 
     /// <summary>The collection's own search compares only the issuer and the serial number.</summary>

@@ -50,7 +50,11 @@ internal sealed class ProbeWatch(Probe probe)
             return;
         }
 
-        _failsSince = _failures == 0 ? beganSeconds : _failsSince;
+        if (_failures == 0)
+        {
+            _failsSince = beganSeconds;
+        }
+
         _failures += requests;
         if (_failures >= ProbeRequest.Tries)
         {

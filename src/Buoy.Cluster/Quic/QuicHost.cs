@@ -88,9 +88,16 @@ internal sealed class QuicHost : IDisposable
     private static IEnumerable<QuicChange> Opened(IEnumerable<QuicClient> clients) =>
         clients.Select(static c => new QuicChange(c, IsOpen: true));
 
-    private int? WaitMs(uint node, IPAddress address) =>
-        _node.Hosts.FirstOrDefault(h => address.Equals(h.Kernel?.Address)) is { } host
-        && _node.HasReplaced(node, host.Resource) ? host.Machine!.IsShared ? SharedWaitMs : 0 : null;
+    private int? WaitMs(uint node, IPAddress address)
+    {
+        if (_node.Hosts.FirstOrDefault(h => address.Equals(h.Kernel?.Address)) is { } host
+            && _node.HasReplaced(node, host.Resource))
+        {
+            return host.Machine!.IsShared ? SharedWaitMs : 0;
+        }
+
+        return null;
+    }
 
     private void SendChanges(IEnumerable<QuicChange> changes)
     {

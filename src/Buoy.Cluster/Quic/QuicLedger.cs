@@ -41,7 +41,10 @@ internal sealed class QuicLedger(Func<uint, IPAddress, int?> waitMs)
             if (!change.IsOpen || group.Clients.Count < ClientLedger.MaxCount)
             {
                 change.ApplyTo(group.Clients);
-                group.DueAt = change.IsOpen ? null : group.DueAt;
+                if (change.IsOpen)
+                {
+                    group.DueAt = null;
+                }
             }
         }
     }
@@ -54,7 +57,9 @@ internal sealed class QuicLedger(Func<uint, IPAddress, int?> waitMs)
             int? wait = key.Node is { } node ? waitMs(node, key.Address) : 0;
             if (wait is null || group.DueAt is null)
             {
-                (group.DueAt, group.Round, group.Left) = (now + wait, 0, null);
+                group.DueAt = now + wait;
+                group.Round = 0;
+                group.Left = null;
             }
 
             if (now >= group.DueAt)

@@ -29,9 +29,13 @@ public static class BlockingRun
         var end = process.TryReap();
         byte[] text = new byte[MaxOutput];
         int length = RandomAccess.Read(output.SafeFileHandle, text, 0);
-        return !ended ? throw new IOException($"{program} did not end within {LimitMs / 1000} s")
-            : (end is { Signalled: false, Code: var code } ? code : -1,
-                System.Text.Encoding.UTF8.GetString(text, 0, length)
-                + (length == MaxOutput ? $"\n(cut off after {MaxOutput >> 10} KiB)\n" : ""));
+        if (!ended)
+        {
+            throw new IOException($"{program} did not end within {LimitMs / 1000} s");
+        }
+
+        return (end is { Signalled: false, Code: var code } ? code : -1,
+            System.Text.Encoding.UTF8.GetString(text, 0, length)
+            + (length == MaxOutput ? $"\n(cut off after {MaxOutput >> 10} KiB)\n" : ""));
     }
 }

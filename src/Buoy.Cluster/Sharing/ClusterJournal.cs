@@ -61,9 +61,13 @@ internal sealed class ClusterJournal
     {
         try
         {
-            return !File.Exists(path) || (File.ReadAllBytes(path) is var bytes && bytes.AsSpan().StartsWith(Format)
-                && new FrameReader().Take(bytes.AsSpan(Format.Length), entry => into.Take(entry)))
-                ? null : $"{path} is damaged or of a later release; the other nodes have its content";
+            if (!File.Exists(path) || (File.ReadAllBytes(path) is var bytes && bytes.AsSpan().StartsWith(Format)
+                && new FrameReader().Take(bytes.AsSpan(Format.Length), entry => into.Take(entry))))
+            {
+                return null;
+            }
+
+            return $"{path} is damaged or of a later release; the other nodes have its content";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

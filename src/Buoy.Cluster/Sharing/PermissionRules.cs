@@ -58,8 +58,12 @@ internal sealed class PermissionRules(FileSet set, Func<string, bool> mayChange)
 
         // A key that is private here stays so, also where it moves out of a private directory.
         bool exposes = item.IsSecret && own is not null && IsPublic(mode, place) && !IsPublic(own.Mode, now);
-        return exposes ? own! with { Mode = own.Mode & (UserBits | (now == place ? GroupBits : 0)) }
-            : wanted with { Mode = mode };
+        if (exposes)
+        {
+            return own! with { Mode = own.Mode & (UserBits | (now == place ? GroupBits : 0)) };
+        }
+
+        return wanted with { Mode = mode };
     }
 
     private static bool Admits(FilePermissions directory, string group) =>

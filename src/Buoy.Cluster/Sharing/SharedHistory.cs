@@ -20,7 +20,8 @@ internal sealed class SharedHistory
 
     public SharedHistory(ClusterJournal journal, uint self)
     {
-        (_journal, _self) = (journal, $"{self}");
+        _journal = journal;
+        _self = $"{self}";
         journal.Changed += kind => _json = kind == ClusterJournal.History ? null : _json;
     }
 
@@ -42,7 +43,8 @@ internal sealed class SharedHistory
             _authored.RemoveRange(0, Math.Max(0, _authored.Count - MaxRecords));
         }
 
-        (_last, _lastSteps) = (last, last.Steps.Count);
+        _last = last;
+        _lastSteps = last.Steps.Count;
         if (_authored is [.., var newest] && ReferenceEquals(newest, last))
         {
             var all = Newest(_authored.Concat(Records(_journal.Find(ClusterJournal.History, _self))));

@@ -83,8 +83,10 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
                 last.Ports ?? [], now);
         }
 
-        (_isHere, _previous) = (true, null);
-        var (arrived, counts) = (syns.ToLookup(static s => (int)s.Flow.Port), counted.ToLookup(static c => c.At.Port));
+        _isHere = true;
+        _previous = null;
+        var arrived = syns.ToLookup(static s => (int)s.Flow.Port);
+        var counts = counted.ToLookup(static c => c.At.Port);
         _ports.Keys.Where(p => !listens(p) && !counts.Contains(p)).ToList().ForEach(p => _ports.Remove(p));
         _responding.RemoveWhere(p => !listens(p));
         foreach (int port in counts.Select(static c => c.Key)

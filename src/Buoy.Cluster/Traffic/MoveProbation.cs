@@ -38,7 +38,8 @@ internal sealed class MoveProbation
             _ports.UnionWith(ports);
             _use = there.ToDictionary(static p => p.Port, static p => p.Accepted + p.Answered);
             _failedThere = [.. there.Where(static p => p.IsFailing).Select(static p => p.Port)];
-            (_from, _until) = (from, now + ProbationMs);
+            _from = from;
+            _until = now + ProbationMs;
         }
     }
 
@@ -58,7 +59,11 @@ internal sealed class MoveProbation
             _isConfirmed |= impairments.Count == 0 || StateOf(there, port) == PortState.Served;
             bool helps = impairments.IsSubsetOf(_lacked) && (_isConfirmed || now < _until)
                 && StateOf(there, port) <= PortState.Served && StateOf(here, port) != PortState.Served;
-            Rollback = helps ? Rollback : null;
+            if (!helps)
+            {
+                Rollback = null;
+            }
+
             return;
         }
 
@@ -68,7 +73,10 @@ internal sealed class MoveProbation
             && UseOf(lost) >= UseOf(_failedThere.Where(p => StateOf(here, p) == PortState.Served)))
         {
             _ports.Clear();
-            (Rollback, _lacked, _until, _isConfirmed) = ((_from, failing), impairments, now + ConfirmMs, false);
+            Rollback = (_from, failing);
+            _lacked = impairments;
+            _until = now + ConfirmMs;
+            _isConfirmed = false;
         }
     }
 

@@ -71,7 +71,11 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
         Track(_silences, Responds && counts.Any(static c => c.Silent > 0), answered > 0, now);
 
         // The kernel of a server that hangs still accepts. That shows only that this node reaches it.
-        _servedAt = answered > 0 || (connected > 0 && _answered == 0) ? now : _servedAt;
+        if (answered > 0 || (connected > 0 && _answered == 0))
+        {
+            _servedAt = now;
+        }
+
         State = IsBlocked() ? PortState.NotAccepted
             : Math.Max(_failures.Count, _silences.Count) >= BadSeconds ? PortState.NotAnswered
             : now - _servedAt < RecentMs ? PortState.Served : PortState.Idle;
@@ -93,7 +97,8 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
     {
         if (counts.Where(static c => c.Accepted > 0).ToList() is [var first, ..] accepted)
         {
-            (_accepted, AcceptedAt) = (_accepted + accepted.Sum(static c => c.Accepted), now);
+            _accepted = _accepted + accepted.Sum(static c => c.Accepted);
+            AcceptedAt = now;
             _waiting.Clear();
             _regulars.Enqueue(first.LastClient);
             _ = _regulars.Count > MaxRegulars && _regulars.TryDequeue(out _);

@@ -66,8 +66,15 @@ internal sealed class ProbeRelay(
         }
     }
 
-    private static string Bounded(string result) =>
-        Encoding.UTF8.GetByteCount(result) <= MaxBytes ? result : "the response has more than 1 MB";
+    private static string Bounded(string result)
+    {
+        if (Encoding.UTF8.GetByteCount(result) <= MaxBytes)
+        {
+            return result;
+        }
+
+        return "the response has more than 1 MB";
+    }
 
     private void Send(string text) => send([KindByte, .. Encoding.UTF8.GetBytes(text)]);
 

@@ -28,7 +28,8 @@ internal sealed class RejectionWatch
     {
         if (counts.FirstOrDefault(static c => c.Served > 0) is { Served: > 0 } good)
         {
-            (_servedAt, IsFailing) = (now, false);
+            _servedAt = now;
+            IsFailing = false;
             _failures.Clear();
             _regulars.Enqueue(good.LastServed);
             if (_regulars.Count > MaxRegulars)

@@ -32,7 +32,11 @@ internal sealed class ResponseShare(ClientRates usual)
     {
         // HTTP counts no connections to servers. Its failures are all known.
         _recent.Enqueue(new(1, answered, failed, Math.Max(0, connected - answered)));
-        _usual = _recent.Count > RecentSeconds ? Learn(_usual, _recent.Dequeue()) : _usual;
+        if (_recent.Count > RecentSeconds)
+        {
+            _usual = Learn(_usual, _recent.Dequeue());
+        }
+
         Drop = Judge();
     }
 
@@ -50,8 +54,12 @@ internal sealed class ResponseShare(ClientRates usual)
         // At night the same scanners are a larger share of the clients.
         bool hasGrown = lost >= Math.Max(MinClients, 2 * _usual.Failed * seconds);
         double now = answered / (answered + lost), before = _usual.Answered / (_usual.Answered + _usual.Failed);
-        return isKnown && lasts && hasGrown && now < LowPart * before
-            ? new((int)Math.Round(100 * now), (int)Math.Round(100 * before)) : null;
+        if (isKnown && lasts && hasGrown && now < LowPart * before)
+        {
+            return new((int)Math.Round(100 * now), (int)Math.Round(100 * before));
+        }
+
+        return null;
     }
 
     private ClientRates Learn(ClientRates old, ClientRates second)

@@ -130,7 +130,8 @@ internal sealed class TrafficHost(
 
     private ProbeFlows CurrentProbes()
     {
-        var (targets, sources) = (Probed(), ProbeSources());
+        var targets = Probed();
+        var sources = ProbeSources();
         if (!_probes.Targets.SetEquals(targets) || !_probes.Sources.SetEquals(sources))
         {
             _probes = new(targets, sources);
@@ -168,14 +169,16 @@ internal sealed class TrafficHost(
         balancers.Processes.Values.ToList().ForEach(static p => p.Counts.Clear());
         var syns = Arrivals(balancers.Setups.Count == 0 ? [] : [.. own.Select(static h => h.Kernel!.Address)])
             .ToLookup(static s => s.To, static s => (s.Flow, s.IsReset));
-        var (reports, evidence) = (new Dictionary<string, TrafficReport>(), node.Health.Clients);
+        var reports = new Dictionary<string, TrafficReport>();
+        var evidence = node.Health.Clients;
         evidence.Clear();
         _changes.Poll(
             counting.ConvertAll(static p => p.Value), DateTimeOffset.UtcNow.ToUnixTimeSeconds(), EventLoop.Now);
         bool hasHadClients = _addresses.Values.Any(static a => a.Refusals.HasHadClients);
         foreach (var host in own)
         {
-            var (address, traffic) = (host.Kernel!.Address, Of(host.Resource));
+            var address = host.Kernel!.Address;
+            var traffic = Of(host.Resource);
             traffic.SetAddress($"{address}");
             var behind = counting.FindAll(p => (node.BalancerOf(host.Resource) ?? p.Key) == p.Key);
             int Mapped(int port) =>

@@ -30,7 +30,9 @@ internal sealed class DatagramLink : IWitnessLink
     public DatagramLink(
         EventLoop loop, string name, string key, Action<WitnessResponse> answered, Action<string> report)
     {
-        (_loop, _onResponse, _report) = (loop, answered, report);
+        _loop = loop;
+        _onResponse = answered;
+        _report = report;
         if (!WitnessAddress.TryParse(name, out _host, out _port))
         {
             throw new FormatException($"{WitnessCoordinator.Host} is '{name}', expected a name or address, with :PORT "

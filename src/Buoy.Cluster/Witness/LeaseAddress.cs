@@ -15,27 +15,42 @@ public sealed partial record LeaseAddress(IReadOnlyList<Uri> Servers, string Nam
     public string Path => $"/apis/coordination.k8s.io/v1/namespaces/{Namespace}/leases/{Name}";
 
     /// <exception cref="FormatException">It is none.</exception>
-    public static LeaseAddress Parse(string text) =>
-        text.StartsWith(Scheme, StringComparison.Ordinal)
-            && text[Scheme.Length..].Split('/') is [var servers, var space, var name]
-            ? Of(servers.Split(','), space, name)
-            : throw new FormatException($"found '{text}', expected {Scheme}SERVER,…/NAMESPACE/NAME");
+    public static LeaseAddress Parse(string text)
+    {
+        if (text.StartsWith(Scheme, StringComparison.Ordinal)
+            && text[Scheme.Length..].Split('/') is [var servers, var space, var name])
+        {
+            return Of(servers.Split(','), space, name);
+        }
+
+        throw new FormatException($"found '{text}', expected {Scheme}SERVER,…/NAMESPACE/NAME");
+    }
 
     /// <exception cref="FormatException">A part is wrong.</exception>
-    public static LeaseAddress Of(IEnumerable<string> servers, string space, string name) =>
-        ObjectName().IsMatch(space) && ObjectName().IsMatch(name)
-            ? new LeaseAddress([.. servers.Select(Server).Distinct()], space, name)
-            : throw new FormatException($"found '{space}/{name}', expected a namespace and a name of Kubernetes");
+    public static LeaseAddress Of(IEnumerable<string> servers, string space, string name)
+    {
+        if (ObjectName().IsMatch(space) && ObjectName().IsMatch(name))
+        {
+            return new LeaseAddress([.. servers.Select(Server).Distinct()], space, name);
+        }
+
+        throw new FormatException($"found '{space}/{name}', expected a namespace and a name of Kubernetes");
+    }
 
     /// <inheritdoc/>
     public override string ToString() =>
         $"{Scheme}{string.Join(',', Servers.Select(static s => $"{s.Host}:{s.Port}"))}/{Namespace}/{Name}";
 
-    private static Uri Server(string text) =>
-        Membership.Witness.WitnessAddress.TryParse(text, out string host, out ushort port, Port)
-            ? new UriBuilder("https", host, port).Uri
-            : throw new FormatException(
+    private static Uri Server(string text)
+    {
+        if (!Membership.Witness.WitnessAddress.TryParse(text, out string host, out ushort port, Port))
+        {
+            throw new FormatException(
                 $"found '{text}', expected an API server's name or address, with :PORT where that is not {Port}");
+        }
+
+        return new UriBuilder("https", host, port).Uri;
+    }
 
     [GeneratedRegex(@"\A[a-z0-9]([-.a-z0-9]*[a-z0-9])?\z")]
     private static partial Regex ObjectName();

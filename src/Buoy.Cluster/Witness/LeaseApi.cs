@@ -156,8 +156,12 @@ public sealed class LeaseApi : IDisposable
         var changes = JsonNode.Parse(patch);
         lock (_http)
         {
-            return Array.Find(_seen, lease => LeaseJson.Version(lease) == LeaseJson.Version(changes)) is { } named
-                ? LeaseJson.Merge(named, changes)!.ToJsonString() : null;
+            if (Array.Find(_seen, lease => LeaseJson.Version(lease) == LeaseJson.Version(changes)) is not { } named)
+            {
+                return null;
+            }
+
+            return LeaseJson.Merge(named, changes)!.ToJsonString();
         }
     }
 
@@ -198,6 +202,11 @@ public sealed class LeaseApi : IDisposable
             throw new FormatException(Expected, e);
         }
 
-        return policy.CustomTrustStore.Count > 0 ? policy : throw new FormatException(Expected);
+        if (policy.CustomTrustStore.Count <= 0)
+        {
+            throw new FormatException(Expected);
+        }
+
+        return policy;
     }
 }

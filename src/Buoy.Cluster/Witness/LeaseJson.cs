@@ -47,11 +47,16 @@ public static class LeaseJson
 
     /// <summary>The merge patch that makes a Lease one cluster's.</summary>
     /// <exception cref="FormatException">It is another's.</exception>
-    public static JsonObject Reserve(JsonObject lease, string cluster) =>
-        Note(lease, Cluster) is { } other && other != cluster
-            ? throw new FormatException($"the Lease belongs to the cluster {other}, and this is {cluster}: give each "
-                + $"its own, or remove the annotation {Cluster}")
-            : Patch(Read(lease).Version, new JsonObject { [Cluster] = cluster });
+    public static JsonObject Reserve(JsonObject lease, string cluster)
+    {
+        if (Note(lease, Cluster) is { } other && other != cluster)
+        {
+            throw new FormatException($"the Lease belongs to the cluster {other}, and this is {cluster}: give each "
+                + $"its own, or remove the annotation {Cluster}");
+        }
+
+        return Patch(Read(lease).Version, new JsonObject { [Cluster] = cluster });
+    }
 
     /// <summary>The resourceVersion of a Lease or a patch; null: it has none.</summary>
     public static string? Version(JsonNode? lease) => Text(lease, "metadata", "resourceVersion");
@@ -75,9 +80,16 @@ public static class LeaseJson
     }
 
     /// <summary>The text at a path; null: there is none.</summary>
-    public static string? Text(JsonNode? node, params string[] path) =>
-        path.Aggregate(node, static (n, key) => (n as JsonObject)?[key]) is JsonValue value
-            && value.TryGetValue(out string? text) ? text : null;
+    public static string? Text(JsonNode? node, params string[] path)
+    {
+        if (path.Aggregate(node, static (n, key) => (n as JsonObject)?[key]) is JsonValue value
+            && value.TryGetValue(out string? text))
+        {
+            return text;
+        }
+
+        return null;
+    }
 
     private static JsonObject Patch(string version, JsonObject notes)
     {

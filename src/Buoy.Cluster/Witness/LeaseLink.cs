@@ -45,10 +45,16 @@ internal sealed class LeaseLink(EventLoop loop, LeaseApi api, Action<WitnessResp
     }
 
     /// <summary>A read goes to all servers at once: so each connection is open when a write needs it.</summary>
-    private async Task<LeaseState?> Request(WriteLease? write, int tokenMs) =>
-        await api.AskAny(write is null ? null : LeaseJson.Patch(write).ToJsonString(),
-            write is null ? 0 : tokenMs / HedgesInToken, Math.Max(tokenMs, MinTimeoutMs)) is { } lease
-            ? LeaseJson.Read(lease) : null;
+    private async Task<LeaseState?> Request(WriteLease? write, int tokenMs)
+    {
+        if (await api.AskAny(write is null ? null : LeaseJson.Patch(write).ToJsonString(),
+            write is null ? 0 : tokenMs / HedgesInToken, Math.Max(tokenMs, MinTimeoutMs)) is not { } lease)
+        {
+            return null;
+        }
+
+        return LeaseJson.Read(lease);
+    }
 
     private void OnEnded(Task<LeaseState?> request)
     {

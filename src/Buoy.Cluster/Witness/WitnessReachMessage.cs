@@ -19,6 +19,14 @@ internal static class WitnessReachMessage
     }
 
     /// <summary>Null: it is too short.</summary>
-    public static MemberReaches? Read(uint sender, ReadOnlySpan<byte> word) => word.Length < TokenAt ? null
-        : new(sender, word[1] == 1, word.Length < Bytes ? 0 : BinaryPrimitives.ReadInt32BigEndian(word[TokenAt..]));
+    public static MemberReaches? Read(uint sender, ReadOnlySpan<byte> word)
+    {
+        if (word.Length < TokenAt)
+        {
+            return null;
+        }
+
+        return new(sender, word[1] == 1,
+            word.Length < Bytes ? 0 : BinaryPrimitives.ReadInt32BigEndian(word[TokenAt..]));
+    }
 }

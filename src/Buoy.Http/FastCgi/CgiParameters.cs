@@ -81,7 +81,11 @@ public sealed class CgiParameters
             }
 
             // A rule can add a longer name than a client may send.
-            buffer = 5 + field.Length <= buffer.Length ? buffer : new byte[5 + field.Length];
+            if (5 + field.Length > buffer.Length)
+            {
+                buffer = new byte[5 + field.Length];
+            }
+
             "HTTP_"u8.CopyTo(buffer);
             _ = Ascii.ToUpper(field, buffer[5..], out int length);
             var name = buffer.Slice(5, length);

@@ -50,6 +50,18 @@ public static class CgiPath
         return WithoutDots(into[..length]);
     }
 
-    private static int WithoutDots(ReadOnlySpan<byte> path) => path.EndsWith("/."u8) ? path.Length - 1
-        : path.EndsWith("/.."u8) ? Math.Max(0, path[..^3].LastIndexOf((byte)'/')) + 1 : path.Length;
+    private static int WithoutDots(ReadOnlySpan<byte> path)
+    {
+        if (path.EndsWith("/."u8))
+        {
+            return path.Length - 1;
+        }
+
+        if (path.EndsWith("/.."u8))
+        {
+            return Math.Max(0, path[..^3].LastIndexOf((byte)'/')) + 1;
+        }
+
+        return path.Length;
+    }
 }

@@ -33,7 +33,11 @@ public sealed class FastCgiResponse(
 
     public void Skip(int bytes) => _output.Skip(bytes);
 
-    public void Begin(bool isHead, bool takesChunks) => (_isBodiless, _takesChunks) = (isHead, takesChunks);
+    public void Begin(bool isHead, bool takesChunks)
+    {
+        _isBodiless = isHead;
+        _takesChunks = takesChunks;
+    }
 
     /// <summary>Gives its buffers back.</summary>
     public void Clear()
@@ -129,8 +133,16 @@ public sealed class FastCgiResponse(
         else if (!_isBodiless)
         {
             // Output beyond the length is mostly a blank line after a script's "?>".
-            content = _left >= 0 && _left < content.Length ? content[..(int)_left] : content;
-            _left -= _left < 0 ? 0 : content.Length;
+            if (_left >= 0 && _left < content.Length)
+            {
+                content = content[..(int)_left];
+            }
+
+            if (_left >= 0)
+            {
+                _left -= content.Length;
+            }
+
             _output.Append(content);
         }
     }
@@ -138,10 +150,15 @@ public sealed class FastCgiResponse(
     private bool WriteHeaders(ReadOnlySpan<byte> lines)
     {
         ReadOnlySpan<byte> status = default;
-        var (redirects, count) = (false, 0);
+        bool redirects = false;
+        int count = 0;
         for (var fields = new FieldReader(lines, packed: false); fields.Next(out var name, out var value); count++)
         {
-            status = Ascii.EqualsIgnoreCase(name, "status"u8) ? value : status;
+            if (Ascii.EqualsIgnoreCase(name, "status"u8))
+            {
+                status = value;
+            }
+
             redirects |= Ascii.EqualsIgnoreCase(name, "location"u8);
             if (name.ContainsAnyExceptInRange((byte)' ', (byte)'~') || value.ContainsAny((byte)'\r', (byte)0)
                 || (Ascii.EqualsIgnoreCase(name, "content-length"u8)
@@ -151,7 +168,11 @@ public sealed class FastCgiResponse(
             }
         }
 
-        status = !status.IsEmpty ? status : redirects ? "302 Found"u8 : "200 OK"u8;
+        if (status.IsEmpty)
+        {
+            status = redirects ? "302 Found"u8 : "200 OK"u8;
+        }
+
         if (count != lines.Count((byte)'\n') - 1 || status is not ([_, _, _] or [_, _, _, (byte)' ', ..])
             || !int.TryParse(status[..3], NumberStyles.None, Numbers, out int code) || code is < 100 or 101)
         {
@@ -175,7 +196,11 @@ public sealed class FastCgiResponse(
 
         _hasHeaders = code >= 200;
         _isBodiless |= code is 204 or 304;
-        _left = _hasHeaders ? _left : -1;
+        if (!_hasHeaders)
+        {
+            _left = -1;
+        }
+
         WriteLine(_hasHeaders && IsChunked ? "transfer-encoding: chunked\r\n"u8 : default);
         return true;
     }

@@ -40,7 +40,8 @@ public class ByteQueue(SpareBuffers? spare = null)
             from.AsSpan(_start, length).CopyTo(_bytes);
         }
 
-        (_start, _end) = (0, length);
+        _start = 0;
+        _end = length;
         if (from != _bytes)
         {
             Return(from);

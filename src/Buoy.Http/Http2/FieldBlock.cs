@@ -23,7 +23,11 @@ public sealed class FieldBlock
     /// <summary>HEADERS without its end.</summary>
     public void Begin(FrameHeader first, bool dependsOnItself, ReadOnlySpan<byte> fragment, Http2Limits limits)
     {
-        (Stream, First, DependsOnItself, _frames, _length) = (first.Stream, first, dependsOnItself, 0, 0);
+        Stream = first.Stream;
+        First = first;
+        DependsOnItself = dependsOnItself;
+        _frames = 0;
+        _length = 0;
         _ = Add(fragment, limits);
     }
 
@@ -52,7 +56,9 @@ public sealed class FieldBlock
     public void End()
     {
         Return();
-        (_bytes, _length, Stream) = ([], 0, 0);
+        _bytes = [];
+        _length = 0;
+        Stream = 0;
     }
 
     private void Return()

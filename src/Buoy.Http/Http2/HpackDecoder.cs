@@ -46,15 +46,23 @@ public sealed class HpackDecoder
             if ((first & 0x80) != 0)
             {
                 _begun = true;
-                return Number(ref block, 7, out int field) && _table.Get(field, out name, out value)
-                    ? HpackResult.Field : HpackResult.Broken;
+                if (Number(ref block, 7, out int field) && _table.Get(field, out name, out value))
+                {
+                    return HpackResult.Field;
+                }
+
+                return HpackResult.Broken;
             }
 
             if ((first & 0xe0) != 0x20)
             {
                 _begun = true;
-                return Literal(ref block, (first & 0x40) != 0, scratch, out name, out value)
-                    ? HpackResult.Field : HpackResult.Broken;
+                if (Literal(ref block, (first & 0x40) != 0, scratch, out name, out value))
+                {
+                    return HpackResult.Field;
+                }
+
+                return HpackResult.Broken;
             }
 
             // A new size of the table: at the beginning only, and never above what we allow.

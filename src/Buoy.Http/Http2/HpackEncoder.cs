@@ -63,7 +63,11 @@ public static class HpackEncoder
     {
         int number = HpackTable.Find(name);
         int at = WriteNumber(into, 4, number);
-        at += number == 0 ? WriteText(into[at..], name) : 0;
+        if (number == 0)
+        {
+            at += WriteText(into[at..], name);
+        }
+
         return at + WriteText(into[at..], value);
     }
 

@@ -146,7 +146,8 @@ public sealed class HpackTable
                 larger[i] = _entries[(_oldest + i) & (_count - 1)];
             }
 
-            (_entries, _oldest) = (larger, 0);
+            _entries = larger;
+            _oldest = 0;
         }
 
         int used = _end - _start;
@@ -162,13 +163,21 @@ public sealed class HpackTable
         }
 
         from.AsSpan(_start, used).CopyTo(_bytes);
-        (_start, _end) = (0, used);
+        _start = 0;
+        _end = used;
     }
 
     private static byte[] Ascii(string text) => System.Text.Encoding.ASCII.GetBytes(text);
 
-    private static int Hash(ReadOnlySpan<byte> name) =>
-        name.IsEmpty ? 0 : ((name.Length * 5) + name[0] + (name[^1] * 3) + (name[name.Length / 2] * 7)) & 127;
+    private static int Hash(ReadOnlySpan<byte> name)
+    {
+        if (name.IsEmpty)
+        {
+            return 0;
+        }
+
+        return ((name.Length * 5) + name[0] + (name[^1] * 3) + (name[name.Length / 2] * 7)) & 127;
+    }
 
     private static byte[] Hashed()
     {

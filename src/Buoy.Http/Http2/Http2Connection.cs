@@ -52,7 +52,10 @@ public sealed class Http2Connection
     {
         _client = client;
         Output = new FrameBuffer(tools.Spare);
-        (_tools, _limits, _newStream, _seed) = (tools, tools.Limits, newStream, seed);
+        _tools = tools;
+        _limits = tools.Limits;
+        _newStream = newStream;
+        _seed = seed;
         _idle = new FrameFloodBudget(_limits, now);
         if (client)
         {
@@ -230,8 +233,17 @@ public sealed class Http2Connection
             Remove(stream, byPeer: false);
         }
 
-        return !AllowsSpare() ? Fail(ErrorCode.EnhanceYourCalm)
-            : stream is null ? default : new Http2Event(Http2EventKind.Reset, stream);
+        if (!AllowsSpare())
+        {
+            return Fail(ErrorCode.EnhanceYourCalm);
+        }
+
+        if (stream is null)
+        {
+            return default;
+        }
+
+        return new Http2Event(Http2EventKind.Reset, stream);
     }
 
     // Streams.
@@ -393,19 +405,26 @@ public sealed class Http2Connection
         if (head.IsMalformed || dependsOnItself || (ended && head.Length > 0))
         {
             var met = RefuseNew(id, ErrorCode.ProtocolError); // 8.1.1
-            return met.Kind == Http2EventKind.Failed ? met : new Http2Event(Http2EventKind.Refused);
+            if (met.Kind == Http2EventKind.Failed)
+            {
+                return met;
+            }
+
+            return new Http2Event(Http2EventKind.Refused);
         }
 
         Opened++;
         var stream = _newStream();
-        (stream.Id, stream.OpenedAt) = (id, _now);
+        stream.Id = id;
+        stream.OpenedAt = _now;
         stream.SendWindow = _peer.Window;
         _windows.Open(stream);
         stream.Promised = head.IsConnect ? -1 : head.Length;
         stream.RemoteEnded = ended;
         stream.IsHead = head.IsHead;
         stream.IsSecure = head.IsSecure;
-        (stream.IsConnect, stream.IsUpgrade) = (head.IsConnect, head.IsUpgrade);
+        stream.IsConnect = head.IsConnect;
+        stream.IsUpgrade = head.IsUpgrade;
         stream.WebSocketAccept = head.WebSocketAccept;
         Streams.Add(stream);
         return new Http2Event(Http2EventKind.Request, stream, text, ended);
@@ -443,7 +462,12 @@ public sealed class Http2Connection
     private Http2Event RefuseResponse(Http2Stream stream)
     {
         var met = Refuse(stream.Id, stream, ErrorCode.ProtocolError);
-        return met.Kind == Http2EventKind.Failed ? met : new Http2Event(Http2EventKind.BadAnswer, stream);
+        if (met.Kind == Http2EventKind.Failed)
+        {
+            return met;
+        }
+
+        return new Http2Event(Http2EventKind.BadAnswer, stream);
     }
 
     /// <summary>RFC 9113, 8.1: a second block ends the stream, and holds no pseudo-fields.</summary>
@@ -517,8 +541,12 @@ public sealed class Http2Connection
         stream.RemoteEnded = ended;
         RemoveEnded(stream);
         _windows.Take(stream, frame.Length - payload.Length); // padding has been taken by then
-        return payload.IsEmpty && !ended && !AllowsSpare() ? Fail(ErrorCode.EnhanceYourCalm)
-            : new Http2Event(Http2EventKind.Data, stream, payload, ended);
+        if (payload.IsEmpty && !ended && !AllowsSpare())
+        {
+            return Fail(ErrorCode.EnhanceYourCalm);
+        }
+
+        return new Http2Event(Http2EventKind.Data, stream, payload, ended);
     }
 
     /// <summary>Bytes of a stream's body are on their way to its server.</summary>
@@ -543,7 +571,12 @@ public sealed class Http2Connection
 
         _peerLeaves = true;
         LastServed = BinaryPrimitives.ReadInt32BigEndian(payload) & int.MaxValue;
-        return AllowsSpare() ? new Http2Event(Http2EventKind.Leaving) : Fail(ErrorCode.EnhanceYourCalm);
+        if (AllowsSpare())
+        {
+            return new Http2Event(Http2EventKind.Leaving);
+        }
+
+        return Fail(ErrorCode.EnhanceYourCalm);
     }
 
     private Http2Event TakePriority(FrameHeader frame, ReadOnlySpan<byte> payload)
@@ -563,7 +596,12 @@ public sealed class Http2Connection
         }
 
         // An idle stream cannot be reset.
-        return frame.Stream > _streams.Highest ? Fail(error) : Refuse(frame.Stream, _streams.Find(frame.Stream), error);
+        if (frame.Stream > _streams.Highest)
+        {
+            return Fail(error);
+        }
+
+        return Refuse(frame.Stream, _streams.Find(frame.Stream), error);
     }
 
     private static bool DependsOnItself(FrameHeader frame, ReadOnlySpan<byte> priority) =>
@@ -593,8 +631,12 @@ public sealed class Http2Connection
             _streams.NotePeersReset(frame.Stream);
         }
 
-        return met.Kind == Http2EventKind.Failed || _now - stream?.OpenedAt >= Http2Stream.RapidResetMs
-            || AllowsSpare() ? met : Fail(ErrorCode.EnhanceYourCalm);
+        if (met.Kind == Http2EventKind.Failed || _now - stream?.OpenedAt >= Http2Stream.RapidResetMs || AllowsSpare())
+        {
+            return met;
+        }
+
+        return Fail(ErrorCode.EnhanceYourCalm);
     }
 
     private Http2Event TakePing(FrameHeader frame, ReadOnlySpan<byte> payload)
@@ -633,24 +675,63 @@ public sealed class Http2Connection
         if (frame.Stream == 0)
         {
             SendWindow += more;
-            return more == 0 ? Fail(ErrorCode.ProtocolError)
-                : SendWindow > int.MaxValue ? Fail(ErrorCode.FlowControlError)
-                : !AllowsUpdate() ? Fail(ErrorCode.EnhanceYourCalm) : new Http2Event(Http2EventKind.Room);
+            if (more == 0)
+            {
+                return Fail(ErrorCode.ProtocolError);
+            }
+
+            if (SendWindow > int.MaxValue)
+            {
+                return Fail(ErrorCode.FlowControlError);
+            }
+
+            if (!AllowsUpdate())
+            {
+                return Fail(ErrorCode.EnhanceYourCalm);
+            }
+
+            return new Http2Event(Http2EventKind.Room);
         }
 
         var stream = _streams.Find(frame.Stream);
         if (stream is null)
         {
             var met = OnClosed(frame, mayBeLate: true);
-            return met.Kind != Http2EventKind.None ? met
-                : more == 0 ? Refuse(frame.Stream, null, ErrorCode.ProtocolError)
-                : AllowsUpdate() ? default : Fail(ErrorCode.EnhanceYourCalm);
+            if (met.Kind != Http2EventKind.None)
+            {
+                return met;
+            }
+
+            if (more == 0)
+            {
+                return Refuse(frame.Stream, null, ErrorCode.ProtocolError);
+            }
+
+            if (AllowsUpdate())
+            {
+                return default;
+            }
+
+            return Fail(ErrorCode.EnhanceYourCalm);
         }
 
         stream.SendWindow += more;
-        return more == 0 ? Refuse(stream.Id, stream, ErrorCode.ProtocolError)
-            : stream.SendWindow > int.MaxValue ? Refuse(stream.Id, stream, ErrorCode.FlowControlError)
-            : !AllowsUpdate() ? Fail(ErrorCode.EnhanceYourCalm) : new Http2Event(Http2EventKind.Room, stream);
+        if (more == 0)
+        {
+            return Refuse(stream.Id, stream, ErrorCode.ProtocolError);
+        }
+
+        if (stream.SendWindow > int.MaxValue)
+        {
+            return Refuse(stream.Id, stream, ErrorCode.FlowControlError);
+        }
+
+        if (!AllowsUpdate())
+        {
+            return Fail(ErrorCode.EnhanceYourCalm);
+        }
+
+        return new Http2Event(Http2EventKind.Room, stream);
     }
 
     private Http2Event TakeSettings(FrameHeader frame, ReadOnlySpan<byte> payload)
@@ -695,7 +776,12 @@ public sealed class Http2Connection
             }
         }
 
-        return _peer.Window > before || (first && _client) ? new Http2Event(Http2EventKind.Room) : default;
+        if (_peer.Window > before || (first && _client))
+        {
+            return new Http2Event(Http2EventKind.Room);
+        }
+
+        return default;
     }
 
     // What streams say.
@@ -739,7 +825,8 @@ public sealed class Http2Connection
             var part = block[..Math.Min(block.Length, MaxFrame)];
             block = block[part.Length..];
             Output.Write(type, block.IsEmpty ? flags | FrameFlags.EndHeaders : flags, stream.Id, part);
-            (type, flags) = (FrameType.Continuation, FrameFlags.None);
+            type = FrameType.Continuation;
+            flags = FrameFlags.None;
         }
         while (!block.IsEmpty);
         if (ended)

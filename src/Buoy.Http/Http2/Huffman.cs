@@ -138,7 +138,12 @@ public static class Huffman
         }
 
         uint rest = (1u << have) - 1;
-        return at == 0 && ((uint)bits & rest) == rest ? length : -1;
+        if (at == 0 && ((uint)bits & rest) == rest)
+        {
+            return length;
+        }
+
+        return -1;
     }
 
     /// <summary>Bits of a byte's code, and the code: what an encoder needs.</summary>

@@ -177,7 +177,8 @@ public struct MessageWriter
         bool tunnel = switches || (frames.IsConnect && !frames.IsUpgrade && status[0] == '2');
         int at = frames.BeginBlock(scratch);
         at += T.WriteStatus(scratch.AsSpan(at), switches ? "200"u8 : status);
-        (_part, _left) = (Part.Rest, 0);
+        _part = Part.Rest;
+        _left = 0;
         at += WriteFields<T>(head.Fields, scratch.AsSpan(at), switches ? "sec-websocket-accept"u8 : default);
         if (status[0] == '1' && !switches)
         {
@@ -212,7 +213,11 @@ public struct MessageWriter
         else
         {
             var parts = new TargetParts(target);
-            host = host.IsEmpty && parts.IsAbsolute ? parts.HostAndPort : host;
+            if (host.IsEmpty && parts.IsAbsolute)
+            {
+                host = parts.HostAndPort;
+            }
+
             scratch[at++] = stream.IsSecure ? HpackEncoder.Https : HpackEncoder.Http;
             at += HpackEncoder.Write(scratch.AsSpan(at), HpackEncoder.Path, parts.OriginForm);
         }
@@ -229,7 +234,8 @@ public struct MessageWriter
             at += HpackEncoder.Write(scratch.AsSpan(at), HpackEncoder.Authority, host);
         }
 
-        (_part, _left) = (Part.Rest, 0);
+        _part = Part.Rest;
+        _left = 0;
         at += WriteFields<Http2Frames>(head.Fields, scratch.AsSpan(at), "host"u8);
         bool empty = !stream.IsConnect
             && (IsPlain ? EndsWith(head.Length) : _part == Part.Rest || (_part == Part.Length && _left == 0));

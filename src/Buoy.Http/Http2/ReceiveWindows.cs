@@ -27,14 +27,18 @@ public sealed class ReceiveWindows
 
     public ReceiveWindows(Http2Limits limits, FrameBuffer output)
     {
-        (_limits, _output) = (limits, output);
+        _limits = limits;
+        _output = output;
         _left = _whole = (int)Math.Clamp(
             ((long)limits.Streams * limits.StreamWindow) + limits.SharedWindow, First, int.MaxValue / 2);
         _spare = limits.SharedWindow;
     }
 
-    public void Open(Http2Stream stream) =>
-        (stream.ReceiveWindow, stream.Window) = (_firstOfStream, _limits.StreamWindow);
+    public void Open(Http2Stream stream)
+    {
+        stream.ReceiveWindow = _firstOfStream;
+        stream.Window = _limits.StreamWindow;
+    }
 
     /// <summary>The peer has read our settings.</summary>
     public void Settle(List<Http2Stream> streams)

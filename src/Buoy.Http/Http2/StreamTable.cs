@@ -66,7 +66,8 @@ public sealed class StreamTable
     {
         if (id > Highest + 2)
         {
-            (_skippedFrom, _skippedTo) = (Highest + 1, id);
+            _skippedFrom = Highest + 1;
+            _skippedTo = id;
         }
 
         Highest = id;
@@ -123,7 +124,12 @@ public sealed class StreamTable
         {
             if ((reset & int.MaxValue) == (uint)id)
             {
-                return reset == (uint)id ? StreamCloseState.ResetByUs : StreamCloseState.ResetByPeer;
+                if (reset == (uint)id)
+                {
+                    return StreamCloseState.ResetByUs;
+                }
+
+                return StreamCloseState.ResetByPeer;
             }
         }
 

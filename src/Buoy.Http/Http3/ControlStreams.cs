@@ -57,7 +57,11 @@ public sealed class ControlStreams
         }
 
         _streams[stream] = state;
-        idle += state.Type == Control ? 0 : 1;
+        if (state.Type != Control)
+        {
+            idle++;
+        }
+
         var error = state.Type switch
         {
             Control => ReadControl(input, ref idle),
@@ -68,7 +72,12 @@ public sealed class ControlStreams
             _ => Http3Error.None,
         };
         _ = last && _streams.Remove(stream);
-        return error == Http3Error.None && last && state.Type <= Decoder ? Http3Error.ClosedCriticalStream : error;
+        if (error == Http3Error.None && last && state.Type <= Decoder)
+        {
+            return Http3Error.ClosedCriticalStream;
+        }
+
+        return error;
     }
 
     /// <summary>We insert nothing, so nothing can be acknowledged. Only cancellations remain (RFC 9204, 4.4).</summary>

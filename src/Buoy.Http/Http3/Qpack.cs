@@ -48,8 +48,15 @@ public static class Qpack
     private static readonly int[][] ByName = [.. Enumerable.Range(0, 256).Select(
         static hash => Enumerable.Range(0, Table.Length).Where(i => Hash(Table[i].Name) == hash).ToArray())];
 
-    private static byte Hash(ReadOnlySpan<byte> name) =>
-        name.IsEmpty ? default : (byte)((name.Length * 31) + (name[0] * 7) + name[^1]);
+    private static byte Hash(ReadOnlySpan<byte> name)
+    {
+        if (name.IsEmpty)
+        {
+            return default;
+        }
+
+        return (byte)((name.Length * 31) + (name[0] * 7) + name[^1]);
+    }
 
     /// <summary>Takes a section's prefix. False if it is cut short or needs a dynamic table.</summary>
     public static bool ReadPrefix(ref ReadOnlySpan<byte> section)

@@ -47,7 +47,11 @@ public sealed class RequestReader(Http2Scratch tools)
     {
         while (!IsTooLong && _frames.Next(ref input, out var piece, out bool begins))
         {
-            idle += begins && (_frames.Type > Http3Frames.Headers || piece.Length + _frames.Left == 0) ? 1 : 0;
+            if (begins && (_frames.Type > Http3Frames.Headers || piece.Length + _frames.Left == 0))
+            {
+                idle++;
+            }
+
             var error = _frames.Type switch
             {
                 Http3Frames.Data when HasHeaders && !_hasTrailers => ReadBody(piece),
@@ -78,7 +82,11 @@ public sealed class RequestReader(Http2Scratch tools)
             return Http3Error.Message;
         }
 
-        _promised -= _promised >= 0 ? piece.Length : 0;
+        if (_promised >= 0)
+        {
+            _promised -= piece.Length;
+        }
+
         BodyLength += piece.Length;
         Message.Append(piece);
         return Http3Error.None;
@@ -175,7 +183,9 @@ public sealed class RequestReader(Http2Scratch tools)
         _section.Clear();
         Message.Clear();
         Trailers.Clear();
-        (_frames, _promised, BodyLength) = (default, 0, 0);
+        _frames = default;
+        _promised = 0;
+        BodyLength = 0;
         _hasTrailers = HasHeaders = IsTooLong = HasEnded = IsHead = IsConnect = IsSecure = false;
     }
 }

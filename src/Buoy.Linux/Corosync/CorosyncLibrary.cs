@@ -39,7 +39,23 @@ internal sealed class CorosyncLibrary(string name)
     }
 
     /// <summary>Why the library cannot be used; null: it can. To be asked when all functions were looked up.</summary>
-    public CorosyncStatus? Fault => !Present ? CorosyncStatus.NoLibrary : _isOld ? CorosyncStatus.OldLibrary : null;
+    public CorosyncStatus? Fault
+    {
+        get
+        {
+            if (!Present)
+            {
+                return CorosyncStatus.NoLibrary;
+            }
+
+            if (_isOld)
+            {
+                return CorosyncStatus.OldLibrary;
+            }
+
+            return null;
+        }
+    }
 
     public static CorosyncLibrary Cpg { get; } = new("libcpg.so.4");
     public static CorosyncLibrary Quorum { get; } = new("libquorum.so.5");

@@ -55,7 +55,11 @@ public sealed unsafe class CpgSession : IDisposable
     private readonly ICpgSink _sink;
     private ulong _handle;
 
-    private CpgSession(ulong handle, ICpgSink sink) => (_handle, _sink) = (handle, sink);
+    private CpgSession(ulong handle, ICpgSink sink)
+    {
+        _handle = handle;
+        _sink = sink;
+    }
 
     /// <summary>Connects to the corosync of this node (of this network namespace).</summary>
     public static CpgSession? TryOpen(ICpgSink sink, out CorosyncStatus status)
@@ -84,7 +88,12 @@ public sealed unsafe class CpgSession : IDisposable
         get
         {
             int fd;
-            return (CorosyncStatus)s_functions.FdGet(_handle, &fd) == CorosyncStatus.Ok ? fd : -1;
+            if ((CorosyncStatus)s_functions.FdGet(_handle, &fd) != CorosyncStatus.Ok)
+            {
+                return -1;
+            }
+
+            return fd;
         }
     }
 
@@ -94,7 +103,12 @@ public sealed unsafe class CpgSession : IDisposable
         get
         {
             uint id;
-            return (CorosyncStatus)s_functions.LocalGet(_handle, &id) == CorosyncStatus.Ok ? id : 0;
+            if ((CorosyncStatus)s_functions.LocalGet(_handle, &id) != CorosyncStatus.Ok)
+            {
+                return 0;
+            }
+
+            return id;
         }
     }
 
@@ -136,7 +150,12 @@ public sealed unsafe class CpgSession : IDisposable
         try
         {
             var status = (CorosyncStatus)s_functions.Dispatch(_handle, DispatchAll);
-            return s_fault is null ? status : throw s_fault;
+            if (s_fault is not null)
+            {
+                throw s_fault;
+            }
+
+            return status;
         }
         finally
         {

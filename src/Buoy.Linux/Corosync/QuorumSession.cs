@@ -60,7 +60,12 @@ public sealed unsafe class QuorumSession : IDisposable
         get
         {
             int fd;
-            return (CorosyncStatus)s_functions.FdGet(_handle, &fd) == CorosyncStatus.Ok ? fd : -1;
+            if ((CorosyncStatus)s_functions.FdGet(_handle, &fd) != CorosyncStatus.Ok)
+            {
+                return -1;
+            }
+
+            return fd;
         }
     }
 

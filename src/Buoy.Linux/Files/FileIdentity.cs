@@ -26,15 +26,24 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
     public static ulong VersionOf(string path)
     {
         ulong* reply = stackalloc ulong[Size];
-        return statx(WorkingDirectory, path, 0, WantBasics, reply) != 0 ? 0
-            : ChangeTime(reply) + (reply[InodeAt] << 32) + (reply[SizeAt] << 16);
+        if (statx(WorkingDirectory, path, 0, WantBasics, reply) != 0)
+        {
+            return 0;
+        }
+
+        return ChangeTime(reply) + (reply[InodeAt] << 32) + (reply[SizeAt] << 16);
     }
 
     /// <summary>Of a link's target. 0 also for a pipe, a device and a missing file.</summary>
     public static ulong SizeOf(string path)
     {
         ulong* reply = stackalloc ulong[Size];
-        return statx(WorkingDirectory, path, 0, WantBasics, reply) != 0 ? 0 : reply[SizeAt];
+        if (statx(WorkingDirectory, path, 0, WantBasics, reply) != 0)
+        {
+            return 0;
+        }
+
+        return reply[SizeAt];
     }
 
     /// <summary>
@@ -46,8 +55,12 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
     internal static long ChangeTimeOf(string path, bool ofTarget)
     {
         ulong* reply = stackalloc ulong[Size];
-        return statx(WorkingDirectory, path, ofTarget ? 0 : NoFollow, WantBasics, reply) != 0 ? 0
-            : (long)ChangeTime(reply);
+        if (statx(WorkingDirectory, path, ofTarget ? 0 : NoFollow, WantBasics, reply) != 0)
+        {
+            return 0;
+        }
+
+        return (long)ChangeTime(reply);
     }
 
     /// <summary>Of a link's target. The class library takes a pipe, a socket and a device for files too.</summary>
@@ -64,8 +77,12 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
     {
         const int WantOwner = 0x18, UserAt = 5, GroupAt = 6;
         ulong* reply = stackalloc ulong[Size];
-        return statx(WorkingDirectory, path, 0, WantOwner, reply) != 0 ? null
-            : (((uint*)reply)[UserAt], ((uint*)reply)[GroupAt]);
+        if (statx(WorkingDirectory, path, 0, WantOwner, reply) != 0)
+        {
+            return null;
+        }
+
+        return (((uint*)reply)[UserAt], ((uint*)reply)[GroupAt]);
     }
 
     private static ulong ChangeTime(ulong* reply) => (reply[ChangedAt] * 1_000_000_000) + (uint)reply[ChangedAt + 1];
@@ -73,7 +90,12 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
     private static FileIdentity? Ask(int fd, string path, int flags)
     {
         ulong* reply = stackalloc ulong[Size];
-        return statx(fd, path, flags, WantInode, reply) == 0 ? new(reply[DeviceAt], reply[InodeAt]) : null;
+        if (statx(fd, path, flags, WantInode, reply) != 0)
+        {
+            return null;
+        }
+
+        return new(reply[DeviceAt], reply[InodeAt]);
     }
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]

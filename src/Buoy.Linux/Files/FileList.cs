@@ -20,8 +20,15 @@ public sealed class FileList
     public Dictionary<string, ulong> Variables { get; } = [];
 
     /// <summary>It is short, because the value may be a password. 0: the variable is not set.</summary>
-    public static ulong DigestOfValue(string? value) =>
-        value is null ? 0 : 1 + value.Aggregate(1UL, static (sum, c) => ((sum * 40503) + c) % 1_000_003);
+    public static ulong DigestOfValue(string? value)
+    {
+        if (value is null)
+        {
+            return 0;
+        }
+
+        return 1 + value.Aggregate(1UL, static (sum, c) => ((sum * 40503) + c) % 1_000_003);
+    }
 
     /// <summary>None has been changed, made or removed since it was added.</summary>
     public bool IsCurrent => _versions.All(static v => FileIdentity.VersionOf(v.Key) == v.Value);

@@ -21,9 +21,15 @@ public sealed record FilePermissions(UnixFileMode Mode, string User, string Grou
     private static readonly LookupCache<string, int?> GroupIds =
         new(static name => ProcessAccounts.FindGroup(name) ?? Number(name));
 
-    public static FilePermissions Of(string path) => FileIdentity.OwnerOf(path) is var (user, group)
-        ? new(File.GetUnixFileMode(path), UserNames.Of(user), GroupNames.Of(group))
-        : throw new IOException($"cannot read the owner of {path}");
+    public static FilePermissions Of(string path)
+    {
+        if (FileIdentity.OwnerOf(path) is var (user, group))
+        {
+            return new(File.GetUnixFileMode(path), UserNames.Of(user), GroupNames.Of(group));
+        }
+
+        throw new IOException($"cannot read the owner of {path}");
+    }
 
     /// <summary>With this process as the owner.</summary>
     public static FilePermissions Own(UnixFileMode mode) => Of("/proc/self") with { Mode = mode };

@@ -21,7 +21,8 @@ internal sealed unsafe partial class Inotify
 
     private Inotify(EventLoop loop, int fd)
     {
-        (_loop, _fd) = (loop, fd);
+        _loop = loop;
+        _fd = fd;
         loop.Add(fd, PollEvents.Readable, _ => Read());
     }
 

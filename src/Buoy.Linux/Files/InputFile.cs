@@ -13,7 +13,8 @@ public static class InputFile
     {
         using var reader = Open(path);
         long max = (long)maxMebibytes << 20, size = reader.BaseStream.CanSeek ? reader.BaseStream.Length : 0;
-        var (text, buffer) = (new StringBuilder(), new char[4096]);
+        var text = new StringBuilder();
+        var buffer = new char[4096];
         while (Math.Max(size, text.Length) <= max)
         {
             if (reader.Read(buffer) is not (> 0 and var count))
@@ -28,6 +29,13 @@ public static class InputFile
     }
 
     /// <summary>The runtime would report a directory as denied access.</summary>
-    public static StreamReader Open(string path) =>
-        Directory.Exists(path) ? throw new IOException($"{path} is a directory, expected a file") : new(path);
+    public static StreamReader Open(string path)
+    {
+        if (Directory.Exists(path))
+        {
+            throw new IOException($"{path} is a directory, expected a file");
+        }
+
+        return new(path);
+    }
 }

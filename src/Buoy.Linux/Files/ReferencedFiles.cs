@@ -22,14 +22,16 @@ public static class ReferencedFiles
     /// <param name="staging">A tree with the same paths as the root; null: none.</param>
     public static T Record<T>(FileList into, string? staging, Func<T> load)
     {
-        (_list, _staging) = (into, staging);
+        _list = into;
+        _staging = staging;
         try
         {
             return load();
         }
         finally
         {
-            (_list, _staging) = (null, null);
+            _list = null;
+            _staging = null;
         }
     }
 
@@ -63,13 +65,25 @@ public static class ReferencedFiles
             .SelectMany(static n => (string[])[n, n[..^Absent.Length]])).Select(n => Path.Join(path, n))];
     }
 
-    private static string? Staged(string path) =>
-        _staging is null || !IsPath(path) ? null : _staging + Path.GetFullPath(path);
+    private static string? Staged(string path)
+    {
+        if (_staging is null || !IsPath(path))
+        {
+            return null;
+        }
+
+        return _staging + Path.GetFullPath(path);
+    }
 
     private static string Noted(string path)
     {
         Note(path);
-        return Staged(path) is { } staged && (File.Exists(staged) || File.Exists(staged + Absent)) ? staged : path;
+        if (Staged(path) is { } staged && (File.Exists(staged) || File.Exists(staged + Absent)))
+        {
+            return staged;
+        }
+
+        return path;
     }
 
     private static void Note(string path)

@@ -29,7 +29,11 @@ public static partial class UnitVariables
                     files = file == "" ? [] : [.. files, file.TrimStart('-')];
                     break;
                 case ["Environment", var words]:
-                    direct = words == "" ? [] : direct;
+                    if (words == "")
+                    {
+                        direct = [];
+                    }
+
                     foreach (string[] pair in Word().Matches(words)
                         .Select(static m => string.Concat(m.Groups["c"].Captures).Split('=', 2))
                         .Where(static pair => pair is [not "", _]))

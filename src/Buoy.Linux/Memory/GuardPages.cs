@@ -52,7 +52,12 @@ public static unsafe partial class GuardPages
     {
         lock (BlockRegistry.Sizes)
         {
-            return BlockRegistry.Sizes.TryGetValue((nint)block, out nuint size) ? size : null;
+            if (!BlockRegistry.Sizes.TryGetValue((nint)block, out nuint size))
+            {
+                return null;
+            }
+
+            return size;
         }
     }
 
@@ -86,8 +91,12 @@ public static unsafe partial class GuardPages
     private static byte* Map(nuint room)
     {
         var start = (byte*)mmap(null, room + Page, ReadWrite, PrivateAnonymous, -1, 0);
-        return start != (byte*)-1 && mprotect(start + room, Page, 0) == 0
-            ? start : throw new InsufficientMemoryException();
+        if (start != (byte*)-1 && mprotect(start + room, Page, 0) == 0)
+        {
+            return start;
+        }
+
+        throw new InsufficientMemoryException();
     }
 
     /// <summary>At their full size from the start, because tests count what a request allocates.</summary>

@@ -8,20 +8,39 @@ namespace Buoy.Linux;
 /// </summary>
 public static unsafe class NativeHeap
 {
-    public static void* Alloc(nuint bytes) =>
-        GuardPages.IsOn && GuardPages.TryTake(bytes, 1, out void* block) ? block : NativeMemory.Alloc(bytes);
+    public static void* Alloc(nuint bytes)
+    {
+        if (GuardPages.IsOn && GuardPages.TryTake(bytes, 1, out void* block))
+        {
+            return block;
+        }
+
+        return NativeMemory.Alloc(bytes);
+    }
 
     public static void* Alloc(nuint count, nuint size) => Alloc(checked(count * size));
 
-    public static void* AllocZeroed(nuint bytes) =>
-        GuardPages.IsOn && GuardPages.TryTake(bytes, 1, out void* block, zeroed: true)
-            ? block : NativeMemory.AllocZeroed(bytes);
+    public static void* AllocZeroed(nuint bytes)
+    {
+        if (GuardPages.IsOn && GuardPages.TryTake(bytes, 1, out void* block, zeroed: true))
+        {
+            return block;
+        }
+
+        return NativeMemory.AllocZeroed(bytes);
+    }
 
     public static void* AllocZeroed(nuint count, nuint size) => AllocZeroed(checked(count * size));
 
-    public static void* AlignedAlloc(nuint bytes, nuint alignment) =>
-        GuardPages.IsOn && GuardPages.TryTake(bytes, alignment, out void* block)
-            ? block : NativeMemory.AlignedAlloc(bytes, alignment);
+    public static void* AlignedAlloc(nuint bytes, nuint alignment)
+    {
+        if (GuardPages.IsOn && GuardPages.TryTake(bytes, alignment, out void* block))
+        {
+            return block;
+        }
+
+        return NativeMemory.AlignedAlloc(bytes, alignment);
+    }
 
     public static void* Realloc(void* block, nuint bytes)
     {

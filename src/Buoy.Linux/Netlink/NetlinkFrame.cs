@@ -30,8 +30,18 @@ public readonly ref struct NetlinkFrame
     public bool IsInterrupted => (BinaryPrimitives.ReadUInt16LittleEndian(_bytes[6..]) & DumpInterrupted) != 0;
 
     /// <summary>The errno(3) of an acknowledgement, 0 for success. Null: it is another message.</summary>
-    public int? Errno =>
-        Type == Error && Body.Length >= 4 ? unchecked(-BinaryPrimitives.ReadInt32LittleEndian(Body)) : null;
+    public int? Errno
+    {
+        get
+        {
+            if (Type == Error && Body.Length >= 4)
+            {
+                return unchecked(-BinaryPrimitives.ReadInt32LittleEndian(Body));
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>Takes the next message off a datagram. False leaves <paramref name="rest"/> as it is.</summary>
     public static bool Next(scoped ref ReadOnlySpan<byte> rest, out NetlinkFrame frame)

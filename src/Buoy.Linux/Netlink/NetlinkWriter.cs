@@ -102,7 +102,11 @@ public sealed class NetlinkWriter
         socket.Send(Finish());
         Span<byte> buffer = stackalloc byte[1024];
         ReadOnlySpan<byte> response = buffer[..Math.Max(0, socket.Receive(buffer))];
-        return NetlinkFrame.Next(ref response, out var frame) && frame.Errno is { } errno
-            ? errno : DataSyscalls.ETIMEDOUT;
+        if (NetlinkFrame.Next(ref response, out var frame) && frame.Errno is { } errno)
+        {
+            return errno;
+        }
+
+        return DataSyscalls.ETIMEDOUT;
     }
 }

@@ -16,7 +16,11 @@ public sealed unsafe partial class PidFd : IDisposable
     private const int SysPidfdSendSignal = 424, SysPidfdOpen = 434, PPidfd = 3;
     private const int Wnohang = 1, Wexited = 4, Esrch = 3, Eintr = 4, Echild = 10, CldExited = 1;
 
-    private PidFd(int fd, int pid) => (Fd, Pid) = (fd, pid);
+    private PidFd(int fd, int pid)
+    {
+        Fd = fd;
+        Pid = pid;
+    }
 
     /// <summary>The descriptor, for an event loop.</summary>
     public int Fd { get; private set; }
@@ -36,7 +40,12 @@ public sealed unsafe partial class PidFd : IDisposable
         }
 
         int errno = Marshal.GetLastPInvokeError();
-        return errno == Esrch ? null : throw new LinuxException("pidfd_open", errno);
+        if (errno == Esrch)
+        {
+            return null;
+        }
+
+        throw new LinuxException("pidfd_open", errno);
     }
 
     /// <summary>Sends a signal; false: the process has ended.</summary>
@@ -48,7 +57,12 @@ public sealed unsafe partial class PidFd : IDisposable
         }
 
         int errno = Marshal.GetLastPInvokeError();
-        return errno == Esrch ? false : throw new LinuxException("pidfd_send_signal", errno);
+        if (errno == Esrch)
+        {
+            return false;
+        }
+
+        throw new LinuxException("pidfd_send_signal", errno);
     }
 
     /// <summary>
@@ -66,10 +80,20 @@ public sealed unsafe partial class PidFd : IDisposable
         if (waitid(PPidfd, Fd, &info, Wexited | Wnohang, null) < 0)
         {
             int errno = Marshal.GetLastPInvokeError();
-            return errno == Echild ? new ProcessExitStatus(-1, false) : throw new LinuxException("waitid", errno);
+            if (errno != Echild)
+            {
+                throw new LinuxException("waitid", errno);
+            }
+
+            return new ProcessExitStatus(-1, false);
         }
 
-        return info.Pid == 0 ? null : new ProcessExitStatus(info.Status, info.Code != CldExited);
+        if (info.Pid == 0)
+        {
+            return null;
+        }
+
+        return new ProcessExitStatus(info.Status, info.Code != CldExited);
     }
 
     /// <summary>Waits until it has ended, no longer than <paramref name="milliseconds"/>; false: it lives.</summary>

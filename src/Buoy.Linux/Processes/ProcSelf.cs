@@ -80,8 +80,15 @@ public static unsafe partial class ProcSelf
         return n < 0 ? null : Encoding.UTF8.GetString(buffer, (int)n);
     }
 
-    private static int Open(string path, int flags) =>
-        _directory >= 0 ? openat(_directory, path, flags) : openat(CurrentDirectory, "/proc/self/" + path, flags);
+    private static int Open(string path, int flags)
+    {
+        if (_directory >= 0)
+        {
+            return openat(_directory, path, flags);
+        }
+
+        return openat(CurrentDirectory, "/proc/self/" + path, flags);
+    }
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int openat(int directory, string path, int flags);

@@ -118,8 +118,15 @@ public static unsafe partial class ProcessAccounts
         }
     }
 
-    private static Account? Read(UserEntry* entry) => entry is null
-        ? null : new Account(Marshal.PtrToStringUTF8((nint)entry->Name) ?? "", entry->Id, entry->Group);
+    private static Account? Read(UserEntry* entry)
+    {
+        if (entry is null)
+        {
+            return null;
+        }
+
+        return new Account(Marshal.PtrToStringUTF8((nint)entry->Name) ?? "", entry->Id, entry->Group);
+    }
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
     private static partial UserEntry* getpwnam(string name);

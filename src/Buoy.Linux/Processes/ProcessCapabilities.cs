@@ -28,8 +28,12 @@ public static unsafe partial class ProcessCapabilities
         sets[0] = sets[1] = kept;
 
         // Until this call succeeds, all of root's capabilities are still permitted.
-        return capset(header, sets) == 0 ? kept == wanted
-            : throw new LinuxException("capset", Marshal.GetLastPInvokeError());
+        if (capset(header, sets) != 0)
+        {
+            throw new LinuxException("capset", Marshal.GetLastPInvokeError());
+        }
+
+        return kept == wanted;
     }
 
     [LibraryImport("libc")]

@@ -267,8 +267,15 @@ public static unsafe partial class ProcessControl
         return (status & 0x7f) == 0 ? (status >> 8) & 0xff : 128 + (status & 0x7f);
     }
 
-    private static int Check(int rc, string call) => rc >= 0 ? rc
-        : throw new LinuxException(call, Marshal.GetLastPInvokeError());
+    private static int Check(int rc, string call)
+    {
+        if (rc < 0)
+        {
+            throw new LinuxException(call, Marshal.GetLastPInvokeError());
+        }
+
+        return rc;
+    }
 
     private static void Result(int error, string call)
     {

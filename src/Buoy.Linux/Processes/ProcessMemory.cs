@@ -30,7 +30,8 @@ public static unsafe partial class ProcessMemory
                 && TryAddress(line.AsSpan(dash + 1, space - dash - 1), out nuint end))
             {
                 // "from-to rwxp offset device inode path"
-                (from, to) = (begin, end);
+                from = begin;
+                to = end;
                 candidate = line[space + 2] == '-' && line.Contains(" /", StringComparison.Ordinal);
             }
             else if (candidate && line.StartsWith("Anonymous:", StringComparison.Ordinal)

@@ -62,8 +62,15 @@ public static class ProcessTimes
         }
     }
 
-    private static long Number(string[] fields, int at) =>
-        at < fields.Length && long.TryParse(fields[at], CultureInfo.InvariantCulture, out long n) ? n : 0;
+    private static long Number(string[] fields, int at)
+    {
+        if (at < fields.Length && long.TryParse(fields[at], CultureInfo.InvariantCulture, out long n))
+        {
+            return n;
+        }
+
+        return 0;
+    }
 
     /// <summary>Empty where the thread has ended, or the kernel was built without this file.</summary>
     private static string Read(string path)

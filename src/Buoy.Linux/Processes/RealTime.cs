@@ -34,8 +34,15 @@ public static unsafe partial class RealTime
         return poll(&p, 1, milliseconds) > 0;
     }
 
-    private static int Schedule(int policy, int priority) =>
-        sched_setscheduler(0, policy | ResetOnFork, &priority) == 0 ? 0 : Marshal.GetLastPInvokeError();
+    private static int Schedule(int policy, int priority)
+    {
+        if (sched_setscheduler(0, policy | ResetOnFork, &priority) == 0)
+        {
+            return 0;
+        }
+
+        return Marshal.GetLastPInvokeError();
+    }
 
     private struct PollFd
     {

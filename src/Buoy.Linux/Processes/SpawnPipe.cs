@@ -7,7 +7,11 @@ public sealed unsafe partial class SpawnPipe : IDisposable
 {
     private const int Cloexec = 0x80000, Nonblock = 0x800, SetFl = 4, Eagain = 11, Eintr = 4;
 
-    private SpawnPipe(int read, int write) => (ReadFd, WriteFd) = (read, write);
+    private SpawnPipe(int read, int write)
+    {
+        ReadFd = read;
+        WriteFd = write;
+    }
 
     /// <summary>Our end; -1 once closed.</summary>
     public int ReadFd { get; private set; }
@@ -72,7 +76,12 @@ public sealed unsafe partial class SpawnPipe : IDisposable
             int errno = Marshal.GetLastPInvokeError();
             if (errno != Eintr)
             {
-                return errno == Eagain ? -1 : throw new LinuxException("read", errno);
+                if (errno == Eagain)
+                {
+                    return -1;
+                }
+
+                throw new LinuxException("read", errno);
             }
         }
     }

@@ -47,8 +47,12 @@ public sealed class ConntrackTable : IDisposable
 
         // Without nf_conntrack_netlink each request would run modprobe.
         _isRefused = frame.Errno is not (null or NoEntry);
-        return NetlinkFrame.Attribute(ports, FromPort).SequenceEqual(PortOf(client))
-            ? BinaryPrimitives.ReadUInt16BigEndian(NetlinkFrame.Attribute(ports, ToPort)) : null;
+        if (!NetlinkFrame.Attribute(ports, FromPort).SequenceEqual(PortOf(client)))
+        {
+            return null;
+        }
+
+        return BinaryPrimitives.ReadUInt16BigEndian(NetlinkFrame.Attribute(ports, ToPort));
     }
 
     public void Dispose() => _socket.Dispose();

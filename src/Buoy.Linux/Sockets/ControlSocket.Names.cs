@@ -14,8 +14,12 @@ public static unsafe partial class ControlSocket
     {
         byte* a = stackalloc byte[MaxAddress];
         int length = MaxAddress;
-        return getsockname(fd, a, &length) < 0 ? null
-            : EndPoint(new ReadOnlySpan<byte>(a, Math.Min(length, MaxAddress)));
+        if (getsockname(fd, a, &length) < 0)
+        {
+            return null;
+        }
+
+        return EndPoint(new ReadOnlySpan<byte>(a, Math.Min(length, MaxAddress)));
     }
 
     /// <summary>getpeername(2); null where the socket has no IP address or no peer.</summary>
@@ -23,8 +27,12 @@ public static unsafe partial class ControlSocket
     {
         byte* a = stackalloc byte[MaxAddress];
         int length = MaxAddress;
-        return getpeername(fd, a, &length) < 0 ? null
-            : EndPoint(new ReadOnlySpan<byte>(a, Math.Min(length, MaxAddress)));
+        if (getpeername(fd, a, &length) < 0)
+        {
+            return null;
+        }
+
+        return EndPoint(new ReadOnlySpan<byte>(a, Math.Min(length, MaxAddress)));
     }
 
     private static IPEndPoint? EndPoint(ReadOnlySpan<byte> a)

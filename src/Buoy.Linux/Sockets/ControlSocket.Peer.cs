@@ -13,6 +13,11 @@ public static unsafe partial class ControlSocket
     {
         int* credentials = stackalloc int[3];
         int length = 12;
-        return getsockopt(fd, 1, 17, credentials, &length) < 0 ? null : ((uint)credentials[0], (uint)credentials[1]);
+        if (getsockopt(fd, 1, 17, credentials, &length) < 0)
+        {
+            return null;
+        }
+
+        return ((uint)credentials[0], (uint)credentials[1]);
     }
 }

@@ -83,7 +83,12 @@ public static unsafe partial class ControlSocket
     public static int ConnectError(int fd)
     {
         int error = 0, length = 4;
-        return getsockopt(fd, 1, 4, &error, &length) < 0 ? Marshal.GetLastPInvokeError() : error;
+        if (getsockopt(fd, 1, 4, &error, &length) < 0)
+        {
+            return Marshal.GetLastPInvokeError();
+        }
+
+        return error;
     }
 
     /// <summary>A connected UDP socket, or a negated errno.</summary>
@@ -106,8 +111,15 @@ public static unsafe partial class ControlSocket
     }
 
     /// <summary>A Unix datagram socket connected to <paramref name="path"/>, or a negated errno.</summary>
-    public static int ConnectUnixDatagram(string path) =>
-        Open(AddressFamily.Unix, DataSyscalls.SOCK_DGRAM) is var fd && fd < 0 ? fd : ConnectUnix(fd, path);
+    public static int ConnectUnixDatagram(string path)
+    {
+        if (Open(AddressFamily.Unix, DataSyscalls.SOCK_DGRAM) is var fd && fd < 0)
+        {
+            return fd;
+        }
+
+        return ConnectUnix(fd, path);
+    }
 
     /// <summary>
     /// A socket connected to a Unix path, or to an abstract name behind a NUL; a negated errno.

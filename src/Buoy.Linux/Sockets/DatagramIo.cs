@@ -23,8 +23,15 @@ public unsafe record struct DatagramAddress
     public readonly int Port => BinaryPrimitives.ReverseEndianness(NetworkPort);
 
     /// <summary>An IPv6 socket reports IPv4 addresses as ::ffff:a.b.c.d. This is the address on the wire.</summary>
-    public readonly DatagramAddress Unmapped() => IsV6 && V6First == 0 && (uint)V6Last == 0xffff0000
-        ? new() { Family = AF_INET, NetworkPort = NetworkPort, V4 = (uint)(V6Last >> 32) } : this;
+    public readonly DatagramAddress Unmapped()
+    {
+        if (IsV6 && V6First == 0 && (uint)V6Last == 0xffff0000)
+        {
+            return new() { Family = AF_INET, NetworkPort = NetworkPort, V4 = (uint)(V6Last >> 32) };
+        }
+
+        return this;
+    }
 
     public static DatagramAddress Of(IPEndPoint end)
     {
@@ -72,7 +79,8 @@ public sealed unsafe partial class DatagramIo : IDisposable
     /// <param name="size">Bytes of the longest one.</param>
     public DatagramIo(int count, int size)
     {
-        (_count, _size) = (count, size);
+        _count = count;
+        _size = size;
         _messages = (Message*)NativeHeap.Alloc((nuint)count, (nuint)sizeof(Message));
         _slots = (Slot*)NativeHeap.AllocZeroed((nuint)count, (nuint)sizeof(Slot));
         _bytes = (byte*)NativeHeap.Alloc((nuint)count, (nuint)size);
@@ -131,7 +139,8 @@ public sealed unsafe partial class DatagramIo : IDisposable
                     local.V4 = *(uint*)(data + 8);
                     break;
                 case (IPPROTO_IPV6, InfoV6):
-                    (local.V6First, local.V6Last) = (*(ulong*)data, *(ulong*)(data + 8));
+                    local.V6First = *(ulong*)data;
+                    local.V6Last = *(ulong*)(data + 8);
                     local.Scope = data[0] == 0xfe && (data[1] & 0xc0) == 0x80 ? *(uint*)(data + 16) : 0;
                     break;
             }
@@ -181,7 +190,12 @@ public sealed unsafe partial class DatagramIo : IDisposable
                 Name = &path.Remote, NameLength = (nint)path.Remote.Length, Vectors = &vector, VectorCount = 1,
                 Control = control, ControlLength = words * sizeof(ulong),
             };
-            return sendmsg(fd, &message, MSG_DONTWAIT) >= 0 ? 0 : -Marshal.GetLastPInvokeError();
+            if (sendmsg(fd, &message, MSG_DONTWAIT) >= 0)
+            {
+                return 0;
+            }
+
+            return -Marshal.GetLastPInvokeError();
         }
     }
 

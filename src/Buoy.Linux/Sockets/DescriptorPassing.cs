@@ -27,8 +27,12 @@ public static unsafe partial class DescriptorPassing
     public static (int One, int Other) SocketPair(bool packets = false)
     {
         int* ends = stackalloc int[2];
-        return socketpair(Unix, (packets ? Packets : Stream) | CloseOnExec, 0, ends) == 0 ? (ends[0], ends[1])
-            : throw new LinuxException("socketpair", Marshal.GetLastPInvokeError());
+        if (socketpair(Unix, (packets ? Packets : Stream) | CloseOnExec, 0, ends) != 0)
+        {
+            throw new LinuxException("socketpair", Marshal.GetLastPInvokeError());
+        }
+
+        return (ends[0], ends[1]);
     }
 
     /// <summary>Sends bytes and, with their first one, up to <see cref="MaxPerMessage"/> descriptors.</summary>
@@ -154,8 +158,12 @@ public static unsafe partial class DescriptorPassing
     {
         byte* address = stackalloc byte[128];
         int length = 128;
-        return getsockname(fd, address, &length) < 0 ? []
-            : new ReadOnlySpan<byte>(address, Math.Min(length, 128)).ToArray();
+        if (getsockname(fd, address, &length) < 0)
+        {
+            return [];
+        }
+
+        return new ReadOnlySpan<byte>(address, Math.Min(length, 128)).ToArray();
     }
 
     /// <summary>Is it a stream socket?</summary>

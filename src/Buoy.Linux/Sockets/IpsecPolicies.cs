@@ -81,7 +81,11 @@ public sealed class IpsecPolicies : IDisposable
         bool isOutgoingTcp = policy[DirectionAt] == outgoing && policy[ProtocolAt] is 0 or DataSyscalls.IPPROTO_TCP;
         bool isBypass = policy[ActionAt] != block && NetlinkFrame.Attribute(policy[PolicyBytes..], Templates).IsEmpty;
         var to = new IPAddress(policy[..(policy[FamilyAt] == DataSyscalls.AF_INET ? 4 : 16)]);
-        return isOutgoingTcp && !isBypass && policy[FromBitsAt] > 0 && !to.IsIPv4MappedToIPv6
-            ? new IPNetwork(to, policy[ToBitsAt]) : null;
+        if (isOutgoingTcp && !isBypass && policy[FromBitsAt] > 0 && !to.IsIPv4MappedToIPv6)
+        {
+            return new IPNetwork(to, policy[ToBitsAt]);
+        }
+
+        return null;
     }
 }

@@ -170,7 +170,20 @@ public sealed unsafe class LoopbackSockets : IDisposable
         NativeMemory.Free(_events);
     }
 
-    private static int Result(nint n) => n >= 0 ? (int)n : *ErrnoLocation() is EAGAIN or EINTR ? Later : Broken;
+    private static int Result(nint n)
+    {
+        if (n >= 0)
+        {
+            return (int)n;
+        }
+
+        if (*ErrnoLocation() is EAGAIN or EINTR)
+        {
+            return Later;
+        }
+
+        return Broken;
+    }
 
     /// <summary>A sockaddr_in lies within: its address stands where the other has its flow.</summary>
     private static SockaddrIn6 Address(IPEndPoint e)

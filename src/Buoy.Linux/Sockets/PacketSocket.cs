@@ -22,7 +22,12 @@ public sealed unsafe partial class PacketSocket : IDisposable
     private readonly int _interface;
     private readonly ushort _protocol;
 
-    private PacketSocket(int fd, int index, ushort protocol) => (Fd, _interface, _protocol) = (fd, index, protocol);
+    private PacketSocket(int fd, int index, ushort protocol)
+    {
+        Fd = fd;
+        _interface = index;
+        _protocol = protocol;
+    }
 
     /// <summary>The descriptor, for an event loop.</summary>
     public int Fd { get; private set; }
@@ -116,8 +121,12 @@ public sealed unsafe partial class PacketSocket : IDisposable
         address.Index = index != 0 ? index : _interface;
         fixed (byte* p = packet)
         {
-            return sendto(Fd, p, packet.Length, 0, &address, sizeof(SockaddrLl)) < 0 ? Marshal.GetLastPInvokeError()
-                : 0;
+            if (sendto(Fd, p, packet.Length, 0, &address, sizeof(SockaddrLl)) < 0)
+            {
+                return Marshal.GetLastPInvokeError();
+            }
+
+            return 0;
         }
     }
 
@@ -199,7 +208,12 @@ public sealed unsafe partial class PacketSocket : IDisposable
             int errno = Marshal.GetLastPInvokeError();
             if (errno != Eintr)
             {
-                return errno is Eagain or 100 ? -1 : throw new LinuxException("recv(AF_PACKET)", errno);
+                if (errno is Eagain or 100)
+                {
+                    return -1;
+                }
+
+                throw new LinuxException("recv(AF_PACKET)", errno);
             }
         }
     }

@@ -22,7 +22,8 @@ public sealed unsafe partial class RawSocket : IDisposable
     /// <param name="isUdp">For <see cref="SendDatagram"/>.</param>
     public RawSocket(IPAddress from, bool inbound = false, bool isUdp = false)
     {
-        (_from, _inbound) = (from.GetAddressBytes(), inbound);
+        _from = from.GetAddressBytes();
+        _inbound = inbound;
         _fd = socket(_from.Length == 4 ? FamilyIPv4 : FamilyIPv6, SockRaw | SockCloexec | SockNonblock,
             inbound ? WithIPHeader : isUdp ? Udp : Tcp);
         if (_fd < 0)
@@ -113,7 +114,12 @@ public sealed unsafe partial class RawSocket : IDisposable
         *(int*)(address + 24) = scope;
         fixed (byte* b = packet)
         {
-            return sendto(_fd, b, packet.Length, 0, address, length) < 0 ? Marshal.GetLastPInvokeError() : 0;
+            if (sendto(_fd, b, packet.Length, 0, address, length) < 0)
+            {
+                return Marshal.GetLastPInvokeError();
+            }
+
+            return 0;
         }
     }
 

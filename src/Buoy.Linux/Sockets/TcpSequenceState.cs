@@ -108,7 +108,12 @@ public static unsafe partial class TcpSequenceState
         }
 
         length = 28;
-        return getpeername(fd, address, &length) == 0 && Read(address) is { } remote ? (local, remote) : null;
+        if (getpeername(fd, address, &length) == 0 && Read(address) is { } remote)
+        {
+            return (local, remote);
+        }
+
+        return null;
     }
 
     /// <summary>Where a socket listens (null: not by IP), and how many connections wait for accept(2).</summary>
@@ -133,7 +138,12 @@ public static unsafe partial class TcpSequenceState
     {
         uint length = offset + sizeof(uint);
         byte* info = stackalloc byte[(int)length];
-        return getsockopt(fd, IPPROTO_TCP, TCP_INFO, info, &length) == 0 ? *(uint*)(info + offset) : null;
+        if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, info, &length) != 0)
+        {
+            return null;
+        }
+
+        return *(uint*)(info + offset);
     }
 
     private static System.Net.IPEndPoint? Read(byte* address)

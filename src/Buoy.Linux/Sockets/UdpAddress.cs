@@ -33,9 +33,13 @@ public readonly record struct UdpAddress(UInt128 Bits, bool IsV6, uint Scope = 0
     {
         Span<byte> bytes = stackalloc byte[16];
         ip.TryWriteBytes(bytes, out int n);
-        return n == 4 ? V4(BinaryPrimitives.ReadUInt32BigEndian(bytes))
-            : new UdpAddress(BinaryPrimitives.ReadUInt128BigEndian(bytes), true,
-                ip.AddressFamily is AddressFamily.InterNetworkV6 ? (uint)ip.ScopeId : 0);
+        if (n == 4)
+        {
+            return V4(BinaryPrimitives.ReadUInt32BigEndian(bytes));
+        }
+
+        return new UdpAddress(BinaryPrimitives.ReadUInt128BigEndian(bytes), true,
+            ip.AddressFamily is AddressFamily.InterNetworkV6 ? (uint)ip.ScopeId : 0);
     }
 
     /// <summary>The same address, whatever the scope.</summary>

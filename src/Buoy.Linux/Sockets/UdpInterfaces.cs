@@ -61,13 +61,24 @@ public static unsafe partial class UdpInterfaces
             request[i] = name[i];
         }
 
-        return fd >= 0 && ioctl(fd, 0x8921, request) == 0 ? *(int*)(request + 16) : DefaultMtu;
+        if (fd >= 0 && ioctl(fd, 0x8921, request) == 0)
+        {
+            return *(int*)(request + 16);
+        }
+
+        return DefaultMtu;
     }
 
-    private static UdpAddress Read(byte* sockaddr) => *(ushort*)sockaddr == 10
-        ? new UdpAddress(BinaryPrimitives.ReadUInt128BigEndian(new ReadOnlySpan<byte>(sockaddr + 8, 16)), true,
-            *(uint*)(sockaddr + 24))
-        : UdpAddress.V4(BinaryPrimitives.ReadUInt32BigEndian(new ReadOnlySpan<byte>(sockaddr + 4, 4)));
+    private static UdpAddress Read(byte* sockaddr)
+    {
+        if (*(ushort*)sockaddr == 10)
+        {
+            return new UdpAddress(BinaryPrimitives.ReadUInt128BigEndian(new ReadOnlySpan<byte>(sockaddr + 8, 16)), true,
+                *(uint*)(sockaddr + 24));
+        }
+
+        return UdpAddress.V4(BinaryPrimitives.ReadUInt32BigEndian(new ReadOnlySpan<byte>(sockaddr + 4, 4)));
+    }
 
     [StructLayout(LayoutKind.Sequential)]
     private struct IfAddrs

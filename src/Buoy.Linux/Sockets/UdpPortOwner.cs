@@ -15,7 +15,12 @@ public static class UdpPortOwner
         {
             var inodes = Sockets("/proc/net/udp", at,
                 v6: false).Concat(Sockets("/proc/net/udp6", at, v6: true)).ToHashSet();
-            return inodes.Count == 0 ? null : SocketOwners.Of(inodes)
+            if (inodes.Count == 0)
+            {
+                return null;
+            }
+
+            return SocketOwners.Of(inodes)
                 .Select(static h =>
                     $"{File.ReadAllText($"/proc/{h.Process}/comm").Trim()} (process {h.Process})").FirstOrDefault();
         }

@@ -205,7 +205,10 @@ public sealed unsafe partial class UdpSocket : IDisposable
         for (; !datagrams.IsEmpty; datagrams = datagrams[Math.Min(size, datagrams.Length)..])
         {
             int errno = Send(datagrams[..Math.Min(size, datagrams.Length)], to);
-            failure = errno == 0 ? failure : errno;
+            if (errno != 0)
+            {
+                failure = errno;
+            }
         }
 
         return failure;
@@ -391,8 +394,15 @@ public sealed unsafe partial class UdpSocket : IDisposable
 
     private static uint Swap(uint v) => BinaryPrimitives.ReverseEndianness(v);
 
-    private static int Check(int rc, string call) => rc >= 0 ? rc : throw new LinuxException(call,
-        Marshal.GetLastPInvokeError());
+    private static int Check(int rc, string call)
+    {
+        if (rc < 0)
+        {
+            throw new LinuxException(call, Marshal.GetLastPInvokeError());
+        }
+
+        return rc;
+    }
 
     // struct sockaddr_in: family:2 port:2 address:4 zero:8; struct sockaddr_in6: family:2 port:2 flow:4 address:16
     // scope:4.
@@ -413,11 +423,14 @@ public sealed unsafe partial class UdpSocket : IDisposable
     private static UdpEndpoint Read(byte* from)
     {
         ushort port = BinaryPrimitives.ReverseEndianness(*(ushort*)(from + 2));
-        return *(ushort*)from == Inet6
-            ? new UdpEndpoint(new UdpAddress(
+        if (*(ushort*)from == Inet6)
+        {
+            return new UdpEndpoint(new UdpAddress(
                 BinaryPrimitives.ReadUInt128BigEndian(new ReadOnlySpan<byte>(from + 8, 16)), true, *(uint*)(from + 24)),
-                port)
-            : new UdpEndpoint(UdpAddress.V4(Swap(*(uint*)(from + 4))), port);
+                port);
+        }
+
+        return new UdpEndpoint(UdpAddress.V4(Swap(*(uint*)(from + 4))), port);
     }
 
     private struct IoVector

@@ -90,7 +90,13 @@ public sealed class ConfigSection(string name, int line)
             }
         }
 
-        return open.Count == 1 ? root : throw new CorosyncConfigException(
-            file, number, $"the end of the file within section '{open.Peek().Name}' of line {open.Peek().Line}", "'}'");
+        if (open.Count != 1)
+        {
+            throw new CorosyncConfigException(
+                file, number, $"the end of the file within section '{open.Peek().Name}' of line {open.Peek().Line}",
+                "'}'");
+        }
+
+        return root;
     }
 }

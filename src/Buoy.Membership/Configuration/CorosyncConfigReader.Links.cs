@@ -151,29 +151,56 @@ internal sealed partial class CorosyncConfigReader
         }
     }
 
-    private LinkMode ReadLinkMode(ConfigSection totem) => totem.Find("link_mode") is not { } entry ? LinkMode.Passive
-        : OneOf(entry, "passive", "active", "rr") switch
+    private LinkMode ReadLinkMode(ConfigSection totem)
+    {
+        if (totem.Find("link_mode") is not { } entry)
+        {
+            return LinkMode.Passive;
+        }
+
+        return OneOf(entry, "passive", "active", "rr") switch
         {
             "active" => LinkMode.Active,
             "rr" => LinkMode.RoundRobin,
             _ => LinkMode.Passive,
         };
+    }
 
-    private IpVersion ReadIpVersion(ConfigSection totem, TransportKind transport) =>
-        totem.Find("ip_version") is not { } entry
-        ? transport is TransportKind.Multicast ? IpVersion.V4 : IpVersion.V6Then4
-        : OneOf(entry, "ipv4", "ipv6", "ipv4-6", "ipv6-4") switch
+    private IpVersion ReadIpVersion(ConfigSection totem, TransportKind transport)
+    {
+        if (totem.Find("ip_version") is { } entry)
         {
-            "ipv4" => IpVersion.V4,
-            "ipv6" => IpVersion.V6,
-            "ipv4-6" => IpVersion.V4Then6,
-            _ => IpVersion.V6Then4,
-        };
+            return OneOf(entry, "ipv4", "ipv6", "ipv4-6", "ipv6-4") switch
+            {
+                "ipv4" => IpVersion.V4,
+                "ipv6" => IpVersion.V6,
+                "ipv4-6" => IpVersion.V4Then6,
+                _ => IpVersion.V6Then4,
+            };
+        }
 
-    private ulong ReadVersion(ConfigSection totem) => totem.Find("config_version") is not { } entry ? 0
-        : ulong.TryParse(entry.Value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out ulong version)
-            ? version
-        : throw Error(entry.Line, $"config_version: {entry.Value}", "a number of 0 or more");
+        if (transport is TransportKind.Multicast)
+        {
+            return IpVersion.V4;
+        }
+
+        return IpVersion.V6Then4;
+    }
+
+    private ulong ReadVersion(ConfigSection totem)
+    {
+        if (totem.Find("config_version") is not { } entry)
+        {
+            return 0;
+        }
+
+        if (ulong.TryParse(entry.Value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out ulong version))
+        {
+            return version;
+        }
+
+        throw Error(entry.Line, $"config_version: {entry.Value}", "a number of 0 or more");
+    }
 
     /// <summary>key in the file itself; keyfile goes before it.</summary>
     private string? ReadKey(ConfigSection totem)

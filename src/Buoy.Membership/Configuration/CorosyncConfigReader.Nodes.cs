@@ -48,15 +48,30 @@ internal sealed partial class CorosyncConfigReader
             nodes.Add(node);
         }
 
-        return nodes.Count <= TotemLimits.Members ? nodes
-            : throw Error(list.Line, $"{nodes.Count} nodes", $"at most {TotemLimits.Members}");
+        if (nodes.Count > TotemLimits.Members)
+        {
+            throw Error(list.Line, $"{nodes.Count} nodes", $"at most {TotemLimits.Members}");
+        }
+
+        return nodes;
     }
 
     private static string AddressKey(int link) => $"ring{link}_addr";
 
-    private uint ReadId(ConfigSection node) => node.Find("nodeid") is not { } entry ? 0
-        : uint.TryParse(entry.Value, NumberStyles.None, CultureInfo.InvariantCulture, out uint id) ? id
-        : throw Error(entry.Line, $"nodeid: {entry.Value}", $"a number of 1 to {uint.MaxValue}");
+    private uint ReadId(ConfigSection node)
+    {
+        if (node.Find("nodeid") is not { } entry)
+        {
+            return 0;
+        }
+
+        if (uint.TryParse(entry.Value, NumberStyles.None, CultureInfo.InvariantCulture, out uint id))
+        {
+            return id;
+        }
+
+        throw Error(entry.Line, $"nodeid: {entry.Value}", $"a number of 1 to {uint.MaxValue}");
+    }
 
     private const string WithoutProvider =
         "this node never has quorum, and resources run only where no-quorum-policy allows that; expected quorum { "
@@ -115,7 +130,11 @@ internal sealed partial class CorosyncConfigReader
                 + "it rises when they are seen, before that fewer nodes may have quorum");
         }
 
-        expected = given ? expected : listed;
+        if (!given)
+        {
+            expected = listed;
+        }
+
         var tie = ReadTieBreaker(s);
         if (twoNode && tie is not null)
         {
@@ -245,7 +264,12 @@ internal sealed partial class CorosyncConfigReader
 
         var ids = node.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(t => uint.TryParse(t, out uint id)
             ? id : 0).ToList();
-        return ids.Count > 0 && !ids.Contains(0) ? new TieBreaker(false, ids) : throw Error(
+        if (ids.Count > 0 && !ids.Contains(0))
+        {
+            return new TieBreaker(false, ids);
+        }
+
+        throw Error(
             s.Find("auto_tie_breaker_node")!.Line, $"auto_tie_breaker_node: {node}",
                 "lowest, highest or a list of node ids");
     }

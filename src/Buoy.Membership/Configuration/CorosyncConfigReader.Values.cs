@@ -46,17 +46,26 @@ internal sealed partial class CorosyncConfigReader
             return fallback;
         }
 
-        return int.TryParse(entry.Value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int value)
-            && value >= min && value <= max
-            ? value
-            : throw Error(entry.Line, $"{key}: {entry.Value}",
-                max == MaxSize ? $"a number of {min} or more" : $"a number of {min} to {max}");
+        if (int.TryParse(entry.Value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int value)
+            && value >= min && value <= max)
+        {
+            return value;
+        }
+
+        throw Error(entry.Line, $"{key}: {entry.Value}",
+            max == MaxSize ? $"a number of {min} or more" : $"a number of {min} to {max}");
     }
 
     /// <summary>A number whose 0 means "the default".</summary>
-    private int Given(ConfigSection s, string key, int fallback, int min, int max = MaxSize) =>
-        s.Find(key) is { } entry && entry.Value.Length > 0 && entry.Value.Trim('0', '+').Length == 0
-            ? fallback : Number(s, key, fallback, min, max);
+    private int Given(ConfigSection s, string key, int fallback, int min, int max = MaxSize)
+    {
+        if (s.Find(key) is { } entry && entry.Value.Length > 0 && entry.Value.Trim('0', '+').Length == 0)
+        {
+            return fallback;
+        }
+
+        return Number(s, key, fallback, min, max);
+    }
 
     /// <summary>A number that Corosync takes whatever it is; beyond what can be used the nearest is.</summary>
     private int Nearest(ConfigSection s, string key, int fallback, int min, int max)
@@ -99,15 +108,40 @@ internal sealed partial class CorosyncConfigReader
 
     private static bool IsYes(string word) => word is "yes" or "on";
 
-    private bool Flag(ConfigSection s, string key, bool fallback, params string[] words) => s.Find(key) is { } entry
-        ? IsYes(OneOf(entry, words)) : fallback;
+    private bool Flag(ConfigSection s, string key, bool fallback, params string[] words)
+    {
+        if (s.Find(key) is { } entry)
+        {
+            return IsYes(OneOf(entry, words));
+        }
 
-    private string? Address(ConfigSection s, string key) => s.Find(key) is not { } entry ? null
-        : UdpAddress.Parse(entry.Value) is not null ? entry.Value
-        : throw Error(entry.Line, $"{key}: {entry.Value}", "an address");
+        return fallback;
+    }
 
-    private string OneOf(ConfigEntry entry, params string[] allowed) => allowed.Contains(entry.Value) ? entry.Value
-        : throw Error(entry.Line, $"{entry.Key}: {entry.Value}", string.Join(", ", allowed));
+    private string? Address(ConfigSection s, string key)
+    {
+        if (s.Find(key) is not { } entry)
+        {
+            return null;
+        }
+
+        if (UdpAddress.Parse(entry.Value) is not null)
+        {
+            return entry.Value;
+        }
+
+        throw Error(entry.Line, $"{key}: {entry.Value}", "an address");
+    }
+
+    private string OneOf(ConfigEntry entry, params string[] allowed)
+    {
+        if (!allowed.Contains(entry.Value))
+        {
+            throw Error(entry.Line, $"{entry.Key}: {entry.Value}", string.Join(", ", allowed));
+        }
+
+        return entry.Value;
+    }
 
     private void Warn(int line, string what) => _warnings.Add($"{file}:{line}: {what}");
 

@@ -172,14 +172,20 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
     /// A key of ours, which Corosync passes over: whoever sets it asks for our defaults. Without it everything is as
     /// the original has it, so that one file means the same to both.
     /// </summary>
-    private HeartbeatUse ReadHeartbeat(ConfigSection totem) => totem.Find("heartbeat") is not { } entry
-        ? HeartbeatUse.BelowASecond
-        : OneOf(entry, "off", "on", "realtime") switch
+    private HeartbeatUse ReadHeartbeat(ConfigSection totem)
+    {
+        if (totem.Find("heartbeat") is not { } entry)
+        {
+            return HeartbeatUse.BelowASecond;
+        }
+
+        return OneOf(entry, "off", "on", "realtime") switch
         {
             "off" => HeartbeatUse.Off,
             "on" => HeartbeatUse.On,
             _ => HeartbeatUse.RealTime,
         };
+    }
 
     /// <summary>
     /// token where it is not given, ms: the original's, else the lowest that was measured to be safe.

@@ -159,12 +159,25 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
     }
 
     /// <inheritdoc/>
-    public string? SetExpectedVotes(int votes) =>
-        _votes is null ? "corosync's quorum provider is not votequorum"
-        : _votes.SetExpected((uint)votes) is var status && status == CorosyncStatus.Ok ? null
-        : status == CorosyncStatus.InvalidParameter
-            ? $"corosync refuses {votes} expected votes: fewer than are present, or quorum would be lost"
-        : $"corosync did not set expected votes: {CorosyncStatusText.Of(status)}";
+    public string? SetExpectedVotes(int votes)
+    {
+        if (_votes is null)
+        {
+            return "corosync's quorum provider is not votequorum";
+        }
+
+        if (_votes.SetExpected((uint)votes) is var status && status == CorosyncStatus.Ok)
+        {
+            return null;
+        }
+
+        if (status == CorosyncStatus.InvalidParameter)
+        {
+            return $"corosync refuses {votes} expected votes: fewer than are present, or quorum would be lost";
+        }
+
+        return $"corosync did not set expected votes: {CorosyncStatusText.Of(status)}";
+    }
 
     /// <inheritdoc/>
     public string? CancelWaitForAll() =>
@@ -259,7 +272,9 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
         _group?.Dispose();
         _quorum?.Dispose();
         _votes?.Dispose();
-        (_group, _quorum, _votes) = (null, null, null);
+        _group = null;
+        _quorum = null;
+        _votes = null;
     }
 
     /// <summary>corosync ended, or put this process out.</summary>

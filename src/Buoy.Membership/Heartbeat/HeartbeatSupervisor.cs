@@ -41,8 +41,15 @@ internal sealed class HeartbeatSupervisor : IDisposable
     /// <param name="log">Warning or not, and the line.</param>
     public HeartbeatSupervisor(
         EventLoop loop, IReadOnlyList<string> command, RingTransport transport, DatagramCrypto seal, uint self,
-        Action<bool, string> log) =>
-        (_loop, _command, _transport, _crypto, _self, _log) = (loop, command, transport, seal, self, log);
+        Action<bool, string> log)
+    {
+        _loop = loop;
+        _command = command;
+        _transport = transport;
+        _crypto = seal;
+        _self = self;
+        _log = log;
+    }
 
     /// <summary>Number of the process; 0: none runs.</summary>
     public int Pid => _process?.Pid ?? 0;

@@ -28,8 +28,13 @@ public static class Authkey
             throw new IOException($"{path}: {why} The key is needed: {config.File} sets crypto_hash.", e);
         }
 
-        return key.Length >= DatagramCrypto.MinKeySize ? key : throw new IOException(
-            $"{(inline ? $"{config.File}: key" : path)}: the key has {key.Length} bytes; expected "
-            + $"{DatagramCrypto.MinKeySize} or more, as corosync-keygen makes");
+        if (key.Length < DatagramCrypto.MinKeySize)
+        {
+            throw new IOException(
+                $"{(inline ? $"{config.File}: key" : path)}: the key has {key.Length} bytes; expected "
+                + $"{DatagramCrypto.MinKeySize} or more, as corosync-keygen makes");
+        }
+
+        return key;
     }
 }

@@ -21,8 +21,12 @@ internal sealed class ExpectedVotesFile(string directory, RingNode node)
         }
 
         string text = File.ReadAllText(_path).Trim();
-        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _stored) ? _stored
-            : throw new IOException($"{_path}: '{text}'; expected a number of votes. Remove the file to reset them");
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _stored))
+        {
+            throw new IOException($"{_path}: '{text}'; expected a number of votes. Remove the file to reset them");
+        }
+
+        return _stored;
     }
 
     /// <summary>Stores a number that is higher than the stored one.</summary>

@@ -14,7 +14,8 @@ internal sealed class QuorumHost : IDisposable
     /// <param name="onQuorum">Quorum was gained or lost within one view.</param>
     public QuorumHost(RingNode node, string stateDirectory, Action<bool> onQuorum)
     {
-        (_node, _onQuorum) = (node, onQuorum);
+        _node = node;
+        _onQuorum = onQuorum;
         _expectedVotes = new ExpectedVotesFile(stateDirectory, node);
         var config = node.Config;
         bool alone = config.Nodes.Count <= 1 && !config.Quorum.TwoNode;

@@ -68,8 +68,18 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     public string LocalNodeName => _node.Name;
 
     /// <inheritdoc/>
-    public IReadOnlyList<string> FormerNodeNames =>
-        _node.Self is { Name.Length: > 0 } ? [] : HostNames.Former(_node.Name, _node.Self?.Addresses[0]);
+    public IReadOnlyList<string> FormerNodeNames
+    {
+        get
+        {
+            if (_node.Self is { Name.Length: > 0 })
+            {
+                return [];
+            }
+
+            return HostNames.Former(_node.Name, _node.Self?.Addresses[0]);
+        }
+    }
 
     /// <inheritdoc/>
     public string ClusterName => Config.ClusterName;
@@ -150,10 +160,21 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     }
 
     /// <inheritdoc/>
-    public string? SetExpectedVotes(int votes) => _parts is null ? NotUp
-        : votes < 1 ? "expected votes must be 1 or more"
-        : _parts.Quorum.Votes.RefusesExpected(votes)
+    public string? SetExpectedVotes(int votes)
+    {
+        if (_parts is null)
+        {
+            return NotUp;
+        }
+
+        if (votes < 1)
+        {
+            return "expected votes must be 1 or more";
+        }
+
+        return _parts.Quorum.Votes.RefusesExpected(votes)
             ?? Order(EngineChannel.ExpectedVotes, BitConverter.GetBytes(votes));
+    }
 
     /// <inheritdoc/>
     public string? CancelWaitForAll() => _parts is null ? NotUp : Order(EngineChannel.CancelWaitForAll, []);
@@ -261,8 +282,15 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     }
 
     /// <summary>Has every member do something, in the same order. Returns an error for the operator, or null.</summary>
-    private string? Order(EngineChannel channel, byte[] what) =>
-        _parts!.Totem.Send(channel, what) ? null : "the ring's send queue is full; try again";
+    private string? Order(EngineChannel channel, byte[] what)
+    {
+        if (_parts!.Totem.Send(channel, what))
+        {
+            return null;
+        }
+
+        return "the ring's send queue is full; try again";
+    }
 
     private void Identify()
     {

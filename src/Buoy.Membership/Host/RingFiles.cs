@@ -14,8 +14,12 @@ internal sealed class RingFiles(RingNode node)
         try
         {
             var fresh = CorosyncConfig.Load(node.Options.ConfigPath);
-            return Refusal(fresh, hasBegun) is { } refused
-                ? (null, [], refused) : (fresh, ReadKey(fresh), null);
+            if (Refusal(fresh, hasBegun) is { } refused)
+            {
+                return (null, [], refused);
+            }
+
+            return (fresh, ReadKey(fresh), null);
         }
         catch (Exception e) when (e is IOException or CorosyncConfigException or UnauthorizedAccessException)
         {
@@ -72,6 +76,11 @@ internal sealed class RingFiles(RingNode node)
             }
         }
 
-        return kept.Transport == fresh.Transport ? kept : kept with { Links = node.Config.Links };
+        if (kept.Transport == fresh.Transport)
+        {
+            return kept;
+        }
+
+        return kept with { Links = node.Config.Links };
     }
 }

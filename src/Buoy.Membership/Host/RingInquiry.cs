@@ -24,8 +24,12 @@ public sealed class RingInquiry
     private readonly Dictionary<uint, Peer> _peers = [];
     private readonly HashSet<string> _withOtherKey = [];
 
-    private RingInquiry(RingTransport transport, DatagramCrypto seal, uint id) =>
-        (_transport, _crypto, _id) = (transport, seal, id);
+    private RingInquiry(RingTransport transport, DatagramCrypto seal, uint id)
+    {
+        _transport = transport;
+        _crypto = seal;
+        _id = id;
+    }
 
     /// <summary>Empty also if this machine has no address of a node.</summary>
     /// <exception cref="IOException">Another program has the ring's port.</exception>
@@ -35,7 +39,12 @@ public sealed class RingInquiry
         using var transport = new RingTransport(loop, config, static (_, _) => { }, static _ => false);
         if (Open(loop, transport, config) is not { } id)
         {
-            return transport.Refusal is { } refusal ? throw new IOException(refusal) : [];
+            if (transport.Refusal is { } refusal)
+            {
+                throw new IOException(refusal);
+            }
+
+            return [];
         }
 
         ulong incarnation = (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() << 20;

@@ -78,8 +78,13 @@ public sealed class RingSeqFile(string directory, uint nodeId)
     {
         string text = Encoding.ASCII.GetString(slot).TrimEnd();
         int space = text.IndexOf(' ');
-        return space > 0 && ulong.TryParse(text[..space], NumberStyles.None, CultureInfo.InvariantCulture,
+        if (space > 0 && ulong.TryParse(text[..space], NumberStyles.None, CultureInfo.InvariantCulture,
             out ulong seq)
-            && text == Line(seq) ? seq : null;
+            && text == Line(seq))
+        {
+            return seq;
+        }
+
+        return null;
     }
 }

@@ -35,7 +35,12 @@ internal sealed class RingSeqKeeper(RingNode node, RingSeqFile file)
         Store(last + 1, StartMs);
 
         // The previous daemon may have begun with the same file, and its rings must not be taken for this one's.
-        return Volatile.Read(ref _stored) > last ? last : last + (ulong)RandomNumberGenerator.GetInt32(MaxSkipped);
+        if (Volatile.Read(ref _stored) > last)
+        {
+            return last;
+        }
+
+        return last + (ulong)RandomNumberGenerator.GetInt32(MaxSkipped);
     }
 
     /// <summary>A ring is about to get this number.</summary>

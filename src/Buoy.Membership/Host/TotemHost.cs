@@ -188,9 +188,15 @@ internal sealed class TotemHost : IDisposable
         Links.Dispose();
     }
 
-    private static NodeSet? Allowed(CorosyncConfig config) =>
-        config.Nodes.Count > 0 && config.Nodes.All(n => n.NodeId != 0)
-            ? NodeSet.Of(config.Nodes.Select(n => n.NodeId)) : null;
+    private static NodeSet? Allowed(CorosyncConfig config)
+    {
+        if (config.Nodes.Count > 0 && config.Nodes.All(n => n.NodeId != 0))
+        {
+            return NodeSet.Of(config.Nodes.Select(n => n.NodeId));
+        }
+
+        return null;
+    }
 
     private void OnDatagram(int link, ReadOnlyMemory<byte> datagram, UdpEndpoint from)
     {

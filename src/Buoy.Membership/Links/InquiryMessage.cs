@@ -21,7 +21,12 @@ internal sealed record InquiryMessage(bool IsResponse, int Offset, int Total, by
 
         int offset = BinaryPrimitives.ReadInt32LittleEndian(from[1..]);
         int total = BinaryPrimitives.ReadInt32LittleEndian(from[5..]);
-        return offset < 0 || total < 0 ? null : new(from[0] == ResponseType, offset, total,
+        if (offset < 0 || total < 0)
+        {
+            return null;
+        }
+
+        return new(from[0] == ResponseType, offset, total,
             from.Slice(HeaderSize, Math.Clamp(total - offset, 0, PageSize)).ToArray());
     }
 

@@ -59,12 +59,18 @@ public sealed class LinkMonitor
             {
                 foreach (var link in _links.Values)
                 {
-                    next = link.Here ? Math.Min(next, link.NextPing) : next;
+                    if (link.Here)
+                    {
+                        next = Math.Min(next, link.NextPing);
+                    }
                 }
 
                 foreach (var path in _paths.Values)
                 {
-                    next = path.IsUp ? Math.Min(next, path.SearchAt) : next;
+                    if (path.IsUp)
+                    {
+                        next = Math.Min(next, path.SearchAt);
+                    }
                 }
             }
 
@@ -134,7 +140,11 @@ public sealed class LinkMonitor
         }
 
         local.Here = here;
-        local.Mtu = here ? mtu : local.Mtu;
+        if (here)
+        {
+            local.Mtu = mtu;
+        }
+
         local.NextPing = now;
         foreach (var path in _paths.Values.Where(p => p.Link == link))
         {
@@ -224,7 +234,10 @@ public sealed class LinkMonitor
     {
         foreach (var path in _paths.Values)
         {
-            path.LastPong = path.IsUp ? now : path.LastPong;
+            if (path.IsUp)
+            {
+                path.LastPong = now;
+            }
         }
     }
 
@@ -264,7 +277,10 @@ public sealed class LinkMonitor
             if (_paths.TryGetValue((node, number), out var path) && path.IsUp && !(link.Parameters.IsSpare && up > 0))
             {
                 links[up++] = number;
-                best = best < 0 || link.Parameters.Priority > _links[best].Parameters.Priority ? number : best;
+                if (best < 0 || link.Parameters.Priority > _links[best].Parameters.Priority)
+                {
+                    best = number;
+                }
             }
         }
 
@@ -306,7 +322,17 @@ public sealed class LinkMonitor
                 }
             }
 
-            return mtu == int.MaxValue ? _fixedMtu > 0 ? _fixedMtu : LinkPath.DefaultMtu : mtu;
+            if (mtu != int.MaxValue)
+            {
+                return mtu;
+            }
+
+            if (_fixedMtu > 0)
+            {
+                return _fixedMtu;
+            }
+
+            return LinkPath.DefaultMtu;
         }
     }
 

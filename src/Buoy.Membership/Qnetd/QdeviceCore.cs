@@ -67,7 +67,9 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
     public IReadOnlyList<QdeviceEffect> OnRing(
         RingId ring, IReadOnlyList<uint> members, IReadOnlyList<uint> configured) => Step(() =>
         {
-            (_ring, _members, Vote) = (ring, members, QnetdVote.None);
+            _ring = ring;
+            _members = members;
+            Vote = QnetdVote.None;
             bool others = !configured.SequenceEqual(_configured);
             _configured = configured;
             if (_state != QdeviceState.Ready)
@@ -97,7 +99,9 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
     /// <summary>The connection stands.</summary>
     public IReadOnlyList<QdeviceEffect> OnConnected(long now) => Step(() =>
     {
-        (_state, _heardAt, _counter) = (QdeviceState.Preinit, now, 0);
+        _state = QdeviceState.Preinit;
+        _heardAt = now;
+        _counter = 0;
         Send(QnetdType.Preinit).Add(QnetdOption.ClusterName, cluster);
     });
 
@@ -231,7 +235,8 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
 
     private void Leave(long now)
     {
-        (_state, Vote) = (QdeviceState.Away, QnetdVote.Nack);
+        _state = QdeviceState.Away;
+        Vote = QnetdVote.Nack;
         _connectAt = now + MinRetryMs + random(settings.TimeoutMs * 45 / 100);
         Do(new QdeviceCast(false, _ring));
     }

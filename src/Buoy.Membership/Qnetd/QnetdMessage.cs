@@ -128,8 +128,19 @@ public sealed class QnetdMessage(QnetdType type)
     public byte[]? Value(QnetdOption option) => _options.Find(o => o.Option == option).Value;
 
     /// <summary>The ring that it is about; null: none.</summary>
-    public RingId? Ring => Value(QnetdOption.Ring) is { Length: RingBytes } v
-        ? new RingId(BinaryPrimitives.ReadUInt64BigEndian(v.AsSpan(4)), BinaryPrimitives.ReadUInt32BigEndian(v)) : null;
+    public RingId? Ring
+    {
+        get
+        {
+            if (Value(QnetdOption.Ring) is not { Length: RingBytes } v)
+            {
+                return null;
+            }
+
+            return new RingId(
+                BinaryPrimitives.ReadUInt64BigEndian(v.AsSpan(4)), BinaryPrimitives.ReadUInt32BigEndian(v));
+        }
+    }
 
     /// <summary>Ids of the listed nodes. One that cannot be read is left out.</summary>
     public IReadOnlyList<uint> Nodes => [.. _options.Where(static o => o.Option == QnetdOption.Node)

@@ -96,7 +96,11 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
                 Respond(c, QnetdType.AskForVoteReply, m, Vote(c));
                 break;
             case QnetdType.VoteInfoReply:
-                c.Open = m.Counter == c.Open ? 0 : c.Open;
+                if (m.Counter == c.Open)
+                {
+                    c.Open = 0;
+                }
+
                 GiveVotes(c.Cluster);
                 break;
             default:
@@ -219,7 +223,8 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         }
 
         _sentVotes[c.Number] = (vote, c.Ring);
-        (c.Vote, c.Open) = (vote, ++c.Sent);
+        c.Vote = vote;
+        c.Open = ++c.Sent;
         _effects.Add(new QnetdSend(c.Number, new QnetdMessage(QnetdType.VoteInfo).Add(QnetdOption.Counter, c.Sent, 4)
             .Add(c.Ring).Add(QnetdOption.Vote, (ulong)vote, 1)));
     }

@@ -114,10 +114,13 @@ internal sealed record SyncRecord(
         int expected = BinaryPrimitives.ReadInt32LittleEndian(from[8..]);
         int device = BinaryPrimitives.ReadInt32LittleEndian(from[12..]);
         byte flags = from[16];
-        return votes is < 0 or > MaxVotes || expected is < 0 or > MaxVotes || device is < 0 or > MaxVotes || flags > 7
-            ? null
-            : new QuorumRecord(BinaryPrimitives.ReadUInt32LittleEndian(from), votes, expected, (flags & 1) != 0,
-                (flags & 2) != 0, device, (flags & 4) != 0);
+        if (votes is < 0 or > MaxVotes || expected is < 0 or > MaxVotes || device is < 0 or > MaxVotes || flags > 7)
+        {
+            return null;
+        }
+
+        return new QuorumRecord(BinaryPrimitives.ReadUInt32LittleEndian(from), votes, expected, (flags & 1) != 0,
+            (flags & 2) != 0, device, (flags & 4) != 0);
     }
 
     /// <summary>Votes a member may claim: sums over all members cannot overflow.</summary>

@@ -188,7 +188,11 @@ public sealed class VoteQuorum
         _before = [.. _present.Select(m => m.NodeId)];
         _present = members;
         _held = now < _holdAloneUntil && members.Count == 1;
-        _holdAloneUntil = _held ? _holdAloneUntil : 0;
+        if (!_held)
+        {
+            _holdAloneUntil = 0;
+        }
+
         if (!Quorate && members.Where(m => m.NodeId != _myId && m.Quorate).OrderBy(m =>
             m.NodeId).FirstOrDefault() is { } quorate)
         {
@@ -272,9 +276,12 @@ public sealed class VoteQuorum
         }
 
         int quorum = (votes / 2) + 1;
-        return Quorate && quorum > TotalVotes
-            ? $"expected votes {votes} need {quorum} votes, with {TotalVotes} present quorum would be lost"
-            : null;
+        if (Quorate && quorum > TotalVotes)
+        {
+            return $"expected votes {votes} need {quorum} votes, with {TotalVotes} present quorum would be lost";
+        }
+
+        return null;
     }
 
     /// <summary>The ordered decision to set expected votes: every member applies it.</summary>

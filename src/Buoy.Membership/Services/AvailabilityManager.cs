@@ -105,8 +105,10 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
 
         if (_entries.TryGetValue(process.Name, out var again))
         {
-            (again.Process, again.State, again.Deadline, again.Ended) =
-                (process, AvailabilityState.Stopped, long.MaxValue, false);
+            again.Process = process;
+            again.State = AvailabilityState.Stopped;
+            again.Deadline = long.MaxValue;
+            again.Ended = false;
         }
         else
         {
@@ -145,7 +147,8 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
     {
         if (_entries.TryGetValue(name, out var e) && e.State != AvailabilityState.Failed)
         {
-            (e.State, e.Deadline) = (AvailabilityState.Stopped, long.MaxValue);
+            e.State = AvailabilityState.Stopped;
+            e.Deadline = long.MaxValue;
         }
     }
 

@@ -92,13 +92,27 @@ public static class ConfigurationKeys
             ("window_size", t.WindowSize),
         ];
         const string Totem = "runtime.config.totem.";
-        int Given(string key, int fallback) => file.TryGetValue("totem." + key, out var v)
-            && int.TryParse(v.Text, CultureInfo.InvariantCulture, out int n) && n > 0 ? n : fallback;
+        int Given(string key, int fallback)
+        {
+            if (file.TryGetValue("totem." + key, out var v)
+                && int.TryParse(v.Text, CultureInfo.InvariantCulture, out int n) && n > 0)
+            {
+                return n;
+            }
+
+            return fallback;
+        }
+
         var keys = numbers.Select(n => Pair(Totem + n.Item1, "u32", n.Item2))
             .Append(new(Totem + Retransmits, new MapValue("u32", retransmits)))
             .Append(Pair(Totem + "heartbeat_failures_allowed", "u32", Given("heartbeat_failures_allowed", 0)))
             .Append(Pair(Totem + "max_network_delay", "u32", Given("max_network_delay", 50)));
-        return config.Transport is not TransportKind.Knet ? keys : keys.Concat(
+        if (config.Transport is not TransportKind.Knet)
+        {
+            return keys;
+        }
+
+        return keys.Concat(
         [
             Pair(Totem + "knet_compression_level", "i32", 0), Pair(Totem + "knet_compression_model", "none"),
             Pair(Totem + "knet_compression_threshold", "u32", 0), Pair(Totem + "knet_mtu", "u32", config.KnetMtu),

@@ -182,7 +182,11 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
         }
 
         sink.Multicast(GroupMessage.Encode(GroupMessage.Multicast, c.Process, c.Name, payload, ref _sendBuffer));
-        _sendBuffer = _sendBuffer.Length > MaxSendBuffer ? [] : _sendBuffer;
+        if (_sendBuffer.Length > MaxSendBuffer)
+        {
+            _sendBuffer = [];
+        }
+
         return null;
     }
 

@@ -27,7 +27,11 @@ public sealed class MessageAssembler
 
         public ReadOnlySpan<byte> Message => _bytes.AsSpan(0, _length);
 
-        public void Begin() => (Begun, _length) = (true, 0);
+        public void Begin()
+        {
+            Begun = true;
+            _length = 0;
+        }
 
         /// <summary>False: longer than any message.</summary>
         public bool TryAdd(ReadOnlySpan<byte> piece)
@@ -49,7 +53,8 @@ public sealed class MessageAssembler
 
         public void End()
         {
-            (Begun, _length) = (false, 0);
+            Begun = false;
+            _length = 0;
             if (_bytes.Length > KeptBuffer)
             {
                 _bytes = [];

@@ -279,11 +279,35 @@ public static class MessageCodec
 
         public byte U8() => Take(1) ? _from[_at - 1] : (byte)0;
 
-        public ushort U16() => Take(2) ? BinaryPrimitives.ReadUInt16LittleEndian(_from[(_at - 2)..]) : (ushort)0;
+        public ushort U16()
+        {
+            if (Take(2))
+            {
+                return BinaryPrimitives.ReadUInt16LittleEndian(_from[(_at - 2)..]);
+            }
 
-        public uint U32() => Take(4) ? BinaryPrimitives.ReadUInt32LittleEndian(_from[(_at - 4)..]) : 0;
+            return (ushort)0;
+        }
 
-        public ulong U64() => Take(8) ? BinaryPrimitives.ReadUInt64LittleEndian(_from[(_at - 8)..]) : 0;
+        public uint U32()
+        {
+            if (!Take(4))
+            {
+                return 0;
+            }
+
+            return BinaryPrimitives.ReadUInt32LittleEndian(_from[(_at - 4)..]);
+        }
+
+        public ulong U64()
+        {
+            if (!Take(8))
+            {
+                return 0;
+            }
+
+            return BinaryPrimitives.ReadUInt64LittleEndian(_from[(_at - 8)..]);
+        }
 
         public bool Flag()
         {

@@ -21,7 +21,8 @@ internal sealed class TokenHoldPolicy
     public void OnVisit(TokenMessage received, TokenMessage forward)
     {
         IdleRounds = forward.Seq == _seq ? IdleRounds + 1 : 0;
-        (_seq, _repeatMs) = (forward.Seq, FirstRepeatMs);
+        _seq = forward.Seq;
+        _repeatMs = FirstRepeatMs;
         _isComing = forward.Seq != received.Seq;
     }
 
@@ -31,12 +32,17 @@ internal sealed class TokenHoldPolicy
     public bool Rests(bool isSettled, int rounds)
     {
         bool rests = IdleRounds > rounds || (IsEarly && isSettled && !_isWanted);
-        (_isWanted, _isComing) = (false, _isComing || rests);
+        _isWanted = false;
+        _isComing = _isComing || rests;
         return rests;
     }
 
     /// <summary>A member requests the token. The request may have overtaken it.</summary>
-    public void OnRequest(bool isHeld) => (IdleRounds, _isWanted) = (0, !isHeld);
+    public void OnRequest(bool isHeld)
+    {
+        IdleRounds = 0;
+        _isWanted = !isHeld;
+    }
 
     /// <summary>A message waits here. True: the token is to be requested.</summary>
     public bool Requests(bool isRepresentative, int rounds)
@@ -46,7 +52,8 @@ internal sealed class TokenHoldPolicy
             return false;
         }
 
-        (_isComing, IdleRounds) = (true, 0);
+        _isComing = true;
+        IdleRounds = 0;
         return true;
     }
 

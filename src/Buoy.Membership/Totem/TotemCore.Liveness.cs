@@ -56,8 +56,15 @@ public sealed partial class TotemCore
         _peers.Select(p => (p.Key, IsReachable(now, p.Key))).OrderBy(p => p.Key);
 
     /// <summary>Signs between this node and another.</summary>
-    public PeerLiveness SignsOf(uint id) => _peers.TryGetValue(id, out var p)
-        ? new PeerLiveness(p.LastReceived, p.EvidenceAt) : PeerLiveness.None;
+    public PeerLiveness SignsOf(uint id)
+    {
+        if (_peers.TryGetValue(id, out var p))
+        {
+            return new PeerLiveness(p.LastReceived, p.EvidenceAt);
+        }
+
+        return PeerLiveness.None;
+    }
 
     /// <summary>
     /// The latest moment at which another node is known to have been on this node's ring. The token counts beside the
@@ -346,7 +353,10 @@ public sealed partial class TotemCore
 
             long at = SilentAt(now, q);
             (at <= now ? silent : others).Add(q);
-            next = at > now ? Math.Min(next, at) : next;
+            if (at > now)
+            {
+                next = Math.Min(next, at);
+            }
         }
 
         long askedAt = _gatherSince + (2L * _parameters.Join);

@@ -206,7 +206,12 @@ public sealed partial class TotemCore
         long allowance = Math.Min(_parameters.VisitWindow, Math.Min(window, share));
 
         // Rounding starves nobody.
-        return allowance == 0 && waiting > 0 && window > 0 ? 1 : allowance;
+        if (allowance == 0 && waiting > 0 && window > 0)
+        {
+            return 1;
+        }
+
+        return allowance;
     }
 
     /// <summary>What a message counts in the window.</summary>
@@ -220,9 +225,12 @@ public sealed partial class TotemCore
             return OriginateRecovered(seq);
         }
 
-        return _outgoing.TryTake(out byte[] contents, out bool safe)
-            ? new RegularMessage { SenderId = _myId, RingId = _ring.Id, Seq = seq, Safe = safe, Contents = contents }
-            : null;
+        if (!_outgoing.TryTake(out byte[] contents, out bool safe))
+        {
+            return null;
+        }
+
+        return new RegularMessage { SenderId = _myId, RingId = _ring.Id, Seq = seq, Safe = safe, Contents = contents };
     }
 
     private void RequestMissing(ulong seq, List<RetransmitRequest> rtr)

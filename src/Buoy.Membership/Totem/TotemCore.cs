@@ -268,7 +268,10 @@ public sealed partial class TotemCore
                 int first = 0;
                 for (int i = 1; i < _deadlines.Length; i++)
                 {
-                    first = _deadlines[i] < _deadlines[first] ? i : first;
+                    if (_deadlines[i] < _deadlines[first])
+                    {
+                        first = i;
+                    }
                 }
 
                 if (_deadlines[first] > now)

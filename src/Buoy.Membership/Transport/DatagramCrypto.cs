@@ -218,7 +218,12 @@ public sealed class DatagramCrypto : IDisposable
             return stale;
         }
 
-        return key.TryOpen(datagram[HeaderSize..^key.TagSize], plain, out length) ? stale : "drop.decryption";
+        if (key.TryOpen(datagram[HeaderSize..^key.TagSize], plain, out length))
+        {
+            return stale;
+        }
+
+        return "drop.decryption";
     }
 
     /// <summary>

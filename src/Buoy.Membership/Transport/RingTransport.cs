@@ -30,7 +30,10 @@ internal sealed class RingTransport : IDisposable
     public RingTransport(
         EventLoop loop, CorosyncConfig config, Action<bool, string> log, Func<UdpAddress, bool> isFloating)
     {
-        (_loop, _config, _log, _isFloating) = (loop, config, log, isFloating);
+        _loop = loop;
+        _config = config;
+        _log = log;
+        _isFloating = isFloating;
         _book = new AddressBook(loop, Fault)
         {
             Changed = () =>
@@ -75,10 +78,19 @@ internal sealed class RingTransport : IDisposable
     /// Why this node listens on no configured link, though it has an address there; null where it does, or waits for
     /// one.
     /// </summary>
-    public string? Refusal =>
-        _links.Exists(l => l.IsOpen && !l.IsSpare)
-        || _links.Find(l => l is { Refusal: not null, IsSpare: false }) is not { } link ? null
-        : $"link {link.Number}: {link.Refusal}";
+    public string? Refusal
+    {
+        get
+        {
+            if (_links.Exists(l => l.IsOpen && !l.IsSpare)
+                || _links.Find(l => l is { Refusal: not null, IsSpare: false }) is not { } link)
+            {
+                return null;
+            }
+
+            return $"link {link.Number}: {link.Refusal}";
+        }
+    }
 
     /// <summary>This node's addresses on the configured links, open or not. Null: a name is not resolved yet.</summary>
     public IReadOnlyList<UdpAddress>? OwnAddresses
@@ -163,8 +175,12 @@ internal sealed class RingTransport : IDisposable
         if (_config.Nodes.Count > 0)
         {
             var node = Find(_config, hostName);
-            return node is null || node.NodeId != 0 ? (node?.NodeId ?? 0, node)
-                : (IdOf(_links[0].FindLocal(here, _book.Find(node.Addresses[0]))), node);
+            if (node is null || node.NodeId != 0)
+            {
+                return (node?.NodeId ?? 0, node);
+            }
+
+            return (IdOf(_links[0].FindLocal(here, _book.Find(node.Addresses[0]))), node);
         }
 
         return (IdOf(_links[0].FindLocal(here, null)), null);
@@ -327,8 +343,20 @@ internal sealed class RingTransport : IDisposable
         }
     }
 
-    private uint IdOf(UdpAddress address) =>
-        address.IsV6 ? 0 : _config.ClearNodeHighBit ? address.Low & 0x7FFF_FFFF : address.Low;
+    private uint IdOf(UdpAddress address)
+    {
+        if (address.IsV6)
+        {
+            return 0;
+        }
+
+        if (_config.ClearNodeHighBit)
+        {
+            return address.Low & 0x7FFF_FFFF;
+        }
+
+        return address.Low;
+    }
 
     private void Fault(string text)
     {

@@ -38,7 +38,11 @@ internal sealed class SendBatch(RingTransport transport)
             _bytes.AsSpan(at, length).CopyTo(_bytes);
         }
 
-        _size = _count == 0 ? length : _size;
+        if (_count == 0)
+        {
+            _size = length;
+        }
+
         _length += length;
         _count++;
         if (length < _size)
@@ -53,7 +57,9 @@ internal sealed class SendBatch(RingTransport transport)
         if (_count > 0)
         {
             transport.Broadcast(self, _bytes.AsSpan(0, _length), _size, everywhere: false);
-            (_length, _size, _count) = (0, 0, 0);
+            _length = 0;
+            _size = 0;
+            _count = 0;
         }
     }
 }

@@ -90,7 +90,10 @@ internal sealed class UdpLink(
             Close();
         }
 
-        (_settings, _usesMulticast, _cluster, _dscp) = (settings, multicast, config.ClusterName, config.IpDscp);
+        _settings = settings;
+        _usesMulticast = multicast;
+        _cluster = config.ClusterName;
+        _dscp = config.IpDscp;
         Generation++;
         _configured.Clear();
         _listed.Clear();
@@ -108,9 +111,25 @@ internal sealed class UdpLink(
     }
 
     /// <summary>The address of a node as known now, or null.</summary>
-    public UdpEndpoint? AddressOf(uint node) =>
-        _usesMulticast && _learned.TryGetValue(node, out var l) ? l
-        : _configured.TryGetValue(node, out var c) ? c : _learned.TryGetValue(node, out l) ? l : null;
+    public UdpEndpoint? AddressOf(uint node)
+    {
+        if (_usesMulticast && _learned.TryGetValue(node, out var l))
+        {
+            return l;
+        }
+
+        if (_configured.TryGetValue(node, out var c))
+        {
+            return c;
+        }
+
+        if (_learned.TryGetValue(node, out l))
+        {
+            return l;
+        }
+
+        return null;
+    }
 
     /// <summary>Remembers where an authentic datagram of a node came from.</summary>
     public void Learn(uint node, UdpEndpoint from) => _learned[node] = from;
@@ -141,7 +160,11 @@ internal sealed class UdpLink(
         UdpAddress local = FindLocal(here, listed);
         if (local.IsNone)
         {
-            _lost = had ? before : _lost;
+            if (had)
+            {
+                _lost = before;
+            }
+
             Fault(_lost.IsNone ? "no interface has this node's address from corosync.conf yet: waiting for it"
                 : $"address {_lost} is gone: waiting for it");
             return had;
@@ -172,9 +195,16 @@ internal sealed class UdpLink(
         return true;
     }
 
-    private static string Explain(UdpEndpoint at, LinuxException e) => e.Errno != EAddressInUse ? $"{at}: {e.Message}"
-        : $"UDP port {at.Port} of {at.Address} is in use by {UdpPortOwner.Find(at) ?? "another program"}; "
+    private static string Explain(UdpEndpoint at, LinuxException e)
+    {
+        if (e.Errno != EAddressInUse)
+        {
+            return $"{at}: {e.Message}";
+        }
+
+        return $"UDP port {at.Port} of {at.Address} is in use by {UdpPortOwner.Find(at) ?? "another program"}; "
             + "expected a port of the ring's own: stop that program, or set another mcastport on all nodes";
+    }
 
     /// <summary>Gives its port back until the next <see cref="Check"/>.</summary>
     public void Release() => Close();
@@ -386,7 +416,12 @@ internal sealed class UdpLink(
 
         byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes(_cluster));
         uint low = ((uint)hash[0] << 8) | hash[1];
-        return v6 ? new UdpAddress(((UInt128)0xFF15 << 112) | low, true) : UdpAddress.V4(0xEFC0_0000 | low);
+        if (v6)
+        {
+            return new UdpAddress(((UInt128)0xFF15 << 112) | low, true);
+        }
+
+        return UdpAddress.V4(0xEFC0_0000 | low);
     }
 
     private void Close()

@@ -52,7 +52,8 @@ public sealed class LeaseElection(ulong run)
     /// <summary>The node asks. While the store is busy only the newest question waits.</summary>
     public IReadOnlyList<LeaseStep> OnRequest(in WitnessRequest query, long now)
     {
-        (_waiting, _waitingSince) = (query, now);
+        _waiting = query;
+        _waitingSince = now;
         return _underWay is null ? Next(now) : [];
     }
 
@@ -87,7 +88,11 @@ public sealed class LeaseElection(ulong run)
         // After a read the Lease is this node's only where it is long: else it would have been written.
         bool isLong = state.Version == _longVersion;
         _stamps++;
-        _lastLongStamp = isLong ? _stamps : _lastLongStamp;
+        if (isLong)
+        {
+            _lastLongStamp = _stamps;
+        }
+
         var word = !_request.Wants ? WitnessVerdict.Noted : isOwn ? WitnessVerdict.Granted : WitnessVerdict.Refused;
         var reply = new WitnessResponse(_request.Number, new WitnessStamp(run, _stamps), word, isLong, waited);
         return [new LeaseResponse(reply), .. Next(now)];
@@ -119,10 +124,14 @@ public sealed class LeaseElection(ulong run)
 
         if (!query.Wants || !_request.Wants)
         {
-            (_wantsSince, _minuteSince, _longVersion) = (now, now, null);
+            _wantsSince = now;
+            _minuteSince = now;
+            _longVersion = null;
         }
 
-        (_request, _waiting, _askedAt) = (query, null, _waitingSince);
+        _request = query;
+        _waiting = null;
+        _askedAt = _waitingSince;
         return true;
     }
 
@@ -138,23 +147,44 @@ public sealed class LeaseElection(ulong run)
         if (terms.Holder != _request.Node)
         {
             bool isOver = !terms.IsLong && now - _knownSince >= Math.Max(terms.TokenMs, own.TokenMs);
-            return _request.Wants && isOver ? new WriteLease(version, own) : null;
+            if (_request.Wants && isOver)
+            {
+                return new WriteLease(version, own);
+            }
+
+            return null;
         }
 
         if (terms.IsLong)
         {
             bool knowsItsEnd = _request.Seen.Run == run && _request.Seen.Number > _lastLongStamp;
-            return knowsItsEnd ? new WriteLease(version, own with { IsWanted = terms.IsWanted }) : null;
+            if (!knowsItsEnd)
+            {
+                return null;
+            }
+
+            return new WriteLease(version, own with { IsWanted = terms.IsWanted });
         }
 
         // Each minute the other node's mark is wiped: one that is still there sets it again.
-        return !_request.Wants ? null : new WriteLease(version, now - _minuteSince < LongAfterMs
+        if (!_request.Wants)
+        {
+            return null;
+        }
+
+        return new WriteLease(version, now - _minuteSince < LongAfterMs
             ? own with { IsWanted = terms.IsWanted } : own with { IsLong = !terms.IsWanted });
     }
 
     /// <summary>The mark costs the holder a conflict, so it waits until the split has settled.</summary>
-    private WriteLease? Want(LeaseState state, long now) =>
-        _request.Wants && state.Spec is { IsWanted: false, Holder: not 0 } terms && terms.Holder != _request.Node
-            && (terms.IsLong || now - _wantsSince >= WantAfterMs)
-            ? new WriteLease(state.Version, terms with { IsWanted = true }) : null;
+    private WriteLease? Want(LeaseState state, long now)
+    {
+        if (_request.Wants && state.Spec is { IsWanted: false, Holder: not 0 } terms && terms.Holder != _request.Node
+            && (terms.IsLong || now - _wantsSince >= WantAfterMs))
+        {
+            return new WriteLease(state.Version, terms with { IsWanted = true });
+        }
+
+        return null;
+    }
 }

@@ -9,7 +9,8 @@ public static class WitnessAddress
     /// <summary>Reads it; false: it is none.</summary>
     public static bool TryParse(string text, out string host, out ushort port, ushort usualPort = WitnessCodec.Port)
     {
-        (host, port) = (text, usualPort);
+        host = text;
+        port = usualPort;
         int colon = text.LastIndexOf(':');
         if (colon >= 0 && (text.Contains("]:", StringComparison.Ordinal) || !IPAddress.TryParse(text, out _)))
         {

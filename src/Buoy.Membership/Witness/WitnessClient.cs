@@ -108,7 +108,18 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     /// N8: this node does not leave in order before then. The witness would refuse the other node, whose lease would
     /// end. A Lease of Kubernetes is read once a second, so the other node learns of the last write that much later.
     /// </summary>
-    public long LeavesFrom => Applies && !IsAlone ? _grantedAt + TokenMs + PingMs : Never;
+    public long LeavesFrom
+    {
+        get
+        {
+            if (Applies && !IsAlone)
+            {
+                return _grantedAt + TokenMs + PingMs;
+            }
+
+            return Never;
+        }
+    }
 
     /// <summary>When a <see cref="WitnessTick"/> is wanted.</summary>
     public long NextAt
@@ -126,22 +137,52 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
                 next = Math.Min(next, AsksFrom);
             }
 
-            return IsAlone && IsQuorate && Applies && !IsAbsent && !IsLong
-                ? Math.Min(next, Math.Max(_grantedAt + LeaseMs, _graceUntil)) : next;
+            if (IsAlone && IsQuorate && Applies && !IsAbsent && !IsLong)
+            {
+                return Math.Min(next, Math.Max(_grantedAt + LeaseMs, _graceUntil));
+            }
+
+            return next;
         }
     }
 
     private int LeaseMs => Math.Max(TokenMs - MarginMs, TokenMs / 2);
 
-    private int IntervalMs => _needsSince is null || IsLong ? PingMs
-        : _signs.IsUrgent && _grantedAt < _needsSince ? UrgentMs : Math.Max(10, TokenMs / AsksInToken);
+    private int IntervalMs
+    {
+        get
+        {
+            if (_needsSince is null || IsLong)
+            {
+                return PingMs;
+            }
+
+            if (_signs.IsUrgent && _grantedAt < _needsSince)
+            {
+                return UrgentMs;
+            }
+
+            return Math.Max(10, TokenMs / AsksInToken);
+        }
+    }
 
     private bool IsAlone => _view.Members.Count == 1;
 
     private bool IsParted => Applies && (IsAlone || _silent);
 
     /// <summary>N2.</summary>
-    private long AsksFrom => _signs.Holds || IsAlone ? Never : _signs.Peer.ReceivedAt + (2L * TokenMs / 3);
+    private long AsksFrom
+    {
+        get
+        {
+            if (_signs.Holds || IsAlone)
+            {
+                return Never;
+            }
+
+            return _signs.Peer.ReceivedAt + (2L * TokenMs / 3);
+        }
+    }
 
     /// <summary>W6. Nothing may be served or asked after it.</summary>
     public WitnessRequest Farewell => new(me, _number + 1, _seen, TokenMs: 1, Wants: false);
@@ -184,7 +225,8 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         if (set.Exists && !_set.Exists)
         {
             // It has its time to answer before anybody says that it does not.
-            (_respondedAt, HasResponded) = (now, false);
+            _respondedAt = now;
+            HasResponded = false;
         }
 
         _set = set;
@@ -225,10 +267,18 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         }
 
         bool isAnother = a.Stamp.Run != _seen.Run;
-        (_accepted, _seen, _respondedAt, Verdict) = (a.Number, a.Stamp, now, a.Verdict);
-        (IsLong, HasResponded) = (a.IsLong && IsAlone, true);
+        _accepted = a.Number;
+        _seen = a.Stamp;
+        _respondedAt = now;
+        Verdict = a.Verdict;
+        IsLong = a.IsLong && IsAlone;
+        HasResponded = true;
         _reachedAt = _sentAt[a.Number % Remembered];
-        _graceUntil = a.Verdict == WitnessVerdict.Refused ? Never : _graceUntil;
+        if (a.Verdict == WitnessVerdict.Refused)
+        {
+            _graceUntil = Never;
+        }
+
         if (a.Verdict == WitnessVerdict.Granted)
         {
             _grantedAt = Math.Max(_grantedAt, _sentAt[a.Number % Remembered] + a.WaitedMs);
@@ -256,7 +306,11 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
             return;
         }
 
-        _otherTokenMs = m.Node == me ? _otherTokenMs : m.TokenMs;
+        if (m.Node != me)
+        {
+            _otherTokenMs = m.TokenMs;
+        }
+
         _reach[m.Node] = m.Reaches;
         IsAbsent = Applies && !_set.IsStrict
             && _view.Members.All(id => _reach.TryGetValue(id, out bool reaches) && !reaches);

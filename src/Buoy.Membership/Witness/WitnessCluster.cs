@@ -105,7 +105,11 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
     /// <summary>The record is on the disk, or the one before still is.</summary>
     public void OnStored(bool done)
     {
-        _stored = done ? _writing!.Value : _stored;
+        if (done)
+        {
+            _stored = _writing!.Value;
+        }
+
         _writing = null;
         if (_stored.IsLong && _stored == _wanted && _stored.Owner == _owner)
         {
@@ -125,7 +129,9 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         _takesBack |= q.Node != _owner || !q.Wants;
         if (q.Node == _owner && (q.IsFarewell || q.Seen.Number >= _takenBackAt))
         {
-            (_isLong, _takesBack, _takenBackAt) = (false, false, null);
+            _isLong = false;
+            _takesBack = false;
+            _takenBackAt = null;
             _wanted = new WitnessRecord(_owner, false);
         }
     }
@@ -144,7 +150,8 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
                 return WitnessVerdict.NotYet;
             }
 
-            (_owner, _since) = (q.Node, now);
+            _owner = q.Node;
+            _since = now;
         }
 
         // Reserved meanwhile, where the disk must forget the owner before.

@@ -36,8 +36,15 @@ public static class WitnessCodec
     }
 
     /// <summary>The cluster that a question is of; null: it is none.</summary>
-    public static UInt128? ClusterOf(ReadOnlySpan<byte> datagram) => IsOne(datagram, RequestKind)
-        ? BinaryPrimitives.ReadUInt128LittleEndian(datagram[8..]) : null;
+    public static UInt128? ClusterOf(ReadOnlySpan<byte> datagram)
+    {
+        if (!IsOne(datagram, RequestKind))
+        {
+            return null;
+        }
+
+        return BinaryPrimitives.ReadUInt128LittleEndian(datagram[8..]);
+    }
 
     /// <summary>Writes a question.</summary>
     public static void Write(Span<byte> to, in WitnessRequest q, ReadOnlySpan<byte> key)
@@ -67,16 +74,27 @@ public static class WitnessCodec
         }
 
         int token = BinaryPrimitives.ReadInt32LittleEndian(datagram[52..]);
-        return token is < 1 or > MaxTokenMs ? null : new WitnessRequest(
+        if (token is < 1 or > MaxTokenMs)
+        {
+            return null;
+        }
+
+        return new WitnessRequest(
             BinaryPrimitives.ReadUInt32LittleEndian(datagram[48..]), Number(datagram), Stamp(datagram), token,
             datagram[57] == 1);
     }
 
     /// <summary>Reads an answer; null: it is none, or was not made with this key.</summary>
-    public static WitnessResponse? ReadResponse(ReadOnlySpan<byte> datagram, ReadOnlySpan<byte> key) =>
-        IsOne(datagram, ResponseKind) && IsTagged(datagram, key) && datagram[56] <= (byte)WitnessVerdict.NotYet
-            ? new WitnessResponse(Number(datagram), Stamp(datagram), (WitnessVerdict)datagram[56], datagram[57] == 1)
-                : null;
+    public static WitnessResponse? ReadResponse(ReadOnlySpan<byte> datagram, ReadOnlySpan<byte> key)
+    {
+        if (IsOne(datagram, ResponseKind) && IsTagged(datagram, key) && datagram[56] <= (byte)WitnessVerdict.NotYet)
+        {
+            return new WitnessResponse(
+                Number(datagram), Stamp(datagram), (WitnessVerdict)datagram[56], datagram[57] == 1);
+        }
+
+        return null;
+    }
 
     /// <summary>No ring waits longer for its token.</summary>
     private const int MaxTokenMs = 3_600_000;

@@ -38,7 +38,8 @@ public sealed class ProbeAnnouncer(EventLoop loop, AddressFamily family, ushort 
             ControlSocket.Close(_listener);
         }
 
-        (_listener, _probes) = (-1, 0);
+        _listener = -1;
+        _probes = 0;
     }
 
     public void Repair()

@@ -48,7 +48,15 @@ public sealed class ProviderCalls
     public void Withdraw(long now) => Change(ProviderCall.Prepare, now);
 
     /// <summary>The call to make now; null: none.</summary>
-    public ProviderCall? Begin(long now) => Running is null && now >= NextAt ? Running = _next : null;
+    public ProviderCall? Begin(long now)
+    {
+        if (Running is null && now >= NextAt)
+        {
+            return Running = _next;
+        }
+
+        return null;
+    }
 
     /// <param name="status">Its exit status; null: it did not end in time, or could not be run.</param>
     /// <param name="reason">For people, where the status is not 0.</param>
@@ -61,25 +69,42 @@ public sealed class ProviderCalls
                 _pauseMs = status == 0 ? CalmMs : LastRetryMs;
                 break;
             case ProviderCall.Claim when status == 0:
-                (IsAnnounced, Obstacle, _failures) = (true, null, 0);
-                (_next, _claimedAt, _pauseMs) = (ProviderCall.Observe, now, FirstObserveMs);
+                IsAnnounced = true;
+                Obstacle = null;
+                _failures = 0;
+                _next = ProviderCall.Observe;
+                _claimedAt = now;
+                _pauseMs = FirstObserveMs;
                 break;
             case ProviderCall.Claim:
                 _pauseMs = Math.Min(LastRetryMs, FirstRetryMs << Math.Min(_failures++, 8));
-                Obstacle = _failures >= FailuresToReport ? reason : Obstacle;
+                if (_failures >= FailuresToReport)
+                {
+                    Obstacle = reason;
+                }
+
                 break;
             case ProviderCall.Observe when status == Elsewhere:
                 // In a split brain two nodes take it from each other. That must not use up the quota.
-                (IsAnnounced, _next, _pauseMs) = (false, ProviderCall.Claim, _claimedAt + LastRetryMs - now);
+                IsAnnounced = false;
+                _next = ProviderCall.Claim;
+                _pauseMs = _claimedAt + LastRetryMs - now;
                 break;
             default:
                 _pauseMs = Math.Min(CalmMs, 2 * _pauseMs);
                 break;
         }
 
-        (Running, NextAt) = (null, now + Math.Max(0, _pauseMs));
+        Running = null;
+        NextAt = now + Math.Max(0, _pauseMs);
     }
 
-    private void Change(ProviderCall next, long now) =>
-        (_next, Running, NextAt, IsAnnounced, _failures) = (next, null, now, false, 0);
+    private void Change(ProviderCall next, long now)
+    {
+        _next = next;
+        Running = null;
+        NextAt = now;
+        IsAnnounced = false;
+        _failures = 0;
+    }
 }

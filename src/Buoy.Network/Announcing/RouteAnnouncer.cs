@@ -30,9 +30,16 @@ public sealed class RouteAnnouncer(NetworkStack stack, IPAddress address, int li
     /// FRR takes an address with /32 for a connected route, which hides ours. With a peer it takes the peer's: the
     /// dummy address of RFC 7600.
     /// </summary>
-    public static AddressInfo ForFrr(AddressInfo address) => address is { IsIPv4: true, PrefixLength: 32 }
-        ? address with { Peer = IPAddress.Parse("192.0.0.8"), Flags = address.Flags | AddressFlags.NoPrefixRoute }
-        : address;
+    public static AddressInfo ForFrr(AddressInfo address)
+    {
+        if (address is { IsIPv4: true, PrefixLength: 32 })
+        {
+            return address with { Peer = IPAddress.Parse("192.0.0.8"),
+                Flags = address.Flags | AddressFlags.NoPrefixRoute };
+        }
+
+        return address;
+    }
 
     /// <summary>Removes an address's route, also that of a previous daemon.</summary>
     public static void Remove(NetworkStack stack, IPAddress address)

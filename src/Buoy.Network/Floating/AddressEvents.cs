@@ -90,8 +90,15 @@ public readonly record struct AddressFacts
     /// <summary>The nodes' MAC addresses.</summary>
     public required IReadOnlyDictionary<MacAddress, GuardMember> Members { get; init; }
 
-    internal string NameOf(AddressPeer peer) =>
-        Members.TryGetValue(peer.Status.Mac, out var m) ? $"{m.Name} ({peer.Status.Mac})" : $"node {peer.Node}";
+    internal string NameOf(AddressPeer peer)
+    {
+        if (Members.TryGetValue(peer.Status.Mac, out var m))
+        {
+            return $"{m.Name} ({peer.Status.Mac})";
+        }
+
+        return $"node {peer.Node}";
+    }
 }
 
 /// <summary>Something that happened.</summary>

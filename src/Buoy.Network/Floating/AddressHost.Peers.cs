@@ -29,7 +29,8 @@ public sealed partial class AddressHost
     {
         if (!neighbours.SequenceEqual(_details.Neighbours))
         {
-            (_details, _hasNews) = (_details with { Neighbours = neighbours }, true);
+            _details = _details with { Neighbours = neighbours };
+            _hasNews = true;
             Turn();
         }
     }
@@ -94,7 +95,8 @@ public sealed partial class AddressHost
 
     private void CheckPeers(Parts p)
     {
-        var (m, now) = (p.Machine, Now);
+        var m = p.Machine;
+        long now = Now;
         if (m.IsUnproven ? _neighbours.Search(now) : m.Watch.Owner is not null && _neighbours.Poll(
             m.Watch.IsInTouch, m.Watch.Suspects || _node.Suspicious || (m.IsStarted && !m.Watch.IsInTouch)
                 || (m.Drains && !m.Watch.IsInTouch), now))
@@ -200,7 +202,8 @@ public sealed partial class AddressHost
         if (m.Watch.IsInTouch && m.Watch.Outlook(_node.Obstacle(Plan), Facts(p), Now) is var outlook
             && outlook != _details.Outlook)
         {
-            (_details, _hasNews) = (_details with { Outlook = outlook }, true);
+            _details = _details with { Outlook = outlook };
+            _hasNews = true;
         }
 
         bool changed = status != Status;
@@ -213,7 +216,9 @@ public sealed partial class AddressHost
         Status = status;
         if (_hasNews || status != _published || (IsLeaving && m.Until != _publishedUntil))
         {
-            (_hasNews, _published, _publishedUntil) = (false, status, m.Until);
+            _hasNews = false;
+            _published = status;
+            _publishedUntil = m.Until;
             _node.Publish(this);
         }
 

@@ -128,7 +128,8 @@ public sealed partial class AddressHost
     /// <param name="answersArp">It answers already without a guard, and goes on so while the segment is probed.</param>
     public void Start(Action<string?> done, bool answersArp = false)
     {
-        (_started, _leaseAtOpen) = (done, answersArp ? _parts!.Settings.Guard.LeaseMs : 0);
+        _started = done;
+        _leaseAtOpen = answersArp ? _parts!.Settings.Guard.LeaseMs : 0;
         _serviceWait.Begin(Now);
         Turn(new StartRequested());
     }
@@ -136,7 +137,8 @@ public sealed partial class AddressHost
     /// <summary>When this returns, the cluster may count it as stopped.</summary>
     public void Stop(StopRequested stop)
     {
-        (_started, _isStopping) = (null, true);
+        _started = null;
+        _isStopping = true;
         Turn(stop);
         _isStopping = false;
     }
@@ -192,7 +194,10 @@ public sealed partial class AddressHost
     public void Abandon()
     {
         _parts?.Kernel.Dispose();
-        (_parts, _forwarder.Plan, _isOpen, _isWatching) = (null, null, false, false);
+        _parts = null;
+        _forwarder.Plan = null;
+        _isOpen = false;
+        _isWatching = false;
         _local.Forget();
     }
 
@@ -324,8 +329,11 @@ public sealed partial class AddressHost
         RunGuard(p);
         var role = p.Machine.Role;
         var effects = p.Machine.Handle(_events.TryDequeue(out var e) ? e : Again, Facts(p), Now);
-        _closingUntil = effects.Count > 0 && effects.Contains(new EndService(true)) && _isOpen
-            && (_local.IsSet || role == AddressRole.Active) ? Now + AddressTimes.ClosingMs : _closingUntil;
+        if (effects.Count > 0 && effects.Contains(new EndService(true)) && _isOpen
+            && (_local.IsSet || role == AddressRole.Active))
+        {
+            _closingUntil = Now + AddressTimes.ClosingMs;
+        }
 
         // Route and forwarding come first: the guard's next step makes packets arrive that need them.
         // The probes of a barred node would only end the active node's long lease.
@@ -355,7 +363,9 @@ public sealed partial class AddressHost
 
     private AddressFacts Facts(Parts p)
     {
-        var (machine, plan, now) = (p.Machine, Plan, Now);
+        var machine = p.Machine;
+        var plan = Plan;
+        long now = Now;
         bool starts = machine.Role != AddressRole.Active && (machine.IsStarted || _started is not null);
         bool decides = starts || machine.Drains || (machine.Role == AddressRole.Active && !p.Guard.IsWanted);
         return new AddressFacts
@@ -399,7 +409,8 @@ public sealed partial class AddressHost
         try
         {
             p.Kernel.Open(p.Machine.Drains ? Math.Max(1, p.Machine.Until - Now) : 0, _leaseAtOpen);
-            (_isOpen, _leaseAtOpen) = (true, 0);
+            _isOpen = true;
+            _leaseAtOpen = 0;
         }
         catch (LinuxException e)
         {
@@ -495,7 +506,8 @@ public sealed partial class AddressHost
     {
         if (_isOpen)
         {
-            (_isOpen, _forwarder.Plan) = (false, null);
+            _isOpen = false;
+            _forwarder.Plan = null;
             _local.Forget();
             Try("rules", p.Kernel.Close);
         }

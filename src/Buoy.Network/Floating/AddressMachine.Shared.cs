@@ -68,7 +68,11 @@ public sealed partial class AddressMachine
         else if (Role == AddressRole.Requesting && _now - _requestedAt >= JoinMs)
         {
             // The first node may meet the route of one that died before it came.
-            _epoch = seen.Active is null ? Math.Max(_epoch + 1, _facts.Ring) : _epoch;
+            if (seen.Active is null)
+            {
+                _epoch = Math.Max(_epoch + 1, _facts.Ring);
+            }
+
             EnterTaking(Purpose.Start, null);
             NotifyGuard(new AcquireRequested(_epoch, Released: true));
         }

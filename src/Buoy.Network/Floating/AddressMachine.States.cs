@@ -64,7 +64,10 @@ public sealed partial class AddressMachine
     /// <summary>From any state: nothing is served any more.</summary>
     private void EnterPassive(bool closes = true)
     {
-        (State, Drains, IsPrepared, _mayTakeBack) = (Passive, false, false, false);
+        State = Passive;
+        Drains = false;
+        IsPrepared = false;
+        _mayTakeBack = false;
         _effects.Add(new EndService(closes));
     }
 
@@ -78,7 +81,9 @@ public sealed partial class AddressMachine
     private void EnterDraining(bool isInherited = false)
     {
         Assert(isInherited ? State == Passive : Role == AddressRole.Active && _facts.CanBeMuted);
-        (State, Drains, _emptyCounts) = (Draining, true, 0);
+        State = Draining;
+        Drains = true;
+        _emptyCounts = 0;
         KeepDraining();
     }
 
@@ -86,7 +91,9 @@ public sealed partial class AddressMachine
     {
         Assert(State is Passive or Draining && IsStarted);
         Assert(IsPrepared ? _facts.IsServiceReady : !_facts.CanBeMuted);
-        (State, _firstRequestAt, _requestedAt) = (Requesting, _now, requestedAt);
+        State = Requesting;
+        _firstRequestAt = _now;
+        _requestedAt = requestedAt;
     }
 
     private void EnterTaking(Purpose purpose, AddressPeer? against)
@@ -95,7 +102,10 @@ public sealed partial class AddressMachine
         Assert(purpose != Purpose.Start || IsStarted);
         Assert(purpose != Purpose.Early || (against is not null && _facts is { AllowsEarly: true, MayRenew: true }));
         Assert(purpose != Purpose.Return || (State == Draining && !IsStarted && _facts.MayRenew));
-        (State, _purpose, _against, _released) = (Taking, purpose, against, default);
+        State = Taking;
+        _purpose = purpose;
+        _against = against;
+        _released = default;
         _againstKey = against?.Contact.Key;
     }
 

@@ -104,7 +104,10 @@ public sealed partial class AddressMachine(
         {
             // This daemon has stalled, perhaps before it has the address back from the last time.
             _wokeAt = now;
-            StalledAgainAt = Role == AddressRole.Passive && facts.MovesToHealthiest ? now : StalledAgainAt;
+            if (Role == AddressRole.Passive && facts.MovesToHealthiest)
+            {
+                StalledAgainAt = now;
+            }
         }
 
         (_facts, _now, _deniedAt) = (facts, now, facts.MayRenew ? _deniedAt : now);
@@ -112,7 +115,10 @@ public sealed partial class AddressMachine(
         switch (e)
         {
             case StartRequested:
-                (IsStarted, _startWaits, _isStopped, _hasServed) = (true, true, false, false);
+                IsStarted = true;
+                _startWaits = true;
+                _isStopped = false;
+                _hasServed = false;
                 break;
             case StopRequested stop:
                 OnStop(stop);
@@ -121,7 +127,8 @@ public sealed partial class AddressMachine(
                 OnTakeEnded(ended.Refused);
                 break;
             case DrainInherited left:
-                (Until, IdleFrom) = (left.Until, left.IdleFrom);
+                Until = left.Until;
+                IdleFrom = left.IdleFrom;
                 EnterDraining(isInherited: true);
 
                 // The host must first take the rules over, or an end at once would leave them behind.
@@ -197,9 +204,20 @@ public sealed partial class AddressMachine(
     /// Two nodes that do not hear each other's probes can take the same epoch. The guard's order then applies here too,
     /// because no probe may follow. With an earlier release a planned move keeps the epoch.
     /// </summary>
-    private bool GoesFirst(AddressPeer rival) => rival.Status.Epoch != _epoch ? rival.Status.Epoch > _epoch
-        : _facts.IsUnprobed ? rival.Node > node
-        : !_facts.HasLegacyMembers && rival.Status.Mac.CompareTo(_facts.Mac) > 0;
+    private bool GoesFirst(AddressPeer rival)
+    {
+        if (rival.Status.Epoch != _epoch)
+        {
+            return rival.Status.Epoch > _epoch;
+        }
+
+        if (_facts.IsUnprobed)
+        {
+            return rival.Node > node;
+        }
+
+        return !_facts.HasLegacyMembers && rival.Status.Mac.CompareTo(_facts.Mac) > 0;
+    }
 
     private void WhileActive(in PeerSummary seen, bool isStoppedElsewhere)
     {
@@ -231,7 +249,12 @@ public sealed partial class AddressMachine(
             {
                 // Without a stall of its own, it may be the other node's link that flaps.
                 bool isAgain = _now - _replacedAt < RememberMs && _now - _wokeAt < DecideMs;
-                (StalledAgainAt, _replacedAt) = (isAgain ? _now : StalledAgainAt, _now);
+                if (isAgain)
+                {
+                    StalledAgainAt = _now;
+                }
+
+                _replacedAt = _now;
             }
 
             Release(default);
@@ -372,7 +395,8 @@ public sealed partial class AddressMachine(
         {
             // The ticket comes first: however long this daemon stalls, the kernel refuses what comes too late.
             // A new daemon must not repeat a number that another node still names in its status.
-            (_request, _requestedAt) = (Math.Max(_request + 1, (uint)_now), _now);
+            _request = Math.Max(_request + 1, (uint)_now);
+            _requestedAt = _now;
             NotifyGuard(new HandoverExpected(TicketMs));
         }
     }
@@ -405,8 +429,16 @@ public sealed partial class AddressMachine(
     }
 
     /// <summary>A draining node lets the standby go first, and draining nodes with lower ids: ms to wait.</summary>
-    private int Deference() => _facts.MayTakeEarly || IsStarted ? 0 : 2 * HeartbeatMs
-        * peers.Count(p => p != _watch.Owner && p.IsInView && (!p.Status.Drains || p.Node < node));
+    private int Deference()
+    {
+        if (_facts.MayTakeEarly || IsStarted)
+        {
+            return 0;
+        }
+
+        return 2 * HeartbeatMs
+            * peers.Count(p => p != _watch.Owner && p.IsInView && (!p.Status.Drains || p.Node < node));
+    }
 
     /// <summary>The node that this one released the address for cannot take it without probing any more.</summary>
     private bool IsTicketOver(in PeerSummary seen) =>
@@ -423,7 +455,8 @@ public sealed partial class AddressMachine(
         if (refused is not null)
         {
             StepBack();
-            (IsPrepared, _retryAt) = (false, _now + RetryMs);
+            IsPrepared = false;
+            _retryAt = _now + RetryMs;
             if (_purpose == Purpose.Start)
             {
                 Fail(refused);
@@ -458,7 +491,10 @@ public sealed partial class AddressMachine(
             EnterProvisional();
         }
 
-        (Drains, IsPrepared, _mayTakeBack, _isStopped) = (false, false, false, false);
+        Drains = false;
+        IsPrepared = false;
+        _mayTakeBack = false;
+        _isStopped = false;
     }
 
     private void OnStop(StopRequested stop)
@@ -471,7 +507,8 @@ public sealed partial class AddressMachine(
             (_isStopped, _epoch) = (true, Math.Max(_epoch, new PeerSummary(peers, _now).Epoch));
         }
 
-        (IsStarted, _startWaits) = (false, false);
+        IsStarted = false;
+        _startWaits = false;
         if (State == AddressState.Active)
         {
             EnterOffering();
@@ -488,7 +525,11 @@ public sealed partial class AddressMachine(
             {
                 SetLimits(_facts.DrainMs);
                 _stoppedAt = _now;
-                (_isInPlace, Until) = (stop.IsInPlace, stop.IsInPlace ? _now + DecideMs : Until);
+                _isInPlace = stop.IsInPlace;
+                if (stop.IsInPlace)
+                {
+                    Until = _now + DecideMs;
+                }
             }
         }
         else if (Drains && (wasStarted || stop.Moves))
@@ -518,7 +559,8 @@ public sealed partial class AddressMachine(
             SetLimits(_facts.DrainMs);
         }
 
-        (_released, _releasedAt) = (to, _now);
+        _released = to;
+        _releasedAt = _now;
         if (_facts is { DrainMs: > 0, CanBeMuted: true })
         {
             EnterDraining();
@@ -529,7 +571,11 @@ public sealed partial class AddressMachine(
         }
     }
 
-    private void SetLimits(long ms) => (Until, IdleFrom) = (_now + ms, _now + Math.Min(ms, _facts.DrainIdleMs));
+    private void SetLimits(long ms)
+    {
+        Until = _now + ms;
+        IdleFrom = _now + Math.Min(ms, _facts.DrainIdleMs);
+    }
 
     private void KeepDraining() => NotifyGuard(new DrainRequested(Math.Max(1, Until - _now)));
 

@@ -54,15 +54,36 @@ public sealed partial class AddressNode
     public bool HasShortLease => Clock.Now < _shortUntil;
 
     /// <summary>When the right ends that the other node's consent gives.</summary>
-    public long ShortLeaseUntil => HasShortLease ? _other!.Evidence + WitnessTakeMs - MarginMs : long.MaxValue;
+    public long ShortLeaseUntil
+    {
+        get
+        {
+            if (HasShortLease)
+            {
+                return _other!.Evidence + WitnessTakeMs - MarginMs;
+            }
+
+            return long.MaxValue;
+        }
+    }
 
     /// <summary>
     /// Where a majority decides, a node that hears no other must not answer beside a standby that took over early
     /// until the token is lost. So its right ends one lease after the last heartbeat that another node has heard.
     /// </summary>
-    public long IsolatedUntil => SendsHeartbeats && Suspicious && Nodes.Count > 1
-        ? Nodes.Where(n => n != Node).Select(Heartbeats.Of)
-            .Max(static c => c.HadContact ? c.Echo.Ours + LeaseMs : long.MaxValue) : long.MaxValue;
+    public long IsolatedUntil
+    {
+        get
+        {
+            if (SendsHeartbeats && Suspicious && Nodes.Count > 1)
+            {
+                return Nodes.Where(n => n != Node).Select(Heartbeats.Of)
+                    .Max(static c => c.HadContact ? c.Echo.Ours + LeaseMs : long.MaxValue);
+            }
+
+            return long.MaxValue;
+        }
+    }
 
     /// <summary>The heartbeats call for the witness's decision.</summary>
     public bool WantsWitness => _wantsWitness;
@@ -277,7 +298,8 @@ public sealed partial class AddressNode
 
     private void Rouse()
     {
-        (_calmAt, IsCalm) = (Clock.Now + CalmAfterMs, Heartbeats.Rests = false);
+        _calmAt = Clock.Now + CalmAfterMs;
+        IsCalm = Heartbeats.Rests = false;
         Link?.Listen(true);
         ScheduleHeartbeat(HeartbeatMs);
     }
@@ -306,7 +328,8 @@ public sealed partial class AddressNode
         bool allRest = true;
         foreach (var peer in _current.Select(Heartbeats.Of))
         {
-            (silentMs, allRest) = (Math.Max(silentMs, now - peer.ContactAt), allRest && peer.Rests);
+            silentMs = Math.Max(silentMs, now - peer.ContactAt);
+            allRest = allRest && peer.Rests;
         }
 
         _isAlarmed = _suspects || (silentMs >= SuspectMs && silentMs <= TokenMs);
@@ -317,7 +340,8 @@ public sealed partial class AddressNode
         }
 
         // A witness's short lease leaves no time for rare heartbeats.
-        (_heartbeatAt, IsCalm) = (now, now >= _calmAt);
+        _heartbeatAt = now;
+        IsCalm = now >= _calmAt;
         Heartbeats.Rests = IsCalm && !HasWitness;
 
         // At rest a standby reads each heartbeat at once, so that its wait counts from the right moment. In a pair it
@@ -326,8 +350,12 @@ public sealed partial class AddressNode
         bool watches = rests && Array.Exists(_all, static h => h.Machine?.Watch.Owner is not null);
         _follows = watches && _current.Count == 1 && !HoldsAny;
         Link?.Listen(!IsCalm || watches);
-        return !rests ? HeartbeatMs - (int)(now % HeartbeatMs)
-            : (int)Math.Min(_follows ? LateMs : UntilTick(now), LateMs - silentMs);
+        if (!rests)
+        {
+            return HeartbeatMs - (int)(now % HeartbeatMs);
+        }
+
+        return (int)Math.Min(_follows ? LateMs : UntilTick(now), LateMs - silentMs);
     }
 
     /// <summary>Unless it is planned for sooner.</summary>
@@ -357,7 +385,8 @@ public sealed partial class AddressNode
         _nextHeartbeatAt = long.MaxValue;
         if (!_allowsEarly && !HasShortLease)
         {
-            (SendsHeartbeats, _wantsWitness) = (false, false);
+            SendsHeartbeats = false;
+            _wantsWitness = false;
             Heartbeats.Pause();
             Rouse();
             return;
@@ -436,7 +465,10 @@ public sealed partial class AddressNode
 
         _unsent.Clear();
         long now = Clock.Now;
-        _shortUntil = !Promises && _shortUntil == long.MaxValue ? now + (2L * TokenMs) : _shortUntil;
+        if (!Promises && _shortUntil == long.MaxValue)
+        {
+            _shortUntil = now + (2L * TokenMs);
+        }
 
         // A lease from before the promise must be over.
         bool promises = _shortUntil == long.MaxValue && now - _shortSince >= LeaseMs;

@@ -159,11 +159,17 @@ public sealed partial class AddressNode
     public bool Holds(IPAddress address) => Array.Exists(_all, h => h.AnswersArp && h.Kernel!.Address.Equals(address));
 
     /// <summary>The member that serves a resource's address, whatever the cluster has recorded.</summary>
-    public uint? ServerOf(string resource) => Find(resource) is not { Machine: null or { IsShared: false } } host
-        ? null
-        : host.Peers.Where(static p => p is { IsInView: true, Status.AnswersArp: true })
+    public uint? ServerOf(string resource)
+    {
+        if (Find(resource) is not { Machine: null or { IsShared: false } } host)
+        {
+            return null;
+        }
+
+        return host.Peers.Where(static p => p is { IsInView: true, Status.AnswersArp: true })
             .Select(static p => (p.Status.Epoch, p.Node)).Concat(host.AnswersArp ? [(host.Status.Epoch, Node)] : [])
             .OrderByDescending(static s => s.Epoch).Select(static s => (uint?)s.Node).FirstOrDefault();
+    }
 
     /// <summary>
     /// Like <see cref="ServerOf"/>, but in a planned move it is the successor. The previous owner only answers until
@@ -257,7 +263,8 @@ public sealed partial class AddressNode
     /// <param name="leftInOrder">Nodes that are not, and said so before.</param>
     public void SetNodes(IReadOnlyCollection<uint> nodes, IReadOnlyCollection<uint> leftInOrder)
     {
-        (Nodes, _sendsStatuses) = (nodes, false);
+        Nodes = nodes;
+        _sendsStatuses = false;
         _current.IntersectWith(nodes);
         Array.ForEach(_all, h => h.OnView(nodes, leftInOrder));
     }

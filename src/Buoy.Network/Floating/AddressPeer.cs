@@ -42,8 +42,11 @@ public sealed class AddressPeer(uint node, PeerContact contact)
     /// <summary>Probes through its forwarding rule that have not come back, in a row.</summary>
     public int Misses { get; set; }
 
-    internal void CountClients() =>
-        (contact.Clients, _counted) = (contact.Clients + Clients.Count - _counted, Clients.Count);
+    internal void CountClients()
+    {
+        contact.Clients = contact.Clients + Clients.Count - _counted;
+        _counted = Clients.Count;
+    }
 
     /// <summary>Its heartbeats arrive.</summary>
     public bool HasHeartbeat(long now) => now - contact.ReceivedAt < TakeMs;
@@ -52,8 +55,15 @@ public sealed class AddressPeer(uint node, PeerContact contact)
     public bool IsInContact(long now) => IsInView || HasHeartbeat(now);
 
     /// <summary>It hears this node too.</summary>
-    public bool IsInTouch(long now) => HasHeartbeat(now) ? now - contact.ContactAt < SuspectMs || !contact.HadContact
-        : IsInView;
+    public bool IsInTouch(long now)
+    {
+        if (HasHeartbeat(now))
+        {
+            return now - contact.ContactAt < SuspectMs || !contact.HadContact;
+        }
+
+        return IsInView;
+    }
 
     /// <summary>Heartbeats were exchanged, and have stopped.</summary>
     public bool IsSuspect(long now) => contact.HadContact && now - contact.ContactAt >= SuspectMs;
@@ -79,12 +89,20 @@ public sealed class AddressPeer(uint node, PeerContact contact)
             Misses = 0;
         }
 
-        DrainsUntil = status.Drains && !Status.Drains ? long.MaxValue : DrainsUntil;
-        (Status, IsLegacy) = (status, isLegacy);
+        if (status.Drains && !Status.Drains)
+        {
+            DrainsUntil = long.MaxValue;
+        }
+
+        Status = status;
+        IsLegacy = isLegacy;
     }
 
-    public void Set(AddressDetails details, long now) =>
-        (Details, DrainsUntil) = (details, details.LeftMs > 0 ? now + details.LeftMs : long.MaxValue);
+    public void Set(AddressDetails details, long now)
+    {
+        Details = details;
+        DrainsUntil = details.LeftMs > 0 ? now + details.LeftMs : long.MaxValue;
+    }
 
     /// <param name="isRepeated">Heartbeats repeat its status, which is then current whatever the ring says.</param>
     internal void OnView(bool isMember, bool hasLeftInOrder, bool isRepeated, long now)
@@ -95,7 +113,8 @@ public sealed class AddressPeer(uint node, PeerContact contact)
         }
 
         // One that was given up may be reachable again. It needs its clients' resets to end its drain.
-        (IsInView, Misses) = (isMember, Math.Min(Misses, ForwardPlan.MaxMisses));
+        IsInView = isMember;
+        Misses = Math.Min(Misses, ForwardPlan.MaxMisses);
     }
 
     /// <summary>Its daemon has left the view, or is another one. Its kernel may drain on.</summary>

@@ -177,7 +177,14 @@ public sealed record StatusMessage(string Resource, ulong Number, AddressStatus 
             return null;
         }
 
-        byte[] Next(int count) => r.ReadBytes(count) is var b && b.Length == count ? b
-            : throw new EndOfStreamException();
+        byte[] Next(int count)
+        {
+            if (r.ReadBytes(count) is var b && b.Length == count)
+            {
+                return b;
+            }
+
+            throw new EndOfStreamException();
+        }
     }
 }

@@ -31,19 +31,27 @@ public sealed class ClientLedger
     public FlowKey[] Clear()
     {
         var had = _sent;
-        (_seen, _sent) = ([], []);
+        _seen = [];
+        _sent = [];
         Restart();
         return had;
     }
 
     /// <summary>The next look sends the whole list.</summary>
-    public void Restart() => (_sendsFullList, _version) = (true, _version + 1);
+    public void Restart()
+    {
+        _sendsFullList = true;
+        _version = _version + 1;
+    }
 
     /// <summary>Begins a look. The function takes this node's open connections, and may run on any thread.</summary>
     /// <param name="youngToo">Also those that were not open at the last look.</param>
     public Func<IReadOnlyCollection<FlowKey>, ClientScan> Begin(bool youngToo = false)
     {
-        var (seen, told, again, version) = (_seen, _sendsFullList ? [] : _sent, _sendsFullList, ++_version);
+        var seen = _seen;
+        var told = _sendsFullList ? [] : _sent;
+        bool again = _sendsFullList;
+        int version = ++_version;
         return open =>
         {
             var now = new Dictionary<FlowKey, bool>(open.Count);
@@ -79,7 +87,9 @@ public sealed class ClientLedger
             return [];
         }
 
-        (_seen, _sent, _sendsFullList) = (look.Seen, look.Sent, false);
+        _seen = look.Seen;
+        _sent = look.Sent;
+        _sendsFullList = false;
         return look.Messages;
     }
 

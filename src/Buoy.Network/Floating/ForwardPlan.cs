@@ -62,17 +62,24 @@ public sealed record ForwardPlan(MacAddress? Next, int Hops, bool IsActive, IRea
             if (IsInCircle(machine, peer, now) && !isBypassed)
             {
                 hops++;
-                next = next is null || unchecked(peer.Node - node) < unchecked(next.Node - node) ? peer : next;
+                if (next is null || unchecked(peer.Node - node) < unchecked(next.Node - node))
+                {
+                    next = peer;
+                }
             }
         }
 
-        return next is null && probed is null && !machine.Drains ? null
-            : new ForwardPlan(next?.Status.Mac, hops, machine.Role != AddressRole.Passive, probed ?? [])
-            {
-                Node = node,
-                IsShared = machine.IsShared,
-                HasNoConnections = machine is { Role: AddressRole.Requesting, Drains: false, IsShared: false },
-            };
+        if (next is null && probed is null && !machine.Drains)
+        {
+            return null;
+        }
+
+        return new ForwardPlan(next?.Status.Mac, hops, machine.Role != AddressRole.Passive, probed ?? [])
+        {
+            Node = node,
+            IsShared = machine.IsShared,
+            HasNoConnections = machine is { Role: AddressRole.Requesting, Drains: false, IsShared: false },
+        };
     }
 
     /// <summary>
@@ -88,11 +95,17 @@ public sealed record ForwardPlan(MacAddress? Next, int Hops, bool IsActive, IRea
     internal static bool IsInDoubt(AddressMachine machine, AddressPeer peer, long now) =>
         Serves(machine, peer) && peer.IsSuspect(now) && peer.Misses is > 0 and < MaxMisses;
 
-    internal static bool IsInCircle(AddressMachine machine, AddressPeer peer, long now) =>
-        Drains(peer, now) || Serves(machine, peer) ? peer.Misses < MaxMisses
-        : (machine.Role == AddressRole.Requesting && peer == machine.Giver) || now < peer.ForwardUntil
+    internal static bool IsInCircle(AddressMachine machine, AddressPeer peer, long now)
+    {
+        if (Drains(peer, now) || Serves(machine, peer))
+        {
+            return peer.Misses < MaxMisses;
+        }
+
+        return (machine.Role == AddressRole.Requesting && peer == machine.Giver) || now < peer.ForwardUntil
             || (machine.Drains && !peer.IsLegacy && peer.IsInContact(now)
                 && peer.Status.Role != AddressRole.Passive);
+    }
 
     /// <summary>
     /// A rule that stays gets a new set once a minute, and when an address has come or gone: the packets of a protected

@@ -90,7 +90,9 @@ public sealed class Heartbeats(byte[] key)
             return false;
         }
 
-        (peer.Key, peer.Number, peer.Promises) = (theirs.ToArray(), 0, false);
+        peer.Key = theirs.ToArray();
+        peer.Number = 0;
+        peer.Promises = false;
         _theirSums.GetValueOrDefault(node)?.Dispose();
         _theirSums[node] = IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, theirs);
         return true;
@@ -135,7 +137,11 @@ public sealed class Heartbeats(byte[] key)
             {
                 // A node that may be about to take over must not prolong the other's right.
                 bool consents = now - peer.ContactAt < SuspectMs;
-                peer.ConsentedAt = consents ? peer.ReceivedAt : peer.ConsentedAt;
+                if (consents)
+                {
+                    peer.ConsentedAt = peer.ReceivedAt;
+                }
+
                 BinaryPrimitives.WriteUInt32BigEndian(to[at..], id);
                 BinaryPrimitives.WriteInt64BigEndian(to[(at + 4)..], peer.Echo.Theirs);
                 to[at + 12] = consents ? (byte)1 : (byte)0;
@@ -152,7 +158,11 @@ public sealed class Heartbeats(byte[] key)
         }
 
         to[at] = 0;
-        at += Rests ? 1 : 0;
+        if (Rests)
+        {
+            at++;
+        }
+
         return Sign(to, at);
     }
 
@@ -190,8 +200,15 @@ public sealed class Heartbeats(byte[] key)
                 && (ours != peer.Echo.Ours || (Rests && peer.Rests && now - ours < TickMs + LateMs)))
             {
                 peer.Echo = (peer.Echo.Theirs, ours);
-                peer.ContactAt = _isBeating ? now : peer.ContactAt;
-                peer.Evidence = echo[12] == 1 ? Math.Max(peer.Evidence, ours) : peer.Evidence;
+                if (_isBeating)
+                {
+                    peer.ContactAt = now;
+                }
+
+                if (echo[12] == 1)
+                {
+                    peer.Evidence = Math.Max(peer.Evidence, ours);
+                }
             }
         }
 

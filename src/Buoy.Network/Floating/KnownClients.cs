@@ -84,11 +84,13 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         _isUnchecked = m.Drains || (_isUnchecked && m.Role != AddressRole.Passive);
         if (!_isUnchecked || !IsInTouch(m))
         {
-            (_checksSince, _checkAt) = (now, now + AddressTimes.LearnMs);
+            _checksSince = now;
+            _checkAt = now + AddressTimes.LearnMs;
         }
         else if (now >= _checkAt)
         {
-            (_checkAt, _isUnchecked) = (now + (now - _checksSince), m.Drains);
+            _checkAt = now + (now - _checksSince);
+            _isUnchecked = m.Drains;
             host.Try("connections", () => kernel.ReadEstablished(open => () => InBatches(
                 kernel, open.Chunk(AtOnce).GetEnumerator(), kernel.ProbeClients,
                 () => m.Drains || m.Role == AddressRole.Active)));
@@ -154,7 +156,11 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
             node.Link?.ReadNewClients();
             if (peer.Clients.Count + peer.NewClients.Count > 0)
             {
-                taken += s.Node == node.Node ? peer.Clients.Count : 0;
+                if (s.Node == node.Node)
+                {
+                    taken += peer.Clients.Count;
+                }
+
                 _lost.Add([.. peer.Clients, .. peer.NewClients.Take()], areCertain: s.Node == node.Node);
                 peer.Clients.Clear();
             }
@@ -256,9 +262,25 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     }
 
     /// <summary>The node that clients reach, as far as this one can tell.</summary>
-    private (uint Node, ulong Epoch)? Server(AddressMachine m, IAddressKernel kernel) =>
-        m.Role == AddressRole.Active ? host.AnswersArp && kernel.IsUsable ? (node.Node, m.Epoch) : null
-        : IsInTouch(m) && m.Watch.Owner is { Status.AnswersArp: true } owner ? (owner.Node, owner.Status.Epoch) : null;
+    private (uint Node, ulong Epoch)? Server(AddressMachine m, IAddressKernel kernel)
+    {
+        if (m.Role == AddressRole.Active)
+        {
+            if (host.AnswersArp && kernel.IsUsable)
+            {
+                return (node.Node, m.Epoch);
+            }
+
+            return null;
+        }
+
+        if (IsInTouch(m) && m.Watch.Owner is { Status.AnswersArp: true } owner)
+        {
+            return (owner.Node, owner.Status.Epoch);
+        }
+
+        return null;
+    }
 
     /// <summary>The ring is enough: a firewall may have begun to drop the heartbeats.</summary>
     private bool IsInTouch(AddressMachine m) => !node.Suspicious && m.Watch.Owner?.IsInTouch(Now) != false;

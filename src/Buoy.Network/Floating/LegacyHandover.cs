@@ -37,7 +37,11 @@ internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flo
                 }, now);
                 break;
             case HandoverMessageKind.Done:
-                _lastListAt = was.Role == AddressRole.Requesting ? now + AddressTimes.LearnMs : _lastListAt;
+                if (was.Role == AddressRole.Requesting)
+                {
+                    _lastListAt = now + AddressTimes.LearnMs;
+                }
+
                 Set(idle with { IsStarted = was.IsStarted });
                 break;
             case HandoverMessageKind.Ask when _announced is not null:
@@ -45,7 +49,11 @@ internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flo
                 List(new HandoverMessage(HandoverMessageKind.Flows));
                 break;
             case HandoverMessageKind.Mute:
-                peer.ForwardUntil = was.Drains ? now + AddressTimes.TicketMs + AddressTimes.LearnMs : peer.ForwardUntil;
+                if (was.Drains)
+                {
+                    peer.ForwardUntil = now + AddressTimes.TicketMs + AddressTimes.LearnMs;
+                }
+
                 Set(w.To != node ? was with { IsStarted = true }
                     : idle with { IsStarted = true, Role = AddressRole.Requesting, Request = ++_theirRequests });
                 break;

@@ -40,5 +40,9 @@ internal sealed class LocalRoute(AddressHost host)
     }
 
     /// <summary>The kernel has removed the route, or is no longer this host's.</summary>
-    public void Forget() => (IsSet, _isUnlisted) = (false, false);
+    public void Forget()
+    {
+        IsSet = false;
+        _isUnlisted = false;
+    }
 }

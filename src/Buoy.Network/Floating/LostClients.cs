@@ -29,7 +29,18 @@ public sealed class LostClients
     public IReadOnlyCollection<FlowKey> All => _all.Keys;
 
     /// <summary>When <see cref="Due"/> has something.</summary>
-    public long NextAt => _server is null || _all.Count == 0 ? long.MaxValue : _since + Rounds[_round];
+    public long NextAt
+    {
+        get
+        {
+            if (_server is null || _all.Count == 0)
+            {
+                return long.MaxValue;
+            }
+
+            return _since + Rounds[_round];
+        }
+    }
 
     /// <param name="areCertain">
     /// None is protected. Others skip the first round, because the active node may not have their records yet.
@@ -55,7 +66,9 @@ public sealed class LostClients
     {
         if (server != _server)
         {
-            (_server, _since, _round) = (server, now, 0);
+            _server = server;
+            _since = now;
+            _round = 0;
         }
 
         if (now < NextAt)
@@ -68,7 +81,8 @@ public sealed class LostClients
         FlowKey[] due = [.. _round == 0 ? _all.Where(static f => f.Value).Select(static f => f.Key) : _all.Keys];
         if (++_round == Rounds.Length)
         {
-            (_all, _server) = ([], null);
+            _all = [];
+            _server = null;
         }
 
         return due;

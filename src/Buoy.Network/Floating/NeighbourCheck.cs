@@ -31,9 +31,21 @@ internal sealed class NeighbourCheck
     public bool IsUrgent(long now) => now < _urgentUntil;
 
     /// <param name="isProbing">Its result counts only if they responded throughout. Later probes need no wait.</param>
-    public NeighbourVerdict Verdict(long now, bool isProbing) => !_expected ? NeighbourVerdict.Unknown
-        : IsUrgent(now) && (!isProbing || _respondedAt - _since >= SteadyMs - UrgentMs) && now - _respondedAt <= GapMs
-            ? NeighbourVerdict.Respond : NeighbourVerdict.Silent;
+    public NeighbourVerdict Verdict(long now, bool isProbing)
+    {
+        if (!_expected)
+        {
+            return NeighbourVerdict.Unknown;
+        }
+
+        if (IsUrgent(now) && (!isProbing || _respondedAt - _since >= SteadyMs - UrgentMs)
+            && now - _respondedAt <= GapMs)
+        {
+            return NeighbourVerdict.Respond;
+        }
+
+        return NeighbourVerdict.Silent;
+    }
 
     /// <summary>True: the neighbours are to be asked now.</summary>
     /// <param name="isInTouch">The active node is heard, so silent neighbours are gone, and not cut off.</param>
@@ -41,7 +53,11 @@ internal sealed class NeighbourCheck
     public bool Poll(bool isInTouch, bool isUrgent, long now)
     {
         _expected &= !isInTouch || now - _unansweredSince < KnownMs;
-        _urgentUntil = isUrgent ? now + LingerMs : _urgentUntil;
+        if (isUrgent)
+        {
+            _urgentUntil = now + LingerMs;
+        }
+
         return IsDue(IsUrgent(now) ? UrgentMs : CalmMs, now);
     }
 
@@ -57,14 +73,21 @@ internal sealed class NeighbourCheck
             return false;
         }
 
-        (_requestedAt, _unansweredSince) = (now, Math.Min(_unansweredSince, now));
+        _requestedAt = now;
+        _unansweredSince = Math.Min(_unansweredSince, now);
         return true;
     }
 
     public void OnResponse(long now)
     {
         // A late question is this node's delay, and no gap.
-        _since = now - _unansweredSince > GapMs || now - _respondedAt > CalmMs / 4 ? now : _since;
-        (_respondedAt, _unansweredSince, _expected) = (now, long.MaxValue, true);
+        if (now - _unansweredSince > GapMs || now - _respondedAt > CalmMs / 4)
+        {
+            _since = now;
+        }
+
+        _respondedAt = now;
+        _unansweredSince = long.MaxValue;
+        _expected = true;
     }
 }

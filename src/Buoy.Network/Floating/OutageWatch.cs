@@ -29,18 +29,28 @@ internal sealed class OutageWatch
         _server = null;
         for (int i = 0; i < peers.Count; i++)
         {
-            _server = peers[i].Status.AnswersArp && !(_server?.Status.Epoch > peers[i].Status.Epoch)
-                ? peers[i] : _server;
+            if (peers[i].Status.AnswersArp && !(_server?.Status.Epoch > peers[i].Status.Epoch))
+            {
+                _server = peers[i];
+            }
 
             // An address that the operator has stopped is not missed.
-            _servedAt = peers[i].Status.IsStopped ? null : _servedAt;
+            if (peers[i].Status.IsStopped)
+            {
+                _servedAt = null;
+            }
         }
 
         bool ends = answersArp && !_answered && now - _servedAt >= MinMs && _servedAt > 0;
-        (_answered, _wasRingSilent) = (answersArp, isRingSilent);
+        _answered = answersArp;
+        _wasRingSilent = isRingSilent;
         return ends ? _servedAt : null;
     }
 
     /// <summary>The cluster has stopped the address here and starts it nowhere.</summary>
-    public void Forget() => (_servedAt, _answered) = (null, false);
+    public void Forget()
+    {
+        _servedAt = null;
+        _answered = false;
+    }
 }

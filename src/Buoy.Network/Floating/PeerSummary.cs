@@ -21,7 +21,11 @@ internal readonly struct PeerSummary
                 continue;
             }
 
-            Server = s.AnswersArp && !(Server?.Status.Epoch >= s.Epoch) ? peer : Server;
+            if (s.AnswersArp && !(Server?.Status.Epoch >= s.Epoch))
+            {
+                Server = peer;
+            }
+
             if (s.Role == AddressRole.Active && !(Active?.Status.Epoch >= s.Epoch))
             {
                 Active = peer;
@@ -34,7 +38,10 @@ internal readonly struct PeerSummary
                 Taker = peer;
             }
 
-            StoppedEpoch = s.IsStopped && peer.IsInView ? Math.Max(StoppedEpoch ?? 0, s.Epoch) : StoppedEpoch;
+            if (s.IsStopped && peer.IsInView)
+            {
+                StoppedEpoch = Math.Max(StoppedEpoch ?? 0, s.Epoch);
+            }
         }
     }
 

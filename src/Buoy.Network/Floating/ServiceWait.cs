@@ -15,7 +15,8 @@ internal sealed class ServiceWait
     {
         if (isBusy || portsOpen != _portsOpen)
         {
-            (_since, _portsOpen) = (now, portsOpen);
+            _since = now;
+            _portsOpen = portsOpen;
         }
 
         return now - _since >= AddressTimes.PortWaitMs;

@@ -14,7 +14,10 @@ internal sealed class SplitBrainWatch
         {
             var peer = peers[i];
             bool isHere = peer.Contact.HadContact ? now - peer.Contact.ContactAt < AddressTimes.TakeMs : peer.IsInView;
-            _muted += isHere && !peer.Status.AnswersArp ? 1 : 0;
+            if (isHere && !peer.Status.AnswersArp)
+            {
+                _muted++;
+            }
         }
 
         return _muted > before;

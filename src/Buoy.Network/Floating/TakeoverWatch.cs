@@ -66,7 +66,12 @@ public sealed class TakeoverWatch
             : facts.Neighbours == NeighbourVerdict.Unknown
                 ? "no other host on the segment responds, so it cannot tell a dead node from its own dead link"
             : facts.HasWitness && !IsShort(facts) ? "the nodes have not agreed on a short lease yet" : null;
-        return obstacle is not null ? new(facts.TokenMs, obstacle) : new(Math.Min(wait, facts.TokenMs),
+        if (obstacle is not null)
+        {
+            return new(facts.TokenMs, obstacle);
+        }
+
+        return new(Math.Min(wait, facts.TokenMs),
             _needless.Count > 0 ? $"{_needless.Count} needless takeovers in the last ten minutes" : null);
     }
 

@@ -41,7 +41,12 @@ public sealed partial class AddressGuard
         long next = ((now / every) + 1) * every;
 
         // Nobody tells when the ring has made a right longer: there is one more look just before it ends.
-        return PermittedUntil - last > now ? Math.Min(next, PermittedUntil - last) : next;
+        if (PermittedUntil - last > now)
+        {
+            return Math.Min(next, PermittedUntil - last);
+        }
+
+        return next;
     }
 
     private void EnterMuted(bool retakeable)
@@ -66,7 +71,11 @@ public sealed partial class AddressGuard
 
         if (_members.Values.Any(static m => !m.InView))
         {
-            _checksSince = now < _checksUntil ? _checksSince : now;
+            if (now >= _checksUntil)
+            {
+                _checksSince = now;
+            }
+
             _checksUntil = now + KeepProbingMs;
         }
 

@@ -80,13 +80,38 @@ public sealed partial class AddressGuard
     /// How late this daemon may be beyond the usual. A starved machine would never be in time: it takes the small risk
     /// of a second owner, which the next announcement settles, over serving nobody.
     /// </summary>
-    private int Slack => _lates < StarvedAfter ? 0
-        : Math.Min(parameters.LeaseMs, parameters.ProbeIntervalMs << Math.Min(_lates - StarvedAfter, 8));
+    private int Slack
+    {
+        get
+        {
+            if (_lates < StarvedAfter)
+            {
+                return 0;
+            }
+
+            return Math.Min(parameters.LeaseMs, parameters.ProbeIntervalMs << Math.Min(_lates - StarvedAfter, 8));
+        }
+    }
 
     private int RetryMs => Math.Max(parameters.FrozenRetryMs, SpacingMs / 3);
 
-    private long? NextProbing => _phase == Phase.Deciding ? null
-        : _nextQuery is { } query ? Math.Min(query, _next) : _next;
+    private long? NextProbing
+    {
+        get
+        {
+            if (_phase == Phase.Deciding)
+            {
+                return null;
+            }
+
+            if (_nextQuery is { } query)
+            {
+                return Math.Min(query, _next);
+            }
+
+            return _next;
+        }
+    }
 
     private void OnSuspicion(bool suspicious, long now)
     {

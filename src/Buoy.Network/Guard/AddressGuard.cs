@@ -129,7 +129,11 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
                 OnOwnerResponded(a);
                 break;
             case PermissionChanged r:
-                _leaseUntil = r is { Denied: not null, AtOnce: true } ? Math.Min(_leaseUntil, now) : _leaseUntil;
+                if (r is { Denied: not null, AtOnce: true })
+                {
+                    _leaseUntil = Math.Min(_leaseUntil, now);
+                }
+
                 OnPermissionChanged(r.Denied, now);
                 break;
             case MembersChanged m:

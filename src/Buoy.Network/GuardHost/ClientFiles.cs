@@ -37,9 +37,13 @@ public sealed class ClientFiles(string directory, Action<string> problem) : ICli
         {
             byte[] bytes = File.Exists(path) ? File.ReadAllBytes(path) : [];
             bool v4 = address.AddressFamily == AddressFamily.InterNetwork;
-            return !bytes.AsSpan().StartsWith(Header(address)) ? []
-                : [.. bytes.Skip(HeaderBytes).Chunk(RecordBytes(v4)).Where(r => r.Length == RecordBytes(v4))
-                    .Select(r => FlowKey.Read(r.AsSpan(0, FlowKey.Bytes(v4)))).Where(static f => f.Port != 0)];
+            if (!bytes.AsSpan().StartsWith(Header(address)))
+            {
+                return [];
+            }
+
+            return [.. bytes.Skip(HeaderBytes).Chunk(RecordBytes(v4)).Where(r => r.Length == RecordBytes(v4))
+                .Select(r => FlowKey.Read(r.AsSpan(0, FlowKey.Bytes(v4)))).Where(static f => f.Port != 0)];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -23,8 +23,12 @@ public sealed class DetachedDrainRules : IDisposable, ILeaseOwner, IForwardingOw
     public DetachedDrainRules(
         EventLoop loop, NetworkStack stack, SocketTable sockets, string resource, IPAddress address, LinkInfo link)
     {
-        (_ruleset, _stack, _sockets) = (new(loop, adopts: true), stack, sockets);
-        (_resource, _address, Link) = (resource, address, link);
+        _ruleset = new(loop, adopts: true);
+        _stack = stack;
+        _sockets = sockets;
+        _resource = resource;
+        _address = address;
+        Link = link;
         var rules = new AddressRules(address) { Own = stack.OwnAddress(address, link.Index) };
         if (rules is { IsV4: true, Own: { } own } && _ruleset.Trials.HasLocal(v4: true))
         {

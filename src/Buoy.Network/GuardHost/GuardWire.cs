@@ -26,9 +26,15 @@ internal abstract class GuardWire
     public abstract byte[] Everybody { get; }
 
     /// <summary>The wire of an address.</summary>
-    public static GuardWire For(IPAddress address, LinkInfo link) =>
-        Announcer.ProtocolFor(address) == PacketSocket.ProtocolArp ? new ArpWire(address, link.Mac)
-            : new NeighbourWire(address, link);
+    public static GuardWire For(IPAddress address, LinkInfo link)
+    {
+        if (Announcer.ProtocolFor(address) == PacketSocket.ProtocolArp)
+        {
+            return new ArpWire(address, link.Mac);
+        }
+
+        return new NeighbourWire(address, link);
+    }
 
     /// <summary>The IPv6 group of that; empty for IPv4.</summary>
     public virtual byte[] Group => [];
@@ -54,9 +60,15 @@ internal abstract class GuardWire
     }
 
     /// <summary>Reads them; a packet of somebody else has none.</summary>
-    protected static (AddressPacketKind Kind, ulong Term)? ReadTag(ReadOnlySpan<byte> mark) =>
-        mark.Length >= TagBytes && mark.StartsWith("BUOY"u8) && mark[4] is >= 1 and <= 3
-            ? ((AddressPacketKind)(mark[4] - 1), BinaryPrimitives.ReadUInt64BigEndian(mark[5..])) : null;
+    protected static (AddressPacketKind Kind, ulong Term)? ReadTag(ReadOnlySpan<byte> mark)
+    {
+        if (mark.Length >= TagBytes && mark.StartsWith("BUOY"u8) && mark[4] is >= 1 and <= 3)
+        {
+            return ((AddressPacketKind)(mark[4] - 1), BinaryPrimitives.ReadUInt64BigEndian(mark[5..]));
+        }
+
+        return null;
+    }
 
     private sealed class ArpWire(IPAddress address, byte[] mac) : GuardWire
     {
@@ -91,14 +103,17 @@ internal abstract class GuardWire
                 return new AddressPacket(AddressPacketKind.Claim, from, mark?.Term ?? 0);
             }
 
-            return !p.IsReply && p.SenderAddress.Equals(IPAddress.Any) && p.TargetAddress.Equals(address)
-                ? new AddressPacket(
-                    mark?.Kind == AddressPacketKind.Watch ? AddressPacketKind.Watch : AddressPacketKind.Probe, from,
-                    mark?.Term ?? 0)
-                {
-                    CannotServe = mark is not null && packet[(ArpPacket.Bytes + TagBytes)..] is [1, ..],
-                }
-                : null;
+            if (!p.IsReply && p.SenderAddress.Equals(IPAddress.Any) && p.TargetAddress.Equals(address))
+            {
+                return new AddressPacket(
+                        mark?.Kind == AddressPacketKind.Watch ? AddressPacketKind.Watch : AddressPacketKind.Probe, from,
+                        mark?.Term ?? 0)
+                    {
+                        CannotServe = mark is not null && packet[(ArpPacket.Bytes + TagBytes)..] is [1, ..],
+                    };
+            }
+
+            return null;
         }
     }
 
@@ -159,13 +174,19 @@ internal abstract class GuardWire
                 }
                 else if (rest[0] == Experiment && length >= 16)
                 {
-                    (mark, cannotServe) = (ReadTag(rest[3..length]), rest[2] == 1);
+                    mark = ReadTag(rest[3..length]);
+                    cannotServe = rest[2] == 1;
                 }
 
                 rest = rest[length..];
             }
 
-            return Classify(p, mac, mark) is { } seen ? seen with { CannotServe = cannotServe } : null;
+            if (Classify(p, mac, mark) is not { } seen)
+            {
+                return null;
+            }
+
+            return seen with { CannotServe = cannotServe };
         }
 
         /// <summary>
@@ -180,8 +201,12 @@ internal abstract class GuardWire
                 return new AddressPacket(AddressPacketKind.Claim, MacAddress.From(mac), mark?.Term ?? 0);
             }
 
-            return probe && mark is { Kind: not AddressPacketKind.Claim } m
-                ? new AddressPacket(m.Kind, default, m.Term) : null;
+            if (probe && mark is { Kind: not AddressPacketKind.Claim } m)
+            {
+                return new AddressPacket(m.Kind, default, m.Term);
+            }
+
+            return null;
         }
     }
 }

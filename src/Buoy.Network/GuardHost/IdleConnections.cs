@@ -54,7 +54,10 @@ public sealed class IdleConnections(EventLoop loop, SocketTable sockets)
                 loop.Post(() => Reset(left));
             }
         });
-        _closingAll = onlyIdle ? _closingAll : closing;
+        if (!onlyIdle)
+        {
+            _closingAll = closing;
+        }
     }
 
     /// <summary>

@@ -84,14 +84,18 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
     {
         if (result.WasRemoved || (_hasFailed && result.Error is null))
         {
-            (_here, _next, _hasFailed) = (null, null, false);
+            _here = null;
+            _next = null;
+            _hasFailed = false;
             Write(refills: true);
             owner.OnForwarding(null);
         }
         else if (result.Error is not null && !_hasFailed)
         {
             // Its set may lack connections now.
-            (_here, _next, _hasFailed) = (null, null, true);
+            _here = null;
+            _next = null;
+            _hasFailed = true;
             Write(refills: false);
             owner.OnForwarding(result.Error);
         }
@@ -132,7 +136,11 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
                 ruleset.Change();
             }
 
-            (Rules, _here, _next, _isWritten, _hasFailed) = (null, null, null, true, false);
+            Rules = null;
+            _here = null;
+            _next = null;
+            _isWritten = true;
+            _hasFailed = false;
             return;
         }
 
@@ -172,7 +180,8 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
         if (_next == set)
         {
             ruleset.AddFlows(set, address, flows);
-            (_here, _next) = (set, null);
+            _here = set;
+            _next = null;
             Write(refills: false);
         }
     }

@@ -25,7 +25,10 @@ internal sealed class KernelLease : IAddressLease
 
     public KernelLease(Ruleset ruleset, string resource, AddressRules rules, ILeaseOwner owner)
     {
-        (_ruleset, _commands, _resource, _owner) = (ruleset, ruleset.Commands, resource, owner);
+        _ruleset = ruleset;
+        _commands = ruleset.Commands;
+        _resource = resource;
+        _owner = owner;
         (_key, Rules) = (rules.Address.GetAddressBytes(), rules);
         ruleset.Leases.Add(this);
     }
@@ -63,7 +66,8 @@ internal sealed class KernelLease : IAddressLease
 
     public void Close()
     {
-        (_leaseUntil, _ticket) = (0, default);
+        _leaseUntil = 0;
+        _ticket = default;
         Set(_state, false);
     }
 
@@ -99,7 +103,8 @@ internal sealed class KernelLease : IAddressLease
 
     public bool Activate(int ms)
     {
-        var (ticket, began) = (_ticket, Now);
+        var ticket = _ticket;
+        long began = Now;
         _owner.SetAddress(true);
         _ticket = default;
         if (!(IsInstalled && ticket.Key is { } key && _commands.Grant(_key, key, ms))
@@ -177,7 +182,8 @@ internal sealed class KernelLease : IAddressLease
         }
         else if (!IsInstalled || result.IsWritten)
         {
-            (HasFailed, IsInstalled) = (false, true);
+            HasFailed = false;
+            IsInstalled = true;
             if (IsOpen || _isDue)
             {
                 Restore();
@@ -197,7 +203,8 @@ internal sealed class KernelLease : IAddressLease
 
     public void Fail()
     {
-        (HasFailed, IsInstalled) = (true, false);
+        HasFailed = true;
+        IsInstalled = false;
         Report("the table buoy of nf_tables does not work; a filter on lo can cause that. The floating IP "
             + "has no lease meanwhile, and a move ends its connections");
         if (IsOpen && _leaseUntil <= Now)
@@ -219,7 +226,8 @@ internal sealed class KernelLease : IAddressLease
 
     private void End()
     {
-        (_leaseUntil, _ticket) = (0, default);
+        _leaseUntil = 0;
+        _ticket = default;
         _state &= ~LeaseState.KeepsLease & ~LeaseState.Expires;
         SendState();
         if (!IsInstalled && !_state.HasFlag(LeaseState.KeepsAlone))

@@ -44,11 +44,16 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
         // A repeated frame that comes late must not prolong the ticket, so each has its own.
         List<byte[]> sent = [];
         byte[]? placed = null;
-        return Await(key, () =>
+        if (!Await(key, () =>
         {
             sent.Add(NewTicket(key));
             Send(LeaseCommand.Place, StepOf(ms), sent[^1], sent[^1]);
-        }, () => (placed = sent.Find(ticket => Left(ticket) is not null)) is not null) ? placed : null;
+        }, () => (placed = sent.Find(ticket => Left(ticket) is not null)) is not null))
+        {
+            return null;
+        }
+
+        return placed;
     }
 
     /// <summary>True: the address has a lease.</summary>

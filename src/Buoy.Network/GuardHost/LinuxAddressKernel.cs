@@ -31,7 +31,10 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
 
     public LinuxAddressKernel(EventLoop loop, AddressKernelOptions options)
     {
-        (_loop, _options, _shared, Link) = (loop, options, options.Shared, options.Link);
+        _loop = loop;
+        _options = options;
+        _shared = options.Shared;
+        Link = options.Link;
         (_wire, _idle) = (GuardWire.For(Address, Link), new(loop, options.Sockets));
         if (options.Rules is { } rules)
         {
@@ -95,9 +98,18 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
 
     bool IForwardingOwner.SeesOwnSyns => _options.Kind == AnnounceKind.Arp;
 
-    (int First, int Last)? IForwardingOwner.OwnPorts =>
-        _options.Kind == AnnounceKind.Arp && (_options.Agent.IsSource(Address) || Lease!.Rules.Own is null) ? null
-        : _options.Agent.OwnPorts ?? (0, ushort.MaxValue);
+    (int First, int Last)? IForwardingOwner.OwnPorts
+    {
+        get
+        {
+            if (_options.Kind == AnnounceKind.Arp && (_options.Agent.IsSource(Address) || Lease!.Rules.Own is null))
+            {
+                return null;
+            }
+
+            return _options.Agent.OwnPorts ?? (0, ushort.MaxValue);
+        }
+    }
 
     public IEnumerable<MacAddress> Peers => _host?.Peers.Select(static p => p.Status.Mac) ?? [];
 
@@ -186,7 +198,9 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         _forwarding?.Apply(null);
         _options.Rules?.Replace(_options.Resource, Address);
         _options.Tunnel?.Close();
-        (_heldUntil, _forwardsUntil, _hasForwarded) = (0, 0, false);
+        _heldUntil = 0;
+        _forwardsUntil = 0;
+        _hasForwarded = false;
         _lease.Close();
         _local?.Close();
     }
@@ -219,8 +233,12 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         }
 
         byte[] packet = _wire.Encode(kind, epoch, _host?.CannotServe == true);
-        return _listener?.Socket.Send(packet, to?.ToBytes() ?? _wire.Everybody) is { } errno and not 0
-            ? new LinuxException("probe", errno).Message : null;
+        if (_listener?.Socket.Send(packet, to?.ToBytes() ?? _wire.Everybody) is { } errno and not 0)
+        {
+            return new LinuxException("probe", errno).Message;
+        }
+
+        return null;
     }
 
     public void Announce(ulong epoch, Func<bool> may)
@@ -434,7 +452,11 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     private void FollowForwarding() => _host?.Try("forwarding", () =>
     {
         bool forwards = _forwarding?.Rules is not null;
-        _forwardsUntil = _hasForwarded && !forwards ? FollowAfter(AddressTimes.LastPacketsMs) : _forwardsUntil;
+        if (_hasForwarded && !forwards)
+        {
+            _forwardsUntil = FollowAfter(AddressTimes.LastPacketsMs);
+        }
+
         _hasForwarded = forwards;
         Lease?.Set(LeaseState.Forwards, forwards || EventLoop.Now < _forwardsUntil);
         Lease?.Set(LeaseState.Held, EventLoop.Now < _heldUntil

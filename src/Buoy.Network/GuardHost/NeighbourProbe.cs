@@ -86,7 +86,8 @@ public sealed class NeighbourProbe(
         }
 
         var asked = _known.FindAll(k => k.Mac == _first && _first is not null) is [var one, ..] ? [one] : _known;
-        (_first, _responder) = (null, null);
+        _first = null;
+        _responder = null;
         _wasDropped = false;
         foreach (var (address, last) in asked)
         {

@@ -21,7 +21,9 @@ public sealed class NewClientsInbox : IDisposable
 
     private NewClientsInbox(EventLoop loop, AddressNode node, UdpSocket socket)
     {
-        (_loop, _node, _socket) = (loop, node, socket);
+        _loop = loop;
+        _node = node;
+        _socket = socket;
         AwaitFirst();
     }
 

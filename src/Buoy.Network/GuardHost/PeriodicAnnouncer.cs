@@ -29,8 +29,13 @@ internal sealed class PeriodicAnnouncer(GuardWire wire, ulong epoch, Func<bool> 
     public delegate void Sender(ushort protocol, byte[] packet, byte[] to);
 
     /// <summary>The segment was out of reach, so no announcement may have arrived.</summary>
-    public void Restart(long now) =>
-        (_broadcastAt, _requestAt, _broadcasts, _requests) = (now + SettleMs, now + SettleMs, 0, 0);
+    public void Restart(long now)
+    {
+        _broadcastAt = now + SettleMs;
+        _requestAt = now + SettleMs;
+        _broadcasts = 0;
+        _requests = 0;
+    }
 
     /// <summary>Sends a gratuitous ARP or an unsolicited advertisement, if one is due.</summary>
     public void Broadcast(long now, Sender send)
@@ -57,7 +62,8 @@ internal sealed class PeriodicAnnouncer(GuardWire wire, ulong epoch, Func<bool> 
         int pause = later < 0 ? 0 : isWhole ? min : later < Pauses.Length ? Math.Max(min, Pauses[later]) : EveryMs;
         if (now >= _requestAt + pause && may())
         {
-            (_requestAt, _requests) = (now, Math.Min(_requests + 1, FirstRequests + Pauses.Length));
+            _requestAt = now;
+            _requests = Math.Min(_requests + 1, FirstRequests + Pauses.Length);
             send(wire.Protocol, wire.Request(neighbour, epoch), mac.ToBytes());
         }
     }

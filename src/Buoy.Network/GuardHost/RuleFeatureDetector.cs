@@ -37,8 +37,15 @@ internal sealed class RuleFeatureDetector
     private RuleFeatures Basic => Rewrites ? RuleFeatures.Rewrites : default;
 
     /// <summary>Why a family has no lease; null: it has one.</summary>
-    public string? Problem(bool v4) => _families[v4].Errno is not 0 and var errno
-        ? new LinuxException($"nf_tables for IPv{(v4 ? 4 : 6)}", errno).Message : null;
+    public string? Problem(bool v4)
+    {
+        if (_families[v4].Errno is not 0 and var errno)
+        {
+            return new LinuxException($"nf_tables for IPv{(v4 ? 4 : 6)}", errno).Message;
+        }
+
+        return null;
+    }
 
     public bool HasLocal(bool v4) => _families[v4].HasLocal;
 
@@ -56,8 +63,9 @@ internal sealed class RuleFeatureDetector
         | Try(RuleFeatures.FrameCopies, true, static r => r.Duplicate(LocalRules.LoopbackIndex))
         | Try(RuleFeatures.Egress, true, static r => r.Accept());
 
-    private RuleFeatures Try(RuleFeatures feature, bool isNeeded, Action<NftRule> rule) =>
-        isNeeded && _known.GetOrAdd(feature, _ =>
+    private RuleFeatures Try(RuleFeatures feature, bool isNeeded, Action<NftRule> rule)
+    {
+        if (isNeeded && _known.GetOrAdd(feature, _ =>
         {
             bool isNetdev = feature is RuleFeatures.Egress or RuleFeatures.FrameCopies;
             var t = new NftTable(new(isNetdev ? NftFamily.Netdev : NftFamily.IPv4, "buoy/trial"))
@@ -71,7 +79,13 @@ internal sealed class RuleFeatureDetector
 
             rule(t.Rule("trial"));
             return _session.Run(t.Write(new(), [], []), commits: false) == 0;
-        }) ? feature : default;
+        }))
+        {
+            return feature;
+        }
+
+        return default;
+    }
 
     private int Check(RuleFeatures features, bool hasLocal, params bool[] families)
     {

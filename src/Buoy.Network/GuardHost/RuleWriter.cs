@@ -61,7 +61,8 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
 
     private RuleResult WriteLeases(RuleJob job)
     {
-        var (batch, present) = (new NftBatch(), session.Tables());
+        var batch = new NftBatch();
+        var present = session.Tables();
         var tables = AddressRules.Tables(job.Addresses, trials.For(job.Addresses));
         var stamps = tables.ToDictionary(static t => t.Name, t => job.Restarts ? null : session.Stamp(t.Name));
         bool wasRemoved = stamps.Any(s => s.Value is null && _written.Contains(s.Key));
@@ -103,7 +104,8 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
             ? Array.ConvertAll(job.Drains, static d => d with { Forward = d.Forward with { Here = null } })
             : job.Drains;
         Fill(stamp is null ? job with { Flows = [] } : job);
-        var (batch, present) = (new NftBatch(), session.Tables());
+        var batch = new NftBatch();
+        var present = session.Tables();
         if (drains.Length > 0)
         {
             NextHops.Add(stack, trials.Rewrites ? [] : drains);

@@ -218,8 +218,14 @@ public sealed class Ruleset : IDisposable
             new(_replaced), AcceptLocal.Marks(Leases.Exists(static l => l.Rules.IsV4)), _restarts);
         _flows.Clear();
         _waiting.Clear();
-        (_isDirty, _isBusy, _restarts) = (false, true, false);
-        _retryAt = EventLoop.Now >= _retryAt ? long.MaxValue : _retryAt;
+        _isDirty = false;
+        _isBusy = true;
+        _restarts = false;
+        if (EventLoop.Now >= _retryAt)
+        {
+            _retryAt = long.MaxValue;
+        }
+
         return job;
     }
 
@@ -227,7 +233,9 @@ public sealed class Ruleset : IDisposable
     {
         if (!_isDisposed)
         {
-            var (waiting, leases, job) = (_waiting.ToList(), Leases.ToList(), TakeJob());
+            var waiting = _waiting.ToList();
+            var leases = Leases.ToList();
+            var job = TakeJob();
             _jobs.Add(() =>
             {
                 var (written, drains) = _writer.Write(job);
@@ -245,7 +253,11 @@ public sealed class Ruleset : IDisposable
 
         // Each try of commands that fail holds the loop up, so they wait for the retry.
         leases.FindAll(l => !l.HasFailed || _retryAt == long.MaxValue).ForEach(l => Try(() => l.OnWritten(written)));
-        _retryAt = (written.Error ?? drains.Error) is null ? _retryAt : Math.Min(_retryAt, EventLoop.Now + RetryMs);
+        if ((written.Error ?? drains.Error) is not null)
+        {
+            _retryAt = Math.Min(_retryAt, EventLoop.Now + RetryMs);
+        }
+
         Try(() => Leases.Find(static l => l.IsOpen)?.Verify());
         Drains.ToList().ForEach(d => Try(() => d.OnWritten(drains)));
         waiting.ForEach(Try);

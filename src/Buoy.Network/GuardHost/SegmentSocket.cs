@@ -51,7 +51,11 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
         for (int i = 0; i < AtOnce && _socket is not null && (n = _socket.Receive(_buffer, out ulong from)) >= 0; i++)
         {
             var packet = _buffer.AsSpan(0, n);
-            Proxy = _control.Wire?.Decode(packet) is { Kind: AddressPacketKind.Claim } proxy ? proxy.Mac : Proxy;
+            if (_control.Wire?.Decode(packet) is { Kind: AddressPacketKind.Claim } proxy)
+            {
+                Proxy = proxy.Mac;
+            }
+
             if (SubjectOf(packet) is { } address && _listeners.TryGetValue(address, out var listeners))
             {
                 foreach (var listener in listeners)
@@ -79,10 +83,30 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
         }
     }
 
-    private IPAddress? SubjectOf(ReadOnlySpan<byte> packet) => protocol == PacketSocket.ProtocolIPv6
-        ? packet.Length >= 64 ? new IPAddress(packet.Slice(48, 16)) : null
-        : ArpPacket.Read(packet) is not { } arp ? null
-        : arp.SenderAddress.Equals(IPAddress.Any) ? arp.TargetAddress : arp.SenderAddress;
+    private IPAddress? SubjectOf(ReadOnlySpan<byte> packet)
+    {
+        if (protocol == PacketSocket.ProtocolIPv6)
+        {
+            if (packet.Length >= 64)
+            {
+                return new IPAddress(packet.Slice(48, 16));
+            }
+
+            return null;
+        }
+
+        if (ArpPacket.Read(packet) is not { } arp)
+        {
+            return null;
+        }
+
+        if (arp.SenderAddress.Equals(IPAddress.Any))
+        {
+            return arp.TargetAddress;
+        }
+
+        return arp.SenderAddress;
+    }
 
     private PacketSocket Open()
     {

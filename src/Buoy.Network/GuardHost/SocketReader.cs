@@ -64,7 +64,8 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
     /// </summary>
     public void ReadOpen(IPAddress address, Func<SocketFlows, Action> work, Action<Action> run)
     {
-        var (counters, now) = (sockets.Counters(), EventLoop.Now);
+        var counters = sockets.Counters();
+        long now = EventLoop.Now;
         if (_last.TryGetValue(address, out var last) && last.Counters == counters && counters is not null
             && now - last.At < KeepMs && last.Flows.All.Count <= FewSockets)
         {
@@ -79,8 +80,15 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
     /// Clients' connections, as <see cref="ReadOpen"/> found them last. Those of a balancer to its servers can have
     /// the same address, but no listener's port.
     /// </summary>
-    public int Clients(IPAddress address) => _last.GetValueOrDefault(address).Flows.ByPort is { Count: > 0 } byPort
-        ? OpenPorts(address).Sum(byPort.GetValueOrDefault) : 0;
+    public int Clients(IPAddress address)
+    {
+        if (_last.GetValueOrDefault(address).Flows.ByPort is not { Count: > 0 } byPort)
+        {
+            return 0;
+        }
+
+        return OpenPorts(address).Sum(byPort.GetValueOrDefault);
+    }
 
     /// <inheritdoc cref="SocketTable.PortsAt"/>
     public SortedSet<ushort> OpenPorts(IPAddress address)
@@ -116,7 +124,8 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
         _timer?.Cancel();
         _timer = loop.Schedule((_isUrgent ? _urgentAt : _restedAt) - EventLoop.Now, () =>
         {
-            (_isReading, _isUrgent) = (true, false);
+            _isReading = true;
+            _isUrgent = false;
             _batches.Add([.. _waiting]);
             _waiting.Clear();
         });

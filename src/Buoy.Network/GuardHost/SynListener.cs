@@ -66,7 +66,11 @@ internal sealed class SynListener(EventLoop loop)
 
     private void Include(byte[] address)
     {
-        _first = _socket is null ? address : _first;
+        if (_socket is null)
+        {
+            _first = address;
+        }
+
         byte[] mask = [.. address.Select((b, i) => (byte)(~(b ^ _first[i]) & (_socket is null ? 0xFF : _mask[i])))];
         if (_socket is null || !mask.AsSpan().SequenceEqual(_mask))
         {

@@ -147,6 +147,8 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
             ruleset.RestoreAcceptLocal(keepsLoopback: stays);
         }
 
-        (_source, _renewAt, _hadRules) = (null, 0, false);
+        _source = null;
+        _renewAt = 0;
+        _hadRules = false;
     }
 }

@@ -18,12 +18,23 @@ public sealed record PortMap(ushort Port, ushort ListenerPort)
     public static PortMap[] Parse(string? text)
     {
         ushort[][] pairs = [.. (text ?? "").Split(',').Select(static p => p.Split(':').Select(Number).ToArray())];
-        return pairs.All(static p => p is [> 0, > 0])
-            && pairs.SelectMany(static p => p).Distinct().Count() == 2 * pairs.Length
-            ? [.. pairs.Select(static p => new PortMap(p[0], p[1]))] : [];
+        if (pairs.All(static p => p is [> 0, > 0])
+            && pairs.SelectMany(static p => p).Distinct().Count() == 2 * pairs.Length)
+        {
+            return [.. pairs.Select(static p => new PortMap(p[0], p[1]))];
+        }
 
-        static ushort Number(string text) =>
-            ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ushort n) ? n : default;
+        return [];
+
+        static ushort Number(string text)
+        {
+            if (!ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ushort n))
+            {
+                return default;
+            }
+
+            return n;
+        }
     }
 
     internal void Add(NftTable t, IEnumerable<IPAddress> addresses, RuleFeatures features)

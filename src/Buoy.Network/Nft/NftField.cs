@@ -28,6 +28,13 @@ internal readonly record struct NftField(uint? Header, int Offset, int Length)
         [.. Enumerable.Range(1, length).Select(i => length - i < 8 ? (byte)(value >> (8 * (length - i))) : default)];
 
     /// <summary>A number as this field has it. The kernel's own numbers are in the host's order.</summary>
-    public byte[] Encode(long value) =>
-        Header is null && this != EtherType ? BitConverter.GetBytes(value)[..Length] : Bytes(value, Length);
+    public byte[] Encode(long value)
+    {
+        if (Header is null && this != EtherType)
+        {
+            return BitConverter.GetBytes(value)[..Length];
+        }
+
+        return Bytes(value, Length);
+    }
 }

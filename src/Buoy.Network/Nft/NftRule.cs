@@ -127,14 +127,26 @@ internal sealed class NftRule(string chain)
         return this;
     }
 
-    private NftRule Load(NftField f, int register) => f.Header is { } header
-        ? Add("payload", w => w.U32(1, register).U32(2, header).U32(3, f.Offset).U32(4, f.Length))
-        : Add("meta", w => w.U32(2, f.Offset).U32(1, register));
+    private NftRule Load(NftField f, int register)
+    {
+        if (f.Header is { } header)
+        {
+            return Add("payload", w => w.U32(1, register).U32(2, header).U32(3, f.Offset).U32(4, f.Length));
+        }
 
-    private NftRule Store(NftField f, int checksumAt) => f.Header is { } header
-        ? Add("payload", w => w.U32(5, First).U32(2, header).U32(3, f.Offset).U32(4, f.Length)
-            .U32(6, Math.Sign(checksumAt)).U32(7, checksumAt))
-        : Add("meta", w => w.U32(2, f.Offset).U32(3, First));
+        return Add("meta", w => w.U32(2, f.Offset).U32(1, register));
+    }
+
+    private NftRule Store(NftField f, int checksumAt)
+    {
+        if (f.Header is { } header)
+        {
+            return Add("payload", w => w.U32(5, First).U32(2, header).U32(3, f.Offset).U32(4, f.Length)
+                .U32(6, Math.Sign(checksumAt)).U32(7, checksumAt));
+        }
+
+        return Add("meta", w => w.U32(2, f.Offset).U32(3, First));
+    }
 
     private NftRule Mask(NftField f, long and, long xor) => Add("bitwise",
         w => w.U32(1, First).U32(2, First).U32(3, f.Length).Data(4, f.Encode(and)).Data(5, f.Encode(xor)));

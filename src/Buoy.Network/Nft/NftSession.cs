@@ -17,8 +17,18 @@ internal sealed class NftSession : IDisposable
     private uint _sequence;
 
     /// <summary>It changes with each transaction of any program.</summary>
-    public uint Generation => Get(NftMessage.GetGeneration, 0, default) is [var body]
-        ? BinaryPrimitives.ReadUInt32BigEndian(Field(body, 1)) : 0;
+    public uint Generation
+    {
+        get
+        {
+            if (Get(NftMessage.GetGeneration, 0, default) is not [var body])
+            {
+                return 0;
+            }
+
+            return BinaryPrimitives.ReadUInt32BigEndian(Field(body, 1));
+        }
+    }
 
     public List<TableName> Tables() =>
         Get(NftMessage.GetTable, Dump, default).ConvertAll(static b => new TableName((NftFamily)b[0], Text(b, 1)));
@@ -37,9 +47,16 @@ internal sealed class NftSession : IDisposable
         Get(NftMessage.GetElement, Dump, table, w => w.Text(2, set)).TrueForAll(static b => Field(b, 3).IsEmpty);
 
     /// <summary>The ms until an element expires, or 0 if it never does. Null: the set lacks it.</summary>
-    public long? Find(TableName table, string set, byte[] key) =>
-        Get(NftMessage.GetElement, 0, table, w => w.Elements(set, key)) is not [var body] ? null
-        : Attribute(Attribute(Field(body, 3), 1), 5) is { Length: 8 } ms ? BinaryPrimitives.ReadInt64BigEndian(ms) : 0;
+    public long? Find(TableName table, string set, byte[] key)
+    {
+        if (Get(NftMessage.GetElement, 0, table, w => w.Elements(set, key)) is not [var body])
+        {
+            return null;
+        }
+
+        return Attribute(Attribute(Field(body, 3), 1), 5) is { Length: 8 } ms
+            ? BinaryPrimitives.ReadInt64BigEndian(ms) : 0;
+    }
 
     /// <summary>0, or the errno(3) of the command that failed. Then nothing was done.</summary>
     public int Run(NftBatch batch, bool commits = true) => batch.IsEmpty ? 0 : Exchange(batch.ToBytes(commits), []);
@@ -57,8 +74,12 @@ internal sealed class NftSession : IDisposable
         _ = table == default ? null : request.Text(1, table.Name);
         attributes?.Invoke(request);
         List<byte[]> bodies = [];
-        return Exchange(request.Finish(), bodies, isSingle: flags != Dump) is not (0 or noEntry) and var errno
-            ? throw new LinuxException($"nf_tables: {type}", errno) : bodies;
+        if (Exchange(request.Finish(), bodies, isSingle: flags != Dump) is not (0 or noEntry) and var errno)
+        {
+            throw new LinuxException($"nf_tables: {type}", errno);
+        }
+
+        return bodies;
     }
 
     private int Exchange(byte[] request, List<byte[]> bodies, bool isSingle = false)

@@ -33,10 +33,32 @@ internal sealed class NftTable(TableName name)
     public bool IsV4 => name.Family != NftFamily.IPv6;
 
     /// <summary>The addresses of a packet in an arp, ip or ip6 table.</summary>
-    public NftField From => name.Family == NftFamily.Arp ? NftField.Ip(14, 4) : NftField.Source(IsV4);
+    public NftField From
+    {
+        get
+        {
+            if (name.Family == NftFamily.Arp)
+            {
+                return NftField.Ip(14, 4);
+            }
+
+            return NftField.Source(IsV4);
+        }
+    }
 
     /// <inheritdoc cref="From"/>
-    public NftField To => name.Family == NftFamily.Arp ? NftField.Ip(24, 4) : NftField.Destination(IsV4);
+    public NftField To
+    {
+        get
+        {
+            if (name.Family == NftFamily.Arp)
+            {
+                return NftField.Ip(24, 4);
+            }
+
+            return NftField.Destination(IsV4);
+        }
+    }
 
     /// <summary>"nft flush ruleset" passes over it while its socket is open. Linux 6.9 and later.</summary>
     public bool IsOwned { get; init; }
@@ -52,8 +74,16 @@ internal sealed class NftTable(TableName name)
     public static (int Type, int Bytes) AddressKey(bool v4) => v4 ? (7, 4) : (8, 16);
 
     /// <summary>The stamp that all rules of a table have. Null: another program has changed them.</summary>
-    public static byte[]? StampOf(List<byte[]> all) => all is [[Format, ..] and { Length: 14 } first, ..]
-        && BitConverter.ToInt32(first, 2) == all.Count && all.TrueForAll(s => s.SequenceEqual(first)) ? first : null;
+    public static byte[]? StampOf(List<byte[]> all)
+    {
+        if (all is [[Format, ..] and { Length: 14 } first, ..]
+            && BitConverter.ToInt32(first, 2) == all.Count && all.TrueForAll(s => s.SequenceEqual(first)))
+        {
+            return first;
+        }
+
+        return null;
+    }
 
     /// <summary>Declares a base chain. It exists once it has a rule.</summary>
     public void Hook(string chain, int hook, int priority, string? device = null, string type = "filter") =>

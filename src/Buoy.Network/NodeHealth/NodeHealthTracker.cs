@@ -159,8 +159,12 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     {
         _everPassed.Add(requirement);
         bool hasRecovered = _impairments.Remove(requirement);
-        Reconnections += hasRecovered && requirement.Kind is HealthRequirement.Gateway or HealthRequirement.Segment
-            or HealthRequirement.Route ? 1 : 0;
+        if (hasRecovered && requirement.Kind is HealthRequirement.Gateway or HealthRequirement.Segment
+            or HealthRequirement.Route)
+        {
+            Reconnections++;
+        }
+
         if ((_asked.Remove(requirement) && _passed.Add(requirement)) || hasRecovered)
         {
             Flush(asks: hasRecovered);
@@ -206,7 +210,8 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         {
             if (proof.PassedAt <= Now - ageMs)
             {
-                (proof.Rounds, proof.PassedAt) = (proof.Rounds + 1, null);
+                proof.Rounds = proof.Rounds + 1;
+                proof.PassedAt = null;
                 Flush(asks: true);
             }
 
@@ -362,8 +367,15 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         Flush(asks: compared.Count > 0);
     }
 
-    private bool IsWorthMove(HealthRequirement requirement, ImpairmentState impairment) =>
-        requirement.Kind == HealthRequirement.Loss ? impairment.Certainty != Certainty.Follows : Hurts(requirement);
+    private bool IsWorthMove(HealthRequirement requirement, ImpairmentState impairment)
+    {
+        if (requirement.Kind == HealthRequirement.Loss)
+        {
+            return impairment.Certainty != Certainty.Follows;
+        }
+
+        return Hurts(requirement);
+    }
 
     private bool Hurts(HealthRequirement requirement) =>
         Clients.GetValueOrDefault(requirement.Resource)?.FailAt.Contains(requirement.Item) == true;
@@ -391,11 +403,13 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
 
     private void Send()
     {
-        var (lacking, having) = (_asks ? Write(Lacking, _impairments.Keys) : null,
-            _passed.Count > 0 ? Write(Having, _passed) : null);
+        var lacking = _asks ? Write(Lacking, _impairments.Keys) : null;
+        var having = _passed.Count > 0 ? Write(Having, _passed) : null;
         byte[]? loaded = _tellsLoaded
             ? Write(Loaded, _loaded.Select(static l => new HealthRequirement(l.Key, "", l.Value))) : null;
-        (_asks, _tellsLoaded, _isFlushing) = (false, false, false);
+        _asks = false;
+        _tellsLoaded = false;
+        _isFlushing = false;
         _passed.Clear();
         foreach (byte[] message in ((byte[]?[])[loaded, lacking, having]).OfType<byte[]>())
         {

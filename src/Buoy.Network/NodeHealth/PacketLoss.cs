@@ -19,7 +19,8 @@ internal sealed class PacketLoss
 
     public void OnResponse(int requests)
     {
-        (_repeated, _responses) = ((_repeated << 1) | (requests > 1 ? 1ul : 0), Math.Min(_responses + 1, 64));
+        _repeated = (_repeated << 1) | (requests > 1 ? 1ul : 0);
+        _responses = Math.Min(_responses + 1, 64);
         IsHeavy = BitOperations.PopCount(_repeated) >= Heavy || (IsHeavy && !IsLight);
     }
 }

@@ -26,8 +26,18 @@ public sealed class PartitionStepDown(AddressNode node)
     public bool MayBeOutvoted { get; set; }
 
     /// <summary>Why no lease is renewed; null: nothing is against it.</summary>
-    public string? Reason => node.Clock.Now - _since < SilentMs && _isCalledFor()
-        ? "this node has lost the ring, and its route, servers or quorum; another node may have them" : null;
+    public string? Reason
+    {
+        get
+        {
+            if (node.Clock.Now - _since < SilentMs && _isCalledFor())
+            {
+                return "this node has lost the ring, and its route, servers or quorum; another node may have them";
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>The other node probes all the time, so it takes over as soon as this one is silent.</summary>
     internal bool IsUrgent { get => field && Reason is not null; private set; }

@@ -76,7 +76,8 @@ internal sealed class PortChecks(uint own)
         List<ushort> open = [];
         for (; report.Length >= ResultBytes; report = report[ResultBytes..])
         {
-            var (port, isOpen) = (BinaryPrimitives.ReadUInt16BigEndian(report[4..]), report[6] == 1);
+            ushort port = BinaryPrimitives.ReadUInt16BigEndian(report[4..]);
+            bool isOpen = report[6] == 1;
             if (!isOpen)
             {
                 _disputes[port] = (IsDisputed(port, now) ? _disputes[port].Since : now, now);

@@ -45,7 +45,8 @@ public sealed class PortWatch : IDisposable
 
     private void Poll()
     {
-        var (hosts, now) = (Hosts, EventLoop.Now);
+        var hosts = Hosts;
+        long now = EventLoop.Now;
         _checks.Keep(_node.Nodes);
         if (_checks.TakeReport() is { Length: > 0 } report && hosts is [var first, ..])
         {
@@ -63,7 +64,11 @@ public sealed class PortWatch : IDisposable
             foreach (ushort port in listeners.Select(static l => l.Key).Order().Take(MaxPorts))
             {
                 long at = _checks.DueAt(peer.Node, port);
-                next = at > now ? Math.Min(next, at) : next;
+                if (at > now)
+                {
+                    next = Math.Min(next, at);
+                }
+
                 if (at <= now && address.Value is { } to)
                 {
                     Check(peer.Node, new IPEndPoint(to, port), now);
@@ -84,7 +89,18 @@ public sealed class PortWatch : IDisposable
         .ToLookup(l => _segment.Of(_node).SelectMany(static a => a.Kernel.PortMaps)
             .FirstOrDefault(m => m.ListenerPort == l.At!.Port)?.Port ?? (ushort)l.At!.Port, static l => l.Waiting);
 
-    private IPAddress Any => _segment.Family == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any;
+    private IPAddress Any
+    {
+        get
+        {
+            if (_segment.Family == AddressFamily.InterNetwork)
+            {
+                return IPAddress.Any;
+            }
+
+            return IPAddress.IPv6Any;
+        }
+    }
 
     /// <summary>Null: the node has no address where the clients come in.</summary>
     private IPAddress? AddressOf(AddressPeer peer)

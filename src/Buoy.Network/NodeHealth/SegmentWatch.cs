@@ -108,7 +108,8 @@ public sealed class SegmentWatch : IDisposable
                 Judge(first.Link);
                 _probe.Ask(first.Link);
                 _gateway.Misses = _probe.Gateways.Count > 0 ? _gateway.Misses + 1 : 0;
-                (_askedAt, _segment.Misses) = (_loop.Now, _segment.Misses + 1);
+                _askedAt = _loop.Now;
+                _segment.Misses = _segment.Misses + 1;
                 _addresses.ForEach(a => a.Host.SetNeighbours(_probe.Neighbours));
                 return;
             }
@@ -268,7 +269,8 @@ public sealed class SegmentWatch : IDisposable
         public int End()
         {
             int misses = Misses;
-            (Misses, HasResponded) = (0, true);
+            Misses = 0;
+            HasResponded = true;
             return misses;
         }
     }

@@ -39,7 +39,8 @@ internal sealed record AddressRules(IPAddress Address, uint Node = 0)
     public static NftTable[] Tables(AddressRules[] all, RuleFeatures features)
     {
         var tables = Array.ConvertAll(Names, static name => new NftTable(name));
-        var (arp, loopback) = (tables[1], tables[3]);
+        var arp = tables[1];
+        var loopback = tables[3];
         LocalRules.HookLoopback(loopback);
         foreach (var family in all.GroupBy(static a => a.IsV4))
         {

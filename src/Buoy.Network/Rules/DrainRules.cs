@@ -41,8 +41,15 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
 
     public static NftField[] Key(bool v4) => [Destination(v4), Source(v4), FromPort, ToPort];
 
-    public static byte[] Key(byte[] address, FlowKey flow) => flow.ToBytes(address.Length == 4) is var k
-        ? [.. address, .. k[..^2], 0, 0, .. k[^2..], 0, 0] : [];
+    public static byte[] Key(byte[] address, FlowKey flow)
+    {
+        if (flow.ToBytes(address.Length == 4) is var k)
+        {
+            return [.. address, .. k[..^2], 0, 0, .. k[^2..], 0, 0];
+        }
+
+        return [];
+    }
 
     public static NftTable Table(TableName name, DrainRules[] all, List<LinkInfo> links, RuleFeatures features)
     {
@@ -149,7 +156,15 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
         NftRule SynAcks((int First, int Last) to) =>
             t.Rule(Learn).IsIp(v4).Flags(Syn | Ack, Syn | Ack).IsWithin(ToPort, to.First, to.Last);
 
-        NftField At(NftField f) => isOld ? Ip((v4 ? 20 : 40) + f.Offset, f.Length) : f;
+        NftField At(NftField f)
+        {
+            if (isOld)
+            {
+                return Ip((v4 ? 20 : 40) + f.Offset, f.Length);
+            }
+
+            return f;
+        }
 
         void Enter(NftRule rule) => rule.In(group, Destination(v4)).IsNot(Priority, LocalRules.Muted)
             .IsNot(Priority, LocalRules.Draining).Update(here, OpenMs, Key(v4));

@@ -227,8 +227,11 @@ internal sealed class ActionFactory(Cluster cluster)
                 break;
             case QuorumPolicy.Demote when resource.IsPromotable && resource.Role >= ResourceRole.Unpromoted:
                 // Roles were chosen as with quorum; what runs may go on, but not as promoted.
-                resource.NextRole = resource.NextRole > ResourceRole.Unpromoted
-                    ? ResourceRole.Unpromoted : resource.NextRole;
+                if (resource.NextRole > ResourceRole.Unpromoted)
+                {
+                    resource.NextRole = ResourceRole.Unpromoted;
+                }
+
                 action.Runnable = true;
                 break;
             case QuorumPolicy.Stop or QuorumPolicy.Demote:

@@ -52,7 +52,11 @@ internal static class DigestComparer
         }
 
         // A digest alone does not say which parameters can be reloaded.
-        return now.Restart is not null && entry.RestartDigest is not null
-            ? DigestVerdict.Reload : DigestVerdict.Restart;
+        if (now.Restart is not null && entry.RestartDigest is not null)
+        {
+            return DigestVerdict.Reload;
+        }
+
+        return DigestVerdict.Restart;
     }
 }

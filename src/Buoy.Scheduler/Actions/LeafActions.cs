@@ -81,9 +81,15 @@ internal sealed class LeafActions(Cluster cluster, ActionFactory actions, Orderi
 
     private sealed record Step(Resource Leaf, Node? Target, bool Multiple);
 
-    private static int CleanActive(Resource leaf) => leaf.Requires < Requirement.Fencing
-        ? leaf.ActiveOn.Count(n => n.Online && !n.Unclean)
-        : leaf.ActiveOn.Count;
+    private static int CleanActive(Resource leaf)
+    {
+        if (leaf.Requires < Requirement.Fencing)
+        {
+            return leaf.ActiveOn.Count(n => n.Online && !n.Unclean);
+        }
+
+        return leaf.ActiveOn.Count;
+    }
 
     /// <summary>Failed by nothing but a demote.</summary>
     private static bool DemoteOnly(Resource leaf) =>

@@ -53,12 +53,20 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderingTab
         Node? host = connection.CurrentNode;
         if (connection.Assigned is null || connection.NextRole == ResourceRole.Stopped)
         {
-            return connection.Failed || host is { Unclean: true } or { Online: false }
-                ? Connection.Failed : Connection.Going;
+            if (connection.Failed || host is { Unclean: true } or { Online: false })
+            {
+                return Connection.Failed;
+            }
+
+            return Connection.Going;
         }
 
-        return host is { Online: true, Unclean: false } && connection.PartialTarget is null
-            ? Connection.Alive : Connection.Coming;
+        if (host is { Online: true, Unclean: false } && connection.PartialTarget is null)
+        {
+            return Connection.Alive;
+        }
+
+        return Connection.Coming;
     }
 
     private void OrderOnRemote(PlannedAction action, Node node, Resource connection)

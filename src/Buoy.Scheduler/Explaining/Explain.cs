@@ -9,8 +9,15 @@ public static class Explain
     /// </summary>
     public const string ExplanationAttribute = "explanation";
 
-    public static string? Text(IReadOnlyList<Explanation>? all) =>
-        all is null ? null : string.Join('\n', all.Select(e => e.ToText())).TrimEnd('\n');
+    public static string? Text(IReadOnlyList<Explanation>? all)
+    {
+        if (all is null)
+        {
+            return null;
+        }
+
+        return string.Join('\n', all.Select(e => e.ToText())).TrimEnd('\n');
+    }
 
     /// <summary>One explanation for each part of the resource; null when the CIB knows none of that id.</summary>
     public static IReadOnlyList<Explanation>? Of(XElement cib, DateTimeOffset now, PatternMatcher patterns, string id)

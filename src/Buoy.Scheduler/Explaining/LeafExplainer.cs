@@ -8,8 +8,18 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
     private Node? Current => leaf.ActiveOn.Count > 0 ? leaf.CurrentNode : null;
 
     /// <summary>Where it will be: a start that cannot be done leads nowhere.</summary>
-    private Node? Next =>
-        leaf.Assigned is { } node && !(BlockedStart is not null && (Current != node || Stops)) ? node : null;
+    private Node? Next
+    {
+        get
+        {
+            if (leaf.Assigned is { } node && !(BlockedStart is not null && (Current != node || Stops)))
+            {
+                return node;
+            }
+
+            return null;
+        }
+    }
 
     private bool Stops => leaf.Actions.Exists(a => a is { Task: "stop", Optional: false, Runnable: true });
 
@@ -59,9 +69,15 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
     }
 
     /// <summary>A guest's name tells nobody where it is.</summary>
-    private static string Place(Node node) =>
-        (node.Container?.CurrentNode ?? node.Container?.Assigned) is { } host
-        ? $"{node.Name} (a guest on {host.Name})" : node.Name;
+    private static string Place(Node node)
+    {
+        if ((node.Container?.CurrentNode ?? node.Container?.Assigned) is { } host)
+        {
+            return $"{node.Name} (a guest on {host.Name})";
+        }
+
+        return node.Name;
+    }
 
     private IEnumerable<string> Why()
     {
@@ -243,15 +259,45 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
 
     private bool Sticks(Node node) => leaf.Managed && leaf.Stickiness > 0 && leaf.ActiveOn is [var at] && at == node;
 
-    private static string? Unavailable(Node node) =>
-        !node.Online ? "the node is offline"
-        : node.Unclean ? "the node is to be fenced"
-        : node.ShuttingDown ? "the node is shutting down"
-        : node.StandbyOnFail ? "the node is in standby since something failed there"
-        : node.Standby ? $"the node is in standby (buoy node online {node.Name})"
-        : node.Maintenance ? $"the node is in maintenance (crm node ready {node.Name})"
-        : node.Pending ? "the node is still joining the cluster"
-        : null;
+    private static string? Unavailable(Node node)
+    {
+        if (!node.Online)
+        {
+            return "the node is offline";
+        }
+
+        if (node.Unclean)
+        {
+            return "the node is to be fenced";
+        }
+
+        if (node.ShuttingDown)
+        {
+            return "the node is shutting down";
+        }
+
+        if (node.StandbyOnFail)
+        {
+            return "the node is in standby since something failed there";
+        }
+
+        if (node.Standby)
+        {
+            return $"the node is in standby (buoy node online {node.Name})";
+        }
+
+        if (node.Maintenance)
+        {
+            return $"the node is in maintenance (crm node ready {node.Name})";
+        }
+
+        if (node.Pending)
+        {
+            return "the node is still joining the cluster";
+        }
+
+        return null;
+    }
 
     private static string? Reason(PlannedAction action) => DescribeReason(action.Reason!);
 

@@ -60,7 +60,10 @@ internal sealed class CycleBreaker
                 }
             }
 
-            circles = circles.All.Count == 0 ? circles : new CycleDetector(cluster, synapses);
+            if (circles.All.Count != 0)
+            {
+                circles = new CycleDetector(cluster, synapses);
+            }
         }
     }
 
@@ -131,7 +134,9 @@ internal sealed class CycleBreaker
 
         foreach (PlannedAction action in circles.Stuck)
         {
-            (action.Runnable, action.InGraph, action.SynapseId) = (false, false, -1);
+            action.Runnable = false;
+            action.InGraph = false;
+            action.SynapseId = -1;
             action.GiveReason(Reason, overwrite: true);
         }
 

@@ -18,8 +18,10 @@ internal sealed class CycleDetector
 
     public CycleDetector(Cluster cluster, List<Synapse> synapses)
     {
-        (_cluster, _synapses) = (cluster, synapses);
-        (_number, _lowest) = (new int[synapses.Count], new int[synapses.Count]);
+        _cluster = cluster;
+        _synapses = synapses;
+        _number = new int[synapses.Count];
+        _lowest = new int[synapses.Count];
         for (int i = 0; i < synapses.Count; i++)
         {
             if (_number[i] == 0)

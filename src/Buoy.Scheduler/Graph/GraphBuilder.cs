@@ -317,8 +317,12 @@ internal static class GraphActions
                 .Select(n => n.Id)];
         }
 
-        return action is { Task: "stop", Pseudo: false, Migratable: false, Resource.Connects: { } remote }
-            ? [remote.Id] : [];
+        if (action is not { Task: "stop", Pseudo: false, Migratable: false, Resource.Connects: { } remote })
+        {
+            return [];
+        }
+
+        return [remote.Id];
     }
 
     /// <summary>
@@ -351,7 +355,17 @@ internal static class GraphActions
             return resource.Id;
         }
 
-        return known ? resource.XmlId : anonymous ? resource.HistoryId ?? resource.Id : resource.Id;
+        if (known)
+        {
+            return resource.XmlId;
+        }
+
+        if (anonymous)
+        {
+            return resource.HistoryId ?? resource.Id;
+        }
+
+        return resource.Id;
     }
 
     private static GraphResource Identity(Resource resource)

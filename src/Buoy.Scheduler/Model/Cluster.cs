@@ -54,8 +54,15 @@ internal sealed class Cluster(ClusterOptions options, DateTimeOffset now)
         }
     }
 
-    public Node? NodeByName(string? name) =>
-        name is null ? null : Nodes.Find(n => string.Equals(n.Name, name, StringComparison.OrdinalIgnoreCase));
+    public Node? NodeByName(string? name)
+    {
+        if (name is null)
+        {
+            return null;
+        }
+
+        return Nodes.Find(n => string.Equals(n.Name, name, StringComparison.OrdinalIgnoreCase));
+    }
 
     public Node? NodeById(string? id) => id is null ? null : Nodes.Find(n => n.Id == id);
 

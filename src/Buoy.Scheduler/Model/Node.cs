@@ -89,7 +89,18 @@ internal sealed class Node(string id, string name, NodeKind kind)
     public bool IsRemote => Kind != NodeKind.Cluster;
 
     /// <summary>Where it stands for colocations: a bundle's guest is where its container is.</summary>
-    public Node Place => InBundle && (Container?.Assigned ?? Container?.CurrentNode) is { } host ? host : this;
+    public Node Place
+    {
+        get
+        {
+            if (InBundle && (Container?.Assigned ?? Container?.CurrentNode) is { } host)
+            {
+                return host;
+            }
+
+            return this;
+        }
+    }
 
     public bool Available =>
         Online && !ShuttingDown && !Unclean && !Standby && !Pending && !Maintenance;
@@ -119,7 +130,11 @@ internal sealed class NodeNameComparer : IComparer<string>
                 int startA = i, startB = j;
                 ReadOnlySpan<char> x = Digits(a, ref i), y = Digits(b, ref j);
                 int c = x.Length != y.Length ? x.Length.CompareTo(y.Length) : x.CompareTo(y, StringComparison.Ordinal);
-                c = c != 0 ? c : (i - startA).CompareTo(j - startB);
+                if (c == 0)
+                {
+                    c = (i - startA).CompareTo(j - startB);
+                }
+
                 if (c != 0)
                 {
                     return c;

@@ -9,8 +9,15 @@ internal sealed class NodeSet
 
     public bool IsEmpty => _first == 0 && _further is null;
 
-    public bool Contains(Node node) =>
-        node.Index < Bits ? (_first & (1UL << node.Index)) != 0 : _further?.Contains(node) == true;
+    public bool Contains(Node node)
+    {
+        if (node.Index < Bits)
+        {
+            return (_first & (1UL << node.Index)) != 0;
+        }
+
+        return _further?.Contains(node) == true;
+    }
 
     public void Add(Node node)
     {

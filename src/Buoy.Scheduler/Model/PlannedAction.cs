@@ -66,7 +66,23 @@ internal sealed class PlannedAction(
     public string? Confirms { get; set; }
 
     /// <summary>How reasons call it.</summary>
-    public string Name => Resource is null ? Task == "stonith" ? "stonith" : Task : $"{Resource.Id} {Task}";
+    public string Name
+    {
+        get
+        {
+            if (Resource is not null)
+            {
+                return $"{Resource.Id} {Task}";
+            }
+
+            if (Task == "stonith")
+            {
+                return "stonith";
+            }
+
+            return Task;
+        }
+    }
 
     /// <summary>A known recurring operation ends instead of going on.</summary>
     public void TurnIntoCancel() => Task = "cancel";

@@ -221,7 +221,23 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     public string HistoryName => HistoryId ?? Id;
 
     /// <summary>Id for people: without number unless the copies differ.</summary>
-    public string DisplayId => Unique || IsLeafOfUnique ? Id : IsInClone ? XmlId : Id;
+    public string DisplayId
+    {
+        get
+        {
+            if (Unique || IsLeafOfUnique)
+            {
+                return Id;
+            }
+
+            if (IsInClone)
+            {
+                return XmlId;
+            }
+
+            return Id;
+        }
+    }
 
     public bool IsInClone => Top.Kind == ResourceKind.Clone;
 
@@ -229,8 +245,18 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     public Resource? InBundle => Top.Parent;
 
     /// <summary>Of a clone or bundle: what is spread over the nodes.</summary>
-    public IEnumerable<Resource> Instances =>
-        Bundle is { } bundle ? bundle.Replicas.Select(r => r.Container) : Children;
+    public IEnumerable<Resource> Instances
+    {
+        get
+        {
+            if (Bundle is { } bundle)
+            {
+                return bundle.Replicas.Select(r => r.Container);
+            }
+
+            return Children;
+        }
+    }
 
     /// <summary>The clone or bundle whose instance it is, or is in.</summary>
     public Resource? Collection => InBundle ?? (IsInClone ? Top : null);
@@ -272,19 +298,34 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
                 return PartialSource;
             }
 
-            return Requires < Requirement.Fencing
-                ? ActiveOn.FirstOrDefault(n => n.Online && !n.Unclean) ?? ActiveOn.FirstOrDefault()
-                : ActiveOn.FirstOrDefault();
+            if (Requires < Requirement.Fencing)
+            {
+                return ActiveOn.FirstOrDefault(n => n.Online && !n.Unclean) ?? ActiveOn.FirstOrDefault();
+            }
+
+            return ActiveOn.FirstOrDefault();
         }
     }
 
-    public ResourceRole CurrentRole() => IsLeaf
-        ? Role
-        : Children.Select(c => c.CurrentRole()).DefaultIfEmpty(ResourceRole.Unknown).Max();
+    public ResourceRole CurrentRole()
+    {
+        if (IsLeaf)
+        {
+            return Role;
+        }
 
-    public ResourceRole PlannedRole() => IsLeaf
-        ? NextRole
-        : Children.Select(c => c.PlannedRole()).DefaultIfEmpty(ResourceRole.Unknown).Max();
+        return Children.Select(c => c.CurrentRole()).DefaultIfEmpty(ResourceRole.Unknown).Max();
+    }
+
+    public ResourceRole PlannedRole()
+    {
+        if (IsLeaf)
+        {
+            return NextRole;
+        }
+
+        return Children.Select(c => c.PlannedRole()).DefaultIfEmpty(ResourceRole.Unknown).Max();
+    }
 
     public override string ToString() => Id;
 }

@@ -17,7 +17,12 @@ internal static class Score
             return -Infinity;
         }
 
-        return a >= Infinity || b >= Infinity ? Infinity : Math.Clamp(a + b, -Infinity, Infinity);
+        if (a >= Infinity || b >= Infinity)
+        {
+            return Infinity;
+        }
+
+        return Math.Clamp(a + b, -Infinity, Infinity);
     }
 
     /// <summary>A number or a spelling of infinity; null for anything else.</summary>
@@ -51,8 +56,16 @@ internal static class Score
             return null;
         }
 
-        return long.TryParse(s[..end], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long n)
-            ? (int)Math.Clamp(n, -Infinity, Infinity)
-            : s[0] == '-' ? -Infinity : Infinity;
+        if (long.TryParse(s[..end], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long n))
+        {
+            return (int)Math.Clamp(n, -Infinity, Infinity);
+        }
+
+        if (s[0] == '-')
+        {
+            return -Infinity;
+        }
+
+        return Infinity;
     }
 }

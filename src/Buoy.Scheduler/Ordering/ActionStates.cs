@@ -17,9 +17,12 @@ internal static class ActionStates
                 return StateOfGroup(action, action.Resource, null);
             case ResourceKind.Clone or ResourceKind.Bundle:
                 ActionState anywhere = StateOfClone(action, action.Resource, null);
-                return node is null
-                    ? anywhere
-                    : StateOfClone(action, action.Resource, node) with { Runnable = anywhere.Runnable };
+                if (node is null)
+                {
+                    return anywhere;
+                }
+
+                return StateOfClone(action, action.Resource, node) with { Runnable = anywhere.Runnable };
             default:
                 return new ActionState(action.Optional, action.Runnable);
         }
@@ -102,8 +105,13 @@ internal static class ActionStates
     /// <summary>
     /// The parts whose actions make up a collection's task: roles belong to what is inside a bundle's containers.
     /// </summary>
-    public static IEnumerable<Resource> PartsFor(Resource collection, string task) =>
-        PartTask(task) is "promote" or "demote" && collection.Bundle is { } bundle
-            ? bundle.Replicas.Select(r => r.Child).OfType<Resource>()
-            : collection.Instances;
+    public static IEnumerable<Resource> PartsFor(Resource collection, string task)
+    {
+        if (PartTask(task) is "promote" or "demote" && collection.Bundle is { } bundle)
+        {
+            return bundle.Replicas.Select(r => r.Child).OfType<Resource>();
+        }
+
+        return collection.Instances;
+    }
 }

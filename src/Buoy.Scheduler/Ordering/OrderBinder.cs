@@ -82,7 +82,10 @@ internal sealed class OrderBinder(Cluster cluster, ActionFactory actions, Orderi
         int count = 0;
         foreach (PlannedAction a in resource.Actions)
         {
-            count += a.IntervalMs == 0 && a.Task == task ? 1 : 0;
+            if (a.IntervalMs == 0 && a.Task == task)
+            {
+                count++;
+            }
         }
 
         if (count == 0)

@@ -230,8 +230,15 @@ internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFa
         _ => OrderKinds.Sequence | OrderKinds.NeedThen,
     };
 
-    private static OrderKinds Backward(Kind kind) =>
-        kind == Kind.Mandatory ? OrderKinds.Sequence | OrderKinds.NeedFirst : OrderKinds.Sequence;
+    private static OrderKinds Backward(Kind kind)
+    {
+        if (kind == Kind.Mandatory)
+        {
+            return OrderKinds.Sequence | OrderKinds.NeedFirst;
+        }
+
+        return OrderKinds.Sequence;
+    }
 
     private static string Normal(string action) => action.ToLowerInvariant();
 

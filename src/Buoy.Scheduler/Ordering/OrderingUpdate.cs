@@ -70,9 +70,16 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
     }
 
     /// <summary>Whether it will be executed; of a collection's event, whether that of a part will.</summary>
-    private static bool GoesAhead(PlannedAction action) => action.Resource is { IsLeaf: false } collection
-        ? action.Runnable && collection.Leafs().Any(l => l.Actions.Exists(a => a.Task == action.Task && GoesAhead(a)))
-        : action is { Runnable: true, Optional: false, Pseudo: false };
+    private static bool GoesAhead(PlannedAction action)
+    {
+        if (action.Resource is { IsLeaf: false } collection)
+        {
+            return action.Runnable
+                && collection.Leafs().Any(l => l.Actions.Exists(a => a.Task == action.Task && GoesAhead(a)));
+        }
+
+        return action is { Runnable: true, Optional: false, Pseudo: false };
+    }
 
     private void Update(PlannedAction then)
     {
@@ -406,8 +413,22 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
             "stop" => !first,
             _ => true,
         };
-        return !inside ? instance : task != "stop" ? child ?? instance
-            : child is { ActiveOn.Count: 0 } ? instance : child;
+        if (!inside)
+        {
+            return instance;
+        }
+
+        if (task != "stop")
+        {
+            return child ?? instance;
+        }
+
+        if (child is { ActiveOn.Count: 0 })
+        {
+            return instance;
+        }
+
+        return child;
     }
 
     /// <summary>A part has changed with its collection, whose own change blocks what depends on it.</summary>

@@ -54,7 +54,27 @@ internal static class DotGraph
         }
 
         bool unmanaged = action.Resource is { Managed: false };
-        return action.Optional ? all ? "blue" : null : unmanaged ? all ? "purple" : null : "red";
+        if (action.Optional)
+        {
+            if (all)
+            {
+                return "blue";
+            }
+
+            return null;
+        }
+
+        if (!unmanaged)
+        {
+            return "red";
+        }
+
+        if (all)
+        {
+            return "purple";
+        }
+
+        return null;
     }
 
     private static string Name(PlannedAction a)

@@ -57,7 +57,11 @@ public sealed class SimulateReport
             ? _text.ToString(begin + Current.Length, _text.Length - begin - Current.Length) : null;
         if (parts.Events.Any)
         {
-            cib = parts.InPlace ? cib : new XElement(cib);
+            if (!parts.InPlace)
+            {
+                cib = new XElement(cib);
+            }
+
             Section(_text, "Performing Requested Modifications:", parts.Events.Apply(cib, now));
             parts = parts with { InPlace = true };
             _run = Run.Unpack(cib, now, Saved);

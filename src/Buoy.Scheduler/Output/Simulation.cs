@@ -224,8 +224,15 @@ public static class Simulation
             });
     }
 
-    private static string DigestOf(GraphAction action) => action.Planned is { Resource: { } leaf, Node: { } node }
-        ? leaf.Parameters.Digest(leaf.Operations, action.Task, action.IntervalMs, action.TimeoutMs, node)
-        : OperationDigest.All(action.Attributes, new Dictionary<string, string>(), action.IntervalMs, action.TimeoutMs)
+    private static string DigestOf(GraphAction action)
+    {
+        if (action.Planned is { Resource: { } leaf, Node: { } node })
+        {
+            return leaf.Parameters.Digest(leaf.Operations, action.Task, action.IntervalMs, action.TimeoutMs, node);
+        }
+
+        return OperationDigest.All(
+            action.Attributes, new Dictionary<string, string>(), action.IntervalMs, action.TimeoutMs)
             .All;
+    }
 }

@@ -120,7 +120,17 @@ public static class StatusText
     {
         if (node.Unclean)
         {
-            return node.Online ? "UNCLEAN (online)" : node.Pending ? "UNCLEAN (pending)" : "UNCLEAN (offline)";
+            if (node.Online)
+            {
+                return "UNCLEAN (online)";
+            }
+
+            if (node.Pending)
+            {
+                return "UNCLEAN (pending)";
+            }
+
+            return "UNCLEAN (offline)";
         }
 
         if (node.Pending)
@@ -135,8 +145,17 @@ public static class StatusText
 
         if (node.Standby)
         {
-            return !node.Online ? "OFFLINE (standby)"
-                : node.Active.Count > 0 ? "standby (with active resources)" : "standby";
+            if (!node.Online)
+            {
+                return "OFFLINE (standby)";
+            }
+
+            if (node.Active.Count > 0)
+            {
+                return "standby (with active resources)";
+            }
+
+            return "standby";
         }
 
         if (node.Maintenance)

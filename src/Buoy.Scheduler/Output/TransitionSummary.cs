@@ -173,7 +173,17 @@ internal static class TransitionSummary
     {
         bool blocked = asked is { Runnable: false };
         string? text = reason?.Reason;
-        return text is not null ? $"  due to {text}{(blocked ? " (blocked)" : "")}" : blocked ? "  blocked" : "";
+        if (text is not null)
+        {
+            return $"  due to {text}{(blocked ? " (blocked)" : "")}";
+        }
+
+        if (blocked)
+        {
+            return "  blocked";
+        }
+
+        return "";
     }
 
     private static string Nodes(ResourceRole role, ResourceRole target, Node? current, Node? next, bool currentOnly)
@@ -182,9 +192,17 @@ internal static class TransitionSummary
             || (role, target, currentOnly) is (ResourceRole.Started, ResourceRole.Unpromoted, false);
         if (!roles)
         {
-            return currentOnly || next is null ? current?.Name ?? ""
-                : current is null || current == next ? next.Name
-                : $"{current.Name} -> {next.Name}";
+            if (currentOnly || next is null)
+            {
+                return current?.Name ?? "";
+            }
+
+            if (current is null || current == next)
+            {
+                return next.Name;
+            }
+
+            return $"{current.Name} -> {next.Name}";
         }
 
         if (currentOnly || next is null)
@@ -199,11 +217,19 @@ internal static class TransitionSummary
 
         if (current != next)
         {
-            return role == target
-                ? $"{current.Name} -> {next.Name} {target}"
-                : $"{role} {current.Name} -> {target} {next.Name}";
+            if (role == target)
+            {
+                return $"{current.Name} -> {next.Name} {target}";
+            }
+
+            return $"{role} {current.Name} -> {target} {next.Name}";
         }
 
-        return role == target ? $"{role} {current.Name}" : $"{role} -> {target} {current.Name}";
+        if (role == target)
+        {
+            return $"{role} {current.Name}";
+        }
+
+        return $"{role} -> {target} {current.Name}";
     }
 }

@@ -78,8 +78,15 @@ internal sealed class Assigner
     }
 
     /// <summary>Where it is; of several nodes the one whose history was read first.</summary>
-    private static Node? FirstNode(Resource resource) => resource.Kind != ResourceKind.Clone
-        ? resource.CurrentNode : resource.ActiveNodes().MinBy(n => n.ReadAs);
+    private static Node? FirstNode(Resource resource)
+    {
+        if (resource.Kind != ResourceKind.Clone)
+        {
+            return resource.CurrentNode;
+        }
+
+        return resource.ActiveNodes().MinBy(n => n.ReadAs);
+    }
 
     /// <summary>
     /// Assigns a resource and, first, what it depends on; returns its node (of a collection: its first part's).
@@ -127,7 +134,11 @@ internal sealed class Assigner
         {
             if (_tried is null || !leaf.HasAncestor(_tried))
             {
-                leaf.NextRole = force ? leaf.NextRole : ResourceRole.Stopped;
+                if (!force)
+                {
+                    leaf.NextRole = ResourceRole.Stopped;
+                }
+
                 MarkActionsOfUnassigned(leaf);
             }
 

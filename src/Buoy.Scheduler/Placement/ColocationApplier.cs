@@ -285,7 +285,10 @@ internal sealed class ColocationApplier(Cluster cluster)
                 int all = 0;
                 foreach ((Node at, int one) in added)
                 {
-                    all = IsSamePlace(at, node, c) ? Score.Add(all, one) : all;
+                    if (IsSamePlace(at, node, c))
+                    {
+                        all = Score.Add(all, one);
+                    }
                 }
 
                 dependent.Scores[node] = Score.Add(score, all);

@@ -110,8 +110,15 @@ internal sealed class ColocationReader(Cluster cluster, ConfigReader reader, Ord
         }
     }
 
-    private static ResourceRole Role(string? text) =>
-        Roles.Parse(text) is { } role and not ResourceRole.Started ? role : ResourceRole.Unknown;
+    private static ResourceRole Role(string? text)
+    {
+        if (Roles.Parse(text) is { } role and not ResourceRole.Started)
+        {
+            return role;
+        }
+
+        return ResourceRole.Unknown;
+    }
 
     private Resource[]? Named(string? id, string constraint)
     {

@@ -65,13 +65,41 @@ internal static class Health
             yellow |= named || (score <= YellowScore(options) && (score < 0 || YellowScore(options) > 0));
         }
 
-        return red ? "health is RED" : yellow ? "health is YELLOW" : null;
+        if (red)
+        {
+            return "health is RED";
+        }
+
+        if (yellow)
+        {
+            return "health is YELLOW";
+        }
+
+        return null;
     }
 
-    private static int YellowScore(ClusterOptions options) =>
-        options.HealthStrategy is "progressive" or "custom" ? options.HealthYellow
-        : options.HealthStrategy == "only-green" ? -Score.Infinity : 0;
+    private static int YellowScore(ClusterOptions options)
+    {
+        if (options.HealthStrategy is "progressive" or "custom")
+        {
+            return options.HealthYellow;
+        }
 
-    private static int RedScore(ClusterOptions options) =>
-        options.HealthStrategy is "progressive" or "custom" ? options.HealthRed : -Score.Infinity;
+        if (options.HealthStrategy == "only-green")
+        {
+            return -Score.Infinity;
+        }
+
+        return 0;
+    }
+
+    private static int RedScore(ClusterOptions options)
+    {
+        if (options.HealthStrategy is "progressive" or "custom")
+        {
+            return options.HealthRed;
+        }
+
+        return -Score.Infinity;
+    }
 }

@@ -45,8 +45,12 @@ internal static class NodeChoice
             return null;
         }
 
-        return leaf.Assigned is { } assigned ? On(assigned.Place)
-            : Sorted(cluster, leaf).Select(e => On(e.Node)).FirstOrDefault(p => p is not null);
+        if (leaf.Assigned is { } assigned)
+        {
+            return On(assigned.Place);
+        }
+
+        return Sorted(cluster, leaf).Select(e => On(e.Node)).FirstOrDefault(p => p is not null);
     }
 
     /// <summary>The nodes of the leaf's table, best first, with those at the end that it cannot use.</summary>

@@ -103,8 +103,10 @@ internal sealed class PromotionDecider(
                 if (promote)
                 {
                     // What its target role or its being unmanaged has settled for a member stays.
-                    leaf.NextRole = leaf.NextRole == ResourceRole.Unknown || instance.IsLeaf
-                        ? ResourceRole.Promoted : leaf.NextRole;
+                    if (leaf.NextRole == ResourceRole.Unknown || instance.IsLeaf)
+                    {
+                        leaf.NextRole = ResourceRole.Promoted;
+                    }
                 }
                 else if (leaf.NextRole != ResourceRole.Stopped || leaf.Assigned is not null)
                 {

@@ -24,7 +24,8 @@ internal sealed class ShutdownLocks(Cluster cluster, ActionFactory actions)
             return;
         }
 
-        (leaf.LockedTo, leaf.LockTime) = (node, since);
+        leaf.LockedTo = node;
+        leaf.LockTime = since;
     }
 
     /// <summary>Bans locked resources from all other nodes.</summary>
@@ -41,7 +42,8 @@ internal sealed class ShutdownLocks(Cluster cluster, ActionFactory actions)
             if (leaf.ActiveOn is [{ ShuttingDown: true, Unclean: false } leaving]
                 && Values.Number(leaving.Transient.GetValueOrDefault("shutdown")) is { } since)
             {
-                (leaf.LockedTo, leaf.LockTime) = (leaving, since);
+                leaf.LockedTo = leaving;
+                leaf.LockTime = since;
             }
 
             if (leaf.LockedTo is null)

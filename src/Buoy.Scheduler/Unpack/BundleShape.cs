@@ -120,9 +120,17 @@ internal sealed record BundleShape
         ]);
 
     /// <summary>The connection to the guest; without an address of its own the guest answers at its host's.</summary>
-    public XElement? Connection(int replica) => !HasChild ? null : Primitive(
-        GuestName(replica), "pacemaker", "remote", "30s", [("addr", Ip(replica) ?? "#uname"), ("port", Port)],
-        timeout: "30s");
+    public XElement? Connection(int replica)
+    {
+        if (!HasChild)
+        {
+            return null;
+        }
+
+        return Primitive(
+            GuestName(replica), "pacemaker", "remote", "30s", [("addr", Ip(replica) ?? "#uname"), ("port", Port)],
+            timeout: "30s");
+    }
 
     public string GuestName(int replica) => Invariant($"{Id}-{replica}");
 

@@ -28,8 +28,15 @@ internal sealed class ConfigReader(XElement cib)
         return _byId.GetValueOrDefault((element.Name.LocalName, reference), element);
     }
 
-    public IEnumerable<XElement> Children(XElement parent, string name) =>
-        parent.Element(name) is null ? [] : parent.Elements(name).Select(_resolve ??= Resolve);
+    public IEnumerable<XElement> Children(XElement parent, string name)
+    {
+        if (parent.Element(name) is null)
+        {
+            return [];
+        }
+
+        return parent.Elements(name).Select(_resolve ??= Resolve);
+    }
 
     /// <summary>Blocks by descending score (ties in file order); <paramref name="firstId"/> goes before all.</summary>
     public IEnumerable<XElement> Blocks(XElement parent, string name, string? firstId = null)
@@ -93,8 +100,15 @@ internal sealed class ConfigReader(XElement cib)
     }
 
     /// <summary>The oldest schemas keep them in an attribute list.</summary>
-    private IEnumerable<XElement> Pairs(XElement block) => block.Element("attributes") is null
-        ? Children(block, "nvpair") : Children(block, "nvpair").Concat(block.Elements("attributes").Elements("nvpair"));
+    private IEnumerable<XElement> Pairs(XElement block)
+    {
+        if (block.Element("attributes") is null)
+        {
+            return Children(block, "nvpair");
+        }
+
+        return Children(block, "nvpair").Concat(block.Elements("attributes").Elements("nvpair"));
+    }
 
     public bool Passes(XElement block, RuleContext context)
     {

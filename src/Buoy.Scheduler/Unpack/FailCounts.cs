@@ -27,7 +27,10 @@ internal sealed class FailCounts(Cluster cluster)
             {
                 (int more, DateTimeOffset? at) = Get(content, node, effective);
                 count = Score.Add(count, more);
-                last = at > last || last is null ? at : last;
+                if (at > last || last is null)
+                {
+                    last = at;
+                }
             }
         }
 

@@ -47,14 +47,22 @@ internal sealed class FailureIndex
 
         ReadOnlySpan<char> operation = rest.AsSpan(hash + 1);
         int underscore = operation.LastIndexOf('_');
-        return underscore >= 0 && operation[(underscore + 1)..].IndexOfAnyExceptInRange('0', '9') < 0
-            ? rest[..hash] : null;
+        if (underscore >= 0 && operation[(underscore + 1)..].IndexOfAnyExceptInRange('0', '9') < 0)
+        {
+            return rest[..hash];
+        }
+
+        return null;
     }
 
     private static string WithoutNumber(string id)
     {
         int colon = id.LastIndexOf(':');
-        return colon > 0 && colon < id.Length - 1 && id.AsSpan(colon + 1).IndexOfAnyExceptInRange('0', '9') < 0
-            ? id[..colon] : id;
+        if (colon > 0 && colon < id.Length - 1 && id.AsSpan(colon + 1).IndexOfAnyExceptInRange('0', '9') < 0)
+        {
+            return id[..colon];
+        }
+
+        return id;
     }
 }

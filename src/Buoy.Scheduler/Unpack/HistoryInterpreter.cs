@@ -26,7 +26,9 @@ internal sealed class HistoryInterpreter
         Cluster cluster, ActionFactory actions, Fencing fencing,
         Func<string, Node, IReadOnlyList<HistoryEntry>> recorded)
     {
-        (this.cluster, this.actions, this.fencing) = (cluster, actions, fencing);
+        this.cluster = cluster;
+        this.actions = actions;
+        this.fencing = fencing;
         _failCounts = new FailCounts(cluster);
         _migrations = new MigrationHistory(cluster, actions, recorded, (leaf, node) =>
         {
@@ -37,7 +39,9 @@ internal sealed class HistoryInterpreter
 
     public void Interpret(History history)
     {
-        (_history, _leaf, _node) = (history, history.Resource, history.Node);
+        _history = history;
+        _leaf = history.Resource;
+        _node = history.Node;
         _policy = OnFail.Ignore;
         _lastFailure = null;
         _arrived = null;
@@ -168,7 +172,12 @@ internal sealed class HistoryInterpreter
         switch (rc)
         {
             case 0:
-                return entry.IsProbe || rc == entry.ExpectedRc || entry.ExpectedRc < 0 ? OpStatus.Done : OpStatus.Error;
+                if (entry.IsProbe || rc == entry.ExpectedRc || entry.ExpectedRc < 0)
+                {
+                    return OpStatus.Done;
+                }
+
+                return OpStatus.Error;
             case 7:
                 if (!entry.IsProbe && rc != entry.ExpectedRc && _leaf.Managed)
                 {
@@ -460,7 +469,18 @@ internal sealed class HistoryInterpreter
     private void SetActive() =>
         _leaf.Role = _leaf.IsPromotable ? ResourceRole.Unpromoted : ResourceRole.Started;
 
-    private Resource BanTarget => _leaf.IsInClone && !_leaf.IsLeafOfUnique ? _leaf.Top : _leaf;
+    private Resource BanTarget
+    {
+        get
+        {
+            if (_leaf.IsInClone && !_leaf.IsLeafOfUnique)
+            {
+                return _leaf.Top;
+            }
+
+            return _leaf;
+        }
+    }
 
     private void Ban(Node node)
     {
@@ -478,9 +498,20 @@ internal sealed class HistoryInterpreter
         }
     }
 
-    private static IEnumerable<Resource> WithInstances(Resource r) => r.Kind == ResourceKind.Clone
-        ? r.Children.SelectMany(WithInstances).Prepend(r)
-        : r.Kind == ResourceKind.Group ? [r, r.Children[0]] : [r];
+    private static IEnumerable<Resource> WithInstances(Resource r)
+    {
+        if (r.Kind == ResourceKind.Clone)
+        {
+            return r.Children.SelectMany(WithInstances).Prepend(r);
+        }
+
+        if (r.Kind == ResourceKind.Group)
+        {
+            return [r, r.Children[0]];
+        }
+
+        return [r];
+    }
 
     private void Record(HistoryEntry entry, OpStatus status) =>
         cluster.Failures.Add(new FailureRecord(_leaf, _node, entry, status));
@@ -518,7 +549,8 @@ internal sealed class HistoryInterpreter
             start = promoted != -1 ? promoted : monitored;
         }
 
-        (_history.StartIndex, _history.StopIndex) = (start, stop);
+        _history.StartIndex = start;
+        _history.StopIndex = stop;
     }
 
     /// <summary>Recurring operations that run here become known, still optional actions.</summary>

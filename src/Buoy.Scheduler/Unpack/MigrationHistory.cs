@@ -68,7 +68,8 @@ internal sealed class MigrationHistory(
             activate(leaf, target);
             if (source.Online)
             {
-                (leaf.PartialSource, leaf.PartialTarget) = (source, target);
+                leaf.PartialSource = source;
+                leaf.PartialTarget = target;
             }
         }
 

@@ -28,9 +28,12 @@ internal sealed class ParameterSource(ConfigReader? reader, RuleContext? context
     public IReadOnlyDictionary<string, string> On(Node? node)
     {
         Dictionary<string, string> known = Known(node);
-        return (Host?.Assigned ?? Host?.CurrentNode) is { } at
-            ? known.ToDictionary(p => p.Key, p => p.Value == "#uname" ? at.Name : p.Value)
-            : known;
+        if ((Host?.Assigned ?? Host?.CurrentNode) is { } at)
+        {
+            return known.ToDictionary(p => p.Key, p => p.Value == "#uname" ? at.Name : p.Value);
+        }
+
+        return known;
     }
 
     /// <summary>The digest that an operation is recorded with on a node.</summary>
@@ -44,8 +47,12 @@ internal sealed class ParameterSource(ConfigReader? reader, RuleContext? context
         }
 
         _digests ??= [];
-        return _digests.TryGetValue((task, intervalMs), out string? known)
-            ? known : _digests[(task, intervalMs)] = Make();
+        if (_digests.TryGetValue((task, intervalMs), out string? known))
+        {
+            return known;
+        }
+
+        return _digests[(task, intervalMs)] = Make();
     }
 
     private Dictionary<string, string> Known(Node? node)
@@ -56,7 +63,12 @@ internal sealed class ParameterSource(ConfigReader? reader, RuleContext? context
         }
 
         _perNode ??= [];
-        return _perNode.TryGetValue(node, out Dictionary<string, string>? known) ? known : _perNode[node] = Read(node);
+        if (_perNode.TryGetValue(node, out Dictionary<string, string>? known))
+        {
+            return known;
+        }
+
+        return _perNode[node] = Read(node);
     }
 
     private Dictionary<string, string> Read(Node? node)

@@ -73,8 +73,15 @@ internal sealed partial class ResourceReader
         container.Contents.Add(content);
     }
 
-    private static XElement? Pair(string name, string? value) =>
-        value is null ? null : new XElement("nvpair", new XAttribute("name", name), new XAttribute("value", value));
+    private static XElement? Pair(string name, string? value)
+    {
+        if (value is null)
+        {
+            return null;
+        }
+
+        return new XElement("nvpair", new XAttribute("name", name), new XAttribute("value", value));
+    }
 
     private static XElement Operation(string id, string name, string interval, string timeout) => new(
         "op", new XAttribute("id", $"{id}-{name}-{interval}"), new XAttribute("name", name),

@@ -429,8 +429,15 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
         }
     }
 
-    private static string Number(string id, int? instance) =>
-        instance is int n ? string.Create(CultureInfo.InvariantCulture, $"{id}:{n}") : id;
+    private static string Number(string id, int? instance)
+    {
+        if (instance is int n)
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"{id}:{n}");
+        }
+
+        return id;
+    }
 
     private static bool Bool(Dictionary<string, string> meta, string name, bool otherwise) =>
         CibBoolean.Parse(meta.GetValueOrDefault(name)) ?? otherwise;
@@ -442,8 +449,17 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
     private static int InstancesIn(string text)
     {
         string digits = string.Concat(text.Trim().TakeWhile(char.IsAsciiDigit));
-        return digits.Length == 0 ? 0 : digits.Length > 9 ? MaxInstances
-            : Math.Min(int.Parse(digits, CultureInfo.InvariantCulture), MaxInstances);
+        if (digits.Length == 0)
+        {
+            return 0;
+        }
+
+        if (digits.Length > 9)
+        {
+            return MaxInstances;
+        }
+
+        return Math.Min(int.Parse(digits, CultureInfo.InvariantCulture), MaxInstances);
     }
 
     private static int Int(Dictionary<string, string> meta, int otherwise, params ReadOnlySpan<string> names)

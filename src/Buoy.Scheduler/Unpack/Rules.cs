@@ -28,7 +28,14 @@ internal static class Rules
 
     /// <summary>Each is evaluated once. A reference to a rule from within itself is false.</summary>
     private static bool Nested(ConfigReader reader, XElement rule, RuleContext context, Dictionary<XElement, bool> seen)
-        => seen.TryAdd(rule, false) ? seen[rule] = Evaluate(reader, rule, context, seen) : seen[rule];
+    {
+        if (seen.TryAdd(rule, false))
+        {
+            return seen[rule] = Evaluate(reader, rule, context, seen);
+        }
+
+        return seen[rule];
+    }
 
     private static bool Evaluate(
         ConfigReader reader, XElement rule, RuleContext context, Dictionary<XElement, bool>? seen)

@@ -20,7 +20,10 @@ internal sealed class StatusReader
     public StatusReader(
         Cluster cluster, ConfigReader reader, ResourceReader resources, ActionFactory actions, Fencing fencing)
     {
-        (this.cluster, this.reader, this.resources, this.fencing) = (cluster, reader, resources, fencing);
+        this.cluster = cluster;
+        this.reader = reader;
+        this.resources = resources;
+        this.fencing = fencing;
         _interpreter = new HistoryInterpreter(cluster, actions, fencing, Recorded);
         _locks = new ShutdownLocks(cluster, actions);
     }
@@ -268,8 +271,11 @@ internal sealed class StatusReader
     private static string BaseName(string id)
     {
         int colon = id.LastIndexOf(':');
-        return colon > 0 && colon < id.Length - 1 && id.AsSpan(colon + 1).IndexOfAnyExceptInRange('0', '9') < 0
-            ? id[..colon]
-            : id;
+        if (colon > 0 && colon < id.Length - 1 && id.AsSpan(colon + 1).IndexOfAnyExceptInRange('0', '9') < 0)
+        {
+            return id[..colon];
+        }
+
+        return id;
     }
 }

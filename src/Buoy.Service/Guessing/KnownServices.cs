@@ -9,8 +9,15 @@ namespace Buoy.Service.Guessing;
 public static partial class KnownServices
 {
     /// <summary>The proxy, web server or DNS server that a text names; null: none, or also a data store.</summary>
-    public static string? WithoutData(string text) =>
-        Stateless().Match(text) is { Success: true } found && !Stores().IsMatch(text) ? found.Value : null;
+    public static string? WithoutData(string text)
+    {
+        if (Stateless().Match(text) is { Success: true } found && !Stores().IsMatch(text))
+        {
+            return found.Value;
+        }
+
+        return null;
+    }
 
     /// <summary>Whether a text names a service, with data or without.</summary>
     public static bool IsNamedIn(string text) => Stateless().IsMatch(text) || Stores().IsMatch(text);

@@ -61,7 +61,12 @@ public static partial class UnclassifiedChecks
             return script is null ? CheckKind.Preference : null;
         }
 
-        return MayBeStoppedOnStandby(text, resources, read) ? CheckKind.Role : CheckKind.Service;
+        if (MayBeStoppedOnStandby(text, resources, read))
+        {
+            return CheckKind.Role;
+        }
+
+        return CheckKind.Service;
     }
 
     private static bool MayBeStoppedOnStandby(string check, CibResources resources, ScriptReader read)
@@ -80,8 +85,8 @@ public static partial class UnclassifiedChecks
     /// </summary>
     private static IEnumerable<ServiceCheck> Candidates(XElement cib, CibResources resources)
     {
-        var (marked, ties) = (ServiceChecks.Marked(resources),
-            new Lazy<ResourceDependencies>(() => new ResourceDependencies(cib)));
+        var marked = ServiceChecks.Marked(resources);
+        var ties = new Lazy<ResourceDependencies>(() => new ResourceDependencies(cib));
         return (from check in resources.Primitives
                 where check.IsCheck && check.Meta(ServiceChecks.MetaAttribute) != ServiceChecks.None
                 from address in CheckRules.PenalisedBy(cib, resources, check)

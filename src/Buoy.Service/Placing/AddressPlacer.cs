@@ -91,8 +91,12 @@ internal sealed class AddressPlacer(PlacementFacts facts)
         plan = WithBans(plan, RouteWithdrawals.Of(_cib, _resources, (address, node) => RunsAfter(plan, address, node)));
 
         // A score of INFINITY would keep a floating IP on a node that serves nobody.
-        return scores[true].Any(ban => RunsAfter(plan, ban.Address, ban.Node)) ? WithBans(plan, [.. scores[true]])
-            : plan;
+        if (scores[true].Any(ban => RunsAfter(plan, ban.Address, ban.Node)))
+        {
+            return WithBans(plan, [.. scores[true]]);
+        }
+
+        return plan;
     }
 
     /// <summary>Bans apply only if no resource stops for them.</summary>
@@ -104,8 +108,12 @@ internal sealed class AddressPlacer(PlacementFacts facts)
         }
 
         var stricter = Schedule(plan.Cib, [.. plan.Scores, .. bans]);
-        return _resources.Primitives.Any(p => RunsAnywhere(plan, p.Id) && !RunsAnywhere(stricter, p.Id)) ? plan
-            : stricter;
+        if (_resources.Primitives.Any(p => RunsAnywhere(plan, p.Id) && !RunsAnywhere(stricter, p.Id)))
+        {
+            return plan;
+        }
+
+        return stricter;
     }
 
     private Plan Schedule(XElement cib, List<AddedScore> scores) =>

@@ -33,12 +33,18 @@ public sealed record AssumedEvent
             ?.AddFirst(XElement.Parse(
                 "<instance_attributes id='assumed' score='INFINITY'><nvpair name='standby' value='on'/>"
                 + "</instance_attributes>"));
-        return Lost is null ? facts with { Cib = cib } : AfterLoss(facts with { Cib = cib }, Lost);
+        if (Lost is null)
+        {
+            return facts with { Cib = cib };
+        }
+
+        return AfterLoss(facts with { Cib = cib }, Lost);
     }
 
     private static PlacementFacts AfterLoss(PlacementFacts facts, string node)
     {
-        var (cib, ring) = (facts.Cib, facts.Ring);
+        var cib = facts.Cib;
+        var ring = facts.Ring;
         foreach (var state in States(cib).Where(state => NameOf(state) == node))
         {
             NodeState.Gone(state);

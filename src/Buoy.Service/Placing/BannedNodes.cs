@@ -45,8 +45,12 @@ public sealed class BannedNodes(XElement cib)
             return [];
         }
 
-        return IsUnmanaged(cib, primitive) ? [.. All]
-            : [.. Resting, .. Bans.Where(b => Concerns(b.Resource)).Select(static b => b.Node)];
+        if (IsUnmanaged(cib, primitive))
+        {
+            return [.. All];
+        }
+
+        return [.. Resting, .. Bans.Where(b => Concerns(b.Resource)).Select(static b => b.Node)];
 
         bool Concerns(string id) => primitive.Element.AncestorsAndSelf().Any(e => e.Id == id);
     }

@@ -63,8 +63,12 @@ public static class EarlyTakeoverRules
             }
             else if (primitive is not { IsBuiltInFloatingIp: true })
             {
-                return primitive is { IsCloudAgent: true } ? $"{id} moves it, and only the cluster runs that agent"
-                    : $"{id} is tied to it, and may write";
+                if (primitive is { IsCloudAgent: true })
+                {
+                    return $"{id} moves it, and only the cluster runs that agent";
+                }
+
+                return $"{id} is tied to it, and may write";
             }
 
             // A plain clone of the balancer is a standby that the cluster has started.

@@ -33,7 +33,8 @@ public static class HealthScores
             yield break;
         }
 
-        var (ties, colocations) = (new ResourceDependencies(cib), new ResourceDependencies(cib, onOneNode: true));
+        var ties = new ResourceDependencies(cib);
+        var colocations = new ResourceDependencies(cib, onOneNode: true);
         var bars = new BannedNodes(cib);
         var delayed = Preemption.Of(cib, resources).Select(static p => p.Address).ToList();
 
@@ -125,7 +126,8 @@ public static class HealthScores
             return false;
         }
 
-        var (resources, together) = (new CibResources(cib), new ResourceDependencies(cib, onOneNode: true).Of(address));
+        var resources = new CibResources(cib);
+        var together = new ResourceDependencies(cib, onOneNode: true).Of(address);
         bool isSick = ServiceChecks.Marked(resources).Concat(UnclassifiedChecks.AgainstDrain(cib, resources))
             .Any(s => !s.Check.IsDisabled && onlyHere.Contains(s.Check.Id) && together.Contains(s.Address.Id));
         return isSick

@@ -72,7 +72,8 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
                 (Placement.Of(facts, new() { Lost = node }), Placement.Of(facts, new() { Standby = node }));
         }
 
-        var (lost, standby) = (Fate(after.Lost), Fate(after.Standby));
+        string lost = Fate(after.Lost);
+        string standby = Fate(after.Standby);
         List<string> lines = lost == standby || facts.Ring is null ? [$"if {node} fails or goes to standby, {standby}"]
             : [$"if {node} fails, {lost}", $"if {node} goes to standby, {standby}"];
         if (e.IsInClone || Successor(after.Standby) is not { } target)

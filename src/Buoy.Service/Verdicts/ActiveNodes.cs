@@ -26,7 +26,9 @@ public sealed class ActiveNodes
 
     private ActiveNodes(ClusterFacts facts, StatusView view, ServiceModel model)
     {
-        (_facts, _layout, _model) = (facts, model.Layout!, model);
+        _facts = facts;
+        _layout = model.Layout!;
+        _model = model;
         _held = (from r in view.Resources.SelectMany(static r => r.Primitives())
                  from place in r.On
                  where place.Node.Online
@@ -39,9 +41,16 @@ public sealed class ActiveNodes
         (_layout.Shared.Count > 0 ? _layout.Shared : _layout.Single).Select(static p => p.Id);
 
     /// <summary>Every node, also one that does not serve now. Empty: the cluster has one active node.</summary>
-    internal static IReadOnlyList<ActiveNode> Of(ClusterFacts facts, StatusView view, ServiceModel model) =>
-        model.Layout is null ? []
-        : [.. view.Nodes.Where(static n => n.Kind == "cluster").Select(new ActiveNodes(facts, view, model).Describe)];
+    internal static IReadOnlyList<ActiveNode> Of(ClusterFacts facts, StatusView view, ServiceModel model)
+    {
+        if (model.Layout is null)
+        {
+            return [];
+        }
+
+        return [.. view.Nodes.Where(static n => n.Kind == "cluster")
+            .Select(new ActiveNodes(facts, view, model).Describe)];
+    }
 
     /// <summary>A sentence for each node, and then what to do.</summary>
     public static IEnumerable<string> Lines(IReadOnlyList<ActiveNode> nodes) => nodes
@@ -50,7 +59,8 @@ public sealed class ActiveNodes
     private ActiveNode Describe(NodeView node)
     {
         var counted = _facts.Membership.Protection?.Where(p => p.Node == node.Name).ToList();
-        var (open, ending) = (counted?.Sum(static p => p.Open), counted?.Sum(static p => p.Open - p.Protected));
+        var open = counted?.Sum(static p => p.Open);
+        var ending = counted?.Sum(static p => p.Open - p.Protected);
         if (WhyIdle(node) is var (why, advice))
         {
             return new(node.Name, false, ShareOf(node.Name), open, ending) { Text = why, Advice = advice };
@@ -107,8 +117,12 @@ public sealed class ActiveNodes
         var reports = (_facts.Membership.Traffic ?? []).Where(r => Fronts.Contains(r.Resource)).ToList();
         double all = reports.Sum(static r => r.ClientRate ?? 0);
         bool isKnown = all > 0 && reports.TrueForAll(static r => r.ClientRate is not null);
-        return isKnown ? Math.Round(reports.Where(r => r.Node == node).Sum(static r => r.ClientRate ?? 0) / all, 3)
-            : null;
+        if (!isKnown)
+        {
+            return null;
+        }
+
+        return Math.Round(reports.Where(r => r.Node == node).Sum(static r => r.ClientRate ?? 0) / all, 3);
     }
 
     /// <summary>Its balancer has a backend that it would protect with one.</summary>

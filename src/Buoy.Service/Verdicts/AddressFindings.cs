@@ -27,8 +27,12 @@ internal sealed class AddressFindings(ClusterOverview o)
     {
         List<string> nodes = [.. instances.SelectMany(static r => r.On).Where(static at => at.Node.Online)
             .Select(static at => at.Node.Name).Order(StringComparer.Ordinal)];
-        return nodes.Count == 0 ? Owner(instances.First())
-            : new(Health.Good, And(nodes), $"{(nodes.Count == 1 ? "holds" : "hold")} {o.AddressOf(instances.Key)}");
+        if (nodes.Count == 0)
+        {
+            return Owner(instances.First());
+        }
+
+        return new(Health.Good, And(nodes), $"{(nodes.Count == 1 ? "holds" : "hold")} {o.AddressOf(instances.Key)}");
     }
 
     private Finding Owner(ResourceView r)
@@ -54,9 +58,21 @@ internal sealed class AddressFindings(ClusterOverview o)
     }
 
     /// <summary>How to end an operator's setting by which nothing starts on any node.</summary>
-    private string? Pause() => o.View.Status.MaintenanceMode ? TakeoverForecast.EndMaintenance
-        : o.View.Nodes.Where(static n => n.Online).ToList() is [var first, ..] online
-            && online.TrueForAll(static n => n.Standby || n.Maintenance) ? o.Facts.BringBack(first) : null;
+    private string? Pause()
+    {
+        if (o.View.Status.MaintenanceMode)
+        {
+            return TakeoverForecast.EndMaintenance;
+        }
+
+        if (o.View.Nodes.Where(static n => n.Online).ToList() is [var first, ..] online
+            && online.TrueForAll(static n => n.Standby || n.Maintenance))
+        {
+            return o.Facts.BringBack(first);
+        }
+
+        return null;
+    }
 
     private string? FailingChecks() => o.Model.FailedChecks.GroupBy(static c => c.Check, static c => c.Node)
         .Select(static g => $"The check {g.Key} fails on {And(g)}. {CheckFindings.Advice(g.Key)}").FirstOrDefault();

@@ -40,8 +40,15 @@ internal sealed class BalancerFindings(ClusterOverview o)
     private static bool Covers(IPAddress bound, IPAddress address) => bound.Equals(address)
         || bound.Equals(IPAddress.IPv6Any) || (bound.Equals(IPAddress.Any) && !$"{address}".Contains(':'));
 
-    private string? StandbyError(BalancerDiagnostics balancer) =>
-        balancer.StandbyError is { } error && !IsExpected(error) ? error : null;
+    private string? StandbyError(BalancerDiagnostics balancer)
+    {
+        if (balancer.StandbyError is { } error && !IsExpected(error))
+        {
+            return error;
+        }
+
+        return null;
+    }
 
     private IEnumerable<BindDiagnostics> Missing(BalancerDiagnostics balancer) =>
         (balancer.Binds ?? []).Where(b => b.IsMissing && !Managed.Contains(IPAddress.Parse(b.Address)));

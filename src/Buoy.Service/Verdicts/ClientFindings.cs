@@ -13,8 +13,23 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
     public bool AreServed => reports.Any(static r => r.IsServed);
 
     /// <summary>Why nothing is known of real clients; null: something is.</summary>
-    public string? Unmeasured => !AreCounted ? "no balancer counts its clients"
-        : Ports.All(static p => p.Counts.State <= PortState.Idle) ? "no new TCP response in the last 10 s" : null;
+    public string? Unmeasured
+    {
+        get
+        {
+            if (!AreCounted)
+            {
+                return "no balancer counts its clients";
+            }
+
+            if (Ports.All(static p => p.Counts.State <= PortState.Idle))
+            {
+                return "no new TCP response in the last 10 s";
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>The worst first.</summary>
     public IEnumerable<(TrafficReport At, PortReport Counts)> Ports =>
@@ -24,11 +39,24 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
         select (at, port with { State = port.Shown });
 
     /// <summary>For the console.</summary>
-    public Finding Card => Problems.FirstOrDefault(static p => p.Health == Health.Critical) is { } failing
-        ? new(Health.Critical, "Failing", failing.Title + ".")
-        : Unmeasured is { } why ? new(Health.Neutral, "Not checked", $"{char.ToUpperInvariant(why[0])}{why[1..]}.")
-        : new(Health.Good, "Served", "on port " + string.Join(", ", Ports.Select(static p => p.Counts)
-            .Where(static p => p.State == PortState.Served).Select(static p => p.Port).Distinct()));
+    public Finding Card
+    {
+        get
+        {
+            if (Problems.FirstOrDefault(static p => p.Health == Health.Critical) is { } failing)
+            {
+                return new(Health.Critical, "Failing", failing.Title + ".");
+            }
+
+            if (Unmeasured is { } why)
+            {
+                return new(Health.Neutral, "Not checked", $"{char.ToUpperInvariant(why[0])}{why[1..]}.");
+            }
+
+            return new(Health.Good, "Served", "on port " + string.Join(", ", Ports.Select(static p => p.Counts)
+                .Where(static p => p.State == PortState.Served).Select(static p => p.Port).Distinct()));
+        }
+    }
 
     public IEnumerable<Finding> Problems =>
     [
@@ -51,8 +79,15 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
 
     public bool AreServedAt(string resource) => reports.Any(r => r.Resource == resource && r.IsServed);
 
-    public static string Name(TrafficReport at, int port) =>
-        at.Address.Contains(':') ? $"[{at.Address}]:{port}" : $"{at.Address}:{port}";
+    public static string Name(TrafficReport at, int port)
+    {
+        if (at.Address.Contains(':'))
+        {
+            return $"[{at.Address}]:{port}";
+        }
+
+        return $"{at.Address}:{port}";
+    }
 
     /// <summary>As the JSON and the metrics have it.</summary>
     public static string Name(PortState state) => state switch

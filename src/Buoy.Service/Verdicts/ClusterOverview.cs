@@ -95,10 +95,19 @@ public sealed class ClusterOverview
         && l is { ServesNobody: true,
             Kind: not (NodeImpairment.Start or NodeImpairment.Restarts or NodeImpairment.Stalls) });
 
-    public Finding LastEvent => Facts.Failovers is [.., var last]
-        ? new(Health.Neutral, $"{Span(Now - last.At)} ago",
-            $"{last.At.ToLocalTime():HH:mm:ss}: {last.Cause}. {Outcome(last)}")
-        : new(Health.Neutral, "None", "Nothing has moved yet.");
+    public Finding LastEvent
+    {
+        get
+        {
+            if (Facts.Failovers is [.., var last])
+            {
+                return new(Health.Neutral, $"{Span(Now - last.At)} ago",
+                    $"{last.At.ToLocalTime():HH:mm:ss}: {last.Cause}. {Outcome(last)}");
+            }
+
+            return new(Health.Neutral, "None", "Nothing has moved yet.");
+        }
+    }
 
     public IEnumerable<Finding> Drains => Facts.Drains.Select(d => new Finding(
         Health.Warning, $"{d.Connections} connection{(d.Connections == 1 ? "" : "s")}",
@@ -177,9 +186,17 @@ public sealed class ClusterOverview
         Model.Resources.Find(resource) is { IsBalancer: true } or { IsBalancerService: true };
 
     /// <summary>The node that answers, while the CIB names another or none: that lasts until the token.</summary>
-    internal string? Unconfirmed(ResourceView r) => Facts.Membership.Serving?.GetValueOrDefault(r.Id) is { } serving
-        && r is { On.Count: < 2, Disabled: false } && r.On.All(o => o.Node.Name != serving)
-        && !Facts.Drains.Any(d => d.Resource == r.Id && d.Answers) ? serving : null;
+    internal string? Unconfirmed(ResourceView r)
+    {
+        if (Facts.Membership.Serving?.GetValueOrDefault(r.Id) is { } serving
+            && r is { On.Count: < 2, Disabled: false } && r.On.All(o => o.Node.Name != serving)
+            && !Facts.Drains.Any(d => d.Resource == r.Id && d.Answers))
+        {
+            return serving;
+        }
+
+        return null;
+    }
 
     /// <summary>The nodes whose clients depend on a floating IP or on its service. For all else, all active nodes.
     /// </summary>
@@ -195,6 +212,13 @@ public sealed class ClusterOverview
         return tied.Count > 0 ? tied.SelectMany(ip => Owners[ip.Id]) : ActiveNames;
     }
 
-    private IEnumerable<string> OwnersOf(ResourceView address) => Unconfirmed(address) is { } early ? [early]
-        : address.On.Where(static at => at.Node.Online).Select(static at => at.Node.Name);
+    private IEnumerable<string> OwnersOf(ResourceView address)
+    {
+        if (Unconfirmed(address) is { } early)
+        {
+            return [early];
+        }
+
+        return address.On.Where(static at => at.Node.Online).Select(static at => at.Node.Name);
+    }
 }

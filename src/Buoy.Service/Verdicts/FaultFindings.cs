@@ -52,15 +52,18 @@ public static class FaultFindings
     public static ServiceSummary Summarize(ClusterFacts facts, DateTimeOffset now, IReadOnlyList<ServerRow> rows)
     {
         ServiceSummary? summary = null;
-        return SchedulerFailure(facts.Membership, () => summary = ServiceSummary.Of(new(facts, now), rows)) is { } why
-            ? new(ServiceState.Critical, "the scheduler fails on this configuration, so nothing fails over")
+        if (SchedulerFailure(facts.Membership, () => summary = ServiceSummary.Of(new(facts, now), rows)) is { } why)
+        {
+            return new(ServiceState.Critical, "the scheduler fails on this configuration, so nothing fails over")
             {
                 FailoverReady = false, Faults = [.. Lines(facts.Membership)],
                 Nodes = facts.Membership.Members.DistinctBy(static m => m.Name)
                     .ToDictionary(static m => m.Name, static m => m.Present ? "online" : "offline"),
                 Problems = [new(ServiceState.Critical, why.ReplaceLineEndings(" "), Repair(facts), "scheduler_fails")],
-            }
-            : summary!;
+            };
+        }
+
+        return summary!;
     }
 
     private static string Repair(ClusterFacts facts) =>

@@ -27,7 +27,12 @@ internal sealed class FencingForecast(ClusterOverview overview)
         if (OutlookFor(node) is not { } outlook)
         {
             bool hasWatchdog = overview.Facts.Cib.Property("stonith-watchdog-timeout") is not (null or "0");
-            return hasWatchdog || Devices.Any() ? null : (NoDevice, ConfigureDevice);
+            if (hasWatchdog || Devices.Any())
+            {
+                return null;
+            }
+
+            return (NoDevice, ConfigureDevice);
         }
 
         if (outlook.HasWatchdog || WorkingLevels(outlook).Count > 0)

@@ -79,7 +79,13 @@ public static class ImpairmentText
         };
     }
 
-    public static string Title(NodeImpairment impairment) =>
-        impairment.Resource.Length == 0 ? $"{impairment.Node} is impaired"
-        : $"{impairment.Node} cannot {(impairment.Kind == NodeImpairment.Start ? "run" : "serve")} {impairment.Resource}";
+    public static string Title(NodeImpairment impairment)
+    {
+        if (impairment.Resource.Length == 0)
+        {
+            return $"{impairment.Node} is impaired";
+        }
+
+        return $"{impairment.Node} cannot {(impairment.Kind == NodeImpairment.Start ? "run" : "serve")} {impairment.Resource}";
+    }
 }

@@ -71,7 +71,12 @@ public static class MachineFindings
 
         // A check may have restarted the service without its unit. With several active nodes, the unit may belong to
         // another node's floating IP.
-        return PassesServiceCheck(o, node) || o.ActiveNames.Count > 1 ? Impact.Doubt : Impact.Outage;
+        if (PassesServiceCheck(o, node) || o.ActiveNames.Count > 1)
+        {
+            return Impact.Doubt;
+        }
+
+        return Impact.Outage;
     }
 
     private static bool PassesServiceCheck(ClusterOverview o, string node) => o.Model.Checks.Any(check =>

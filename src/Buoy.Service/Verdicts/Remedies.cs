@@ -8,8 +8,15 @@ namespace Buoy.Service.Verdicts;
 internal static partial class Remedies
 {
     /// <summary>A pod has only the program buoy, which takes a tool's name as its first word.</summary>
-    public static string Spelled(this ClusterFacts facts, string advice) =>
-        facts.IsPod ? Tool().Replace(advice, "buoy $0").Replace("Then: buoy apply", "Then: buoy reload") : advice;
+    public static string Spelled(this ClusterFacts facts, string advice)
+    {
+        if (facts.IsPod)
+        {
+            return Tool().Replace(advice, "buoy $0").Replace("Then: buoy apply", "Then: buoy reload");
+        }
+
+        return advice;
+    }
 
     public static string Restart(this ClusterFacts facts) =>
         facts.IsPod ? "restart Buoy's container" : "systemctl restart buoy";
@@ -17,8 +24,15 @@ internal static partial class Remedies
     public static string Report(this ClusterFacts facts) =>
         facts.IsPod ? "keep the pod's log for a bug report" : "buoy report";
 
-    public static string AddNode(this ClusterFacts facts) =>
-        facts.IsPod ? "Add one to the manifest on all nodes." : "Add one: buoy invite";
+    public static string AddNode(this ClusterFacts facts)
+    {
+        if (facts.IsPod)
+        {
+            return "Add one to the manifest on all nodes.";
+        }
+
+        return "Add one: buoy invite";
+    }
 
     public static string BringBack(this ClusterFacts facts, NodeView node) => node switch
     {
@@ -43,10 +57,13 @@ internal static partial class Remedies
                 + $"manifest on all nodes{(isKnown ? $", and then: crm node delete {node}" : ".")}";
         }
 
-        return isKnown
-            ? $"On {node}: systemctl start buoy. {Firewall} If it is gone for good: buoy node remove {node} --force"
-            : $"On {node}: systemctl enable --now buoy. {Firewall} If its join was interrupted, repeat that with "
-                + $"buoy invite. To take its vote back: buoy node remove {node}";
+        if (isKnown)
+        {
+            return $"On {node}: systemctl start buoy. {Firewall} If it is gone for good: buoy node remove {node} --force";
+        }
+
+        return $"On {node}: systemctl enable --now buoy. {Firewall} If its join was interrupted, repeat that with "
+            + $"buoy invite. To take its vote back: buoy node remove {node}";
     }
 
     public static string RegainQuorum(this ClusterFacts facts, bool isServing) =>
@@ -62,13 +79,22 @@ internal static partial class Remedies
     public static string ReachWitness(this ClusterFacts facts) => "Check the witness, and the network to it."
         + (facts.IsPod ? "" : " If it is stopped, on its machine: systemctl start buoy-witness");
 
-    public static string AlignFiles(this ClusterFacts facts, IEnumerable<string> files) =>
-        facts.IsPod ? "Give all nodes the same manifest, image and mounted files."
-        : (facts.Membership.Sharing?.Differences ?? []).Where(static d => d.IsOutside).Select(static d => d.File)
-            .Intersect(files).ToList() is [_, ..] outside
-            ? $"Copy {string.Join(", ", outside)} yourself (outside BUOY_APPLY_DIRS). "
-                + "Then, on the node with the right files: buoy apply"
-        : "On the node with the right files: buoy apply";
+    public static string AlignFiles(this ClusterFacts facts, IEnumerable<string> files)
+    {
+        if (facts.IsPod)
+        {
+            return "Give all nodes the same manifest, image and mounted files.";
+        }
+
+        if ((facts.Membership.Sharing?.Differences ?? []).Where(static d => d.IsOutside).Select(static d => d.File)
+            .Intersect(files).ToList() is [_, ..] outside)
+        {
+            return $"Copy {string.Join(", ", outside)} yourself (outside BUOY_APPLY_DIRS). "
+                + "Then, on the node with the right files: buoy apply";
+        }
+
+        return "On the node with the right files: buoy apply";
+    }
 
     /// <summary>Null: the problem's own text says what to do.</summary>
     public static string? CatchUp(this ClusterFacts facts, SharingProblem problem) => problem.Kind switch
@@ -93,7 +119,12 @@ internal static partial class Remedies
             .ToLookup(x => node is null ? !x.m.Present : x.m.NameOrAddress == node, static x => IPAddress.Parse(x.a));
         var sender = facts.Membership.Refused?.FirstOrDefault(r => IPAddress.TryParse(r.Address, out var ip)
             && (addresses[true].Any() ? addresses[true].Contains(ip) : r.IsKey && !addresses[false].Contains(ip)));
-        return sender is null ? null : $"{sender.Address} has another "
+        if (sender is null)
+        {
+            return null;
+        }
+
+        return $"{sender.Address} has another "
             + (sender.IsKey ? "authkey" : "cluster_name or crypto setting") + " than this node. "
             + (facts.IsPod ? "Give all nodes the same manifest and key file, and restart their pods one at a time."
                 : $"Copy the cluster's {(sender.IsKey ? "authkey" : "corosync.conf")} to the node that lacks it, "
@@ -101,9 +132,16 @@ internal static partial class Remedies
     }
 
     /// <summary>The others may only look absent, because this node cannot reach the ring.</summary>
-    private static string? OwnRingError(this ClusterFacts facts) => (facts.Membership.Evidence ?? [])
-        .Any(e => e.Node == facts.Membership.NodeName && e.Machine?.RingError is not null)
-        ? "First correct this node's own files, since they may be the cause." : null;
+    private static string? OwnRingError(this ClusterFacts facts)
+    {
+        if ((facts.Membership.Evidence ?? [])
+            .Any(e => e.Node == facts.Membership.NodeName && e.Machine?.RingError is not null))
+        {
+            return "First correct this node's own files, since they may be the cause.";
+        }
+
+        return null;
+    }
 
     [GeneratedRegex(@"(?<=^|[:;.] )(crm|corosync-\w+) ")]
     private static partial Regex Tool();

@@ -65,7 +65,8 @@ internal sealed class ResourceFindings(ClusterOverview o)
     /// <summary>Null: no floating IP that runs is tied to it.</summary>
     private Finding? StoppedService(IGrouping<string, ResourceView> instances)
     {
-        var (id, isDisabled) = (instances.Key, instances.First().Disabled);
+        string id = instances.Key;
+        bool isDisabled = instances.First().Disabled;
         var outage = !isDisabled ? Stopped(id)
             : Outage(Reason.ResourceStopped, $"{id} has target-role=Stopped", "", $"crm resource start {id}")
                 with { IsCause = true };
@@ -85,7 +86,12 @@ internal sealed class ResourceFindings(ClusterOverview o)
         // Beside others that run, it may be a minor member of the group. Only real clients can tell.
         bool matters = together.Count > 0 || tied.Exists(ip => !isDisabled || HasNoService(ip));
         bool isInDoubt = matters && !tied.TrueForAll(ip => o.Clients.AreServedAt(ip.Id));
-        return !matters ? null : outage with
+        if (!matters)
+        {
+            return null;
+        }
+
+        return outage with
         {
             Health = isDisabled ? Health.Warning : Health.Critical,
             Impact = isInDoubt ? Impact.Doubt : Impact.None, DeniesFailover = isInDoubt,

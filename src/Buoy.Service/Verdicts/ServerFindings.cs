@@ -31,9 +31,15 @@ internal sealed class ServerFindings(ClusterOverview overview, IReadOnlyList<Ser
                 Reason.BackendDown, $"Backend {backend} has no server up", "", ClientFindings.CheckServers));
     }
 
-    private Finding WithDoubt(Finding finding) =>
-        finding is { Reason: Reason.BackendDown, Impact: Impact.None } && IsServiceInDoubt
-            ? finding with { Impact = Impact.Doubt } : finding;
+    private Finding WithDoubt(Finding finding)
+    {
+        if (finding is { Reason: Reason.BackendDown, Impact: Impact.None } && IsServiceInDoubt)
+        {
+            return finding with { Impact = Impact.Doubt };
+        }
+
+        return finding;
+    }
 
     /// <summary>A server without an address gets no check, so the usual advice would lead nowhere.</summary>
     private Finding WithDnsAdvice(Finding finding)

@@ -16,8 +16,15 @@ public static class SharingFindings
         + $"{CibTime.FromUnix(c.At).ToLocalTime():yyyy-MM-dd HH:mm:ss} is not in effect");
 
     /// <summary>The nodes that keep the cluster from protecting connections, where that is a fault.</summary>
-    public static IReadOnlyList<ProtectionGapReport> ProtectionGaps(MembershipReport? ring) =>
-        ring?.ProtectionDetails is { IsQuiet: false } details ? details.Lacks : [];
+    public static IReadOnlyList<ProtectionGapReport> ProtectionGaps(MembershipReport? ring)
+    {
+        if (ring?.ProtectionDetails is not { IsQuiet: false } details)
+        {
+            return [];
+        }
+
+        return details.Lacks;
+    }
 
     /// <summary>Each node whose file is not that of the node where the resource runs, or else of the first.</summary>
     public static IEnumerable<(string Resource, string File, string Node, string Text)> Files(

@@ -10,9 +10,15 @@ public static class SlowTakeovers
     public static IReadOnlyList<TakeoverReport> Delayed(MembershipReport? ring) =>
         [.. (ring?.Takeovers ?? []).Where(static t => t is { Obstacle: not null, IsConfigured: false })];
 
-    public static string Wait(TakeoverReport t) => t.Kind == TakeoverObstacle.NoTarget
-        ? $"{t.Node} would not take over"
-        : string.Create(CultureInfo.InvariantCulture, $"{t.Node} would take over after {t.Ms / 1000.0:0.0#} s");
+    public static string Wait(TakeoverReport t)
+    {
+        if (t.Kind == TakeoverObstacle.NoTarget)
+        {
+            return $"{t.Node} would not take over";
+        }
+
+        return string.Create(CultureInfo.InvariantCulture, $"{t.Node} would take over after {t.Ms / 1000.0:0.0#} s");
+    }
 
     internal static IEnumerable<Finding> Of(ClusterOverview o) =>
         from t in Delayed(o.Facts.Membership)

@@ -90,9 +90,12 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         }
 
         string why = $"Without {owner} the others would have no quorum";
-        return _facts.AbsentVoters.FirstOrDefault() is { } absent
-            ? No($"{why}, because the vote of {absent} is missing.", _facts.BringBack(absent))
-            : No($"{why}.", $"They need a witness or another node. {_facts.AddNode()}");
+        if (_facts.AbsentVoters.FirstOrDefault() is { } absent)
+        {
+            return No($"{why}, because the vote of {absent} is missing.", _facts.BringBack(absent));
+        }
+
+        return No($"{why}.", $"They need a witness or another node. {_facts.AddNode()}");
     }
 
     /// <summary>The real start of a waiting balancer knows more than any check of its files.</summary>
@@ -134,10 +137,13 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         }
 
         var after = Placement.Of(overview.PlacementFacts, new() { Lost = owner, Passing = roles });
-        return !stuck.TrueForAll(r => after.NodesOf(r.Name).Any(node => after.ImpairmentOf(r.Name, node) is null))
-            ? null
-            : new(Health.Neutral, "It follows the primary",
-                $"A node takes over once {Finding.And(roles)} passes there.") { Forecast = Forecast.FollowsRole };
+        if (!stuck.TrueForAll(r => after.NodesOf(r.Name).Any(node => after.ImpairmentOf(r.Name, node) is null)))
+        {
+            return null;
+        }
+
+        return new(Health.Neutral, "It follows the primary",
+            $"A node takes over once {Finding.And(roles)} passes there.") { Forecast = Forecast.FollowsRole };
     }
 
     /// <summary>The operator's settings that rule a failover out, and for which the scheduler has no plain words.
@@ -152,9 +158,12 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         var others = _view.Nodes.Where(n => n.Name != owner && n.Kind == "cluster").ToList();
         if (others.Count == 0)
         {
-            return _facts.UnknownVoters.FirstOrDefault() is { } voter
-                ? No($"{RingFindings.UnknownVoter(voter)}.", _facts.BringBack(voter))
-                : No("The cluster has no other node.", _facts.AddNode());
+            if (_facts.UnknownVoters.FirstOrDefault() is { } voter)
+            {
+                return No($"{RingFindings.UnknownVoter(voter)}.", _facts.BringBack(voter));
+            }
+
+            return No("The cluster has no other node.", _facts.AddNode());
         }
 
         if (others.TrueForAll(static n => n.Absence is not null))
@@ -168,7 +177,12 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
             return No($"{owner} is in maintenance.", $"crm node ready {owner}");
         }
 
-        return new FencingForecast(overview).Obstacle(owner) is var (why, advice) ? No(why, advice) : null;
+        if (new FencingForecast(overview).Obstacle(owner) is var (why, advice))
+        {
+            return No(why, advice);
+        }
+
+        return null;
     }
 
     /// <summary>The command that removes one obstacle of resources that would not start on another node.</summary>

@@ -50,8 +50,18 @@ public sealed class Verdict
     public IReadOnlyList<Finding> Problems { get; }
 
     /// <summary>Why nothing is known of real clients; null: something is.</summary>
-    public string? Unmeasured => _o.Clients.Unmeasured is { } why && IsUnwatched
-        ? $"{why}, and no check watches the service, so Buoy cannot know whether it responds" : _o.Clients.Unmeasured;
+    public string? Unmeasured
+    {
+        get
+        {
+            if (_o.Clients.Unmeasured is { } why && IsUnwatched)
+            {
+                return $"{why}, and no check watches the service, so Buoy cannot know whether it responds";
+            }
+
+            return _o.Clients.Unmeasured;
+        }
+    }
 
     /// <summary>The first line of the status, after its first word.</summary>
     public string Headline
@@ -62,7 +72,12 @@ public sealed class Verdict
             string absent = Finding.And(_o.View.Nodes.Where(static n => !n.Online).Select(static n => n.Name));
             bool hasClients = _o.ActiveNames.Count > 0 && _o.Clients.AreServed && !_o.ActiveImpairments.Any();
             bool mayBeCutOff = absent != "" && !hasClients && (Served == false || !_o.Facts.Membership.Quorate);
-            return !HasAddresses ? "no floating IP is configured" : ServiceClaim(mayBeCutOff)
+            if (!HasAddresses)
+            {
+                return "no floating IP is configured";
+            }
+
+            return ServiceClaim(mayBeCutOff)
                 + CheckFindings.Undeclared(_o) + (mayBeCutOff ? $"; unknown here: whether they reach {absent}" : "")
                 + MainCause();
         }

@@ -27,12 +27,20 @@ public static class WitnessText
         var missing = m.Members.Where(n => w.Members.Any(r => r.Node == n.Name && !r.Reaches)).ToList();
         if (missing.Count == 0)
         {
-            return w.Members.Count == m.Members.Count ? "both nodes reach it: either may fail"
-                : "the nodes are about to ask it";
+            if (w.Members.Count == m.Members.Count)
+            {
+                return "both nodes reach it: either may fail";
+            }
+
+            return "the nodes are about to ask it";
         }
 
-        return missing.Count > 1 ? "no node reaches it: if one fails now, service stops"
-            : $"{missing[0].Name} does not reach it: if {m.Members.First(n => n != missing[0]).Name} fails now, "
-                + "service stops";
+        if (missing.Count > 1)
+        {
+            return "no node reaches it: if one fails now, service stops";
+        }
+
+        return $"{missing[0].Name} does not reach it: if {m.Members.First(n => n != missing[0]).Name} fails now, "
+            + "service stops";
     }
 }

@@ -69,15 +69,26 @@ public sealed class InstalledAgents : IAgentMetadata
 
     private string Script(string provider, string type) => Path.Combine(_root, "resource.d", provider, type);
 
-    private IEnumerable<string> Directories() => Directory.Exists(Path.Combine(_root, "resource.d"))
-        ? Directory.EnumerateDirectories(Path.Combine(_root, "resource.d")).Select(d => Path.GetFileName(d)!)
-        : [];
+    private IEnumerable<string> Directories()
+    {
+        if (!Directory.Exists(Path.Combine(_root, "resource.d")))
+        {
+            return [];
+        }
 
-    private IEnumerable<string> Scripts(string provider) => Directory.Exists(Path.Combine(_root, "resource.d",
-        provider))
-        ? Directory.EnumerateFiles(Path.Combine(_root, "resource.d", provider)).Select(f => Path.GetFileName(f)!)
-            .Where(f => !f.StartsWith('.'))
-        : [];
+        return Directory.EnumerateDirectories(Path.Combine(_root, "resource.d")).Select(d => Path.GetFileName(d)!);
+    }
+
+    private IEnumerable<string> Scripts(string provider)
+    {
+        if (!Directory.Exists(Path.Combine(_root, "resource.d", provider)))
+        {
+            return [];
+        }
+
+        return Directory.EnumerateFiles(Path.Combine(_root, "resource.d", provider)).Select(f => Path.GetFileName(f)!)
+            .Where(f => !f.StartsWith('.'));
+    }
 
     /// <summary>Runs an agent's action here and now, past the cluster.</summary>
     /// <param name="agent">CLASS:[PROVIDER:]TYPE.</param>

@@ -50,7 +50,12 @@ internal static class SystemAgents
         {
             ProcessStartInfo start = Program(parts[0], parts[1]) is { } program ? new(program, "-o metadata")
                 : new(Program(parts[0], PluginHost)!, ["-t", parts[1], "-m"]);
-            return InstalledAgents.Execute(start, TimeSpan.FromSeconds(10)) is { Status: 0 } a ? a.Output : null;
+            if (InstalledAgents.Execute(start, TimeSpan.FromSeconds(10)) is not { Status: 0 } a)
+            {
+                return null;
+            }
+
+            return a.Output;
         }
 
         return $"""
@@ -74,14 +79,28 @@ internal static class SystemAgents
     }
 
     /// <summary>Fence devices of cluster-glue: its program stonith(8) names those that it can load.</summary>
-    private static string[] Plugins() => Program("stonith", PluginHost) is { } program
-        && InstalledAgents.Execute(new ProcessStartInfo(program, "-L"), TimeSpan.FromSeconds(10)) is { Status: 0 } a
-        ? a.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries) : [];
+    private static string[] Plugins()
+    {
+        if (Program("stonith", PluginHost) is { } program
+            && InstalledAgents.Execute(
+                new ProcessStartInfo(program, "-L"), TimeSpan.FromSeconds(10)) is { Status: 0 } a)
+        {
+            return a.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        }
 
-    private static List<string> Scripts() => Directory.Exists("/etc/init.d")
-        ? [.. Directory.EnumerateFiles("/etc/init.d").Where(IsExecutable).Select(f => Path.GetFileName(f)!)
-            .Where(f => !f.StartsWith('.')).Order(StringComparer.Ordinal)]
-        : [];
+        return [];
+    }
+
+    private static List<string> Scripts()
+    {
+        if (!Directory.Exists("/etc/init.d"))
+        {
+            return [];
+        }
+
+        return [.. Directory.EnumerateFiles("/etc/init.d").Where(IsExecutable).Select(f => Path.GetFileName(f)!)
+            .Where(f => !f.StartsWith('.')).Order(StringComparer.Ordinal)];
+    }
 
     private static List<string> Units() =>
         [.. UnitDirectories.Where(Directory.Exists).SelectMany(d => Directory.EnumerateFiles(d, "*.service"))

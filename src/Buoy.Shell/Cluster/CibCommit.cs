@@ -75,10 +75,22 @@ internal static class CibCommit
     private static string Describe(CibConflict c)
     {
         string word = ConfigureSession.KeywordOf(new XElement("section", new XElement(c.Element)).Elements().Single());
-        return c.Section is "crm_config" or "rsc_defaults" or "op_defaults"
-            ? $"{(c.Section == "crm_config" ? "property" : c.Section)} {c.Option ?? c.Id}"
-            : c.Section == "fencing-topology" ? "fencing_topology"
-            : c.Option is null ? $"{word} {c.Id}" : $"{word} {c.Id}: {c.Option}";
+        if (c.Section is "crm_config" or "rsc_defaults" or "op_defaults")
+        {
+            return $"{(c.Section == "crm_config" ? "property" : c.Section)} {c.Option ?? c.Id}";
+        }
+
+        if (c.Section == "fencing-topology")
+        {
+            return "fencing_topology";
+        }
+
+        if (c.Option is null)
+        {
+            return $"{word} {c.Id}";
+        }
+
+        return $"{word} {c.Id}: {c.Option}";
     }
 
     private static string Text(CibDocument cib) => cib.Section("configuration") is { } c ? CibText.Compact(c) : "";

@@ -318,7 +318,12 @@ public sealed class CibEdits(ICibSource source, string client)
         }
         catch (FormatException)
         {
-            return CibTime.Milliseconds(duration) is { } ms ? CibTime.Add(now, ms / 1000.0) : null;
+            if (CibTime.Milliseconds(duration) is not { } ms)
+            {
+                return null;
+            }
+
+            return CibTime.Add(now, ms / 1000.0);
         }
     }
 

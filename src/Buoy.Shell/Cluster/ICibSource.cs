@@ -146,8 +146,15 @@ public sealed class ControlConnection(string? socket, TimeSpan patience = defaul
     private string? _warned;
 
     /// <summary>An error's message; for a missing daemon, also what to do about it.</summary>
-    public static string Explain(CibException e) =>
-        e.Status == ControlStatus.NotConnected ? ControlClient.Absence() ?? e.Message : e.Message;
+    public static string Explain(CibException e)
+    {
+        if (e.Status == ControlStatus.NotConnected)
+        {
+            return ControlClient.Absence() ?? e.Message;
+        }
+
+        return e.Message;
+    }
 
     /// <summary>Whether a daemon answers.</summary>
     public bool IsUp => (_client ??= ControlClient.TryConnect(socket, patience)) is not null;
@@ -169,8 +176,12 @@ public sealed class ControlConnection(string? socket, TimeSpan patience = defaul
             Console.Error.Write($"WARNING: {r.Error}\n");
         }
 
-        return r.Status == ControlStatus.Ok ? r.Output : throw new CibException(r.Status, r.Error
-            ?? $"{command} failed");
+        if (r.Status != ControlStatus.Ok)
+        {
+            throw new CibException(r.Status, r.Error ?? $"{command} failed");
+        }
+
+        return r.Output;
     }
 
     /// <summary>

@@ -79,7 +79,12 @@ public static class ResourceQueries
             }
         }
 
-        return kind == "meta" ? Pair(cib.Section("rsc_defaults")?.Elements("meta_attributes"), name) : null;
+        if (kind != "meta")
+        {
+            return null;
+        }
+
+        return Pair(cib.Section("rsc_defaults")?.Elements("meta_attributes"), name);
 
         static string? Pair(IEnumerable<XElement>? sets, string name) => sets?.Elements("nvpair")
             .FirstOrDefault(p => p.NameAttribute == name)?.ValueAttribute;
@@ -202,7 +207,11 @@ public static class ResourceQueries
     public static List<string> NodesToLeave(IStatusView view, string rsc)
     {
         var places = Places(view, rsc);
-        return places.Where(static p => p.Promoted).ToList() is [var one] ? [one.Node]
-            : [.. places.Select(static p => p.Node)];
+        if (places.Where(static p => p.Promoted).ToList() is [var one])
+        {
+            return [one.Node];
+        }
+
+        return [.. places.Select(static p => p.Node)];
     }
 }

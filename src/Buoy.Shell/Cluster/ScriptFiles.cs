@@ -27,15 +27,22 @@ public static partial class ScriptFiles
 
     /// <summary>A line, and the lines of the scripts that it names.</summary>
     public static IEnumerable<(string Text, string? Place)> Lines(
-        string line, string place, string? directory, HashSet<string> seen) => line.TrimStart().StartsWith('#') ? [] :
-    [
-        (line, place),
-        .. from path in Paths().Matches(line).Select(m => Locate(m.Value, directory)).OfType<string>()
-           where seen.Add(path)
-           from inner in Script(path, line.TrimStart().StartsWith(path, StringComparison.Ordinal)).Index()
-           from found in Lines(inner.Item, $"{path}:{inner.Index + 1}", directory, seen)
-           select found,
-    ];
+        string line, string place, string? directory, HashSet<string> seen)
+    {
+        if (line.TrimStart().StartsWith('#'))
+        {
+            return [];
+        }
+
+        return [
+                (line, place),
+                .. from path in Paths().Matches(line).Select(m => Locate(m.Value, directory)).OfType<string>()
+                   where seen.Add(path)
+                   from inner in Script(path, line.TrimStart().StartsWith(path, StringComparison.Ordinal)).Index()
+                   from found in Lines(inner.Item, $"{path}:{inner.Index + 1}", directory, seen)
+                   select found,
+            ];
+    }
 
     /// <param name="directory">Where a copy from another machine may lie. Null: nowhere.</param>
     public static string? Locate(string path, string? directory) => Array.Find<string>(

@@ -23,8 +23,15 @@ internal sealed class ServedFiles(List<FileResponse> staged)
     public string? Intact => staged.Find(IsServing)?.Node;
 
     /// <summary>Beside an earlier release, or while nothing is started, any files count that show no edit.</summary>
-    private bool IsServing(FileResponse r) => r.Use is { } use && _serving.Count > 0 ? _serving.Contains(use.Disk)
-        : r.Unloaded is null && (r.Use?.Edited is null || staged.Exists(static other => other.Use is null));
+    private bool IsServing(FileResponse r)
+    {
+        if (r.Use is { } use && _serving.Count > 0)
+        {
+            return _serving.Contains(use.Disk);
+        }
+
+        return r.Unloaded is null && (r.Use?.Edited is null || staged.Exists(static other => other.Use is null));
+    }
 
     private bool HasServed(FileResponse r) =>
         IsServing(r) || staged.Exists(other => r.Use is { } use && other.Use?.Served.Contains(use.Disk) == true);

@@ -72,18 +72,30 @@ public sealed class SharedFiles(ControlConnection daemon, TextWriter output)
         return (what with { Resource = packed.Resource, Version = packed.Version }, packed);
     }
 
-    internal List<string> Offline(FileRequest what, List<FileResponse> responses) => what.Nodes is not null ? []
-        : [.. daemon.Membership().Members.Select(static m => m.Name).Except(responses.Select(static r => r.Node))];
+    internal List<string> Offline(FileRequest what, List<FileResponse> responses)
+    {
+        if (what.Nodes is not null)
+        {
+            return [];
+        }
+
+        return [.. daemon.Membership().Members.Select(static m => m.Name).Except(responses.Select(static r => r.Node))];
+    }
 
     internal List<FileResponse> Call(string command, FileRequest request) => JsonSerializer.Deserialize(
         daemon.Call(command, JsonSerializer.Serialize(request, FileJson.Default.FileRequest)),
         FileJson.Default.ListFileResponse) ?? [];
 
-    internal static List<FileResponse> Require(List<FileResponse> responses, string outcome = "") =>
-        responses.FindAll(static r => r.Error is not null) is [_, ..] failed
-            ? throw new CibException(ControlStatus.Error,
-                (string.Concat(failed.Select(static r => $"{r.Node}: {r.Error}\n")) + outcome).TrimEnd())
-            : responses;
+    internal static List<FileResponse> Require(List<FileResponse> responses, string outcome = "")
+    {
+        if (responses.FindAll(static r => r.Error is not null) is [_, ..] failed)
+        {
+            throw new CibException(ControlStatus.Error,
+                (string.Concat(failed.Select(static r => $"{r.Node}: {r.Error}\n")) + outcome).TrimEnd());
+        }
+
+        return responses;
+    }
 
     internal static string Names(List<FileResponse> responses) =>
         string.Join(" and ", responses.Select(static r => r.Node));

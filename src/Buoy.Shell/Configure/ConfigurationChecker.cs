@@ -124,7 +124,12 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
     private IEnumerable<string> Values(XElement r, string name)
     {
         List<string> own = Of(r);
-        return own.Count > 0 || TemplateOf(r) is not { } template ? own : Of(template);
+        if (own.Count > 0 || TemplateOf(r) is not { } template)
+        {
+            return own;
+        }
+
+        return Of(template);
 
         List<string> Of(XElement e) => [.. e.Elements("instance_attributes").Elements("nvpair")
             .Where(p => p.NameAttribute == name).Select(p => p.ValueAttribute)

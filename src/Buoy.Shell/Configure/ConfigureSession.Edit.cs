@@ -85,8 +85,15 @@ public sealed partial class ConfigureSession
         }
     }
 
-    private static string SectionName(string element) =>
-        element is "primitive" or "template" or "group" or "clone" or "master" or "bundle" ? "resources" : "";
+    private static string SectionName(string element)
+    {
+        if (element is "primitive" or "template" or "group" or "clone" or "master" or "bundle")
+        {
+            return "resources";
+        }
+
+        return "";
+    }
 
     /// <summary>Takes a resource out of all that names it; what then says nothing any more goes too.</summary>
     private void RemoveHanging(string id)
@@ -529,7 +536,11 @@ public sealed partial class ConfigureSession
         static IEnumerable<string> Primitives(CibDocument cib) =>
             (cib.Section("resources")?.Descendants("primitive") ?? []).Select(IdOf);
         List<string> gone = [.. Primitives(_base).Except(Primitives(_cib)).Except(_deletedByForce)];
-        gone = gone.Count == 0 ? gone : [.. gone.Intersect(Running(onlyManaged: true))];
+        if (gone.Count != 0)
+        {
+            gone = [.. gone.Intersect(Running(onlyManaged: true))];
+        }
+
         gone.ForEach(id => _messages.Error($"resource {id} is running, can't delete it"));
         return gone.Count == 0;
     }
@@ -573,7 +584,12 @@ public sealed partial class ConfigureSession
                 return true;
             }
 
-            return section == "crm_config" ? Merge(SectionOf(section), e) : Put(e, KeywordOf(e), update: false);
+            if (section == "crm_config")
+            {
+                return Merge(SectionOf(section), e);
+            }
+
+            return Put(e, KeywordOf(e), update: false);
         }
         catch (CibException)
         {

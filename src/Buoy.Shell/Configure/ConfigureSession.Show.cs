@@ -229,7 +229,12 @@ public sealed partial class ConfigureSession
         try
         {
             List<string> words = CrmTokenizer.Split(line);
-            return words[0] == "monitor" ? Monitor(words) : Define(words, number, update: true);
+            if (words[0] == "monitor")
+            {
+                return Monitor(words);
+            }
+
+            return Define(words, number, update: true);
         }
         catch (CrmSyntaxException x)
         {
@@ -246,8 +251,12 @@ public sealed partial class ConfigureSession
         try
         {
             XElement root = CibXml.Parse(text);
-            return root.Name == "configuration" ? root : root.Element("configuration")
-                ?? throw new CibException(78, "the XML has no <configuration>");
+            if (root.Name == "configuration")
+            {
+                return root;
+            }
+
+            return root.Element("configuration") ?? throw new CibException(78, "the XML has no <configuration>");
         }
         catch (Exception e) when (e is System.Xml.XmlException or CibException)
         {

@@ -23,7 +23,9 @@ public sealed partial class ConfigureSession
     /// <summary>Reads the CIB. Throws <see cref="CibException"/> where there is none.</summary>
     public ConfigureSession(ICibSource source, ShellServices services, Messages messages)
     {
-        (_source, _services, _messages) = (source, services, messages);
+        _source = source;
+        _services = services;
+        _messages = messages;
         _base = source.Query();
         _cib = _base.Clone();
     }
@@ -459,12 +461,29 @@ public sealed partial class ConfigureSession
     internal XElement? Resource(string id) => Ids.Resource(id);
 
     /// <summary>The working copy's elements by id.</summary>
-    private IdIndex Ids => _ids?.Root == _cib.Section("configuration") ? _ids!
-        : _ids = new IdIndex(_cib.Section("configuration")!, changes: true);
+    private IdIndex Ids
+    {
+        get
+        {
+            if (_ids?.Root == _cib.Section("configuration"))
+            {
+                return _ids!;
+            }
+
+            return _ids = new IdIndex(_cib.Section("configuration")!, changes: true);
+        }
+    }
 
     /// <summary>An object that is no node, by its id.</summary>
-    private XElement? Named(string id) => id == "fencing_topology" ? _cib.Section("fencing-topology")
-        : Ids[id].Where(IsObject).MinBy(Rank);
+    private XElement? Named(string id)
+    {
+        if (id == "fencing_topology")
+        {
+            return _cib.Section("fencing-topology");
+        }
+
+        return Ids[id].Where(IsObject).MinBy(Rank);
+    }
 
     private static bool IsObject(XElement e) => e.Name.LocalName is "primitive" or "template" or "group" or "clone"
         or "master" or "bundle"
@@ -528,7 +547,15 @@ public sealed partial class ConfigureSession
     private IEnumerable<string> ChangedSections() => CibDocument.Sections.Where(s =>
         Text(_base.Section(s)) != Text(_cib.Section(s)));
 
-    private static string Text(XElement? e) => e is null || !e.HasElements ? "" : CibText.Compact(e);
+    private static string Text(XElement? e)
+    {
+        if (e is null || !e.HasElements)
+        {
+            return "";
+        }
+
+        return CibText.Compact(e);
+    }
 
     /// <summary>The state at this moment, not that of the time when the configuration was read.</summary>
     private IStatusView StatusNow() => _services.Status(_source.Query(), _services.Now());

@@ -72,8 +72,15 @@ internal static partial class HelpTexts
     private sealed record Entry(string Usage, string Text, IReadOnlyList<string> Examples);
 
     /// <summary>The first sentence about a command; empty where there is none.</summary>
-    public static string Line(string level, string command) =>
-        Find(level, command) is { } e ? e.Text.Split(". ")[0].Split('\n')[0].TrimEnd('.', ';') : "";
+    public static string Line(string level, string command)
+    {
+        if (Find(level, command) is not { } e)
+        {
+            return "";
+        }
+
+        return e.Text.Split(". ")[0].Split('\n')[0].TrimEnd('.', ';');
+    }
 
     /// <summary>help [COMMAND]</summary>
     public static bool Show(TextWriter output, Messages messages, Level level, List<string> words)
@@ -182,7 +189,9 @@ internal static partial class HelpTexts
                     entries[usage.Split(' ')[0]] = new Entry(usage, string.Join('\n', text), examples);
                 }
 
-                (usage, text, examples) = (line, [], []);
+                usage = line;
+                text = [];
+                examples = [];
             }
         }
 

@@ -257,7 +257,8 @@ public sealed partial class CrmParser
                 }
 
                 _words.Take();
-                (bracket, open) = (null, []);
+                bracket = null;
+                open = [];
             }
             else if (_words.TryPair(out string name, out string value))
             {
@@ -268,7 +269,11 @@ public sealed partial class CrmParser
                     throw _words.Error(known ? $"Not a boolean: {value}" : "Unknown attribute");
                 }
 
-                open = open.Count == 0 ? [Set(sets)] : open;
+                if (open.Count == 0)
+                {
+                    open = [Set(sets)];
+                }
+
                 open.ForEach(s => s.SetAttributeValue(name, CibBoolean.IsTrue(value) ? null : "false"));
             }
             else
@@ -328,7 +333,8 @@ public sealed partial class CrmParser
             return (word, null);
         }
 
-        (string rsc, string role) = (word[..colon], word[(colon + 1)..]);
+        string rsc = word[..colon];
+        string role = word[(colon + 1)..];
         string? known = roleName == "action"
             ? role is "start" or "stop" or "promote" or "demote" ? role : null
             : Roles.FirstOrDefault(r => r.Equals(role, StringComparison.OrdinalIgnoreCase));

@@ -262,7 +262,12 @@ public sealed partial class CrmParser
         {
         }
 
-        return _words.AtEnd ? e : throw _words.Error("Expected to");
+        if (!_words.AtEnd)
+        {
+            throw _words.Error("Expected to");
+        }
+
+        return e;
     }
 
     /// <summary>to [{] RECIPIENT [attributes …] [meta …] [}]</summary>
@@ -282,7 +287,12 @@ public sealed partial class CrmParser
         {
         }
 
-        return !braces || _words.Try("}") ? true : throw _words.Error("Expected }");
+        if (!braces || _words.Try("}"))
+        {
+            return true;
+        }
+
+        throw _words.Error("Expected }");
     }
 
     /// <summary>select [nodes | fencing | resources | attributes '{' NAME … '}' ]</summary>

@@ -124,7 +124,15 @@ public sealed partial class CrmParser
         return e;
     }
 
-    private string Value() => _words.AtEnd ? throw _words.Error("Unexpected end of line") : _words.Take();
+    private string Value()
+    {
+        if (_words.AtEnd)
+        {
+            throw _words.Error("Unexpected end of line");
+        }
+
+        return _words.Take();
+    }
 
     private static bool IsOperator(string word) =>
         word.ToLowerInvariant() is "lt" or "gt" or "lte" or "gte" or "eq" or "ne";
@@ -187,6 +195,11 @@ public sealed partial class CrmParser
             fields[name] = value;
         }
 
-        return fields.Count >= min ? fields : throw _words.Error(expected);
+        if (fields.Count < min)
+        {
+            throw _words.Error(expected);
+        }
+
+        return fields;
     }
 }

@@ -453,10 +453,20 @@ public static class CrmPrinter
         return string.Join(' ', words);
     }
 
-    private static string Pair(XElement p) => Get(p, "id-ref") is { } reference
-        ? $"@{reference}{(Get(p, "name") is { } name ? ":" + name : "")}"
-        : Get(p, "value") is { } v ? $"{Get(p, "name")}={CrmTokenizer.Quote(v)}"
-        : Get(p, "name") ?? "";
+    private static string Pair(XElement p)
+    {
+        if (Get(p, "id-ref") is { } reference)
+        {
+            return $"@{reference}{(Get(p, "name") is { } name ? ":" + name : "")}";
+        }
+
+        if (Get(p, "value") is { } v)
+        {
+            return $"{Get(p, "name")}={CrmTokenizer.Quote(v)}";
+        }
+
+        return Get(p, "name") ?? "";
+    }
 
     private static string Rule(XElement rule)
     {
@@ -536,8 +546,15 @@ public static class CrmPrinter
         }
     }
 
-    private static string ScoreOf(XElement e) => Get(e, "score") is { } s ? ShortScore(s) : Get(e, "score-attribute")
-        ?? "";
+    private static string ScoreOf(XElement e)
+    {
+        if (Get(e, "score") is { } s)
+        {
+            return ShortScore(s);
+        }
+
+        return Get(e, "score-attribute") ?? "";
+    }
 
     private static string ShortScore(string score) => score switch
     {
@@ -589,9 +606,15 @@ public static class CrmPrinter
             && Children(a).Zip(Children(b)).All(p => Same(p.First, p.Second, top: false))
             && Children(a).Count() == Children(b).Count();
 
-        static IEnumerable<XElement> Children(XElement e) => e.Name.LocalName is "group" or "clone" or "master"
-            or "bundle" ? e.Elements().Where(c => !IsResource(c)).Concat(e.Elements().Where(IsResource))
-            : e.Elements();
+        static IEnumerable<XElement> Children(XElement e)
+        {
+            if (e.Name.LocalName is "group" or "clone" or "master" or "bundle")
+            {
+                return e.Elements().Where(c => !IsResource(c)).Concat(e.Elements().Where(IsResource));
+            }
+
+            return e.Elements();
+        }
     }
 
     private static string Signature(XElement e, bool ids) => string.Join('\0', e.Attributes()

@@ -100,10 +100,15 @@ public static class CrmTokenizer
     }
 
     /// <summary>A value as crmsh prints it: quoted unless it is made of letters, digits, '.', '-' and '_'.</summary>
-    public static string Quote(string value) =>
-        value.Length > 0 && value.All(c => char.IsLetterOrDigit(c) || c is '.' or '-' or '_')
-            ? value
-            : QuoteAlways(value);
+    public static string Quote(string value)
+    {
+        if (value.Length > 0 && value.All(c => char.IsLetterOrDigit(c) || c is '.' or '-' or '_'))
+        {
+            return value;
+        }
+
+        return QuoteAlways(value);
+    }
 
     /// <summary>A value in double quotes, quotes in it escaped.</summary>
     public static string QuoteAlways(string value) => "\"" + value.Replace("\"", "\\\"") + "\"";

@@ -79,6 +79,13 @@ public sealed record IsoDuration(int Years, int Months, int Days, long Seconds)
 
     private static string FormatUnit(long n, string unit) => $"{n} {unit}{(n == 1 ? "" : "s")}";
 
-    private static string Part(int n, string unit, int width) =>
-        n == 0 ? "" : $"{n.ToString(CultureInfo.InvariantCulture).PadLeft(width)} {unit}{(n == 1 ? "" : "s")} ";
+    private static string Part(int n, string unit, int width)
+    {
+        if (n == 0)
+        {
+            return "";
+        }
+
+        return $"{n.ToString(CultureInfo.InvariantCulture).PadLeft(width)} {unit}{(n == 1 ? "" : "s")} ";
+    }
 }

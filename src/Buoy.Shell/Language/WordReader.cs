@@ -34,8 +34,15 @@ internal sealed class WordReader(IReadOnlyList<string> given, string kind)
 
     /// <summary>Takes the current word, which must be a name and not NAME=VALUE.</summary>
     /// <param name="what">What was expected, for the error.</param>
-    public string TakeName(string what = "identifier") =>
-        Current is { } c && !c.Contains('=') ? Take() : throw Error("Expected " + what);
+    public string TakeName(string what = "identifier")
+    {
+        if (Current is { } c && !c.Contains('='))
+        {
+            return Take();
+        }
+
+        throw Error("Expected " + what);
+    }
 
     /// <summary>Takes the word when it is this one, whatever its case.</summary>
     public bool Try(string word)

@@ -41,7 +41,12 @@ internal sealed class CibStatusLevel(Crm crm) : Level(crm)
         switch (command)
         {
             case "load":
-                return a.Count == 1 ? Load(a[0]) : Usage(command, "file|shadow:cib|live", a.Count);
+                if (a.Count == 1)
+                {
+                    return Load(a[0]);
+                }
+
+                return Usage(command, "file|shadow:cib|live", a.Count);
             case "save":
                 return Save(a.Count > 0 ? a[0] : Now.Origin);
             case "origin":
@@ -52,14 +57,26 @@ internal sealed class CibStatusLevel(Crm crm) : Level(crm)
                     : CibText.Format(Now.Cib.Section("status")!));
                 return true;
             case "node":
-                return a.Count == 2 ? Change(command, a, new StatusEdits(Now.Cib).Node(a[0], a[1]))
-                    : Usage(command, "node online|offline|unclean", a.Count);
+                if (a.Count == 2)
+                {
+                    return Change(command, a, new StatusEdits(Now.Cib).Node(a[0], a[1]));
+                }
+
+                return Usage(command, "node online|offline|unclean", a.Count);
             case "ticket":
-                return a.Count == 2 ? Change(command, a, new StatusEdits(Now.Cib).Ticket(a[0], a[1]))
-                    : Usage(command, "ticket grant|revoke|activate|standby", a.Count);
+                if (a.Count == 2)
+                {
+                    return Change(command, a, new StatusEdits(Now.Cib).Ticket(a[0], a[1]));
+                }
+
+                return Usage(command, "ticket grant|revoke|activate|standby", a.Count);
             case "op":
-                return a.Count >= 3 ? Change(command, a, new StatusEdits(Now.Cib).Operation(a[0], a[1], a.Skip(2)))
-                    : Usage(command, "operation rsc exit_code", a.Count);
+                if (a.Count >= 3)
+                {
+                    return Change(command, a, new StatusEdits(Now.Cib).Operation(a[0], a[1], a.Skip(2)));
+                }
+
+                return Usage(command, "operation rsc exit_code", a.Count);
             case "quorum":
                 if (a is not [("true" or "yes" or "on" or "1" or "false" or "no" or "off" or "0") and var has])
                 {
@@ -143,6 +160,18 @@ internal sealed class CibStatusLevel(Crm crm) : Level(crm)
         return true;
     }
 
-    private string? PathOf(string name) => name == "live" ? null
-        : name.StartsWith("shadow:", StringComparison.Ordinal) ? Crm.Services.ShadowFile(name[7..]) : name;
+    private string? PathOf(string name)
+    {
+        if (name == "live")
+        {
+            return null;
+        }
+
+        if (name.StartsWith("shadow:", StringComparison.Ordinal))
+        {
+            return Crm.Services.ShadowFile(name[7..]);
+        }
+
+        return name;
+    }
 }

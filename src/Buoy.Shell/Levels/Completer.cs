@@ -115,11 +115,36 @@ internal sealed class Completer(Crm crm)
         switch (command)
         {
             case "primitive" or "rsc_template":
-                return rest.Count == 0 ? [] : rest.Count == 1 ? Agents(word) : Parts(rest, word);
+                if (rest.Count == 0)
+                {
+                    return [];
+                }
+
+                if (rest.Count == 1)
+                {
+                    return Agents(word);
+                }
+
+                return Parts(rest, word);
             case "group":
-                return rest.Count == 0 ? [] : Resources("primitive").Concat(Names(["meta", "params"]));
+                if (rest.Count == 0)
+                {
+                    return [];
+                }
+
+                return Resources("primitive").Concat(Names(["meta", "params"]));
             case "clone" or "ms":
-                return rest.Count == 1 ? Resources("primitive", "group") : rest.Count > 1 ? Parts(rest, word) : [];
+                if (rest.Count == 1)
+                {
+                    return Resources("primitive", "group");
+                }
+
+                if (rest.Count > 1)
+                {
+                    return Parts(rest, word);
+                }
+
+                return [];
             case "location":
                 return rest.Count switch
                 {
@@ -129,10 +154,29 @@ internal sealed class Completer(Crm crm)
                     _ => [],
                 };
             case "colocation":
-                return rest.Count == 1 ? Names(["inf:", "-inf:", "100:"]) : rest.Count > 1 ? Resources() : [];
+                if (rest.Count == 1)
+                {
+                    return Names(["inf:", "-inf:", "100:"]);
+                }
+
+                if (rest.Count > 1)
+                {
+                    return Resources();
+                }
+
+                return [];
             case "order":
-                return rest.Count == 1 ? Names(["Mandatory:", "Optional:", "Serialize:"]) : rest.Count > 1
-                    ? Resources() : [];
+                if (rest.Count == 1)
+                {
+                    return Names(["Mandatory:", "Optional:", "Serialize:"]);
+                }
+
+                if (rest.Count > 1)
+                {
+                    return Resources();
+                }
+
+                return [];
             case "property" or "get_property":
                 return Property(word);
             case "rsc_defaults":
@@ -171,8 +215,12 @@ internal sealed class Completer(Crm crm)
     private static IEnumerable<Candidate> Meta(string word)
     {
         int equals = word.IndexOf('=');
-        return equals < 0 ? MetaValues.Keys.Select(m => new Candidate(m + "=", Open: true))
-            : Values(word[..(equals + 1)], MetaValues.GetValueOrDefault(word[..equals]) ?? []);
+        if (equals < 0)
+        {
+            return MetaValues.Keys.Select(m => new Candidate(m + "=", Open: true));
+        }
+
+        return Values(word[..(equals + 1)], MetaValues.GetValueOrDefault(word[..equals]) ?? []);
     }
 
     /// <summary>Agents by their short names, or in full after a class.</summary>
@@ -193,7 +241,12 @@ internal sealed class Completer(Crm crm)
     private AgentDescription? AgentOf(string rsc)
     {
         XElement? e = Cluster.CibEdits.Resource(Cib, rsc);
-        return e is null ? null : AgentDescription.Parse(crm.Services.Agents.MetaData(string.Join(':',
+        if (e is null)
+        {
+            return null;
+        }
+
+        return AgentDescription.Parse(crm.Services.Agents.MetaData(string.Join(':',
             new[] { "class", "provider", "type" }.Select(a => (string?)e.Attribute(a)).OfType<string>())));
     }
 

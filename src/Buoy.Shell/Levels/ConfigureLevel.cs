@@ -84,15 +84,23 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
             case "delete":
                 return Session.Delete(a);
             case "rename":
-                return a.Count == 2 ? Session.Rename(a[0], a[1]) : Arguments("rename", "old_id new_id",
-                    "takes exactly 2 arguments", a.Count);
+                if (a.Count == 2)
+                {
+                    return Session.Rename(a[0], a[1]);
+                }
+
+                return Arguments("rename", "old_id new_id", "takes exactly 2 arguments", a.Count);
             case "modgroup":
                 return Session.ModGroup(a);
             case "monitor":
                 return Session.Monitor(["monitor", .. a]);
             case "set":
-                return a.Count == 2 ? Session.Set(a[0], a[1]) : Arguments("set", "path value",
-                    "takes exactly 2 arguments", a.Count);
+                if (a.Count == 2)
+                {
+                    return Session.Set(a[0], a[1]);
+                }
+
+                return Arguments("set", "path value", "takes exactly 2 arguments", a.Count);
             case "erase":
                 if (a.Count > 0 && a[0] != "nodes")
                 {
@@ -135,8 +143,12 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
             case "ptest":
                 return CibStatusLevel.Simulate(Crm, Session.WithStatus(), "-S", a);
             case "filter":
-                return a.Count == 0 ? Arguments("filter", "filterprog [args ...]", "takes at least 1 arguments", 0)
-                    : Session.Filter(a[0], [.. a.Skip(1)]);
+                if (a.Count == 0)
+                {
+                    return Arguments("filter", "filterprog [args ...]", "takes at least 1 arguments", 0);
+                }
+
+                return Session.Filter(a[0], [.. a.Skip(1)]);
             case "upgrade":
                 return Session.Upgrade(Crm.Force || a is ["force"]);
             case "graph":
@@ -144,10 +156,19 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
             case "rsctest":
                 return Tester.Test(a);
             case "validate-all" or "validate_all":
-                return a.Count == 1 ? Tester.ValidateAll(a[0]) : Arguments("validate-all", "rsc",
-                    "takes exactly 1 arguments", a.Count);
+                if (a.Count == 1)
+                {
+                    return Tester.ValidateAll(a[0]);
+                }
+
+                return Arguments("validate-all", "rsc", "takes exactly 1 arguments", a.Count);
             default:
-                return CrmParser.Commands.Contains(command) ? Session.Define([command, .. a]) : NotSupported(command);
+                if (CrmParser.Commands.Contains(command))
+                {
+                    return Session.Define([command, .. a]);
+                }
+
+                return NotSupported(command);
         }
     }
 

@@ -88,7 +88,10 @@ internal abstract class Level(Crm crm)
         int at = 0;
         foreach (char c in word)
         {
-            at += at < letters.Length && letters[at] == c ? 1 : 0;
+            if (at < letters.Length && letters[at] == c)
+            {
+                at++;
+            }
         }
 
         return at == letters.Length;

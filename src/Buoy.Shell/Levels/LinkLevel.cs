@@ -32,7 +32,12 @@ internal sealed class LinkLevel(Crm crm) : Level(crm)
 
         if (command == "show")
         {
-            return a.Count == 0 ? Show(text, links) : Refuse(command, $"expected no arguments, found '{a[0]}'");
+            if (a.Count == 0)
+            {
+                return Show(text, links);
+            }
+
+            return Refuse(command, $"expected no arguments, found '{a[0]}'");
         }
 
         int link = 0;
@@ -110,8 +115,12 @@ internal sealed class LinkLevel(Crm crm) : Level(crm)
         }
 
         text.Set(node, Address(link), address);
-        return text.Nodes.SelectMany(n => n.Values).Count(v => v.Key != "name" && v.Value == address) > 1
-            ? $"{address} is in use already" : null;
+        if (text.Nodes.SelectMany(n => n.Values).Count(v => v.Key != "name" && v.Value == address) > 1)
+        {
+            return $"{address} is in use already";
+        }
+
+        return null;
     }
 
     private static string? SetOption(CorosyncText text, int link, string word)

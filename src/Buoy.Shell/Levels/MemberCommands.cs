@@ -110,7 +110,12 @@ internal sealed class MemberCommands(Crm crm)
         }
 
         string?[] words = [host.Split('@')[^1], o.Value("code"), crm.Force ? "--force" : null];
-        return crm.Services.SetUp("join", [.. words.OfType<string>()]) == 0 ? null : "this node has not joined";
+        if (crm.Services.SetUp("join", [.. words.OfType<string>()]) == 0)
+        {
+            return null;
+        }
+
+        return "this node has not joined";
     }
 
     private string? Remove(GivenOptions o)

@@ -198,7 +198,8 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
             return Usage(command, "node cmd attr [value]", a.Count);
         }
 
-        (string node, string name) = (a[0], a[2]);
+        string node = a[0];
+        string name = a[2];
         string scope = transient ? "status" : "nodes";
         CibDocument cib = Crm.Source.Query();
         if (cib.Nodes().All(n => n.Uname != node))

@@ -9,7 +9,11 @@ internal static class OperationTraces
     /// <param name="name">Null: all operations.</param>
     public static void Set(XElement primitive, string? name, bool isOn)
     {
-        name = name == "probe" ? "monitor" : name;
+        if (name == "probe")
+        {
+            name = "monitor";
+        }
+
         IEnumerable<XElement> Named(string? wanted) => primitive.Elements("operations").Elements("op")
             .Where(op => wanted is null || op.NameAttribute == wanted);
         Named(name).Elements("instance_attributes").Elements("nvpair")

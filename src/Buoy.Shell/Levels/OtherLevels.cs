@@ -237,9 +237,19 @@ internal sealed class RaLevel(Crm crm) : Level(crm)
                 Crm.Columns(agents.List(a[0], a.Count > 1 ? a[1] : null));
                 return true;
             case "validate":
-                return a.Count == 0 ? Usage(command, "agent [name=value ...]", 0) : Validate(agents, a);
+                if (a.Count == 0)
+                {
+                    return Usage(command, "agent [name=value ...]", 0);
+                }
+
+                return Validate(agents, a);
             case "info":
-                return a.Count == 0 ? Usage(command, "[class:[provider:]]type", 0) : Info(agents, a[0]);
+                if (a.Count == 0)
+                {
+                    return Usage(command, "[class:[provider:]]type", 0);
+                }
+
+                return Info(agents, a[0]);
             default:
                 return NotSupported(command);
         }

@@ -36,23 +36,46 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
             case "status":
                 return Status(a);
             case "start" or "stop":
-                return a.Count == 0 ? Usage(command, "rsc [rsc ...]", 0) : Each(a, r => Role(r, command == "start"
-                    ? "Started" : "Stopped"));
+                if (a.Count == 0)
+                {
+                    return Usage(command, "rsc [rsc ...]", 0);
+                }
+
+                return Each(a, r => Role(r, command == "start" ? "Started" : "Stopped"));
             case "reload":
                 return a.Count == 0 ? Usage(command, "rsc [rsc ...]", 0) : Each(a, Reload);
             case "restart":
                 return a.Count == 0 ? Usage(command, "rsc [rsc ...]", 0) : Restart(a);
             case "manage" or "unmanage":
-                return a.Count == 0 ? Usage(command, "rsc", 0) : Each(a, r => Attribute(r, "is-managed",
-                    command == "manage" ? "true" : "false"));
+                if (a.Count == 0)
+                {
+                    return Usage(command, "rsc", 0);
+                }
+
+                return Each(a, r => Attribute(r, "is-managed", command == "manage" ? "true" : "false"));
             case "maintenance":
-                return a.Count == 0 ? Usage(command, "rsc [on_off]", 0) : Each([a[0]], r => Attribute(r, "maintenance",
+                if (a.Count == 0)
+                {
+                    return Usage(command, "rsc [on_off]", 0);
+                }
+
+                return Each([a[0]], r => Attribute(r, "maintenance",
                     a.Count > 1
                     ? (CibBoolean.IsFalse(a[1]) ? "false" : "true") : "true"));
             case "promote" or "demote":
-                return a.Count == 0 ? Usage(command, "rsc", 0) : Each([a[0]], r => PromoteOrDemote(r, command));
+                if (a.Count == 0)
+                {
+                    return Usage(command, "rsc", 0);
+                }
+
+                return Each([a[0]], r => PromoteOrDemote(r, command));
             case "move" or "ban":
-                return a.Count == 0 ? Usage(command, "rsc [node] [lifetime] [force]", 0) : Move(command, a);
+                if (a.Count == 0)
+                {
+                    return Usage(command, "rsc [node] [lifetime] [force]", 0);
+                }
+
+                return Move(command, a);
             case "clear":
                 return a.Count == 0 ? Usage(command, "rsc [node]", 0) : Clear(a);
             case "cleanup" or "refresh":
@@ -68,12 +91,20 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
             case "constraints":
                 return a.Count == 0 ? Usage(command, "rsc", 0) : Each([a[0]], Constraints);
             case "trace" or "untrace":
-                return a.Count == 0 ? Usage(command, "rsc [op] [interval]", 0) : Trace(command, a);
+                if (a.Count == 0)
+                {
+                    return Usage(command, "rsc [op] [interval]", 0);
+                }
+
+                return Trace(command, a);
             case "scores":
-                return Crm.Services.Simulate is { } simulate
-                    ? simulate(Crm.Source.IsLive ? ["-sUL"] : ["-sU", "-x", Crm.Services.CibFile!], Crm.Input,
-                        Crm.Output, Crm.Messages.ErrorOutput) == 0
-                    : NotSupported(command);
+                if (Crm.Services.Simulate is { } simulate)
+                {
+                    return simulate(Crm.Source.IsLive ? ["-sUL"] : ["-sU", "-x", Crm.Services.CibFile!], Crm.Input,
+                        Crm.Output, Crm.Messages.ErrorOutput) == 0;
+                }
+
+                return NotSupported(command);
             default:
                 return NotSupported(command);
         }

@@ -96,11 +96,20 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
         }
     }
 
-    private static string? TooSlow(CibDocument cib, List<string> file) =>
-        Seconds(Value(file, Timeout) ?? DefaultSeconds) is not { } own
-            ? $"{Timeout} is '{Value(file, Timeout)}', expected seconds"
-            : CibTime.Milliseconds(cib.Property(Wait)) is > 0 and var ms && ms <= own * 1000L
-                ? $"a watchdog of {own} s keeps this node from starting: set {Wait} above that first" : null;
+    private static string? TooSlow(CibDocument cib, List<string> file)
+    {
+        if (Seconds(Value(file, Timeout) ?? DefaultSeconds) is not { } own)
+        {
+            return $"{Timeout} is '{Value(file, Timeout)}', expected seconds";
+        }
+
+        if (CibTime.Milliseconds(cib.Property(Wait)) is > 0 and var ms && ms <= own * 1000L)
+        {
+            return $"a watchdog of {own} s keeps this node from starting: set {Wait} above that first";
+        }
+
+        return null;
+    }
 
     private bool Status()
     {
@@ -150,7 +159,12 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
             }
         }
 
-        return TooSlow(Crm.Source.Query(), file) is { } slow ? Refuse("configure", slow) : Write(file);
+        if (TooSlow(Crm.Source.Query(), file) is { } slow)
+        {
+            return Refuse("configure", slow);
+        }
+
+        return Write(file);
     }
 
     private bool Purge()
@@ -168,7 +182,15 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
         return file.RemoveAll(l => Sets(l, Device)) == 0 || Write(file);
     }
 
-    private List<string> Read() => File.Exists(Path) ? [.. SettingsFile.Read(Path).TrimEnd('\n').Split('\n')] : [];
+    private List<string> Read()
+    {
+        if (!File.Exists(Path))
+        {
+            return [];
+        }
+
+        return [.. SettingsFile.Read(Path).TrimEnd('\n').Split('\n')];
+    }
 
     private bool Write(List<string> file)
     {
@@ -177,13 +199,27 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
         return true;
     }
 
-    private static int? Seconds(string text) =>
-        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int n) && n > 0 ? n : null;
+    private static int? Seconds(string text)
+    {
+        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int n) && n > 0)
+        {
+            return n;
+        }
+
+        return null;
+    }
 
     private static bool Sets(string line, string name) => line.Split('=') is [var key, _, ..] && key.Trim() == name;
 
-    private static string? Value(List<string> file, string name) =>
-        file.FindLast(l => Sets(l, name))?.Split('=', 2)[1].Trim().Trim('"', '\'') is { Length: > 0 } v ? v : null;
+    private static string? Value(List<string> file, string name)
+    {
+        if (file.FindLast(l => Sets(l, name))?.Split('=', 2)[1].Trim().Trim('"', '\'') is not { Length: > 0 } v)
+        {
+            return null;
+        }
+
+        return v;
+    }
 
     private static void Set(List<string> file, string name, string value)
     {

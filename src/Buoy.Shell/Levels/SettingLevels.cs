@@ -79,7 +79,12 @@ internal sealed class OptionsLevel(Crm crm) : Level(crm)
 
                 return true;
             case "set":
-                return a.Count == 2 ? Set(a[0].Split('.')[^1], a[1]) : Usage(command, "option value", a.Count);
+                if (a.Count == 2)
+                {
+                    return Set(a[0].Split('.')[^1], a[1]);
+                }
+
+                return Usage(command, "option value", a.Count);
             case "wait" or "editor" or "output":
                 return a.Count == 1 ? Set(command, a[0]) : Usage(command, "value", a.Count);
             case "reset":
@@ -169,11 +174,21 @@ internal sealed class CibLevel(Crm crm) : Level(crm)
                 return a.Count == 0 ? Usage(command, "name", 0) : Change(command, a);
             case "commit":
                 string? name = a.Count > 0 ? a[0] : Crm.Copy;
-                return name is null ? Usage(command, "name", 0) : Shadow(null, "-C", name, "--force");
+                if (name is null)
+                {
+                    return Usage(command, "name", 0);
+                }
+
+                return Shadow(null, "-C", name, "--force");
             case "diff":
                 return Crm.Copy is null ? Usage(command, "copy", 0) : Shadow(Crm.Copy, "-d");
             default:
-                return a.Count == 0 ? Usage(command, "file", 0) : Import(a[0], a.Count > 1 ? a[1] : null);
+                if (a.Count == 0)
+                {
+                    return Usage(command, "file", 0);
+                }
+
+                return Import(a[0], a.Count > 1 ? a[1] : null);
         }
     }
 

@@ -73,7 +73,18 @@ internal sealed class AssistLevel(Crm crm, ConfigureSession? outer) : Level(crm)
 
     public override bool End() => outer is not null || Session.Commit(force: false, implied: true);
 
-    public override bool Run(string command, IReadOnlyList<string> a) => a.Count < 2
-        ? Usage(command, "primitive primitive", a.Count)
-        : command == "template" ? Session.ShareTemplate(a) : Session.WeakBond(a, Crm.Output);
+    public override bool Run(string command, IReadOnlyList<string> a)
+    {
+        if (a.Count < 2)
+        {
+            return Usage(command, "primitive primitive", a.Count);
+        }
+
+        if (command == "template")
+        {
+            return Session.ShareTemplate(a);
+        }
+
+        return Session.WeakBond(a, Crm.Output);
+    }
 }

@@ -27,8 +27,19 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
 
     private string DirectoryPath => RecipeBook.DirectoryPath(Crm, "templates");
 
-    private IEnumerable<string> Configurations => Directory.Exists(DirectoryPath)
-        ? Directory.EnumerateFiles(DirectoryPath).Select(f => Path.GetFileName(f)!).Order(StringComparer.Ordinal) : [];
+    private IEnumerable<string> Configurations
+    {
+        get
+        {
+            if (!Directory.Exists(DirectoryPath))
+            {
+                return [];
+            }
+
+            return Directory.EnumerateFiles(DirectoryPath).Select(f => Path.GetFileName(f)!)
+                .Order(StringComparer.Ordinal);
+        }
+    }
 
     public override bool End() => outer is not null || Session.Commit(force: false, implied: true);
 
@@ -51,8 +62,12 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
 
                 return true;
             case "new":
-                return a.Count > 0 ? New(a)
-                    : Usage(command, "[config] template [template ...] [params name=value ...]", 0);
+                if (a.Count > 0)
+                {
+                    return New(a);
+                }
+
+                return Usage(command, "[config] template [template ...] [params name=value ...]", 0);
             case "apply":
                 bool update = a is ["update", ..];
                 return Chosen([.. a.SkipWhile(w => w is "update" or "replace")]) is { } name && Text(name) is { } text

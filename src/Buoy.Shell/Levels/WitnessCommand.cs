@@ -155,6 +155,13 @@ internal sealed class WitnessCommand(Crm crm)
 
     private static string? KeyOf(CibDocument cib) => cib.Property(Key) is { Length: > 0 } key ? key : null;
 
-    private static string Name(CibDocument cib) => cib.Property("cluster-name") is { Length: > 0 } name
-        ? name.Replace(' ', '-') : "cluster";
+    private static string Name(CibDocument cib)
+    {
+        if (cib.Property("cluster-name") is { Length: > 0 } name)
+        {
+            return name.Replace(' ', '-');
+        }
+
+        return "cluster";
+    }
 }

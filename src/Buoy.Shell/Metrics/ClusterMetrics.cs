@@ -228,7 +228,8 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
 
     private void Nodes(MetricText to, ClusterOverview overview, Verdict verdict)
     {
-        var (view, impairments) = (overview.View, overview.Model.Impairments);
+        var view = overview.View;
+        var impairments = overview.Model.Impairments;
         foreach (var (node, balancer) in overview.Balancers)
         {
             foreach (var certificate in balancer.Certificates ?? [])

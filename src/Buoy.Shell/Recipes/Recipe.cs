@@ -66,8 +66,15 @@ internal sealed partial record Recipe(
     /// <summary>The crm lines with these values in them.</summary>
     public string Fill(IReadOnlyDictionary<string, string> values)
     {
-        string? Value(string name) => values.GetValueOrDefault(name) is { Length: > 0 } given ? given
-            : Parameters.FirstOrDefault(p => p.Name == name)?.Default;
+        string? Value(string name)
+        {
+            if (values.GetValueOrDefault(name) is { Length: > 0 } given)
+            {
+                return given;
+            }
+
+            return Parameters.FirstOrDefault(p => p.Name == name)?.Default;
+        }
 
         string lines = string.Join('\n', Lines);
         lines = Optional().Replace(lines, m => Gap().Matches(m.Value).All(g => Value(g.Groups[1].Value) is not null)

@@ -37,9 +37,15 @@ public static class ProtectionSection
     }
 
     /// <summary>Null: the CIB is a file, or the daemon does not know the request.</summary>
-    public static MembershipReport? Ask(ICibSource source, ControlConnection connection) =>
-        source.IsLive && connection.CallIfKnown(ControlCommand.Membership) is { } json
-            ? JsonSerializer.Deserialize(json, ControlJson.Default.MembershipReport) : null;
+    public static MembershipReport? Ask(ICibSource source, ControlConnection connection)
+    {
+        if (source.IsLive && connection.CallIfKnown(ControlCommand.Membership) is { } json)
+        {
+            return JsonSerializer.Deserialize(json, ControlJson.Default.MembershipReport);
+        }
+
+        return null;
+    }
 
     /// <summary>Why the rest of a floating IP's connections is not protected.</summary>
     public static IEnumerable<UnprotectedReport> Reasons(MembershipReport ring, ProtectionReport p) =>

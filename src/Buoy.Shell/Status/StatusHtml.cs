@@ -69,9 +69,13 @@ public static class StatusHtml
         }
 
         int disabled = text.IndexOf("DISABLED", StringComparison.Ordinal);
-        return disabled < 0 ? new XElement("li", new XElement("span", text))
-            : new XElement("li", new XElement("span", text[..disabled]), Span("bold", "DISABLED"),
-                new XElement("span", text[(disabled + 8)..]));
+        if (disabled < 0)
+        {
+            return new XElement("li", new XElement("span", text));
+        }
+
+        return new XElement("li", new XElement("span", text[..disabled]), Span("bold", "DISABLED"),
+            new XElement("span", text[(disabled + 8)..]));
     }
 
     private static XElement Node(NodeView n, bool detail) => new("li",
@@ -112,12 +116,33 @@ public static class StatusHtml
     private static string? Class(string text)
     {
         int at = text.IndexOf("):\t ", StringComparison.Ordinal);
-        return at < 0 ? null
-            : text.Contains("failure ignored", StringComparison.Ordinal) ? "rsc-failure-ignored"
-            : text.IndexOf("FAILED", at, StringComparison.Ordinal) > 0
-                || text.IndexOf("Stopped", at, StringComparison.Ordinal) > 0 ? "rsc-failed"
-            : text.Contains("unmanaged", StringComparison.Ordinal) ? "rsc-managed"
-            : text.IndexOf(" [ ", at, StringComparison.Ordinal) > 0 ? "rsc-multiple" : "rsc-ok";
+        if (at < 0)
+        {
+            return null;
+        }
+
+        if (text.Contains("failure ignored", StringComparison.Ordinal))
+        {
+            return "rsc-failure-ignored";
+        }
+
+        if (text.IndexOf("FAILED", at, StringComparison.Ordinal) > 0
+            || text.IndexOf("Stopped", at, StringComparison.Ordinal) > 0)
+        {
+            return "rsc-failed";
+        }
+
+        if (text.Contains("unmanaged", StringComparison.Ordinal))
+        {
+            return "rsc-managed";
+        }
+
+        if (text.IndexOf(" [ ", at, StringComparison.Ordinal) > 0)
+        {
+            return "rsc-multiple";
+        }
+
+        return "rsc-ok";
     }
 
     /// <summary>What has one thing inside stands on one line; else blocks have lines of their own.</summary>

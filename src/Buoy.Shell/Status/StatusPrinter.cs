@@ -36,7 +36,11 @@ public static class StatusPrinter
 
         string[] words = line[(at + 3)..].Split(' ');
         int role = words[0] == "ORPHANED" ? 1 : 0;
-        role += words[role] == "FAILED" && words.Length > role + 1 && words[role + 1] == "Promoted" ? 1 : 0;
+        if (words[role] == "FAILED" && words.Length > role + 1 && words[role + 1] == "Promoted")
+        {
+            role++;
+        }
+
         IEnumerable<string> rest = words.Skip(role + 1);
         if (rest.FirstOrDefault() is { } name && !name.StartsWith('(') && !name.StartsWith('['))
         {
@@ -130,7 +134,17 @@ public static class StatusPrinter
             }
         }
 
-        return ms % 1000 != 0 ? $"{text}{s}.{ms % 1000:000}s" : s > 0 ? $"{text}{s}s" : text;
+        if (ms % 1000 != 0)
+        {
+            return $"{text}{s}.{ms % 1000:000}s";
+        }
+
+        if (s > 0)
+        {
+            return $"{text}{s}s";
+        }
+
+        return text;
     }
 
     internal static string Timing(OperationView x)
@@ -149,8 +163,12 @@ public static class StatusPrinter
     internal static string ConfiguredId(IStatusView view, string name)
     {
         int colon = name.LastIndexOf(':');
-        return colon > 0 && view.Resources.SelectMany(r => r.Primitives()).Any(p => p.Id == name[..colon])
-            ? name[..colon] : name;
+        if (colon > 0 && view.Resources.SelectMany(r => r.Primitives()).Any(p => p.Id == name[..colon]))
+        {
+            return name[..colon];
+        }
+
+        return name;
     }
 
     /// <summary>Probes that found what was expected are not told.</summary>
@@ -175,12 +193,18 @@ public static class StatusPrinter
             if (Matches(name, "fail-count-" + resource))
             {
                 infinity |= value == "INFINITY";
-                sum += long.TryParse(value, out long n) ? n : 0;
+                if (long.TryParse(value, out long n))
+                {
+                    sum += n;
+                }
             }
             else if (Matches(name, "last-failure-" + resource) && long.TryParse(value, out long at))
             {
                 var t = CibTime.FromUnix(at);
-                last = last is null || t > last ? t : last;
+                if (last is null || t > last)
+                {
+                    last = t;
+                }
             }
         }
 
@@ -194,8 +218,12 @@ public static class StatusPrinter
     internal static string Fails(CibDocument cib, string node, string resource)
     {
         (string count, DateTimeOffset? last) = FailCount(cib, node, resource);
-        return count == "0" ? "" : $" fail-count={count}" + (last is { } t ? $" last-failure='{CibDocument.CTime(t)}'"
-            : "");
+        if (count == "0")
+        {
+            return "";
+        }
+
+        return $" fail-count={count}" + (last is { } t ? $" last-failure='{CibDocument.CTime(t)}'" : "");
     }
 
     /// <summary>The resource's migration-threshold, as Pacemaker shows it (1000000 = never).</summary>

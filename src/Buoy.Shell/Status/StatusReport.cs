@@ -21,7 +21,10 @@ public sealed class StatusReport
 
     public StatusReport(CibDocument cib, IStatusView view, StatusOptions options, DateTimeOffset now)
     {
-        (_cib, _view, _options, _now) = (cib, view, options, now);
+        _cib = cib;
+        _view = view;
+        _options = options;
+        _now = now;
         _only = options.Resource is { } r ? Tagged(cib, r) : null;
     }
 
@@ -100,7 +103,12 @@ public sealed class StatusReport
     private static HashSet<string> Tagged(CibDocument cib, string name)
     {
         XElement? tag = cib.Section("tags")?.Elements("tag").FirstOrDefault(t => t.Id == name);
-        return tag is null ? [name] : [.. tag.Elements("obj_ref").Select(r => r.Id ?? "")];
+        if (tag is null)
+        {
+            return [name];
+        }
+
+        return [.. tag.Elements("obj_ref").Select(r => r.Id ?? "")];
     }
 
     private List<string> Summary()
@@ -156,14 +164,31 @@ public sealed class StatusReport
         (int disabled, int blocked) => $" ({disabled} DISABLED, {blocked} BLOCKED from further action due to failure)",
     };
 
-    private List<string> Maintenance() => _view.Status.MaintenanceMode
-        ? ["              *** Resource management is DISABLED ***",
-            "  The cluster will not attempt to start, stop or recover services"]
-        : _view.Status.StopAllResources
-            ? ["    *** Resource management is DISABLED ***", "  The cluster will keep all resources stopped"] : [];
+    private List<string> Maintenance()
+    {
+        if (_view.Status.MaintenanceMode)
+        {
+            return ["              *** Resource management is DISABLED ***",
+                "  The cluster will not attempt to start, stop or recover services"];
+        }
 
-    private IEnumerable<NodeView> ShownNodes() => _options.Node is not { } name ? _view.Nodes
-        : _view.Nodes.Where(n => Tagged(_cib, name).Contains(n.Name));
+        if (_view.Status.StopAllResources)
+        {
+            return ["    *** Resource management is DISABLED ***", "  The cluster will keep all resources stopped"];
+        }
+
+        return [];
+    }
+
+    private IEnumerable<NodeView> ShownNodes()
+    {
+        if (_options.Node is not { } name)
+        {
+            return _view.Nodes;
+        }
+
+        return _view.Nodes.Where(n => Tagged(_cib, name).Contains(n.Name));
+    }
 
     private IReadOnlyList<string> Nodes()
     {
@@ -286,7 +311,12 @@ public sealed class StatusReport
             lines.AddRange(r.Kind == "group" ? Counted([.. r.Primitives()], "  ").Prepend(own[0]) : own);
         }
 
-        return lines.Count == 0 ? [_options.Inactive ? "* No resources" : "* No active resources"] : lines;
+        if (lines.Count == 0)
+        {
+            return [_options.Inactive ? "* No resources" : "* No active resources"];
+        }
+
+        return lines;
     }
 
     private IEnumerable<string> Counted(List<ResourceView> primitives, string indent)

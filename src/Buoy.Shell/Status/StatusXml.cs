@@ -125,7 +125,12 @@ public static class StatusXml
             StatusOptions? inner = named ? options is null ? null : options with { Resource = null } : options;
             whole.Add(r.Children.Select(c => named && options?.Resource is not null
                 ? Resources(new SingleResourceView(view, c), inner).Elements().FirstOrDefault() : Below(c)));
-            return whole.HasElements || r.Children.Count == 0 ? whole : null;
+            if (whole.HasElements || r.Children.Count == 0)
+            {
+                return whole;
+            }
+
+            return null;
         }
     }
 

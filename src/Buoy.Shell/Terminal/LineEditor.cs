@@ -33,7 +33,9 @@ public sealed class LineEditor(
     {
         _prompt = prompt;
         _line.Clear();
-        (_at, _back, _tabbed) = (0, 0, false);
+        _at = 0;
+        _back = 0;
+        _tabbed = false;
         Draw();
         while (true)
         {
@@ -60,7 +62,8 @@ public sealed class LineEditor(
                 case Outcome.Cancelled:
                     output.Write("^C\n");
                     _line.Clear();
-                    (_at, _back) = (0, 0);
+                    _at = 0;
+                    _back = 0;
                     break;
             }
 
@@ -267,11 +270,13 @@ public sealed class LineEditor(
             }
             else if (key.Key == ConsoleKey.Backspace && wanted.Length > 0)
             {
-                (wanted, back) = (wanted[..^1], 0);
+                wanted = wanted[..^1];
+                back = 0;
             }
             else if (!control && !char.IsControl(key.KeyChar))
             {
-                (wanted, back) = (wanted + key.KeyChar, 0);
+                wanted = wanted + key.KeyChar;
+                back = 0;
             }
             else
             {

@@ -178,7 +178,10 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
             {
                 var entries = Entries(prefix);
                 entries.ForEach(Print);
-                status = entries.Count == 0 ? 1 : status;
+                if (entries.Count == 0)
+                {
+                    status = 1;
+                }
             }
 
             return status;
@@ -346,8 +349,20 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
         private static string Bytes(string hex) => string.Concat(Convert.FromHexString(hex).Select(b =>
             b is >= 0x20 and < 0x7F ? $"{(char)b}" : $"\\x{b:x2}"));
 
-        private static string Reason(Exception e) => e is FileNotFoundException or DirectoryNotFoundException
-            ? "No such file or directory" : e is UnauthorizedAccessException ? "Permission denied" : e.Message;
+        private static string Reason(Exception e)
+        {
+            if (e is FileNotFoundException or DirectoryNotFoundException)
+            {
+                return "No such file or directory";
+            }
+
+            if (e is UnauthorizedAccessException)
+            {
+                return "Permission denied";
+            }
+
+            return e.Message;
+        }
 
         private List<MapEntry> Entries(string prefix) => JsonSerializer.Deserialize(
             connection.Call(ControlCommand.MapList, null, ("map", map), ("prefix", prefix)),

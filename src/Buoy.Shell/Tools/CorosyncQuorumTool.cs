@@ -174,7 +174,13 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
         }
     }
 
-    private static string Id(uint id, bool hex) => hex
-        ? "0x" + id.ToString("x8", CultureInfo.InvariantCulture)
-            : id.ToString(CultureInfo.InvariantCulture).PadLeft(10);
+    private static string Id(uint id, bool hex)
+    {
+        if (hex)
+        {
+            return "0x" + id.ToString("x8", CultureInfo.InvariantCulture);
+        }
+
+        return id.ToString(CultureInfo.InvariantCulture).PadLeft(10);
+    }
 }

@@ -139,8 +139,15 @@ internal sealed class CrmError(ShellServices services)
         }
     }
 
-    private static string SystemText(int n) => n > LastSystemError ? $"Unknown error {n}"
-        : Marshal.GetPInvokeErrorMessage(n);
+    private static string SystemText(int n)
+    {
+        if (n > LastSystemError)
+        {
+            return $"Unknown error {n}";
+        }
+
+        return Marshal.GetPInvokeErrorMessage(n);
+    }
 
     /// <summary>The names that scripts meet most; others go by their number.</summary>
     private static string SystemName(int n) => n switch

@@ -142,8 +142,12 @@ internal sealed class CrmMon(ShellServices services)
             && (o.Has("daemonize")
             || (form == "console" && services.IsTerminal()) || (form == "html" && file is not null))
             && services.CibFile is null;
-        return repeat ? new StatusWatch(services, o, Interval(o)).Run(args, Once, output, error)
-            : Write(output);
+        if (repeat)
+        {
+            return new StatusWatch(services, o, Interval(o)).Run(args, Once, output, error);
+        }
+
+        return Write(output);
 
         int Once(TextWriter to) => PrintStatus(o, form, shown, request, to, error);
 
@@ -159,8 +163,15 @@ internal sealed class CrmMon(ShellServices services)
         }
     }
 
-    private static int Interval(GivenOptions o) => CibTime.Milliseconds(o.Value("interval")) is { } ms and > 0
-        ? (int)Math.Min(ms, int.MaxValue) : DefaultInterval;
+    private static int Interval(GivenOptions o)
+    {
+        if (CibTime.Milliseconds(o.Value("interval")) is { } ms and > 0)
+        {
+            return (int)Math.Min(ms, int.MaxValue);
+        }
+
+        return DefaultInterval;
+    }
 
     /// <summary>The sections to tell, by the options in their order; null where one is not known.</summary>
     private static StatusParts? Chosen(GivenOptions o, string form)

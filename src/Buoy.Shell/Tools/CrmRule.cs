@@ -61,7 +61,10 @@ internal sealed class CrmRule(ShellServices services)
             foreach (string id in ids)
             {
                 int s = Check(c, cib, id, now);
-                status = s == ExitCode.Ok ? status : s;
+                if (s != ExitCode.Ok)
+                {
+                    status = s;
+                }
             }
 
             return status;

@@ -62,8 +62,12 @@ internal sealed class CrmShadow(ShellServices services)
 
         try
         {
-            return o.Value(command) is { } name ? OnCopy(o, command, name, output, error)
-                : OnActive(command, output, error);
+            if (o.Value(command) is { } name)
+            {
+                return OnCopy(o, command, name, output, error);
+            }
+
+            return OnActive(command, output, error);
         }
         catch (CibException e)
         {
@@ -79,8 +83,15 @@ internal sealed class CrmShadow(ShellServices services)
     }
 
     /// <summary>The cluster, or the file that stands for it, whatever copy is in use.</summary>
-    private ICibSource Original(ControlConnection connection) => services.Variable("CIB_file") is { } file
-        ? new FileCibSource(file) : new LiveCibSource(connection);
+    private ICibSource Original(ControlConnection connection)
+    {
+        if (services.Variable("CIB_file") is { } file)
+        {
+            return new FileCibSource(file);
+        }
+
+        return new LiveCibSource(connection);
+    }
 
     private int OnActive(string command, TextWriter output, TextWriter error)
     {

@@ -122,8 +122,15 @@ internal sealed class CrmTicket(ShellServices services)
         return ExitCode.Ok;
     }
 
-    private static string Time(string epoch) => long.TryParse(epoch, CultureInfo.InvariantCulture, out long n)
-        ? CibDocument.CTime(CibTime.FromUnix(n)) : epoch;
+    private static string Time(string epoch)
+    {
+        if (long.TryParse(epoch, CultureInfo.InvariantCulture, out long n))
+        {
+            return CibDocument.CTime(CibTime.FromUnix(n));
+        }
+
+        return epoch;
+    }
 
     private static int Missing(ToolCall c, string ticket)
     {

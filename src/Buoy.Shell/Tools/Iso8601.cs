@@ -98,7 +98,12 @@ internal sealed class Iso8601(ShellServices services)
         DateTimeOffset? start = IsoDateTime.Parse(parts[0], now), end = IsoDateTime.Parse(parts[1], now);
         start ??= end is { } e ? IsoDuration.Parse(parts[0])?.From(e, -1) : null;
         end ??= start is { } s ? IsoDuration.Parse(parts[1])?.From(s) : null;
-        return start is { } from && end is { } to ? (from, to) : null;
+        if (start is { } from && end is { } to)
+        {
+            return (from, to);
+        }
+
+        return null;
     }
 
     private static string Format(DateTimeOffset at, GivenOptions o)

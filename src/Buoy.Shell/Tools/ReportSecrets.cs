@@ -36,7 +36,8 @@ internal static partial class ReportSecrets
         var found = Parameter().Matches(text).Where(m => secret.Contains(m.Groups["name"].Value))
             .Concat(Setting().Matches(text)).Concat(Rule().Matches(text)).Concat(Credential().Matches(text))
             .Concat(CommandArguments(text));
-        var (masked, at) = (new StringBuilder(), 0);
+        var masked = new StringBuilder();
+        int at = 0;
         foreach (var value in found.Select(static m => m.Groups["s"]).OrderBy(static s => s.Index))
         {
             if (value.Index >= at)

@@ -127,7 +127,12 @@ internal sealed class StonithAdmin(ShellServices services)
             reply.Text($"Validation of {agent} {how}\n{run?.Output}{run?.Errors}");
         }
 
-        return run is null ? ControlStatus.NoSuchObject : run.Value.Status == 0 ? 0 : 1;
+        if (run is null)
+        {
+            return ControlStatus.NoSuchObject;
+        }
+
+        return run.Value.Status == 0 ? 0 : 1;
     }
 
     private int Cluster(OptionReader o, StonithOutput reply)
@@ -192,8 +197,17 @@ internal sealed class StonithAdmin(ShellServices services)
 
             if (o.Value("query") is { } device)
             {
-                return Device(device, "status", connection) is not { } state ? ControlStatus.NoSuchObject
-                    : state.Status is 0 or 2 ? 0 : 1;
+                if (Device(device, "status", connection) is not { } state)
+                {
+                    return ControlStatus.NoSuchObject;
+                }
+
+                if (state.Status is 0 or 2)
+                {
+                    return 0;
+                }
+
+                return 1;
             }
 
             if (o.Value("list-targets") is { } lister)
@@ -219,11 +233,25 @@ internal sealed class StonithAdmin(ShellServices services)
         return ControlStatus.Usage;
     }
 
-    private static string Client(OptionReader o) =>
-        o.Value("tag") is { } tag ? $"{Name}.{tag}.{Environment.ProcessId}" : $"{Name}.{Environment.ProcessId}";
+    private static string Client(OptionReader o)
+    {
+        if (o.Value("tag") is { } tag)
+        {
+            return $"{Name}.{tag}.{Environment.ProcessId}";
+        }
 
-    private static ControlResponse Require(ControlResponse r) =>
-        r.Status == 0 ? r : throw new CibException(r.Status, r.Error ?? "");
+        return $"{Name}.{Environment.ProcessId}";
+    }
+
+    private static ControlResponse Require(ControlResponse r)
+    {
+        if (r.Status != 0)
+        {
+            throw new CibException(r.Status, r.Error ?? "");
+        }
+
+        return r;
+    }
 
     private static int Fence(
         OptionReader o, StonithOutput reply, string node, string action, string verb,
@@ -291,7 +319,12 @@ internal sealed class StonithAdmin(ShellServices services)
     {
         var device = services.Source(connection).Query().Root.Descendants("primitive").FirstOrDefault(p =>
             p.Id == id && p.AgentClass == "stonith");
-        return device is null ? null : Call(device.TypeAttribute!, [("action", action), .. device
+        if (device is null)
+        {
+            return null;
+        }
+
+        return Call(device.TypeAttribute!, [("action", action), .. device
             .Elements("instance_attributes").Elements("nvpair")
             .Select(p => (p.NameAttribute ?? "", p.ValueAttribute ?? ""))
             .Where(p => !p.Item1.StartsWith("pcmk_", StringComparison.Ordinal))]);

@@ -266,13 +266,31 @@ public sealed partial class ClusterTop(ShellServices services)
         _ => Yellow,
     };
 
-    private static string Colour(ResourceView r) => r.Failed ? Red : r.On.Count > 0 ? Green : Yellow;
+    private static string Colour(ResourceView r)
+    {
+        if (r.Failed)
+        {
+            return Red;
+        }
+
+        if (r.On.Count > 0)
+        {
+            return Green;
+        }
+
+        return Yellow;
+    }
 
     private static string Places(ResourceView r) => string.Join(' ', r.On.Select(o => o.Node.Name));
 
     private static string Address(CibDocument cib, string rsc)
     {
         XElement? e = CibEdits.Resource(cib, rsc);
-        return (e is null ? null : ResourceQueries.Effective(cib, e, "param", "ip")) is { } ip ? $"{ip} ({rsc})" : rsc;
+        if ((e is null ? null : ResourceQueries.Effective(cib, e, "param", "ip")) is { } ip)
+        {
+            return $"{ip} ({rsc})";
+        }
+
+        return rsc;
     }
 }

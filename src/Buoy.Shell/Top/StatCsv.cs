@@ -35,7 +35,15 @@ public static class StatCsv
             ServerErrors = (Number("econ") ?? 0) + (Number("eresp") ?? 0),
         };
 
-        string Text(string name) => columns.TryGetValue(name, out int i) && i < fields.Count ? fields[i] : "";
+        string Text(string name)
+        {
+            if (columns.TryGetValue(name, out int i) && i < fields.Count)
+            {
+                return fields[i];
+            }
+
+            return "";
+        }
 
         long? Number(string name) => long.TryParse(Text(name), out long number) ? number : null;
     }
@@ -48,7 +56,9 @@ public static class StatCsv
             return [.. line.Split(',')];
         }
 
-        var (fields, field, isQuoted) = (new List<string>(), new StringBuilder(), false);
+        var fields = new List<string>();
+        var field = new StringBuilder();
+        bool isQuoted = false;
         for (int i = 0; i < line.Length; i++)
         {
             if (isQuoted && line.AsSpan(i).StartsWith("\"\""))

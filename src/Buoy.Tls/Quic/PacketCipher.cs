@@ -44,7 +44,8 @@ public sealed unsafe class PacketCipher
 
     private PacketCipher(string aead, string mask, int keyLength, HashAlgorithmName hash)
     {
-        (_keyLength, _hash) = (keyLength, hash);
+        _keyLength = keyLength;
+        _hash = hash;
         (_aead, _mask) = (EVP_CIPHER_fetch(0, aead, 0), EVP_CIPHER_fetch(0, mask, 0));
 
         // The lowest limits of the three suites (RFC 9001, 6.6).
@@ -144,9 +145,13 @@ public sealed unsafe class PacketCipher
     {
         int written;
         long zero = 0;
-        return kind == AesMask ? EVP_CipherUpdate(context, into, &written, sample, 16) == 1
-            : EVP_CipherInit_ex2(context, 0, null, sample, 1, 0) == 1
-                && EVP_CipherUpdate(context, into, &written, (byte*)&zero, 5) == 1;
+        if (kind == AesMask)
+        {
+            return EVP_CipherUpdate(context, into, &written, sample, 16) == 1;
+        }
+
+        return EVP_CipherInit_ex2(context, 0, null, sample, 1, 0) == 1
+            && EVP_CipherUpdate(context, into, &written, (byte*)&zero, 5) == 1;
     }
 
     /// <summary>The integrity tag of a Retry pseudo-packet (RFC 9001, 5.8).</summary>

@@ -81,7 +81,11 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
     {
         Tls ??= entrance.Open(trays);
         _parameters ??= GC.AllocateArray<byte>(512, pinned: true);
-        _helloLength += level == InitialLevel ? data.Length : 0;
+        if (level == InitialLevel)
+        {
+            _helloLength += data.Length;
+        }
+
         while (!data.IsEmpty && Alert == 0)
         {
             // A client sends nothing after its Finished: QUIC has its own key update.

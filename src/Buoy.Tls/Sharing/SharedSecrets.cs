@@ -14,9 +14,16 @@ public sealed record SharedSecret(string Name, long Version, long Until, string 
     public string Line => $"1 {Name} {Version} {Until} {Convert.ToBase64String(Encoding.UTF8.GetBytes(Text))}\n";
 
     /// <summary>Null where the line is none.</summary>
-    public static SharedSecret? Read(string line) => line.Split(' ') is ["1", var name, var a, var b, var text]
-        && long.TryParse(a, out long version) && long.TryParse(b, out long until) && Base64.IsValid(text)
-        ? new SharedSecret(name, version, until, Encoding.UTF8.GetString(Convert.FromBase64String(text))) : null;
+    public static SharedSecret? Read(string line)
+    {
+        if (line.Split(' ') is ["1", var name, var a, var b, var text]
+            && long.TryParse(a, out long version) && long.TryParse(b, out long until) && Base64.IsValid(text))
+        {
+            return new SharedSecret(name, version, until, Encoding.UTF8.GetString(Convert.FromBase64String(text)));
+        }
+
+        return null;
+    }
 
     /// <summary>Without the secret.</summary>
     public override string ToString() => Name;
@@ -62,14 +69,31 @@ public sealed class SharedSecrets
         {
             var read = File.ReadLines(path).Select(SharedSecret.Read).ToList();
             read.ForEach(secret => _ = secret is not null && Take(secret, now));
-            return read.IndexOf(null) is >= 0 and var at ? $"{path}:{at + 1} is damaged, and was left out" : null;
+            if (read.IndexOf(null) is >= 0 and var at)
+            {
+                return $"{path}:{at + 1} is damaged, and was left out";
+            }
+
+            return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return e is FileNotFoundException or DirectoryNotFoundException ? null : e.Message;
+            if (e is FileNotFoundException or DirectoryNotFoundException)
+            {
+                return null;
+            }
+
+            return e.Message;
         }
     }
 
-    private static bool IsNewer(SharedSecret one, SharedSecret other) =>
-        one.Version != other.Version ? one.Version > other.Version : string.CompareOrdinal(one.Line, other.Line) > 0;
+    private static bool IsNewer(SharedSecret one, SharedSecret other)
+    {
+        if (one.Version != other.Version)
+        {
+            return one.Version > other.Version;
+        }
+
+        return string.CompareOrdinal(one.Line, other.Line) > 0;
+    }
 }

@@ -52,8 +52,12 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
         }
 
         string path = ring.KeyFile ?? NodeFiles.Key;
-        return Find(path)?.Content is { Length: >= DatagramCrypto.MinKeySize } key ? key
-            : Membership.Host.Authkey.Read(ring, null);
+        if (Find(path)?.Content is { Length: >= DatagramCrypto.MinKeySize } key)
+        {
+            return key;
+        }
+
+        return Membership.Host.Authkey.Read(ring, null);
     }
 
     /// <summary>As the daemon would load it. That passes over a file whose digest is wrong.</summary>
@@ -63,10 +67,13 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
         var digests = items.Where(i => Path.GetDirectoryName(i.Path) == stored && i.Path.Contains(".sig"))
             .Select(static i => Encoding.ASCII.GetString(i.Content ?? []).Trim());
         byte[] content = CibFile.Content ?? [];
-        return digests.Contains(CibStore.Digest(content))
-            ? Buoy.Cib.CibDocument.Parse(Encoding.UTF8.GetString(content)).Root
-            : throw new FormatException($"{CibFile.Path} in the backup was edited or is damaged, so no daemon would "
+        if (!digests.Contains(CibStore.Digest(content)))
+        {
+            throw new FormatException($"{CibFile.Path} in the backup was edited or is damaged, so no daemon would "
                 + "load it. Leave that file as the daemon wrote it, and make changes with crm configure");
+        }
+
+        return Buoy.Cib.CibDocument.Parse(Encoding.UTF8.GetString(content)).Root;
     }
 
     private static FormatException MissingFile(string name) => new($"this is no backup of Buoy: it has no {name}");

@@ -129,7 +129,8 @@ internal static class BackupArchive
     private static List<BackupItem> Entries(Stream stream)
     {
         using var tar = new TarReader(stream, leaveOpen: true);
-        var (items, room) = (new List<BackupItem>(), MaxBytes);
+        var items = new List<BackupItem>();
+        long room = MaxBytes;
         while (tar.GetNextEntry() is PosixTarEntry entry)
         {
             if (entry is PaxTarEntry pax && pax.ExtendedAttributes.Keys.Any(static k => k.Contains("GNU.sparse")))

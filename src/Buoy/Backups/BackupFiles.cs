@@ -30,8 +30,15 @@ internal sealed class BackupFiles
     /// <summary>By path, why other files were left out.</summary>
     public SortedDictionary<string, string> LeftOut { get; } = new(StringComparer.Ordinal);
 
-    public static string[] Matching(string directory, string pattern) =>
-        Directory.Exists(directory) ? Directory.GetFileSystemEntries(directory, pattern) : [];
+    public static string[] Matching(string directory, string pattern)
+    {
+        if (!Directory.Exists(directory))
+        {
+            return [];
+        }
+
+        return Directory.GetFileSystemEntries(directory, pattern);
+    }
 
     /// <summary>A file or directory that outlasts a boot. Buoy's own program comes with its installation.</summary>
     public static bool IsLasting(string path)
@@ -54,7 +61,8 @@ internal sealed class BackupFiles
     /// <summary>With all their content. Only what a link leads to outside them can be left to a package.</summary>
     public void AddWhole(IReadOnlyList<string> tops)
     {
-        var (paths, walked) = (tops.ToList(), new HashSet<string>());
+        var paths = tops.ToList();
+        var walked = new HashSet<string>();
         for (int i = 0; i < paths.Count; i++)
         {
             bool isNew = IsLasting(paths[i]) && walked.Add(LinkPath.Resolve(paths[i]));

@@ -12,7 +12,9 @@ internal static class LinkPath
     public static IEnumerable<string> Steps(string path, Func<string, string?>? targetOf = null)
     {
         targetOf ??= static at => new FileInfo(at).LinkTarget;
-        var (names, directory, links) = (new Stack<string>(NamesFromLast(path)), "/", 0);
+        var names = new Stack<string>(NamesFromLast(path));
+        var directory = "/";
+        int links = 0;
         while (links <= MaxLinks && names.TryPop(out string? name))
         {
             string at = Path.GetFullPath(name, directory);
@@ -24,7 +26,11 @@ internal static class LinkPath
             }
 
             links++;
-            directory = Path.IsPathRooted(target) ? "/" : directory;
+            if (Path.IsPathRooted(target))
+            {
+                directory = "/";
+            }
+
             NamesFromLast(target).ForEach(names.Push);
         }
     }

@@ -76,8 +76,15 @@ internal static partial class NamedPaths
         .Concat(new CibResources(cib).Primitives.SelectMany(Implied));
 
     /// <summary>The files that a check or a notify script names.</summary>
-    public static IEnumerable<string> OfCommands(CibPrimitive resource) => resource.Provider != "buoy" ? []
-        : resource.Parameters.SelectMany(static values => values).SelectMany(static pair => InText(pair.Value));
+    public static IEnumerable<string> OfCommands(CibPrimitive resource)
+    {
+        if (resource.Provider != "buoy")
+        {
+            return [];
+        }
+
+        return resource.Parameters.SelectMany(static values => values).SelectMany(static pair => InText(pair.Value));
+    }
 
     /// <summary>Lua's own library, if a configuration has made this process load it.</summary>
     public static IEnumerable<string> LuaLibraries() =>
@@ -92,8 +99,15 @@ internal static partial class NamedPaths
         .Select(static resource => resource.Type).Union(ExternalService.Units);
 
     /// <summary>A unit's program, which is often in another package than the unit, and its variables' files.</summary>
-    public static IEnumerable<string> UsedByUnit(string unit) => !MachineSetup.HasSystemd ? []
-        : InUnit(LabProcess.Run(["systemctl", "show", "-p", "ExecStart,EnvironmentFiles", "--", unit]).Output);
+    public static IEnumerable<string> UsedByUnit(string unit)
+    {
+        if (!MachineSetup.HasSystemd)
+        {
+            return [];
+        }
+
+        return InUnit(LabProcess.Run(["systemctl", "show", "-p", "ExecStart,EnvironmentFiles", "--", unit]).Output);
+    }
 
     /// <param name="properties">As <c>systemctl show</c> prints them.</param>
     public static IEnumerable<string> InUnit(string properties) =>
@@ -110,8 +124,16 @@ internal static partial class NamedPaths
         where line.Place is { Length: > 0 }
         select (line.Place![..line.Place!.LastIndexOf(':')], line.Text);
 
-    public static string[] OfUnit(string unit) => !MachineSetup.HasSystemd ? []
-        : LabProcess.Run(["systemctl", "show", "--value", "-p", "FragmentPath,DropInPaths", "--", unit]).Output.Split();
+    public static string[] OfUnit(string unit)
+    {
+        if (!MachineSetup.HasSystemd)
+        {
+            return [];
+        }
+
+        return LabProcess.Run(["systemctl", "show", "--value", "-p", "FragmentPath,DropInPaths", "--", unit])
+            .Output.Split();
+    }
 
     /// <summary>This node's loader skips a block that is meant for another node, and one backup restores all.</summary>
     private static IEnumerable<string> ConditionalLines(string file)

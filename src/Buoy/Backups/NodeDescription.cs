@@ -23,8 +23,15 @@ internal static class NodeDescription
     private static readonly string[] Automatic =
         ["dc-version", "cluster-infrastructure", "cluster-name", "have-watchdog", "last-lrm-refresh"];
 
-    public static XElement? StoredCib() => $"{ClusterCommand.StateDirectory}/cib" is var directory
-        && Directory.Exists(directory) ? new CibStore(directory, DirectorySync.Sync).Load().Document?.Root : null;
+    public static XElement? StoredCib()
+    {
+        if ($"{ClusterCommand.StateDirectory}/cib" is var directory && Directory.Exists(directory))
+        {
+            return new CibStore(directory, DirectorySync.Sync).Load().Document?.Root;
+        }
+
+        return null;
+    }
 
     /// <summary>What the newest process of each built-in balancer has loaded here.</summary>
     public static IEnumerable<(string Resource, FileList Files)> LoadedLists() =>

@@ -57,7 +57,8 @@ internal static class RestoreCommand
         }
 
         var backup = ProcessControl.EffectiveUser == 0 ? Read(path) : throw Refusal("only root can write /etc");
-        var (cib, guards) = (backup.Cib(), new RestoreGuards(backup, path, task.Daemon));
+        var cib = backup.Cib();
+        var guards = new RestoreGuards(backup, path, task.Daemon);
 
         // The key and corosync.conf come last, so a machine that has both has all, and a second run can tell.
         var last = new[] { NodeFiles.Key, NodeFiles.Corosync }.Select(backup.Find).OfType<BackupItem>().ToList();
@@ -128,8 +129,12 @@ internal static class RestoreCommand
                        where failure.Node == node && failure.Task == "start"
                        select $"{failure.Resource} does not start. {failure.ExitReason}".TrimEnd();
         string? reason = impairments.Concat(failures).Concat(units).FirstOrDefault()?.TrimEnd('.');
-        return reason is null ? null
-            : $"the files are restored, but the service fails on {node}: {reason}. buoy status says what to do";
+        if (reason is null)
+        {
+            return null;
+        }
+
+        return $"the files are restored, but the service fails on {node}: {reason}. buoy status says what to do";
     }
 
     /// <summary>An earlier release's backup does not name its node, so there <c>--force</c> decides.</summary>

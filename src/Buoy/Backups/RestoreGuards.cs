@@ -38,7 +38,12 @@ internal sealed class RestoreGuards(Backup backup, string path, ControlConnectio
 
         var missing = backup.Packages.GroupBy(static p => p.Value, static p => p.Key)
             .Where(static files => !files.Any(Path.Exists)).Select(static files => $"{files.Key} for {files.First()}");
-        return string.Join(", ", missing) is [_, ..] names ? $"install these packages first: {names}" : null;
+        if (string.Join(", ", missing) is [_, ..] names)
+        {
+            return $"install these packages first: {names}";
+        }
+
+        return null;
     }
 
     /// <summary>What no option overrides.</summary>
@@ -52,11 +57,23 @@ internal sealed class RestoreGuards(Backup backup, string path, ControlConnectio
                 + UndoAdvice.For(backup, path, members.SelectMany(Differences));
         }
 
-        return _daemonRuns && !MachineSetup.HasSystemd ? "the daemon runs, and not under systemd. Stop it first" : null;
+        if (_daemonRuns && !MachineSetup.HasSystemd)
+        {
+            return "the daemon runs, and not under systemd. Stop it first";
+        }
+
+        return null;
     }
 
-    private List<string> Differences(RunningMember member) => member.Description is null ? []
-        : NodeDescription.Differences(Encoding.UTF8.GetString(member.Description), backup);
+    private List<string> Differences(RunningMember member)
+    {
+        if (member.Description is null)
+        {
+            return [];
+        }
+
+        return NodeDescription.Differences(Encoding.UTF8.GetString(member.Description), backup);
+    }
 
     private string? Conflict(RunningMember member)
     {
@@ -66,7 +83,12 @@ internal sealed class RestoreGuards(Backup backup, string path, ControlConnectio
         }
 
         var differences = Differences(member);
-        return differences is [] ? null : $"{member.Name} runs, and differs from the backup in {Few(differences)}";
+        if (differences is [])
+        {
+            return null;
+        }
+
+        return $"{member.Name} runs, and differs from the backup in {Few(differences)}";
     }
 
     private List<RunningMember> Members()

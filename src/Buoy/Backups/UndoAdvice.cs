@@ -38,6 +38,13 @@ internal static class UndoAdvice
 
     private static string Member(string path) => Quote(path.TrimStart('/'));
 
-    private static string Quote(string word) => word.All(static c => char.IsAsciiLetterOrDigit(c) || "/._-".Contains(c))
-        ? word : $"'{word.Replace("'", @"'\''")}'";
+    private static string Quote(string word)
+    {
+        if (word.All(static c => char.IsAsciiLetterOrDigit(c) || "/._-".Contains(c)))
+        {
+            return word;
+        }
+
+        return $"'{word.Replace("'", @"'\''")}'";
+    }
 }

@@ -39,7 +39,8 @@ internal static class CheckCommand
         };
         root.SetAction(p =>
         {
-            var (io, report) = (p.InvocationConfiguration, new CheckReport());
+            var io = p.InvocationConfiguration;
+            var report = new CheckReport();
             using var messages = new StringWriter();
             var (output, error) = p.GetValue(json) ? (TextWriter.Null, messages) : (io.Output, io.Error);
             int status =
@@ -155,8 +156,12 @@ internal static class CheckCommand
         report.NotReady.AddRange(unready);
         report.Differences.AddRange(differing);
         bool isUnready = unready.Count > 0 && LocalFacts.ModelOf(cib!).Impairments.Any(static l => l.PreventsTakeover);
-        return isUnready || (hasBalancer && balancer is null) || ring is null || (directory is not null && cib is null)
-            ? 1 : 0;
+        if (isUnready || (hasBalancer && balancer is null) || ring is null || (directory is not null && cib is null))
+        {
+            return 1;
+        }
+
+        return 0;
     }
 
     private static void PrintVerdict(TextWriter output, ClusterOverview? overview)

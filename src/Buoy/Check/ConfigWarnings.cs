@@ -234,5 +234,18 @@ internal static class ConfigWarnings
         }
     }
 
-    private static int? MinOf(int? a, int? b) => a is null ? b : b is null ? a : Math.Min(a.Value, b.Value);
+    private static int? MinOf(int? a, int? b)
+    {
+        if (a is null)
+        {
+            return b;
+        }
+
+        if (b is null)
+        {
+            return a;
+        }
+
+        return Math.Min(a.Value, b.Value);
+    }
 }

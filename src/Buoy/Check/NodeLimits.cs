@@ -20,8 +20,12 @@ internal sealed record NodeLimits(BalancerConfig Config, bool SumsCounters)
     {
         var options = LoadOptions.OfThisNode();
         string? counters = options.Variable(Variable);
-        return ConfigurationLoader.Load(files, options with { Export = Note }).Config is { } config
-            ? new(config, counters == "cluster") : null;
+        if (ConfigurationLoader.Load(files, options with { Export = Note }).Config is not { } config)
+        {
+            return null;
+        }
+
+        return new(config, counters == "cluster");
 
         void Note(string name, string? value)
         {

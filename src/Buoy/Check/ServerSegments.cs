@@ -39,8 +39,14 @@ internal static class ServerSegments
 
         string? NameOf(RouteInfo? route) => links.GetValueOrDefault(route?.Interface ?? 0);
 
-        string? LinkOf(ProtectionSetting s) =>
-            f.Resources!.Primitives.First(p => p.Id == s.Resource).Value("nic") is { } nic and not "lo" ? nic
-                : NameOf(stack.ConnectedRoute(s.Address) ?? stack.DefaultRoute(s.Address.AddressFamily));
+        string? LinkOf(ProtectionSetting s)
+        {
+            if (f.Resources!.Primitives.First(p => p.Id == s.Resource).Value("nic") is { } nic and not "lo")
+            {
+                return nic;
+            }
+
+            return NameOf(stack.ConnectedRoute(s.Address) ?? stack.DefaultRoute(s.Address.AddressFamily));
+        }
     }
 }

@@ -92,20 +92,41 @@ internal sealed class ServiceDetectionTimes(CheckedFiles f)
         }
     }
 
-    private bool IsPreference(CibPrimitive check) => CheckKinds.Declared(f.Resources!, check) is { } kind
-        ? kind == CheckKind.Preference : check.Value("script") is { } script && ScriptHeuristics.AsksNoService(script);
+    private bool IsPreference(CibPrimitive check)
+    {
+        if (CheckKinds.Declared(f.Resources!, check) is { } kind)
+        {
+            return kind == CheckKind.Preference;
+        }
+
+        return check.Value("script") is { } script && ScriptHeuristics.AsksNoService(script);
+    }
 
     private static bool IsCloned(CibPrimitive p) =>
         p.Element.Ancestors().Any(static a => a.Name.LocalName is "clone" or "master");
 
     private static string Names(List<CibPrimitive> all) => string.Join(", ", all.Select(static p => p.Id));
 
-    private static int? CheckMs(CibPrimitive check) => MonitorMs(check) is not { } every ? null
-        : (int)Math.Min(int.MaxValue / 2, (Ms(check.Value("dampen")) ?? 0)
+    private static int? CheckMs(CibPrimitive check)
+    {
+        if (MonitorMs(check) is not { } every)
+        {
+            return null;
+        }
+
+        return (int)Math.Min(int.MaxValue / 2, (Ms(check.Value("dampen")) ?? 0)
             + ((long)every * (int.TryParse(check.Value("fall"), out int fall) ? fall : 1)));
+    }
 
     private static int? MonitorMs(CibPrimitive p) => p.MonitorIntervals.Select(Ms).Where(static ms => ms > 0).Min();
 
-    private static int? Ms(string? time) =>
-        Interval.Parse(time ?? "", 1000) is { } ms ? (int)Math.Clamp(ms, 0, int.MaxValue / 2) : null;
+    private static int? Ms(string? time)
+    {
+        if (Interval.Parse(time ?? "", 1000) is not { } ms)
+        {
+            return null;
+        }
+
+        return (int)Math.Clamp(ms, 0, int.MaxValue / 2);
+    }
 }

@@ -7,15 +7,22 @@ namespace Buoy.Check;
 /// <summary>Checks of your own service that do less than they could.</summary>
 internal static class ServiceWarnings
 {
-    public static IEnumerable<ConfigWarning> Of(CheckedFiles f) => f.Cib is null ? [] :
-        from service in UnclassifiedChecks.Undecided(f.Cib.Root, f.Resources!)
-        where !UnclassifiedChecks.MayHaveData(service.Address)
-            && CheckKinds.Declared(f.Resources!, service.Check) is null or CheckKind.Service
-        group service.Address.Id by service.Check.Id into addresses
-        let set = $"crm resource meta {addresses.Key} set {ServiceChecks.MetaAttribute}"
-        select new ConfigWarning(addresses.Key,
-            "it is not marked as the check of the service, so only its location rule decides: a dead service can "
-            + "keep the floating IP, or a check that fails on all nodes can stop it",
-            $"'{set} {string.Join(',', addresses)}' if it checks a service without data; "
-            + $"'{set} {ServiceChecks.None}' if it is only a preference");
+    public static IEnumerable<ConfigWarning> Of(CheckedFiles f)
+    {
+        if (f.Cib is null)
+        {
+            return [];
+        }
+
+        return from service in UnclassifiedChecks.Undecided(f.Cib.Root, f.Resources!)
+            where !UnclassifiedChecks.MayHaveData(service.Address)
+                && CheckKinds.Declared(f.Resources!, service.Check) is null or CheckKind.Service
+            group service.Address.Id by service.Check.Id into addresses
+            let set = $"crm resource meta {addresses.Key} set {ServiceChecks.MetaAttribute}"
+            select new ConfigWarning(addresses.Key,
+                "it is not marked as the check of the service, so only its location rule decides: a dead service can "
+                + "keep the floating IP, or a check that fails on all nodes can stop it",
+                $"'{set} {string.Join(',', addresses)}' if it checks a service without data; "
+                + $"'{set} {ServiceChecks.None}' if it is only a preference");
+    }
 }

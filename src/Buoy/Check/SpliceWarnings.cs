@@ -41,8 +41,12 @@ internal static class SpliceWarnings
     public static MembershipReport? AskDaemon()
     {
         using var client = ControlClient.TryConnect();
-        return client?.Call(ControlCommand.Membership).Output is { Length: > 0 } json
-            ? JsonSerializer.Deserialize(json, ControlJson.Default.MembershipReport) : null;
+        if (client?.Call(ControlCommand.Membership).Output is not { Length: > 0 } json)
+        {
+            return null;
+        }
+
+        return JsonSerializer.Deserialize(json, ControlJson.Default.MembershipReport);
     }
 
     public static bool ProtectsOnlyKubernetes() => DefaultOf(AskDaemon()) == ProtectionMode.Kubernetes;
@@ -100,8 +104,15 @@ internal static class SpliceWarnings
             "no node protects new connections until that is fixed. Every node needs this release, Linux 5.10, the "
                 + "permission to load BPF programs, and no BUOY_SPLICE=off. To do without, set protection=off");
 
-    private static IEnumerable<BackendReport> Keywords(ProxyConfig p) => ProtectionBlockers.Of(p) is [_, ..] keywords
-        ? [new(p.Name, "", "", BackendReport.Keywords, "", string.Join(", ", keywords))] : [];
+    private static IEnumerable<BackendReport> Keywords(ProxyConfig p)
+    {
+        if (ProtectionBlockers.Of(p) is not [_, ..] keywords)
+        {
+            return [];
+        }
+
+        return [new(p.Name, "", "", BackendReport.Keywords, "", string.Join(", ", keywords))];
+    }
 
     private static IEnumerable<ConfigWarning> OfFindings(
         CheckedFiles f, List<ProtectionSetting> settings, IEnumerable<BackendReport> found) =>

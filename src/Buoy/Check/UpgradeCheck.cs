@@ -75,7 +75,12 @@ internal static class UpgradeCheck
     {
         string state = daemon.Variables.GetValueOrDefault("BUOY_STATE") is { Length: > 0 } s ? s : "/var/lib/buoy";
         string cib = Path.Combine(daemon.Directory, state, "cib", "cib.xml");
-        return File.Exists(cib) ? new CibResources(CibDocument.Parse(File.ReadAllText(cib)).Root).Primitives : [];
+        if (!File.Exists(cib))
+        {
+            return [];
+        }
+
+        return new CibResources(CibDocument.Parse(File.ReadAllText(cib)).Root).Primitives;
     }
 
     /// <summary>None if HAProxy runs them. A node without the file cannot run the resource today either.</summary>
@@ -84,8 +89,12 @@ internal static class UpgradeCheck
         bool isOurs = Values(resource, "binpath").Any(path => path is null
             || (File.Exists(path) && (File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path) is var to
                 && (to == daemon.Program || to == CurrentProgram.Path)));
-        return !isOurs ? []
-            : Values(resource, "conffile").Select(static f => f ?? Setup.NodeFiles.Balancer).Where(Path.Exists);
+        if (!isOurs)
+        {
+            return [];
+        }
+
+        return Values(resource, "conffile").Select(static f => f ?? Setup.NodeFiles.Balancer).Where(Path.Exists);
     }
 
     /// <summary>The values that rules choose from; one null if the parameter is not set.</summary>
@@ -125,11 +134,26 @@ internal static class UpgradeCheck
     ]);
 
     /// <summary>Empty without systemd.</summary>
-    private static string Property(string unit, string name) => !Directory.Exists("/run/systemd/system") ? ""
-        : Finish(new ProcessStartInfo("systemctl", ["show", "--value", "--property", name, "--", unit])).Output.Trim();
+    private static string Property(string unit, string name)
+    {
+        if (!Directory.Exists("/run/systemd/system"))
+        {
+            return "";
+        }
 
-    private static string? Check(string owner, ProcessStartInfo start) => Finish(start) is (not 0, _, var errors)
-        ? $"Buoy {Composition.Commands.VersionText} refuses the configuration of {owner}:\n{errors.TrimEnd()}" : null;
+        return Finish(new ProcessStartInfo("systemctl", ["show", "--value", "--property", name, "--", unit]))
+            .Output.Trim();
+    }
+
+    private static string? Check(string owner, ProcessStartInfo start)
+    {
+        if (Finish(start) is (not 0, _, var errors))
+        {
+            return $"Buoy {Composition.Commands.VersionText} refuses the configuration of {owner}:\n{errors.TrimEnd()}";
+        }
+
+        return null;
+    }
 
     private static (int Status, string Output, string Errors) Finish(ProcessStartInfo start)
     {

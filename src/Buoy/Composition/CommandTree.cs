@@ -162,8 +162,12 @@ internal static class CommandTree
     private static string? MistypedCommand(ParseResult parsed)
     {
         string[] known = [.. parsed.CommandResult.Command.Subcommands.Where(static c => !c.Hidden).Select(c => c.Name)];
-        return known is [] || parsed.UnmatchedTokens is not [not ['-', ..] and var word, ..] ? null
-            : $"unknown command '{word}'; {NameSuggestions.DidYouMean(word, known) ?? $"expected {string.Join(", ", known)}"}";
+        if (known is [] || parsed.UnmatchedTokens is not [not ['-', ..] and var word, ..])
+        {
+            return null;
+        }
+
+        return $"unknown command '{word}'; {NameSuggestions.DidYouMean(word, known) ?? $"expected {string.Join(", ", known)}"}";
     }
 
     /// <summary>The library takes an unknown option for an argument, if the command has room for one.</summary>

@@ -56,8 +56,12 @@ internal static class Commands
         switch (name)
         {
             case "balancer" or "haproxy":
-                return BalancerHandle.Replaces(args) ? BalancerHandle.Start()
-                    : BalancerProgram.Run(args, new BalancerParts(), prefix);
+                if (BalancerHandle.Replaces(args))
+                {
+                    return BalancerHandle.Start();
+                }
+
+                return BalancerProgram.Run(args, new BalancerParts(), prefix);
             case Agents.Balancer.BalancerUnit.Command:
                 return BalancerHandle.Run(args);
             case "corosync-qnetd-tool":
@@ -79,9 +83,17 @@ internal static class Commands
             case "lab":
                 return LabRoles.Run(args);
             default:
-                return CommandTree.Has(name) ? CommandTree.Run([name, .. args], Console.Out, Console.Error)
-                    : Tools().TryGetValue(name, out var tool) ? tool(args, Console.In, Console.Out, Console.Error)
-                    : Unknown(name);
+                if (CommandTree.Has(name))
+                {
+                    return CommandTree.Run([name, .. args], Console.Out, Console.Error);
+                }
+
+                if (Tools().TryGetValue(name, out var tool))
+                {
+                    return tool(args, Console.In, Console.Out, Console.Error);
+                }
+
+                return Unknown(name);
         }
     }
 

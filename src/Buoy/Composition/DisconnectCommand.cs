@@ -39,7 +39,11 @@ internal static class DisconnectCommand
         }
 
         // A listener for both families logs IPv4 clients in this form.
-        address = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+        if (address.IsIPv4MappedToIPv6)
+        {
+            address = address.MapToIPv4();
+        }
+
         return new IPNetwork(address, 8 * address.GetAddressBytes().Length);
     }
 

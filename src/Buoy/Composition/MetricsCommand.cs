@@ -89,9 +89,13 @@ internal static class MetricsCommand
         catch (CibException e) when (e.Status == ControlStatus.NotConnected)
         {
             // A daemon that was killed leaves its sockets, and one of them refuses each user.
-            return (!File.Exists(ControlPaths.ReadSocket) || IsDenied(ControlClient.Absence(ControlPaths.ReadSocket)))
-                && ControlClient.Absence() is { } why && IsDenied(why)
-                ? throw new CibException(ControlStatus.NoPermission, why) : ClusterMetrics.Down;
+            if ((!File.Exists(ControlPaths.ReadSocket) || IsDenied(ControlClient.Absence(ControlPaths.ReadSocket)))
+                && ControlClient.Absence() is { } why && IsDenied(why))
+            {
+                throw new CibException(ControlStatus.NoPermission, why);
+            }
+
+            return ClusterMetrics.Down;
         }
 
         static bool IsDenied(string? why) => why?.StartsWith("Permission", StringComparison.Ordinal) == true;

@@ -183,12 +183,23 @@ internal static class AddressCommand
         }
 
         var rates = (o.Facts.Membership.Traffic ?? []).ToLookup(t => t.Resource == ip.Resource, t => t.ClientRate ?? 0);
-        return rates[true].Sum() > rates[false].Sum()
-            ? $"in the last minute {ip.Address} had more new clients than the other floating IPs together" : null;
+        if (rates[true].Sum() > rates[false].Sum())
+        {
+            return $"in the last minute {ip.Address} had more new clients than the other floating IPs together";
+        }
+
+        return null;
     }
 
-    private static string HowToLoad(ClusterOverview o) =>
-        o.Facts.Membership.Sharing is null ? "reload HAProxy on all nodes" : "run buoy apply";
+    private static string HowToLoad(ClusterOverview o)
+    {
+        if (o.Facts.Membership.Sharing is null)
+        {
+            return "reload HAProxy on all nodes";
+        }
+
+        return "run buoy apply";
+    }
 
     /// <summary>Of this node's files, also where systemd runs HAProxy.</summary>
     private static List<(string Place, IPEndPoint At)> Binds(ClusterOverview o) =>

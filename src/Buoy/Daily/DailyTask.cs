@@ -69,7 +69,12 @@ internal sealed class DailyTask : IDisposable
                 return Unfinished;
             }
 
-            return e is CibException { Status: ControlStatus.NotConnected } ? NoDaemon : Refused;
+            if (e is CibException { Status: ControlStatus.NotConnected })
+            {
+                return NoDaemon;
+            }
+
+            return Refused;
         }
     }
 
@@ -104,7 +109,8 @@ internal sealed class DailyTask : IDisposable
     /// <param name="pending">What is still missing, to follow "waiting for". Null: nothing.</param>
     public static void Await(Func<string?> pending, int seconds = DefaultSeconds)
     {
-        var (clock, reportAt) = (Stopwatch.StartNew(), 1.0);
+        var clock = Stopwatch.StartNew();
+        double reportAt = 1.0;
         string? reported = null;
         while (pending() is { } what)
         {
@@ -116,7 +122,8 @@ internal sealed class DailyTask : IDisposable
             if (what != reported && clock.Elapsed.TotalSeconds >= reportAt)
             {
                 Console.WriteLine($"waiting for {what}");
-                (reported, reportAt) = (what, clock.Elapsed.TotalSeconds + ProgressSeconds);
+                reported = what;
+                reportAt = clock.Elapsed.TotalSeconds + ProgressSeconds;
             }
 
             Thread.Sleep(PollMs);
@@ -135,8 +142,13 @@ internal sealed class DailyTask : IDisposable
     {
         AwaitIdle();
         var overview = ReadOverview();
-        return !overview.View.Status.MaintenanceMode ? overview : throw Refusal("nothing moves in maintenance mode; "
-            + "end it first: crm configure property maintenance-mode=false");
+        if (overview.View.Status.MaintenanceMode)
+        {
+            throw Refusal("nothing moves in maintenance mode; "
+                + "end it first: crm configure property maintenance-mode=false");
+        }
+
+        return overview;
     }
 
     /// <summary>Fails if somebody else has changed the configuration since it was read.</summary>

@@ -54,7 +54,8 @@ internal static class NodeCommand
     private static Command ForNode(string word, string text, string? forced, Action<DailyTask, string?, bool> work)
     {
         var name = word == "remove" ? Name("the node that leaves", isRequired: true) : Name("default: this one");
-        var (command, force) = (Describe(word, text, $"node {word} lb2"), Force(forced ?? ""));
+        var command = Describe(word, text, $"node {word} lb2");
+        var force = Force(forced ?? "");
         command.Add(name);
         if (forced is not null)
         {
@@ -111,7 +112,8 @@ internal static class NodeCommand
     private static void Vacate(DailyTask task, string? name, bool force)
     {
         var o = task.ReadWhenIdle();
-        var (node, draft) = (Find(o, name), new CibDraft(o));
+        var node = Find(o, name);
+        var draft = new CibDraft(o);
         draft.Edits.SetNodeAttribute(node.Name, "standby", "on");
         var moving = ServiceSummary.Of(o, []).FloatingIps.Where(ip => ip.Nodes.Contains(node.Name)).ToList();
         var after = draft.Place();
@@ -148,7 +150,8 @@ internal static class NodeCommand
     private static void Online(DailyTask task, string? name)
     {
         var o = task.ReadOverview();
-        var (node, draft) = (Find(o, name), new CibDraft(o));
+        var node = Find(o, name);
+        var draft = new CibDraft(o);
         if (node.Standby)
         {
             _ = draft.Edits.SetTransient(node.Name, "standby", null);
@@ -174,7 +177,8 @@ internal static class NodeCommand
     private static void Remove(DailyTask task, string? name, bool force)
     {
         var o = task.ReadOverview();
-        var (ring, node) = (o.Facts.Membership, o.View.Nodes.FirstOrDefault(n => n.Name == name));
+        var ring = o.Facts.Membership;
+        var node = o.View.Nodes.FirstOrDefault(n => n.Name == name);
         if (o.Facts.IsPod || name == ring.NodeName)
         {
             throw Refusal(o.Facts.IsPod ? "a pod's nodes come from its manifest" : "run this on a node that stays");

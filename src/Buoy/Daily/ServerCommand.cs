@@ -204,7 +204,12 @@ internal static class ServerCommand
         }
 
         var busy = lines.Find(s => order.Waits && s.Connections > 0);
-        return busy is null ? null : $"{busy.Connections} connections of {busy.Name} to end";
+        if (busy is null)
+        {
+            return null;
+        }
+
+        return $"{busy.Connections} connections of {busy.Name} to end";
     }
 
     private static string ListOf(DailyTask task, MemberReport node, string request)

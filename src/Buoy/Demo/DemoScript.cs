@@ -119,8 +119,20 @@ internal sealed class DemoScript : IDisposable
             + $"floating IP {World.Network.Vip}");
     }
 
-    private LabFiles Files() => _options.Files is { } directory ? LabFiles.Read(directory)
-        : _options.IsRouted ? LabRouter.Files(ExampleFiles.Load()) : ExampleFiles.Load();
+    private LabFiles Files()
+    {
+        if (_options.Files is { } directory)
+        {
+            return LabFiles.Read(directory);
+        }
+
+        if (_options.IsRouted)
+        {
+            return LabRouter.Files(ExampleFiles.Load());
+        }
+
+        return ExampleFiles.Load();
+    }
 
     private void Start()
     {
@@ -293,9 +305,16 @@ internal sealed class DemoScript : IDisposable
         World.Signal(_acted, "9", _killed).Require("kill of the balancer");
     }
 
-    private string? BalancerPid() =>
-        World.OwnerNodes() is [var node, ..] && World.InNode(node, ["cat", "/run/haproxy.pid"]) is { Status: 0 } read
-            ? read.Output.Trim() : null;
+    private string? BalancerPid()
+    {
+        if (World.OwnerNodes() is [var node, ..]
+            && World.InNode(node, ["cat", "/run/haproxy.pid"]) is { Status: 0 } read)
+        {
+            return read.Output.Trim();
+        }
+
+        return null;
+    }
 
     private void CrashActive()
     {

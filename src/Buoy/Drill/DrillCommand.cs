@@ -176,10 +176,18 @@ internal static class DrillCommand
         probes.ForEach(p =>
             PrintLine($"  {Label(p)}: {p.Before.Text}" + (p.Before.Reach == ProbeProgress.Service || dead.Contains(p)
             ? "" : " (it refuses the probe; its servers are not checked)")));
-        return dead.Count > 0 ? throw DrillPlan.Refusal($"{string.Join(", ", dead.Select(Label))} fails already. "
-                + $"If that is intended: {string.Join(' ', dead.Select(static p => $"--skip {p.Frontend.At.Port}"))}")
-            : probes.Count > 0 ? probes
-            : throw DrillPlan.Refusal($"this node reaches no frontend on {plan.Ip.Address}; --port names a service");
+        if (dead.Count > 0)
+        {
+            throw DrillPlan.Refusal($"{string.Join(", ", dead.Select(Label))} fails already. "
+                + $"If that is intended: {string.Join(' ', dead.Select(static p => $"--skip {p.Frontend.At.Port}"))}");
+        }
+
+        if (probes.Count > 0)
+        {
+            return probes;
+        }
+
+        throw DrillPlan.Refusal($"this node reaches no frontend on {plan.Ip.Address}; --port names a service");
     }
 
     private static void PrintActiveNodes(ClusterFacts facts)

@@ -45,7 +45,12 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
     {
         Array.ForEach([ProcessControl.SigInt, ProcessControl.SigQuit, ProcessControl.SigHup, ProcessControl.SigTerm],
             ProcessControl.Ignore);
-        return Console.In.ReadLine() is not null ? 0 : Composition.Commands.RunNamed(
+        if (Console.In.ReadLine() is not null)
+        {
+            return 0;
+        }
+
+        return Composition.Commands.RunNamed(
             "cibadmin", ["--delete", "--scope", "constraints", "--xml-text", Reference], []);
     }
 

@@ -77,8 +77,15 @@ internal sealed class DrillRun(
         return "it was interrupted";
     }
 
-    private string? ByStoredProbes(string node) =>
-        Probes.ProbeRound.Confirm(daemon, report) is { } failure ? $"while {node} is active, {failure}" : null;
+    private string? ByStoredProbes(string node)
+    {
+        if (Probes.ProbeRound.Confirm(daemon, report) is { } failure)
+        {
+            return $"while {node} is active, {failure}";
+        }
+
+        return null;
+    }
 
     /// <summary>The probes of the node with the floating IP use loopback, so the other node confirms them.</summary>
     private string ConfirmOverTheWire(string node)
@@ -107,7 +114,12 @@ internal sealed class DrillRun(
 
         try
         {
-            return check.IsReturn ? "" : daemon.Call(ControlCommand.Probe, check.ToJson(),
+            if (check.IsReturn)
+            {
+                return "";
+            }
+
+            return daemon.Call(ControlCommand.Probe, check.ToJson(),
                 ("node", $"{ring.Members.First(m => m.Name == plan.From).NodeId}"));
         }
         catch (CibException e)

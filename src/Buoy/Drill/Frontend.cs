@@ -116,8 +116,12 @@ internal sealed record Frontend(
         using var wait = new CancellationTokenSource(OpenMs);
         try
         {
-            return await stream.ReadAsync(new byte[1], wait.Token) > 0 ? (ProbeProgress.Service, "connected")
-                : (ProbeProgress.Connection, "closed at once");
+            if (await stream.ReadAsync(new byte[1], wait.Token) > 0)
+            {
+                return (ProbeProgress.Service, "connected");
+            }
+
+            return (ProbeProgress.Connection, "closed at once");
         }
         catch (OperationCanceledException)
         {
@@ -131,8 +135,11 @@ internal sealed record Frontend(
             $"HEAD / HTTP/1.1\r\nHost: {At}\r\nUser-Agent: buoy-drill\r\nConnection: close\r\n\r\n"), limit);
         using var reader = new StreamReader(stream, Encoding.ASCII);
         string? line = await reader.ReadLineAsync(limit);
-        return line?.Split(' ') is [_, var code, ..] && int.TryParse(code, out int status)
-            ? (status < 500 ? ProbeProgress.Service : ProbeProgress.ServerError, $"HTTP {status}")
-            : (ProbeProgress.Connection, "no HTTP response");
+        if (line?.Split(' ') is [_, var code, ..] && int.TryParse(code, out int status))
+        {
+            return (status < 500 ? ProbeProgress.Service : ProbeProgress.ServerError, $"HTTP {status}");
+        }
+
+        return (ProbeProgress.Connection, "no HTTP response");
     }
 }

@@ -33,7 +33,10 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
         for (int i = 0; i < BaselineProbes && Before.Reach > ProbeProgress.Nothing; i++)
         {
             var result = await Probe();
-            Before = result.Reach <= Before.Reach ? result : Before;
+            if (result.Reach <= Before.Reach)
+            {
+                Before = result;
+            }
         }
     }
 
@@ -88,7 +91,12 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
         }
 
         var result = await probe;
-        return result.Reach < Before.Reach && frontend.IsLocal() != wasLocal ? null : result;
+        if (result.Reach < Before.Reach && frontend.IsLocal() != wasLocal)
+        {
+            return null;
+        }
+
+        return result;
     }
 
     /// <summary>The kernel would choose the floating IP as the source, and that is about to go.</summary>

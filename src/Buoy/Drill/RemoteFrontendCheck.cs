@@ -40,9 +40,22 @@ internal sealed record RemoteFrontendCheck(
 
         var (reach, text) = !isLocal ? await frontend.Probe(null) : Address is null ? default
             : await (frontend with { At = new(IPAddress.Parse(Address), frontend.At.Port) }).Probe(null);
-        return reach >= t.Before ? null
-            : !isLocal || reach > ProbeProgress.Nothing ? $"{t.Name} fails on {Node}: {text}"
-            : IsReturn ? null : $"{t.Name} could not be confirmed on {Node}, because the other node still drains";
+        if (reach >= t.Before)
+        {
+            return null;
+        }
+
+        if (!isLocal || reach > ProbeProgress.Nothing)
+        {
+            return $"{t.Name} fails on {Node}: {text}";
+        }
+
+        if (IsReturn)
+        {
+            return null;
+        }
+
+        return $"{t.Name} could not be confirmed on {Node}, because the other node still drains";
     }
 }
 

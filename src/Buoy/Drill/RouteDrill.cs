@@ -39,7 +39,12 @@ internal sealed class RouteDrill(ClusterFacts facts, FloatingIpSummary ip)
         }
 
         bool canMoveAnother = resource is null && all.Count > overview.Shared.Count;
-        return canMoveAnother ? null : throw DrillPlan.Refusal($"only real clients can judge {ip.Address}, because all "
+        if (canMoveAnother)
+        {
+            return null;
+        }
+
+        throw DrillPlan.Refusal($"only real clients can judge {ip.Address}, because all "
             + "nodes have it. This node and another one must have served some in the last 10 s");
     }
 

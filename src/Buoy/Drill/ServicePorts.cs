@@ -18,8 +18,12 @@ internal static class ServicePorts
         var named = Names(resources);
         var processes = Directory.GetDirectories("/proc").Select(Read).OfType<Process>().ToList();
         using var sockets = new SocketTable();
-        return Of(p => named.Contains(p.Name) || p.Units.Any(named.Contains)) is [_, ..] found ? found
-            : Of(static p => KnownServices.WithoutData(p.Name) is not null);
+        if (Of(p => named.Contains(p.Name) || p.Units.Any(named.Contains)) is [_, ..] found)
+        {
+            return found;
+        }
+
+        return Of(static p => KnownServices.WithoutData(p.Name) is not null);
 
         List<Frontend> Of(Predicate<Process> isService) =>
             FrontendsAt(floating, [.. processes.FindAll(isService).Select(p => (p.Name, sockets.ListenersOf(p.Pid)))]);
@@ -74,9 +78,13 @@ internal static class ServicePorts
     {
         try
         {
-            return !int.TryParse(Path.GetFileName(directory), out int pid) ? null
-                : new(pid, File.ReadAllText($"{directory}/comm").Trim(), [.. File.ReadAllText($"{directory}/cgroup")
-                    .Split('/', '\n').Where(static part => Plain(part) != part).Select(Plain)]);
+            if (!int.TryParse(Path.GetFileName(directory), out int pid))
+            {
+                return null;
+            }
+
+            return new(pid, File.ReadAllText($"{directory}/comm").Trim(), [.. File.ReadAllText($"{directory}/cgroup")
+                .Split('/', '\n').Where(static part => Plain(part) != part).Select(Plain)]);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -65,7 +65,12 @@ internal static class BalancerHandle
         File.WriteAllText(ActivationFile, "");
         var started = Systemctl("start");
         File.Delete(ActivationFile);
-        return started.Status == 0 ? 0 : Fail($"systemctl reload haproxy will not work: {started.Errors.Trim()}");
+        if (started.Status == 0)
+        {
+            return 0;
+        }
+
+        return Fail($"systemctl reload haproxy will not work: {started.Errors.Trim()}");
     }
 
     private static int Reload()
@@ -86,7 +91,12 @@ internal static class BalancerHandle
     private static int Signal(int pid)
     {
         using var master = PidFd.Open(pid);
-        return master?.Signal(ProcessControl.SigUsr2) == true ? 0 : Fail($"cannot signal process {pid}");
+        if (master?.Signal(ProcessControl.SigUsr2) == true)
+        {
+            return 0;
+        }
+
+        return Fail($"cannot signal process {pid}");
     }
 
     /// <summary>A cluster that has the unit itself as a resource needs a real balancer in it.</summary>
@@ -105,7 +115,12 @@ internal static class BalancerHandle
             string? xml = daemon.IsUp ? daemon.Call(ControlCommand.CibQuery)
                 : File.Exists(StoredCib) && Systemctl("is-enabled", "buoy.service").Status == 0
                     ? File.ReadAllText(StoredCib) : null;
-            return xml is null ? [] : new CibResources(CibDocument.Parse(xml).Root).Primitives;
+            if (xml is null)
+            {
+                return [];
+            }
+
+            return new CibResources(CibDocument.Parse(xml).Root).Primitives;
         }
         catch (Exception e) when (e is CibException or IOException or UnauthorizedAccessException)
         {

@@ -50,7 +50,16 @@ internal static class Completions
         string bash = $"{prefix}/share/bash-completion/completions", fish = $"{prefix}/share/fish/vendor_completions.d",
             zsh = $"{prefix}/share/zsh/{(prefix == "/usr" ? "vendor-completions" : "site-functions")}";
         bool hasCrm = part.HasFlag(InstallPart.Cluster);
-        string Own(string text) => hasCrm ? text : text.Replace("buoy crm\n", "buoy\n", StringComparison.Ordinal);
+        string Own(string text)
+        {
+            if (hasCrm)
+            {
+                return text;
+            }
+
+            return text.Replace("buoy crm\n", "buoy\n", StringComparison.Ordinal);
+        }
+
         return
         [
             new($"{bash}/buoy", ItemKind.File, Own(Bash)), new($"{fish}/buoy.fish", ItemKind.File, Own(Fish)),

@@ -17,15 +17,20 @@ internal static class HelpText
             return text.ToString().TrimEnd() + "\n";
         }
 
-        var (output, errors) = (Console.Out, Console.Error);
+        var output = Console.Out;
+        var errors = Console.Error;
         Console.SetOut(text);
         Console.SetError(TextWriter.Null);
         try
         {
             // Corosync's tools know no long options.
             string option = command.StartsWith("corosync-", StringComparison.Ordinal) ? "-h" : "--help";
-            return Commands.RunNamed(command, [option], ["buoy", command]) == 0
-                ? text.ToString().Trim('\n') + "\n" : "";
+            if (Commands.RunNamed(command, [option], ["buoy", command]) != 0)
+            {
+                return "";
+            }
+
+            return text.ToString().Trim('\n') + "\n";
         }
         finally
         {

@@ -108,6 +108,11 @@ internal static class ManPages
     {
         string text = line.TrimEnd().Replace("\\", "\\e", StringComparison.Ordinal)
             .Replace("-", "\\-", StringComparison.Ordinal);
-        return text.StartsWith('.') || text.StartsWith('\'') ? "\\&" + text : text;
+        if (text.StartsWith('.') || text.StartsWith('\''))
+        {
+            return "\\&" + text;
+        }
+
+        return text;
     }
 }

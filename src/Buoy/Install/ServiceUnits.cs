@@ -201,6 +201,13 @@ internal static class ServiceUnits
         return path.Contains(' ') ? $"\"{path}\"" : path;
     }
 
-    private static string Against(IReadOnlyList<string> rivals, string unit) =>
-        rivals.Contains(unit) ? $"Conflicts={unit}\nAfter={unit}" : $"# {unit} is another name of this unit.";
+    private static string Against(IReadOnlyList<string> rivals, string unit)
+    {
+        if (rivals.Contains(unit))
+        {
+            return $"Conflicts={unit}\nAfter={unit}";
+        }
+
+        return $"# {unit} is another name of this unit.";
+    }
 }

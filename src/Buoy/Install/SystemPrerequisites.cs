@@ -77,6 +77,13 @@ internal static class SystemPrerequisites
 
         """;
 
-    private static string ShellQuote(string path) =>
-        path.All(static c => char.IsLetterOrDigit(c) || "/._-".Contains(c)) ? path : $"'{path}'";
+    private static string ShellQuote(string path)
+    {
+        if (path.All(static c => char.IsLetterOrDigit(c) || "/._-".Contains(c)))
+        {
+            return path;
+        }
+
+        return $"'{path}'";
+    }
 }

@@ -66,7 +66,10 @@ internal static class UninstallCommand
         int removed = 0;
         foreach (var item in InstallList.All(prefix, InstallPart.All, onCorosync: false, []).Reverse())
         {
-            removed += Remove(item) ? 1 : 0;
+            if (Remove(item))
+            {
+                removed++;
+            }
         }
 
         foreach (string directory in (string[])[$"{prefix}/share/buoy/errors", $"{prefix}/share/buoy",

@@ -29,7 +29,23 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
         """;
 
     /// <summary>k3s has 6444, k0s 7443, Talos 7445 and MicroK8s 16443.</summary>
-    private int ListenerPort => !SharesPort ? Port : Port == 6442 ? 6441 : 6442;
+    private int ListenerPort
+    {
+        get
+        {
+            if (!SharesPort)
+            {
+                return Port;
+            }
+
+            if (Port == 6442)
+            {
+                return 6441;
+            }
+
+            return 6442;
+        }
+    }
 
     /// <summary>RKE2's port for joining nodes, which its servers have on all addresses.</summary>
     public int? JoinPort { get; init; }

@@ -10,8 +10,18 @@ namespace Buoy.Kubernetes;
 /// <param name="IsRunning">The cluster has a balancer already, which must load the section.</param>
 internal sealed record ApiSection(string Text, string Parameters, bool IsRunning)
 {
-    private static string Target => Migrate.InstalledStack.BalancerFiles()[0] is var first && Directory.Exists(first)
-        ? Path.Combine(first, "kubernetes.cfg") : first;
+    private static string Target
+    {
+        get
+        {
+            if (Migrate.InstalledStack.BalancerFiles()[0] is var first && Directory.Exists(first))
+            {
+                return Path.Combine(first, "kubernetes.cfg");
+            }
+
+            return first;
+        }
+    }
 
     /// <summary>Changes nothing yet. Null: <paramref name="refuse"/> has got the reason.</summary>
     /// <param name="further">More floating IPs that clients use.</param>
@@ -29,10 +39,13 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
                 static a => UdpInterfaces.List().Any(i => i.Address == UdpAddress.Parse($"{a}")), further);
             string text = servers.MissingIn(
                 File.Exists(Target) ? File.ReadAllText(Target) : "");
-            return servers.Listener.SharesPort && text.Length > 0 && existing.Lacks($"{floating}", PortMap.Parameter)
-                ? throw new FormatException("--kubernetes names this machine, so the resource of the floating IP "
-                    + $"needs{servers.Listener.Parameters} first; crm configure edit changes resources")
-                : new(text, servers.Listener.Parameters, existing.Has("haproxy"));
+            if (servers.Listener.SharesPort && text.Length > 0 && existing.Lacks($"{floating}", PortMap.Parameter))
+            {
+                throw new FormatException("--kubernetes names this machine, so the resource of the floating IP "
+                    + $"needs{servers.Listener.Parameters} first; crm configure edit changes resources");
+            }
+
+            return new(text, servers.Listener.Parameters, existing.Has("haproxy"));
         }
         catch (FormatException e)
         {

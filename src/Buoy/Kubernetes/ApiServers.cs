@@ -41,12 +41,18 @@ internal sealed class ApiServers
     {
         string[][] lines = [.. config.Split('\n')
             .Select(static l => l.Split('#')[0].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))];
-        return !lines.Any(static l => l is ["listen" or "frontend" or "backend", ApiListener.Name, ..])
-            ? "\n" + Listener.Text([.. _servers.Select(static s => (s.Name, $"{s.At}"))])
-            : _servers.Find(s => !lines.Any(l => l is ["server", _, var at, ..] && at == $"{s.At}")).At is { } absent
-                ? throw new FormatException($"{Option} names {absent}, but haproxy.cfg has a section "
-                    + $"'{ApiListener.Name}' without it: edit the file, and run 'buoy apply'")
-                : "";
+        if (!lines.Any(static l => l is ["listen" or "frontend" or "backend", ApiListener.Name, ..]))
+        {
+            return "\n" + Listener.Text([.. _servers.Select(static s => (s.Name, $"{s.At}"))]);
+        }
+
+        if (_servers.Find(s => !lines.Any(l => l is ["server", _, var at, ..] && at == $"{s.At}")).At is { } absent)
+        {
+            throw new FormatException($"{Option} names {absent}, but haproxy.cfg has a section "
+                + $"'{ApiListener.Name}' without it: edit the file, and run 'buoy apply'");
+        }
+
+        return "";
     }
 
     private static (string, IPEndPoint) Read(string word, int index)
@@ -57,7 +63,11 @@ internal sealed class ApiServers
             : colon > 0 && ControlPlane.ReadAddress(text[..colon].Trim('[', ']')) is { } address
                 && ushort.TryParse(text[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var port)
                 ? new IPEndPoint(address, port) : null;
-        return at is { Port: > 0 } && ControlPlane.IsName(name) ? (name, at)
-            : throw ControlPlane.Wrong(Option, word, "an API server's IP address, as in 192.0.2.21 or 192.0.2.21:6443");
+        if (at is { Port: > 0 } && ControlPlane.IsName(name))
+        {
+            return (name, at);
+        }
+
+        throw ControlPlane.Wrong(Option, word, "an API server's IP address, as in 192.0.2.21 or 192.0.2.21:6443");
     }
 }

@@ -81,10 +81,19 @@ internal sealed class ControlPlane
         port == _serverPort || _listener.ApiPorts.Contains(port) || _listener.JoinPort - port is 0 or 1;
 
     /// <summary>Null: not the usual form of a unicast address that other hosts can reach.</summary>
-    public static IPAddress? ReadAddress(string text) => IPAddress.TryParse(text, out var a) && !IPAddress.IsLoopback(a)
-        && (a.AddressFamily == AddressFamily.InterNetwork ? $"{a}" == text && a.GetAddressBytes()[0] is > 0 and < 224
-            : text.All(static c => char.IsAsciiHexDigit(c) || c == ':') && !a.Equals(IPAddress.IPv6Any)
-                && a is { IsIPv6Multicast: false, IsIPv6LinkLocal: false, IsIPv4MappedToIPv6: false }) ? a : null;
+    public static IPAddress? ReadAddress(string text)
+    {
+        if (IPAddress.TryParse(text, out var a) && !IPAddress.IsLoopback(a)
+            && (a.AddressFamily == AddressFamily.InterNetwork
+                ? $"{a}" == text && a.GetAddressBytes()[0] is > 0 and < 224
+                : text.All(static c => char.IsAsciiHexDigit(c) || c == ':') && !a.Equals(IPAddress.IPv6Any)
+                    && a is { IsIPv6Multicast: false, IsIPv6LinkLocal: false, IsIPv4MappedToIPv6: false }))
+        {
+            return a;
+        }
+
+        return null;
+    }
 
     public static FormatException Wrong(string option, string value, string expected) =>
         new($"{option} is '{value}', expected {expected}");
@@ -104,31 +113,85 @@ internal sealed class ControlPlane
         _ => throw Wrong("--address", text, "an IP address, as in 192.0.2.20 or 192.0.2.20/24"),
     };
 
-    private static (string, IPAddress) ReadNode(string text) =>
-        text.Split('=') is [var name, var ip] && IsName(name) && ReadAddress(ip) is { } address ? (name, address)
-            : throw Wrong("--node", text, "NAME=IP, as in cp1=192.0.2.21");
+    private static (string, IPAddress) ReadNode(string text)
+    {
+        if (text.Split('=') is [var name, var ip] && IsName(name) && ReadAddress(ip) is { } address)
+        {
+            return (name, address);
+        }
 
-    private static int? ReadPort(string option, string? text) =>
-        text is null ? null : Number(text, ushort.MaxValue) ?? throw Wrong(option, text, "a port from 1 to 65535");
+        throw Wrong("--node", text, "NAME=IP, as in cp1=192.0.2.21");
+    }
 
-    private static int? Number(string text, int max) =>
-        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int n) && n > 0 && n <= max ? n : null;
+    private static int? ReadPort(string option, string? text)
+    {
+        if (text is null)
+        {
+            return null;
+        }
 
-    private string? Conflict() =>
-        _addresses.Count == 0 ? "--address is missing: expected the floating IP, as in --address 192.0.2.20"
-        : _nodes.Count == 0 ? "--node is missing: name each control-plane node, as in --node cp1=192.0.2.21"
-        : _listener.JoinPort is { } join && _listener.ApiPorts.Concat([0, _serverPort]).Any(p => join - p is 0 or 1)
-            ? $"--join-port is '{join}', expected one that, like the port below it, is not the API's"
-        : _nodes.Count > MaxNodes ? $"--node is given {_nodes.Count} times, expected at most {MaxNodes}"
-        : _addresses.CountBy(static a => a.Address.AddressFamily).Any(static c => c.Value > 1)
-            ? "--address is given twice for one family, expected at most one of IPv4 and one of IPv6"
-        : _nodes.DistinctBy(static n => n.Address.AddressFamily).Count() > 1
-            ? "--node has IPv4 and IPv6 addresses, expected one family"
-        : _nodes.SelectMany(static n => (string[])[n.Name.ToLowerInvariant(), $" {n.Address}"]).CountBy(static n => n)
-            .FirstOrDefault(static c => c.Value > 1).Key is { } twice ? $"--node has {twice.Trim()} twice"
-        : _nodes.GroupBy(static n => IdOf(n.Name), static n => n.Name).FirstOrDefault(static g => g.Count() > 1) is
-            { } same ? $"--node: {string.Join(" and ", same)} would get the same node id; rename one"
-        : _nodes.Find(n => _listener.Addresses.Contains(n.Address)).Name is { } owner
-            ? $"--address is the address of node {owner}, expected one that no machine has"
-        : null;
+        return Number(text, ushort.MaxValue) ?? throw Wrong(option, text, "a port from 1 to 65535");
+    }
+
+    private static int? Number(string text, int max)
+    {
+        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int n) && n > 0 && n <= max)
+        {
+            return n;
+        }
+
+        return null;
+    }
+
+    private string? Conflict()
+    {
+        if (_addresses.Count == 0)
+        {
+            return "--address is missing: expected the floating IP, as in --address 192.0.2.20";
+        }
+
+        if (_nodes.Count == 0)
+        {
+            return "--node is missing: name each control-plane node, as in --node cp1=192.0.2.21";
+        }
+
+        if (_listener.JoinPort is { } join && _listener.ApiPorts.Concat([0, _serverPort]).Any(p => join - p is 0 or 1))
+        {
+            return $"--join-port is '{join}', expected one that, like the port below it, is not the API's";
+        }
+
+        if (_nodes.Count > MaxNodes)
+        {
+            return $"--node is given {_nodes.Count} times, expected at most {MaxNodes}";
+        }
+
+        if (_addresses.CountBy(static a => a.Address.AddressFamily).Any(static c => c.Value > 1))
+        {
+            return "--address is given twice for one family, expected at most one of IPv4 and one of IPv6";
+        }
+
+        if (_nodes.DistinctBy(static n => n.Address.AddressFamily).Count() > 1)
+        {
+            return "--node has IPv4 and IPv6 addresses, expected one family";
+        }
+
+        if (_nodes.SelectMany(static n => (string[])[n.Name.ToLowerInvariant(), $" {n.Address}"]).CountBy(static n => n)
+            .FirstOrDefault(static c => c.Value > 1).Key is { } twice)
+        {
+            return $"--node has {twice.Trim()} twice";
+        }
+
+        if (_nodes.GroupBy(static n => IdOf(n.Name), static n => n.Name).FirstOrDefault(static g => g.Count() > 1) is
+            { } same)
+        {
+            return $"--node: {string.Join(" and ", same)} would get the same node id; rename one";
+        }
+
+        if (_nodes.Find(n => _listener.Addresses.Contains(n.Address)).Name is { } owner)
+        {
+            return $"--address is the address of node {owner}, expected one that no machine has";
+        }
+
+        return null;
+    }
 }

@@ -80,14 +80,35 @@ internal static class Manifest
 
     /// <summary>For a probe's <c>--ca</c>. Only the file is mounted, because its directory has the cluster's keys.
     /// </summary>
-    private static string AuthorityOf(string distribution) => distribution == "kubeadm"
-        ? "/etc/kubernetes/pki/ca.crt" : $"/var/lib/rancher/{distribution}/server/tls/server-ca.crt";
+    private static string AuthorityOf(string distribution)
+    {
+        if (distribution == "kubeadm")
+        {
+            return "/etc/kubernetes/pki/ca.crt";
+        }
 
-    private static string AuthorityMount(string? path) =>
-        path is null ? "" : $"\n      - {{name: ca, mountPath: {path}, readOnly: true}}";
+        return $"/var/lib/rancher/{distribution}/server/tls/server-ca.crt";
+    }
 
-    private static string AuthorityVolume(string? path) =>
-        path is null ? "" : $"\n  - {{name: ca, hostPath: {{path: {path}, type: File}}}}";
+    private static string AuthorityMount(string? path)
+    {
+        if (path is null)
+        {
+            return "";
+        }
+
+        return $"\n      - {{name: ca, mountPath: {path}, readOnly: true}}";
+    }
+
+    private static string AuthorityVolume(string? path)
+    {
+        if (path is null)
+        {
+            return "";
+        }
+
+        return $"\n  - {{name: ca, hostPath: {{path: {path}, type: File}}}}";
+    }
 
     private static string DaemonSet(string distribution, string pod) => $$"""
         # Save it as /var/lib/rancher/{{distribution}}/server/manifests/buoy.yaml on the first server.
@@ -167,8 +188,15 @@ internal static class Manifest
           - {name: state, hostPath: {path: {{{StatePath}}}, type: DirectoryOrCreate}}{{{AuthorityVolume(authority)}}}
         """;
 
-    private static string PullPolicy(string image) =>
-        image.StartsWith("localhost/", StringComparison.Ordinal) ? "Never" : "IfNotPresent";
+    private static string PullPolicy(string image)
+    {
+        if (image.StartsWith("localhost/", StringComparison.Ordinal))
+        {
+            return "Never";
+        }
+
+        return "IfNotPresent";
+    }
 
     /// <summary>A JSON string is a YAML string too.</summary>
     private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text)}\"";

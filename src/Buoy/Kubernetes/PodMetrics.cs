@@ -18,9 +18,20 @@ internal static class PodMetrics
 
     /// <summary>Null: off.</summary>
     /// <exception cref="FormatException">It names the option.</exception>
-    public static IPEndPoint? Read(string text, ControlPlane plane) => text == Off ? null
-        : IPEndPoint.TryParse(text, out var at) && at.Port != 0 && !plane.Uses(at.Port) ? at
-        : throw ControlPlane.Wrong("--metrics", text, $"{Off}, or an address and an unused port, as in {Default}");
+    public static IPEndPoint? Read(string text, ControlPlane plane)
+    {
+        if (text == Off)
+        {
+            return null;
+        }
+
+        if (IPEndPoint.TryParse(text, out var at) && at.Port != 0 && !plane.Uses(at.Port))
+        {
+            return at;
+        }
+
+        throw ControlPlane.Wrong("--metrics", text, $"{Off}, or an address and an unused port, as in {Default}");
+    }
 
     /// <summary>Returns when the child has exited.</summary>
     public static void RunChild(IPEndPoint at)

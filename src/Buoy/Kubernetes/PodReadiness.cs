@@ -25,8 +25,12 @@ internal static class PodReadiness
             var absent = ring.Members.Where(static m => !m.Present).Select(static m => m.Name).ToList();
 
             // A DaemonSet's update replaces unready pods at once, so the active node is ready in a minority too.
-            return 2 * absent.Count < ring.Members.Count || ring.Serving?.Values.Contains(ring.NodeName) == true ? null
-                : $"{ring.NodeName} is not in a cluster with {string.Join(" and ", absent)}; see buoy status";
+            if (2 * absent.Count < ring.Members.Count || ring.Serving?.Values.Contains(ring.NodeName) == true)
+            {
+                return null;
+            }
+
+            return $"{ring.NodeName} is not in a cluster with {string.Join(" and ", absent)}; see buoy status";
         }
         catch (CibException e)
         {

@@ -41,7 +41,17 @@ internal sealed class LabObserver : IDisposable
         {
             lock (_gate)
             {
-                return _ended ? "ended" : _up ? "served" : $"not served ({_error ?? "no request has ended"})";
+                if (_ended)
+                {
+                    return "ended";
+                }
+
+                if (_up)
+                {
+                    return "served";
+                }
+
+                return $"not served ({_error ?? "no request has ended"})";
             }
         }
     }

@@ -7,9 +7,15 @@ namespace Buoy.Lab;
 internal sealed record LabResult(int Status, string Output, string Errors)
 {
     /// <summary>The result, or an exception with what was printed when the status is not 0.</summary>
-    public LabResult Require(string what) => Status == 0
-        ? this
-        : throw new LabException($"{what}: status {Status}\n{Output}{Errors}");
+    public LabResult Require(string what)
+    {
+        if (Status != 0)
+        {
+            throw new LabException($"{what}: status {Status}\n{Output}{Errors}");
+        }
+
+        return this;
+    }
 }
 
 /// <summary>The lab could not do what was asked.</summary>

@@ -46,13 +46,25 @@ internal static class LabRelay
         }
     }
 
-    private static EndPoint Parse(string text) => text.StartsWith("unix:", StringComparison.Ordinal)
-        ? new UnixDomainSocketEndPoint(text[5..])
-        : IPEndPoint.Parse(text[4..]);
+    private static EndPoint Parse(string text)
+    {
+        if (text.StartsWith("unix:", StringComparison.Ordinal))
+        {
+            return new UnixDomainSocketEndPoint(text[5..]);
+        }
 
-    private static Socket New(EndPoint e) => e is UnixDomainSocketEndPoint
-        ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
-        : new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        return IPEndPoint.Parse(text[4..]);
+    }
+
+    private static Socket New(EndPoint e)
+    {
+        if (e is UnixDomainSocketEndPoint)
+        {
+            return new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        }
+
+        return new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    }
 
     private static async Task Connection(Socket client, EndPoint to)
     {

@@ -18,9 +18,13 @@ internal sealed record LabFiles(string HaproxyCfg, string CorosyncConf, string C
         string Get(string name)
         {
             string path = Path.Combine(directory, name);
-            return File.Exists(path)
-                ? File.ReadAllText(path) : throw new LabException(
+            if (!File.Exists(path))
+            {
+                throw new LabException(
                     $"{path}: no such file (expected haproxy.cfg, corosync.conf and cluster.crm there)");
+            }
+
+            return File.ReadAllText(path);
         }
 
         return new LabFiles(Get("haproxy.cfg"), Get("corosync.conf"), Get("cluster.crm"));
@@ -129,10 +133,15 @@ internal sealed class LabWorld : IDisposable
          "-t", pid.ToString(CultureInfo.InvariantCulture), "-m", "-u", "-i", "-n", "-p", "--"];
 
     /// <summary>Runs a command in a node. It fails where the node is off: fencing cuts power at any moment.</summary>
-    public LabResult InNode(string node, IEnumerable<string> command, string? input = null, int timeoutMs = 60_000) =>
-        _machines.TryGetValue(node, out var machine)
-            ? LabProcess.Run([.. PrefixOf(machine.Pid), .. command], input, timeoutMs)
-            : new LabResult(1, "", $"{node} is off");
+    public LabResult InNode(string node, IEnumerable<string> command, string? input = null, int timeoutMs = 60_000)
+    {
+        if (_machines.TryGetValue(node, out var machine))
+        {
+            return LabProcess.Run([.. PrefixOf(machine.Pid), .. command], input, timeoutMs);
+        }
+
+        return new LabResult(1, "", $"{node} is off");
+    }
 
     /// <summary>
     /// Signals a process of a node, by its number there. By the shell's own kill: a bare machine has no other.
@@ -246,9 +255,12 @@ internal sealed class LabWorld : IDisposable
         var p = StartInHost(
             LabNetwork.Servers[number - 1],
             [_program, "lab", "apiserver", LabNetwork.Servers[number - 1], $"{_net.Server(number)}:{_net.Port}"]);
-        return p.StandardOutput.ReadLine() == "ready"
-            ? p
-            : throw new LabException($"API server {number} does not start: {p.StandardError.ReadToEnd()}");
+        if (p.StandardOutput.ReadLine() != "ready")
+        {
+            throw new LabException($"API server {number} does not start: {p.StandardError.ReadToEnd()}");
+        }
+
+        return p;
     }
 
     /// <summary>Ends everything.</summary>
@@ -287,9 +299,12 @@ internal sealed class LabWorld : IDisposable
     private static int ChildOf(int pid)
     {
         string children = File.ReadAllText($"/proc/{pid}/task/{pid}/children").Trim();
-        return int.TryParse(children.Split(' ')[0], CultureInfo.InvariantCulture, out int child)
-            ? child
-            : throw new LabException($"process {pid} has no child");
+        if (!int.TryParse(children.Split(' ')[0], CultureInfo.InvariantCulture, out int child))
+        {
+            throw new LabException($"process {pid} has no child");
+        }
+
+        return child;
     }
 
     private void Build(LabFiles files)

@@ -34,7 +34,8 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
                 + "directory with --into, or use --force, which overwrites values and deletes nothing");
         }
 
-        var (draft, merge) = (new CibDraft(o), new ConversionMerge { Overrules = force });
+        var draft = new CibDraft(o);
+        var merge = new ConversionMerge { Overrules = force };
         draft.Edit(live => merge.Merge(earlier?.Root.Element("configuration"), next.Root.Element("configuration")!,
             live.Element("configuration")!));
         draft.Edit(live => RestartChangedRoutes(o, live, new CibResources(next.Root)));
@@ -70,8 +71,12 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
             IsStateless = options.IsStateless || (o.Model.FloatingIps.Count > 0
                 && o.Model.FloatingIps.Values.All(static ip => Preemption.IsStateless(ip.Resource))),
         };
-        nodes = nodes.Length > 0 ? nodes : [.. o.Facts.Membership.Members.OrderBy(static m => m.NodeId)
-            .Select(static m => $"{m.Name}={m.Addresses.SelectMany(ExistingCluster.Resolve).FirstOrDefault()}")];
+        if (nodes.Length <= 0)
+        {
+            nodes = [.. o.Facts.Membership.Members.OrderBy(static m => m.NodeId)
+                .Select(static m => $"{m.Name}={m.Addresses.SelectMany(ExistingCluster.Resolve).FirstOrDefault()}")];
+        }
+
         var converted = new CibResources(ConversionValidator.Read(MigrateCommand.Plan(files, nodes, options)).Root);
         var kinds = new Dictionary<string, CheckKind>(options.Kinds ?? []);
         foreach (var check in resources.Where(static r => r.IsCheck))
@@ -150,7 +155,8 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
 
     private static void PrintDifference(string before, string after)
     {
-        var (old, next) = (before.Split('\n'), after.Split('\n'));
+        var old = before.Split('\n');
+        var next = after.Split('\n');
         old.Except(next).ToList().ForEach(static line => Console.WriteLine($"- {line}"));
         next.Except(old).ToList().ForEach(static line => Console.WriteLine($"+ {line}"));
     }
@@ -187,8 +193,15 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         }
 
         // With a rule, the value may be meant for another node.
-        static string? NicHere(CibPrimitive r) =>
-            r.IsBuiltInFloatingIp && !r.Element.Descendants("rule").Any() ? r.Value("nic") : null;
+        static string? NicHere(CibPrimitive r)
+        {
+            if (r.IsBuiltInFloatingIp && !r.Element.Descendants("rule").Any())
+            {
+                return r.Value("nic");
+            }
+
+            return null;
+        }
     }
 
     /// <summary>haproxy.cfg with the new virtual servers in place of the old ones. Null: they are the same.</summary>
@@ -204,9 +217,13 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         // One text can contain the other, as when a last server was added or removed.
         string? found = ((string[])[earlier, next]).Where(text => text != "" && live.Contains(text))
             .MaxBy(static text => text.Length);
-        return found is not null ? live.Replace(found, next)
-            : throw Refusal($"the virtual servers have changed, but {NodeFiles.Balancer} does not have the lines of "
+        if (found is null)
+        {
+            throw Refusal($"the virtual servers have changed, but {NodeFiles.Balancer} does not have the lines of "
                 + $"{CfgPath} as they are. Edit it and run buoy apply; buoy migrate FILE prints the new lines");
+        }
+
+        return live.Replace(found, next);
     }
 
     /// <summary>Each conversion is recorded after it has taken effect, so an interrupted run can be repeated.</summary>

@@ -47,7 +47,8 @@ internal sealed class ConversionMerge
         XElement? previous = null;
         foreach (var child in next.Elements())
         {
-            var (before, present) = (Counterpart(earlier, child), Counterpart(live, child));
+            var before = Counterpart(earlier, child);
+            var present = Counterpart(live, child);
             if (present is not null)
             {
                 MergeElement(before, child, present);

@@ -45,9 +45,13 @@ internal static class ConversionValidator
         {
             File.WriteAllText(file, CibDocument.Empty().ToXml());
             using var said = new StringWriter();
-            return Crm.Run(["configure"], new StringReader(lines), said, said,
-                new ShellServices { CibFile = file, IsTerminal = static () => false }) == 0
-                ? CibDocument.Parse(File.ReadAllText(file)) : throw Refused("cluster.crm", $"{said}");
+            if (Crm.Run(["configure"], new StringReader(lines), said, said,
+                new ShellServices { CibFile = file, IsTerminal = static () => false }) != 0)
+            {
+                throw Refused("cluster.crm", $"{said}");
+            }
+
+            return CibDocument.Parse(File.ReadAllText(file));
         }
         finally
         {

@@ -27,13 +27,30 @@ internal sealed class CrmText
         string.Concat(name.Select(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' ? c : '-')).Trim('-');
 
     /// <summary>A blank and NAME=VALUE; nothing where there is no value.</summary>
-    public static string Pair(string name, string? value) => string.IsNullOrEmpty(value) ? ""
-        : value.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or ':') ? $" {name}={value}"
-        : $" {name}=\"{value.Replace("\\", "\\\\", StringComparison.Ordinal)
+    public static string Pair(string name, string? value)
+    {
+        if (string.IsNullOrEmpty(value))
+        {
+            return "";
+        }
+
+        if (value.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or ':'))
+        {
+            return $" {name}={value}";
+        }
+
+        return $" {name}=\"{value.Replace("\\", "\\\\", StringComparison.Ordinal)
             .Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+    }
 
     /// <summary>One word for /bin/sh.</summary>
-    public static string ShellQuote(string word) =>
-        word.Length > 0 && word.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or '/') ? word
-            : $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";
+    public static string ShellQuote(string word)
+    {
+        if (word.Length > 0 && word.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or '/'))
+        {
+            return word;
+        }
+
+        return $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";
+    }
 }

@@ -144,9 +144,16 @@ internal static partial class InstalledStack
         }
     }
 
-    private static IEnumerable<string> BalancerProblems(List<string> files) =>
-        ConfigurationLoader.Load([.. files], Balancer.Loading.LoadOptions.OfThisNode()) is { Config: null } loaded
-            ? loaded.Diagnostics.Select(static d => d.Format(Environment.ProcessId)) : [];
+    private static IEnumerable<string> BalancerProblems(List<string> files)
+    {
+        if (ConfigurationLoader.Load(
+            [.. files], Balancer.Loading.LoadOptions.OfThisNode()) is not { Config: null } loaded)
+        {
+            return [];
+        }
+
+        return loaded.Diagnostics.Select(static d => d.Format(Environment.ProcessId));
+    }
 
     /// <summary>CONFIG, and each -f of EXTRAOPTS, as haproxy.service reads them.</summary>
     public static List<string> BalancerFiles()

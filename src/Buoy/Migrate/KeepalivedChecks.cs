@@ -157,7 +157,11 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
             definition.Find("init_file")!.Refuse("nothing writes the file at the start; a missing one counts as 0");
         }
 
-        weight = weight <= Fault ? 0 : weight;
+        if (weight <= Fault)
+        {
+            weight = 0;
+        }
+
         string script = $"! grep -Eqs '^[[:space:]]*[-+]?0*[1-9]' {CrmText.ShellQuote(path.Value)}";
         return new TrackedCheck(
             Declare(entry.Name, "track_file", weight == 0 ? "" : Dampen(tracker), 1000, CrmText.Pair("script", script)),
@@ -171,8 +175,12 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
         if (kind == "track_interface")
         {
             // keepalived ignores its own interface here.
-            return entry.Name == tracker.Find("interface")?.Value && entry.After("weight") is null ? null
-                : Link(entry.Name, dampen);
+            if (entry.Name == tracker.Find("interface")?.Value && entry.After("weight") is null)
+            {
+                return null;
+            }
+
+            return Link(entry.Name, dampen);
         }
 
         if (kind == "track_script" && definition is not null

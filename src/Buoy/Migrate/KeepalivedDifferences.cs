@@ -81,7 +81,12 @@ internal sealed partial class KeepalivedDifferences(string firstCrm)
             }
         }
 
-        return rules.Length == 0 ? line.Value : $"{line.Groups["start"]} 1:{string.Concat(common.Values)}{rules}";
+        if (rules.Length == 0)
+        {
+            return line.Value;
+        }
+
+        return $"{line.Groups["start"]} 1:{string.Concat(common.Values)}{rules}";
     }
 
     [GeneratedRegex("""^(?<start>primitive (?<id>\S+) ocf:\w+:(?<agent>IPaddr2|Check|Notify) params)"""
@@ -92,7 +97,18 @@ internal sealed partial class KeepalivedDifferences(string firstCrm)
     private sealed record Primitive(string Id, string Agent, Dictionary<string, string> Pairs)
     {
         /// <summary>An instance can have another name on each machine. Routes do not run in the background.</summary>
-        public string Key => Agent == Check ? Id
-            : string.Concat(((string[])["ip", "address", "background"]).Select(name => Pairs.GetValueOrDefault(name)));
+        public string Key
+        {
+            get
+            {
+                if (Agent == Check)
+                {
+                    return Id;
+                }
+
+                return string.Concat(
+                    ((string[])["ip", "address", "background"]).Select(name => Pairs.GetValueOrDefault(name)));
+            }
+        }
     }
 }

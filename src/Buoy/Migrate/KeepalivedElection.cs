@@ -18,10 +18,23 @@ internal static class KeepalivedElection
         is not "nopreempt" || IsMaster(instance) || Priority(instance) == OwnerPriority;
 
     /// <summary>Null: there is none, or it is ignored.</summary>
-    public static KeepalivedStatement? PreemptDelay(KeepalivedStatement file, KeepalivedStatement instance) =>
-        IsMaster(instance) || IsStrict(file, instance) ? null : instance.Last("preempt_delay");
+    public static KeepalivedStatement? PreemptDelay(KeepalivedStatement file, KeepalivedStatement instance)
+    {
+        if (IsMaster(instance) || IsStrict(file, instance))
+        {
+            return null;
+        }
 
-    private static bool IsStrict(KeepalivedStatement file, KeepalivedStatement instance) =>
-        instance.Last("strict_mode") is { } own ? own.Value is not ("off" or "no" or "false")
-            : file.Find("global_defs")?.Find("vrrp_strict") is not null;
+        return instance.Last("preempt_delay");
+    }
+
+    private static bool IsStrict(KeepalivedStatement file, KeepalivedStatement instance)
+    {
+        if (instance.Last("strict_mode") is { } own)
+        {
+            return own.Value is not ("off" or "no" or "false");
+        }
+
+        return file.Find("global_defs")?.Find("vrrp_strict") is not null;
+    }
 }

@@ -71,16 +71,29 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
     public string? After(string word) => Words.SkipWhile(w => w != word).Skip(1).FirstOrDefault();
 
     /// <exception cref="FormatException">The text, by default the statement's value, is no such number.</exception>
-    public int Number(int low, int high, string? text = null) =>
-        int.TryParse(text ?? Value, CultureInfo.InvariantCulture, out int n) && n >= low && n <= high ? n
-            : throw Wrong(text ?? Value, $"a number from {low} to {high}");
+    public int Number(int low, int high, string? text = null)
+    {
+        if (int.TryParse(text ?? Value, CultureInfo.InvariantCulture, out int n) && n >= low && n <= high)
+        {
+            return n;
+        }
+
+        throw Wrong(text ?? Value, $"a number from {low} to {high}");
+    }
 
     /// <summary>Its value, which is in seconds and may have a fraction.</summary>
     public int Milliseconds() => TryMilliseconds() ?? throw Wrong(Value, "seconds");
 
-    public int? TryMilliseconds() =>
-        decimal.TryParse(Value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal seconds)
-        && seconds <= 86_400 ? (int)(seconds * 1000) : null;
+    public int? TryMilliseconds()
+    {
+        if (decimal.TryParse(Value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal seconds)
+            && seconds <= 86_400)
+        {
+            return (int)(seconds * 1000);
+        }
+
+        return null;
+    }
 
     public IPAddress Address(string text) =>
         KeepalivedFile.ParseAddress(text) ?? throw new FormatException($"{Place}: '{text}' is no address"
@@ -152,13 +165,24 @@ internal static class KeepalivedFile
             }
         }
 
-        return open.Count == 1 ? root
-            : throw new FormatException($"line {open.Peek().Line}: the '{{' of {open.Peek().Name} has no '}}'");
+        if (open.Count != 1)
+        {
+            throw new FormatException($"line {open.Peek().Line}: the '{{' of {open.Peek().Name} has no '}}'");
+        }
+
+        return root;
     }
 
     /// <summary>Null also for forms such as 10.0.0.050, which the runtime would read as octal.</summary>
-    public static IPAddress? ParseAddress(string text) =>
-        IPAddress.TryParse(text, out var ip) && (text.Contains(':') || $"{ip}" == text) ? ip : null;
+    public static IPAddress? ParseAddress(string text)
+    {
+        if (IPAddress.TryParse(text, out var ip) && (text.Contains(':') || $"{ip}" == text))
+        {
+            return ip;
+        }
+
+        return null;
+    }
 
     /// <summary>The decoder has replaced such bytes, so a converted command or path would be another one.</summary>
     /// <param name="converted">Words that do not reach this text do no harm.</param>
@@ -198,7 +222,11 @@ internal static class KeepalivedFile
                 var text = new StringBuilder();
                 for (i++; i < line.Length && line[i] != c; i++)
                 {
-                    i += c == '"' && line.AsSpan(i) is ['\\', '"' or '\\', ..] ? 1 : 0;
+                    if (c == '"' && line.AsSpan(i) is ['\\', '"' or '\\', ..])
+                    {
+                        i++;
+                    }
+
                     text.Append(line[i]);
                 }
 

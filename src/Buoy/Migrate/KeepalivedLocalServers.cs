@@ -69,7 +69,8 @@ internal static class KeepalivedLocalServers
 
     private static void Replace(LocalVirtualServer own, string directory)
     {
-        var (file, service) = (own.Node.File!, own.Service);
+        var file = own.Node.File!;
+        var service = own.Service;
         string stem = $"{Prefix}{Port(service)}";
         string name = Enumerable.Range(1, int.MaxValue).Select(n => n == 1 ? stem : $"{stem}-{n}")
             .First(free => file.Inner.TrueForAll(s => s.Value != free));
@@ -100,7 +101,12 @@ internal static class KeepalivedLocalServers
         var address = server.Address(server.Value);
         bool isDirect = service.Find("lb_kind", "lvs_method")?.Value == "DR";
         bool isHere = $"{address}" == node.Address || (isDirect && IPAddress.IsLoopback(address));
-        return isHere && (server.Words.ElementAtOrDefault(2) ?? service.Words[2]) == service.Words[2] ? server : null;
+        if (isHere && (server.Words.ElementAtOrDefault(2) ?? service.Words[2]) == service.Words[2])
+        {
+            return server;
+        }
+
+        return null;
     }
 
     private static KeepalivedStatement Script(string name, LocalVirtualServer own, string directory)
@@ -149,7 +155,8 @@ internal static class KeepalivedLocalServers
             return check.Take("misc_path")?.Value ?? throw check.Wrong("no misc_path", "its command");
         }
 
-        var (ip, port) = (check.Take("connect_ip") ?? server, check.Take("connect_port"));
+        var ip = check.Take("connect_ip") ?? server;
+        var port = check.Take("connect_port");
         int number = port?.Number(1, 65535) ?? Port(service);
         check.Find("url")?.Refuse("the check now only connects. For a request, give it a script with curl");
         return $"bash -c ': </dev/tcp/{ip.Address(ip.Value)}/{number}'";

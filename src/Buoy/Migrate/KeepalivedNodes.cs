@@ -41,11 +41,18 @@ internal static class KeepalivedNodes
                 throw new FormatException($"two files have unicast_src_ip {own}: expected one file for each machine");
             }
 
-            at = at >= 0 ? at : nodes.FindIndex(n => n.File is null && !peers.Contains(n.Address));
+            if (at < 0)
+            {
+                at = nodes.FindIndex(n => n.File is null && !peers.Contains(n.Address));
+            }
 
             // A list of peers may hold the machine itself.
             at = at >= 0 || (given.Count == 0 && files.Count == 1) ? at : nodes.FindIndex(static n => n.File is null);
-            at = at >= 0 ? at : Add();
+            if (at < 0)
+            {
+                at = Add();
+            }
+
             nodes[at] = nodes[at] with { File = file };
         }
 

@@ -149,11 +149,26 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         KeepalivedStatement first, KeepalivedStatement other, string name,
         (KeepalivedStatement First, KeepalivedStatement Other) files)
     {
-        static string Key(KeepalivedStatement s) =>
-            s.Name == "vrrp_instance" ? $"{KeepalivedResources.FirstAddress(s)}" : string.Join(' ', s.Words);
-        static bool Counts(KeepalivedStatement s, KeepalivedStatement file) =>
-            s.Name == "global_defs" ? s.Inner.Exists(i => Counts(i, file))
-                : !PerMachine.Contains(s.Name) && !KeepalivedSettings.IsHarmless(s, file);
+        static string Key(KeepalivedStatement s)
+        {
+            if (s.Name == "vrrp_instance")
+            {
+                return $"{KeepalivedResources.FirstAddress(s)}";
+            }
+
+            return string.Join(' ', s.Words);
+        }
+
+        static bool Counts(KeepalivedStatement s, KeepalivedStatement file)
+        {
+            if (s.Name == "global_defs")
+            {
+                return s.Inner.Exists(i => Counts(i, file));
+            }
+
+            return !PerMachine.Contains(s.Name) && !KeepalivedSettings.IsHarmless(s, file);
+        }
+
         if (first.Name == "vrrp_instance" && KeepalivedTimers.WaitMs(first) != KeepalivedTimers.WaitMs(other))
         {
             _left.Add(((first.Last("advert_int") ?? first).Line, $"advert_int: {name} has another value, but all nodes "

@@ -36,7 +36,9 @@ internal sealed class KeepalivedResources
         HaproxyService haproxy, string directory)
     {
         (_file, _nodes, _checks) = (file, nodes, new KeepalivedChecks(file, _crm, haproxy.IsKept));
-        (_haproxy, _balances, _directory) = (haproxy, balances, directory);
+        _haproxy = haproxy;
+        _balances = balances;
+        _directory = directory;
         (Timers, Services) = (new(file), new(directory, new(haproxy.Kinds ?? [])));
         string balancer = _crm.Id("haproxy");
 
@@ -205,11 +207,32 @@ internal sealed class KeepalivedResources
 
         // A second instance is often another service's.
         bool isOnlyService = !hasChecks && _file.All().Count(static s => s.Name == "vrrp_instance") == 1;
-        return _haproxy.IsStateless ? "its service has no data (--stateless)"
-            : KnownServices.WithoutData(text) is { } name ? $"its service is {name}, which has no data"
-            : _balances && subjects is [] ? "its service is the balancer, which has no data"
-            : _haproxy.HasListener && isOnlyService ? "its service is this machine's HAProxy, which has no data"
-            : IsStatelessByAnswer() ? "its service has no data, as you have answered (--stateless)" : null;
+        if (_haproxy.IsStateless)
+        {
+            return "its service has no data (--stateless)";
+        }
+
+        if (KnownServices.WithoutData(text) is { } name)
+        {
+            return $"its service is {name}, which has no data";
+        }
+
+        if (_balances && subjects is [])
+        {
+            return "its service is the balancer, which has no data";
+        }
+
+        if (_haproxy.HasListener && isOnlyService)
+        {
+            return "its service is this machine's HAProxy, which has no data";
+        }
+
+        if (IsStatelessByAnswer())
+        {
+            return "its service has no data, as you have answered (--stateless)";
+        }
+
+        return null;
 
         bool IsStatelessByAnswer() => !KnownServices.IsNamedIn(text) && _haproxy.AskStateless?.Invoke(unit) == true;
     }

@@ -28,12 +28,29 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
         string units = string.Join(',', _watched.Where(w => w.Check == check).Select(static w => w.Unit));
         bool isNone = corrections.TryGetValue(check, out var given) && given != CheckKind.Role
             ? given == CheckKind.Preference : _preferences.Contains(check);
-        return units != "" ? units : isNone ? ServiceChecks.None : null;
+        if (units != "")
+        {
+            return units;
+        }
+
+        if (isNone)
+        {
+            return ServiceChecks.None;
+        }
+
+        return null;
     }
 
     /// <summary>A link that keepalived watches unasked is a preference.</summary>
-    public CheckKind KindOf(string check) => _watched.Exists(w => w.Check == check) ? CheckKind.Service
-        : corrections.GetValueOrDefault(check, _kinds.GetValueOrDefault(check, CheckKind.Preference));
+    public CheckKind KindOf(string check)
+    {
+        if (_watched.Exists(w => w.Check == check))
+        {
+            return CheckKind.Service;
+        }
+
+        return corrections.GetValueOrDefault(check, _kinds.GetValueOrDefault(check, CheckKind.Preference));
+    }
 
     /// <exception cref="FormatException">The user has named a check that the file does not track.</exception>
     public void RequireCorrectedChecks()
@@ -88,8 +105,15 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
         var chosen = (certain.Count > 0 || hasBalancer ? certain : candidates).Except(onlyOnActive);
         _watched.AddRange(tracked.Where(IsOfService).Select(c => (c.Id, unit)).Distinct());
 
-        bool IsOfService(TrackedCheck check) =>
-            corrections.TryGetValue(check.Id, out var given) ? given == CheckKind.Service : chosen.Contains(check);
+        bool IsOfService(TrackedCheck check)
+        {
+            if (corrections.TryGetValue(check.Id, out var given))
+            {
+                return given == CheckKind.Service;
+            }
+
+            return chosen.Contains(check);
+        }
     }
 
     private string Describe(string check) => $"{check}: its kind is " + KindOf(check) switch

@@ -14,8 +14,12 @@ internal static class KeepalivedServices
         string listeners = string.Concat(file.TakeAll("virtual_server").Select(s => Listener(s, nodes)));
 
         // IPVS keeps an idle connection for 15 minutes.
-        return listeners.Length == 0 ? ""
-            : StarterFiles.HaproxyDefaults.Replace(" 1m\n", " 15m\n", StringComparison.Ordinal) + listeners;
+        if (listeners.Length == 0)
+        {
+            return "";
+        }
+
+        return StarterFiles.HaproxyDefaults.Replace(" 1m\n", " 15m\n", StringComparison.Ordinal) + listeners;
     }
 
     private static string Listener(KeepalivedStatement s, IReadOnlyList<KeepalivedNode> nodes)
@@ -89,8 +93,15 @@ internal static class KeepalivedServices
     }
 
     /// <summary>Null: there is none. keepalived ignores a time-out of 0.</summary>
-    public static KeepalivedStatement? Persistence(KeepalivedStatement service) =>
-        service.Take("persistence_timeout") is { Value: not "0" } persistence ? persistence : null;
+    public static KeepalivedStatement? Persistence(KeepalivedStatement service)
+    {
+        if (service.Take("persistence_timeout") is not { Value: not "0" } persistence)
+        {
+            return null;
+        }
+
+        return persistence;
+    }
 
     private static int? Weight(KeepalivedStatement server) => server.Take("weight")?.Number(0, 65535);
 
@@ -162,8 +173,12 @@ internal static class KeepalivedServices
 
         text += $"  http-check send hdr Host {(host is not null ? CrmText.ShellQuote(host.Value.Replace("%", "%%"))
             : servers[0].Value.Contains(':') ? "[%[bc_dst]]" : "%[bc_dst]")}\n";
-        return Common(urls, "status_code") is not { } code ? text + "  http-check expect status 200-299\n"
-            : text + $"  http-check expect status {CrmText.ShellQuote(string.Join(',', code.Words.Skip(1)))}\n";
+        if (Common(urls, "status_code") is not { } code)
+        {
+            return text + "  http-check expect status 200-299\n";
+        }
+
+        return text + $"  http-check expect status {CrmText.ShellQuote(string.Join(',', code.Words.Skip(1)))}\n";
     }
 
     private static string Check(KeepalivedStatement service, KeepalivedStatement server, KeepalivedStatement? check)

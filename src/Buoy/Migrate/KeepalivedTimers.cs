@@ -28,7 +28,12 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
     public string Parameters(KeepalivedStatement instance, string? noData, bool hasScripts)
     {
         _units.Add((instance, noData, hasScripts));
-        return MayBeEarly(instance, noData) ? $" reset_delay={Time(WaitMs(instance))}" : " early_takeover=false";
+        if (MayBeEarly(instance, noData))
+        {
+            return $" reset_delay={Time(WaitMs(instance))}";
+        }
+
+        return " early_takeover=false";
     }
 
     /// <summary>For how long a backup hears a lower priority before it preempts.</summary>
@@ -49,8 +54,15 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
         (instance.Find("version") ?? file.Find("global_defs")?.Find("vrrp_version"))?.Value == "3"
         || KeepalivedResources.FirstAddress(instance)?.Contains(':') == true;
 
-    public string WithToken(string corosyncConf) => TokenMs == DefaultTokenMs ? corosyncConf
-        : corosyncConf.Replace("  version: 2\n", $"  version: 2\n  token: {TokenMs}\n", StringComparison.Ordinal);
+    public string WithToken(string corosyncConf)
+    {
+        if (TokenMs == DefaultTokenMs)
+        {
+            return corosyncConf;
+        }
+
+        return corosyncConf.Replace("  version: 2\n", $"  version: 2\n  token: {TokenMs}\n", StringComparison.Ordinal);
+    }
 
     public static int WaitMs(KeepalivedStatement instance) =>
         3 * (instance.Last("advert_int")?.Milliseconds() is > 0 and <= 255_000 and var ms ? ms : 1000);
@@ -61,8 +73,15 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
 
     /// <summary>About 0.6 s at the usual priorities. In version 3 it is that share of advert_int (RFC 5798, 6.1).
     /// </summary>
-    private int SkewOf(KeepalivedStatement instance) =>
-        IsVersion3(file, instance) ? WaitMs(instance) / 5 : Math.Min(WaitMs(instance) / 5, SkewMs);
+    private int SkewOf(KeepalivedStatement instance)
+    {
+        if (IsVersion3(file, instance))
+        {
+            return WaitMs(instance) / 5;
+        }
+
+        return Math.Min(WaitMs(instance) / 5, SkewMs);
+    }
 
     private static bool MayBeEarly(KeepalivedStatement instance, string? noData) =>
         noData is not null || WaitMs(instance) <= AddressTimes.TakeMs;

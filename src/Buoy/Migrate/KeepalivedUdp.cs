@@ -41,25 +41,35 @@ internal static class KeepalivedUdp
             return $"  udp-check send-binary {Query(check)}\n  udp-check expect rbinary ^B0018..0\n";
         }
 
-        var (payload, reply) = (check.Take("payload"), check.Take("require_reply"));
-        return (payload ?? reply) is null ? ""
-            : $"  udp-check send-binary {(payload is null ? "00" : Hex(payload, wildcards: false))}\n"
-                + (reply is null ? ""
-                    : $"  udp-check expect rbinary ^{Hex(reply, wildcards: true).PadRight(2, '.')}\n");
+        var payload = check.Take("payload");
+        var reply = check.Take("require_reply");
+        if ((payload ?? reply) is null)
+        {
+            return "";
+        }
+
+        return $"  udp-check send-binary {(payload is null ? "00" : Hex(payload, wildcards: false))}\n"
+            + (reply is null ? ""
+                : $"  udp-check expect rbinary ^{Hex(reply, wildcards: true).PadRight(2, '.')}\n");
     }
 
     private static string Hex(KeepalivedStatement line, bool wildcards)
     {
         string digits = string.Concat(line.Words.Skip(1)).ToUpperInvariant();
-        return digits.Length % 2 == 0 && (wildcards || digits.Length > 0)
-            && digits.All(c => char.IsAsciiHexDigit(c) || (wildcards && c == 'X'))
-            ? digits.Replace('X', '.') : throw line.Wrong(digits, "pairs of hexadecimal digits");
+        if (digits.Length % 2 == 0 && (wildcards || digits.Length > 0)
+            && digits.All(c => char.IsAsciiHexDigit(c) || (wildcards && c == 'X')))
+        {
+            return digits.Replace('X', '.');
+        }
+
+        throw line.Wrong(digits, "pairs of hexadecimal digits");
     }
 
     /// <summary>RFC 1035, 4.1, in hexadecimal digits.</summary>
     private static string Query(KeepalivedStatement check)
     {
-        var (type, name) = (check.Take("type"), check.Take("name"));
+        var type = check.Take("type");
+        var name = check.Take("name");
         int number = type?.Value.ToUpperInvariant() switch
         {
             "A" => 1, "NS" => 2, "CNAME" => 5, "SOA" or null => 6, "MX" => 15, "TXT" => 16, "AAAA" => 28,

@@ -31,40 +31,72 @@ internal sealed partial class KubeVipBgp(Func<string, KubeVipSetting?> find, Fun
                 Password(password, password?.Value), isOn("bgp_multihop")));
         }
 
-        return addresses.FirstOrDefault(a => neighbours.TrueForAll(n => n.Address.AddressFamily != a.AddressFamily))
-            is { } alone
-            ? throw new FormatException($"{alone} has no BGP neighbour of its family: expected one in bgp_peers")
-            : BirdFile.Text(Number("bgp_as", DefaultAs, uint.MaxValue),
-                [.. neighbours.DistinctBy(static n => n.Address)], nodes,
-                (int)Math.Max(3, Number("bgp_hold_time", DefaultHoldSeconds, ushort.MaxValue)));
+        if (addresses.FirstOrDefault(a => neighbours.TrueForAll(n => n.Address.AddressFamily != a.AddressFamily))
+            is { } alone)
+        {
+            throw new FormatException($"{alone} has no BGP neighbour of its family: expected one in bgp_peers");
+        }
+
+        return BirdFile.Text(Number("bgp_as", DefaultAs, uint.MaxValue),
+            [.. neighbours.DistinctBy(static n => n.Address)], nodes,
+            (int)Math.Max(3, Number("bgp_hold_time", DefaultHoldSeconds, ushort.MaxValue)));
     }
 
     /// <summary>The value is left out of messages: it may hold a password.</summary>
     private static FormatException Wrong(KubeVipSetting s, string expected) =>
         new($"line {s.Line}: {s.Name}: expected {expected}");
 
-    private static BgpNeighbour Listed(KubeVipSetting s, string text) => Peer().Match(text) is { Success: true } m
-        ? new(Address(s, m.Groups["address"].Value), m.Groups["as"].Length == 0 ? DefaultAs
-            : Number(s, m.Groups["as"].Value, uint.MaxValue), Password(s, m.Groups["password"].Value),
-            m.Groups["multihop"].Value == "true")
+    private static BgpNeighbour Listed(KubeVipSetting s, string text)
+    {
+        if (Peer().Match(text) is not { Success: true } m)
         {
-            Port = m.Groups["port"].Length == 0 ? 179 : Number(s, m.Groups["port"].Value, ushort.MaxValue),
-            Bfd = m.Groups["bfd"].Value.Split(';') is ["true", var receive, var send, var multiplier]
-                ? new(Number(s, receive, 60_000), Number(s, send, 60_000), Number(s, multiplier, 255)) : null,
+            throw Wrong(s, "ADDRESS:AS:PASSWORD:MULTIHOP:PORT::BFD for each neighbour, with commas between them");
         }
-        : throw Wrong(s, "ADDRESS:AS:PASSWORD:MULTIHOP:PORT::BFD for each neighbour, with commas between them");
 
-    private static IPAddress Address(KubeVipSetting s, string text) =>
-        IPAddress.TryParse(text, out var address) && (text.Contains(':') || $"{address}" == text) ? address
-            : throw Wrong(s, "the IP address of a neighbour");
+        return new(Address(s, m.Groups["address"].Value), m.Groups["as"].Length == 0 ? DefaultAs
+                : Number(s, m.Groups["as"].Value, uint.MaxValue), Password(s, m.Groups["password"].Value),
+                m.Groups["multihop"].Value == "true")
+            {
+                Port = m.Groups["port"].Length == 0 ? 179 : Number(s, m.Groups["port"].Value, ushort.MaxValue),
+                Bfd = m.Groups["bfd"].Value.Split(';') is ["true", var receive, var send, var multiplier]
+                    ? new(Number(s, receive, 60_000), Number(s, send, 60_000), Number(s, multiplier, 255)) : null,
+            };
+    }
 
-    private static string? Password(KubeVipSetting? s, string? text) => string.IsNullOrEmpty(text) ? null
-        : text.Any(static c => c is '"' or '\\' || char.IsControl(c))
-            ? throw Wrong(s!, "a password without quotes, backslashes and line ends, which BIRD cannot read") : text;
+    private static IPAddress Address(KubeVipSetting s, string text)
+    {
+        if (IPAddress.TryParse(text, out var address) && (text.Contains(':') || $"{address}" == text))
+        {
+            return address;
+        }
 
-    private static uint Number(KubeVipSetting s, string text, uint max) =>
-        uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint n) && n > 0 && n <= max ? n
-            : throw Wrong(s, $"a number from 1 to {max}");
+        throw Wrong(s, "the IP address of a neighbour");
+    }
+
+    private static string? Password(KubeVipSetting? s, string? text)
+    {
+        if (string.IsNullOrEmpty(text))
+        {
+            return null;
+        }
+
+        if (text.Any(static c => c is '"' or '\\' || char.IsControl(c)))
+        {
+            throw Wrong(s!, "a password without quotes, backslashes and line ends, which BIRD cannot read");
+        }
+
+        return text;
+    }
+
+    private static uint Number(KubeVipSetting s, string text, uint max)
+    {
+        if (uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint n) && n > 0 && n <= max)
+        {
+            return n;
+        }
+
+        throw Wrong(s, $"a number from 1 to {max}");
+    }
 
     private uint Number(string name, uint byDefault, uint max) =>
         find(name) is { } s ? Number(s, s.Value!, max) : byDefault;

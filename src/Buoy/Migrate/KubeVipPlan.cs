@@ -114,9 +114,20 @@ internal sealed class KubeVipPlan : IMigrationPlan
         _ => throw Wrong(s, "true or false"),
     };
 
-    private int Port(string name) => Find(name) is not { } s ? ApiListener.DefaultPort
-        : ushort.TryParse(s.Value, NumberStyles.None, CultureInfo.InvariantCulture, out ushort port) && port > 0 ? port
-        : throw Wrong(s, "a port");
+    private int Port(string name)
+    {
+        if (Find(name) is not { } s)
+        {
+            return ApiListener.DefaultPort;
+        }
+
+        if (ushort.TryParse(s.Value, NumberStyles.None, CultureInfo.InvariantCulture, out ushort port) && port > 0)
+        {
+            return port;
+        }
+
+        throw Wrong(s, "a port");
+    }
 
     private List<IPAddress> Addresses()
     {
@@ -141,8 +152,17 @@ internal sealed class KubeVipPlan : IMigrationPlan
         }
 
         string text = s.Value!.Split(',')[bits == 32 ? 0 : ^1].Trim(' ', '/');
-        return text == "auto" ? "" : byte.TryParse(text, out byte n) && n > 0 && n <= bits ? $" cidr_netmask={n}"
-            : throw Wrong(s, $"a length from 1 to {bits}");
+        if (text == "auto")
+        {
+            return "";
+        }
+
+        if (byte.TryParse(text, out byte n) && n > 0 && n <= bits)
+        {
+            return $" cidr_netmask={n}";
+        }
+
+        throw Wrong(s, $"a length from 1 to {bits}");
     }
 
     private string Parameters(IPAddress address)

@@ -111,14 +111,22 @@ internal static class MigrateCommand
                 throw new FormatException("--check, --keep-service and --stateless need a keepalived.conf");
             }
 
-            return writes ? Deliver(files[0], Plan(texts, nodes, InstalledStack.Haproxy() with
+            if (writes)
+            {
+                return Deliver(files[0], Plan(texts, nodes, InstalledStack.Haproxy() with
                 {
                     IsKept = keepsService || Install.MachineSetup.HasOnlyCluster, IsStateless = isStateless,
                     Kinds = ParseKinds(kinds),
                     AskStateless = new StatelessPrompt().Ask,
-                }), into)
-                : files.Length == 0 ? InstalledStack.Check(keepsHaproxy)
-                : texts.Max(static t => InstalledStack.Report(t.Name, InstalledStack.CibProblems(t.Text)));
+                }), into);
+            }
+
+            if (files.Length == 0)
+            {
+                return InstalledStack.Check(keepsHaproxy);
+            }
+
+            return texts.Max(static t => InstalledStack.Report(t.Name, InstalledStack.CibProblems(t.Text)));
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException or CibException)
         {
@@ -251,8 +259,12 @@ internal static class MigrateCommand
             return plan;
         }
 
-        return files.Count == 1 ? new KubeVipPlan(KubeVipManifest.Parse(files[0].Text), given)
-            : throw new FormatException($"found {files.Count} files, expected one manifest of kube-vip");
+        if (files.Count != 1)
+        {
+            throw new FormatException($"found {files.Count} files, expected one manifest of kube-vip");
+        }
+
+        return new KubeVipPlan(KubeVipManifest.Parse(files[0].Text), given);
     }
 
     /// <summary>Messages begin with the first file's name, so another file's must be added.</summary>

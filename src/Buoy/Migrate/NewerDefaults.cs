@@ -17,9 +17,13 @@ internal static class NewerDefaults
         }
 
         using var haproxy = Process.Start(new ProcessStartInfo(Program, "-v") { RedirectStandardOutput = true })!;
-        return haproxy.StandardOutput.ReadToEnd().Split(' ', '-') is [_, "version", var number, ..]
-            && Version.TryParse(number, out var version) && version >= new Version(3, 3)
-            ? Changes.Select(change => $"HAProxy {number} {change}") : [];
+        if (haproxy.StandardOutput.ReadToEnd().Split(' ', '-') is [_, "version", var number, ..]
+            && Version.TryParse(number, out var version) && version >= new Version(3, 3))
+        {
+            return Changes.Select(change => $"HAProxy {number} {change}");
+        }
+
+        return [];
     }
 
     private static readonly string[] Changes =

@@ -171,8 +171,13 @@ internal static class ProbeCommand
         }
 
         var results = outcomes.GroupBy(static outcome => outcome.Result.Got).ToList();
-        return results.Count == 1 ? outcomes : throw Refusal("the responses differ, so it was not added: "
-            + string.Join(", ", results.Select(static same => $"{same.Key} on {ProbeRound.Nodes(same)}")));
+        if (results.Count != 1)
+        {
+            throw Refusal("the responses differ, so it was not added: "
+                + string.Join(", ", results.Select(static same => $"{same.Key} on {ProbeRound.Nodes(same)}")));
+        }
+
+        return outcomes;
     }
 
     private static string Hint(ClusterOverview o, Probe probe, List<ProbeOutcome> outcomes)

@@ -36,9 +36,15 @@ internal static class ScaleCommand
     }
 
     /// <summary>Why these are not addresses; null: they are.</summary>
-    public static string? Problem(string[] further) =>
-        Array.Find(further, static a => InitCommand.AddressOf(a) is null) is { } wrong
-            ? $"found '{wrong}', expected an IP address, as in 192.0.2.11 or 192.0.2.11/24" : null;
+    public static string? Problem(string[] further)
+    {
+        if (Array.Find(further, static a => InitCommand.AddressOf(a) is null) is { } wrong)
+        {
+            return $"found '{wrong}', expected an IP address, as in 192.0.2.11 or 192.0.2.11/24";
+        }
+
+        return null;
+    }
 
     public static int Out(string word, string[] further) => Run(word, (plan, facts) =>
     {
@@ -80,8 +86,12 @@ internal static class ScaleCommand
             return $"{taken} is a node's own address, expected a free one";
         }
 
-        return LimitsOf(plan.Balancer)?.ConnectingFrom(plan.Addresses) is { } section
-            ? $"{section.Place}: {section.Name} has a floating IP as its 'source', which only one node can use" : null;
+        if (LimitsOf(plan.Balancer)?.ConnectingFrom(plan.Addresses) is { } section)
+        {
+            return $"{section.Place}: {section.Name} has a floating IP as its 'source', which only one node can use";
+        }
+
+        return null;
     }
 
     private static string? Unfit(ClusterFacts facts)
@@ -97,8 +107,12 @@ internal static class ScaleCommand
         }
 
         // It would not follow the change in place.
-        return facts.Membership.Traffic?.FirstOrDefault(static t => t.ClientRate is null) is { } active
-            ? $"{active.Node} {Older}" : null;
+        if (facts.Membership.Traffic?.FirstOrDefault(static t => t.ClientRate is null) is { } active)
+        {
+            return $"{active.Node} {Older}";
+        }
+
+        return null;
     }
 
     private static NodeLimits? LimitsOf(CibPrimitive balancer) => NodeLimits.Load(ServiceModel.FilesOf(balancer));

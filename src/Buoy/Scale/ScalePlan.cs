@@ -26,7 +26,8 @@ internal sealed class ScalePlan
     /// <exception cref="CibException">The configuration is not one that this can change.</exception>
     public ScalePlan(XElement cib)
     {
-        (_before, _cib) = (cib, new XElement(cib));
+        _before = cib;
+        _cib = new XElement(cib);
         var resources = new CibResources(_cib);
         (_resources, _constraints) = (resources.Section, _cib.Element("configuration")!.Element("constraints")!);
         _balancer = resources.Primitives.Where(static p => p.IsBalancer).ToList() is [var only]
@@ -90,7 +91,8 @@ internal sealed class ScalePlan
             throw Refusal($"only one of {Addresses[0].Id} and {other.Id} has announce=route, expected all or none");
         }
 
-        var (known, wasCloned) = (Addresses, IsCloned(_balancer));
+        var known = Addresses;
+        bool wasCloned = IsCloned(_balancer);
         List<CibPrimitive> shared = !isRouted || known.Exists(IsCloned) ? []
             : known.FindAll(static p => !Description(p).EndsWith(ReturnDescription, StringComparison.Ordinal));
         shared.ForEach(Clone);

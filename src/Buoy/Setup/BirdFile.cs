@@ -85,10 +85,16 @@ internal static partial class BirdFile
     ]).OfType<string>();
 
     /// <summary>This machine's file for a node that joins; null: somebody else wrote it, or there is none.</summary>
-    public static string? For(IPAddress node) =>
-        File.Exists(Path) && File.ReadAllText(Path) is var text
-            && text.StartsWith(MarkerComment, StringComparison.Ordinal)
-            ? RouterIdLine().Replace(text, RouterId([node])) : null;
+    public static string? For(IPAddress node)
+    {
+        if (File.Exists(Path) && File.ReadAllText(Path) is var text
+            && text.StartsWith(MarkerComment, StringComparison.Ordinal))
+        {
+            return RouterIdLine().Replace(text, RouterId([node]));
+        }
+
+        return null;
+    }
 
     /// <summary>Writes the file, unless somebody has configured BIRD, and starts it. False: that failed.</summary>
     public static bool Install(string word, string text)
@@ -114,11 +120,20 @@ internal static partial class BirdFile
     }
 
     /// <summary>Left to itself BIRD may choose the floating IP, and finds none on a machine without IPv4.</summary>
-    private static string RouterId(IReadOnlyList<IPAddress> nodes) => nodes is [var node]
-        ? $"router id {new IPAddress(node.GetAddressBytes()[^4..])};"
-        : nodes.All(static n => n.AddressFamily == AddressFamily.InterNetwork) && nodes.Count > 0
-        ? $"router id from {string.Join(", ", nodes.Select(static n => $"{n}/32"))};"
-        : "# On a machine without IPv4, set a number of its own here: router id 0.0.0.1;";
+    private static string RouterId(IReadOnlyList<IPAddress> nodes)
+    {
+        if (nodes is [var node])
+        {
+            return $"router id {new IPAddress(node.GetAddressBytes()[^4..])};";
+        }
+
+        if (nodes.All(static n => n.AddressFamily == AddressFamily.InterNetwork) && nodes.Count > 0)
+        {
+            return $"router id from {string.Join(", ", nodes.Select(static n => $"{n}/32"))};";
+        }
+
+        return "# On a machine without IPv4, set a number of its own here: router id 0.0.0.1;";
+    }
 
     private static string Channel(IPAddress address) =>
         address.AddressFamily == AddressFamily.InterNetwork ? "ipv4" : "ipv6";

@@ -26,14 +26,35 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
         [.. (facts?.Membership.Members ?? []).Where(static m => m.Present && !m.Local).Select(static m => m.Name)];
 
     /// <summary>The other node of a pair, if it is not online.</summary>
-    public string? AbsentPartner => ring?.Nodes.Count != 2 ? null
-        : facts?.Membership.Members.FirstOrDefault(static m => m is { Present: false, Votes: > 0 })?.NameOrAddress;
+    public string? AbsentPartner
+    {
+        get
+        {
+            if (ring?.Nodes.Count != 2)
+            {
+                return null;
+            }
+
+            return facts?.Membership.Members.FirstOrDefault(
+                static m => m is { Present: false, Votes: > 0 })?.NameOrAddress;
+        }
+    }
 
     public bool IsScaledOut => facts is not null && Scale.ScalePlan.HasHomes(facts.Cib.Root);
 
     /// <summary>No other node can have resources that this one does not know yet.</summary>
-    public bool IsComplete => facts?.Membership is { } known
-        ? _resources.Count > 0 || known.TotalVotes >= known.ExpectedVotes : ring is null or { Nodes.Count: 1 };
+    public bool IsComplete
+    {
+        get
+        {
+            if (facts?.Membership is { } known)
+            {
+                return _resources.Count > 0 || known.TotalVotes >= known.ExpectedVotes;
+            }
+
+            return ring is null or { Nodes.Count: 1 };
+        }
+    }
 
     public IEnumerable<IPAddress> NodeAddresses => (ring?.Nodes ?? []).SelectMany(static n => n.Addresses)
         .Union((facts?.Membership.Members ?? []).SelectMany(static m => m.Addresses)).SelectMany(Resolve);
@@ -44,17 +65,37 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
     public static ExistingCluster Find() => new(ReadRing(), AskDaemon());
 
     /// <summary>How the given options contradict corosync.conf; null: they do not.</summary>
-    public string? RingConflict(string? name, string? address) => ring is null || IsDebianPlaceholder ? null
-        : name is not null && name != ring.ClusterName
-            ? $"--cluster is '{name}', but {NodeFiles.Corosync} names the cluster '{ring.ClusterName}'"
-        : address is not null && ring.Nodes.Count > 0
-            && !ring.Nodes.SelectMany(static n => n.Addresses).SelectMany(Resolve).Intersect(Resolve(address)).Any()
-            ? $"--node-address is {address}, but no node in {NodeFiles.Corosync} has that address" : null;
+    public string? RingConflict(string? name, string? address)
+    {
+        if (ring is null || IsDebianPlaceholder)
+        {
+            return null;
+        }
+
+        if (name is not null && name != ring.ClusterName)
+        {
+            return $"--cluster is '{name}', but {NodeFiles.Corosync} names the cluster '{ring.ClusterName}'";
+        }
+
+        if (address is not null && ring.Nodes.Count > 0
+            && !ring.Nodes.SelectMany(static n => n.Addresses).SelectMany(Resolve).Intersect(Resolve(address)).Any())
+        {
+            return $"--node-address is {address}, but no node in {NodeFiles.Corosync} has that address";
+        }
+
+        return null;
+    }
 
     /// <summary>How floating IPs, each IP[/LENGTH], contradict the resources; null: they do not.</summary>
     /// <param name="isRouted">The first must be announced by BGP.</param>
-    public string? AddressConflict(IEnumerable<string> wanted, bool isRouted) => _resources.Count == 0 ? null
-        : wanted.Select((address, i) => ResourceOf(address) switch
+    public string? AddressConflict(IEnumerable<string> wanted, bool isRouted)
+    {
+        if (_resources.Count == 0)
+        {
+            return null;
+        }
+
+        return wanted.Select((address, i) => ResourceOf(address) switch
         {
             null => $"the cluster has resources, but not the floating IP {address} (it has "
                 + $"{string.Join(", ", _resources.SelectMany(static r => r.Addresses).DefaultIfEmpty("none"))})",
@@ -64,11 +105,18 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
                 $"the resource {r.Id} does not have announce=route",
             _ => null,
         }).OfType<string>().Select(static text => $"{text}; crm configure edit changes resources").FirstOrDefault();
+    }
 
     /// <summary>The built-in balancer would share its ports with the user's own service.</summary>
-    public string? ServiceConflict(string[] services) =>
-        services is [var first, ..] && _resources.FirstOrDefault(static r => r.IsBalancer) is { } balancer
-            ? $"--service is '{first}', but the cluster runs the balancer {balancer.Id}" : null;
+    public string? ServiceConflict(string[] services)
+    {
+        if (services is [var first, ..] && _resources.FirstOrDefault(static r => r.IsBalancer) is { } balancer)
+        {
+            return $"--service is '{first}', but the cluster runs the balancer {balancer.Id}";
+        }
+
+        return null;
+    }
 
     public bool Has(string resource) => _resources.Any(r => r.Id == resource);
 
@@ -81,14 +129,26 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
     public bool IsInUse(string floating) => OwnersOf(floating).Count > 0 && (facts!.Cib.Nodes().Skip(1).Any()
         || facts.Membership.Traffic?.Any(static t => t.Ports is [_, ..]) == true);
 
-    public List<string> OwnersOf(string floating) => facts is null || ResourceOf(floating) is not { } resource ? []
-        : [.. ResourceQueries.NodesOf(new StatusView(facts.Cib, DateTimeOffset.Now), resource.Id)];
+    public List<string> OwnersOf(string floating)
+    {
+        if (facts is null || ResourceOf(floating) is not { } resource)
+        {
+            return [];
+        }
+
+        return [.. ResourceQueries.NodesOf(new StatusView(facts.Cib, DateTimeOffset.Now), resource.Id)];
+    }
 
     public string WhoServes(string floating)
     {
-        var (address, nodes) = (floating.Split('/')[0], OwnersOf(floating));
-        return nodes.Count == 0 ? $"{address} is configured, but no node serves it yet; buoy status says why"
-            : $"{address} is served by {(nodes.Contains(facts!.Membership.NodeName) ? "this node" : nodes[0])}";
+        string address = floating.Split('/')[0];
+        var nodes = OwnersOf(floating);
+        if (nodes.Count == 0)
+        {
+            return $"{address} is configured, but no node serves it yet; buoy status says why";
+        }
+
+        return $"{address} is served by {(nodes.Contains(facts!.Membership.NodeName) ? "this node" : nodes[0])}";
     }
 
     /// <summary>Whether this machine and the host are two nodes of the cluster.</summary>

@@ -18,14 +18,36 @@ internal static partial class ExternalService
     private const string DropIn = "/etc/systemd/system/buoy.service.d/own-service.conf", After = "After=";
 
     /// <summary>The units that this node has been set up for.</summary>
-    public static string[] Units => !File.Exists(DropIn) ? [] : [.. File.ReadLines(DropIn)
-        .Where(static l => l.StartsWith(After, StringComparison.Ordinal)).Select(static l => l[After.Length..])];
+    public static string[] Units
+    {
+        get
+        {
+            if (!File.Exists(DropIn))
+            {
+                return [];
+            }
+
+            return [.. File.ReadLines(DropIn)
+                .Where(static l => l.StartsWith(After, StringComparison.Ordinal))
+                .Select(static l => l[After.Length..])];
+        }
+    }
 
     /// <summary>Why a unit cannot be used here; null: it can.</summary>
-    public static string? Problem(string unit) =>
-        !Name().IsMatch(unit) ? $"--service is '{unit}', expected the name of a systemd unit, as in nginx"
-        : Property(unit, "LoadState") is "not-found" or "masked"
-            ? $"--service is '{unit}', but systemd has no such unit, or it is masked" : null;
+    public static string? Problem(string unit)
+    {
+        if (!Name().IsMatch(unit))
+        {
+            return $"--service is '{unit}', expected the name of a systemd unit, as in nginx";
+        }
+
+        if (Property(unit, "LoadState") is "not-found" or "masked")
+        {
+            return $"--service is '{unit}', but systemd has no such unit, or it is masked";
+        }
+
+        return null;
+    }
 
     /// <summary>False: systemd has not taken it.</summary>
     public static bool Install(string command, IReadOnlyList<string> units)
@@ -52,12 +74,26 @@ internal static partial class ExternalService
 
         """;
 
-    private static string FullName(string unit) =>
-        Path.GetExtension(unit) is ".service" or ".socket" or ".target" ? unit : $"{unit}.service";
+    private static string FullName(string unit)
+    {
+        if (Path.GetExtension(unit) is ".service" or ".socket" or ".target")
+        {
+            return unit;
+        }
+
+        return $"{unit}.service";
+    }
 
     /// <summary>Null: systemd does not run.</summary>
-    private static string? Property(string unit, string name) => MachineSetup.HasSystemd
-        ? LabProcess.Run(["systemctl", "show", "--value", "-p", name, unit]).Output.Trim() : null;
+    private static string? Property(string unit, string name)
+    {
+        if (!MachineSetup.HasSystemd)
+        {
+            return null;
+        }
+
+        return LabProcess.Run(["systemctl", "show", "--value", "-p", name, unit]).Output.Trim();
+    }
 
     /// <summary>It goes into a shell command, a crm line and a unit file without quotes.</summary>
     [GeneratedRegex(@"\A[A-Za-z0-9_][A-Za-z0-9_.:@-]{0,240}\z")]

@@ -52,8 +52,12 @@ internal static class FloatingIpValidator
         }
 
         // Automation runs the same command on all nodes at once, so a partner may just have taken the address.
-        return cluster.IsComplete && OwnerMac(link, address) is { } mac && !ExistingCluster.Find().HasAddress(text)
-            ? $"{address} is in use by {mac} on {link.Name}" : null;
+        if (cluster.IsComplete && OwnerMac(link, address) is { } mac && !ExistingCluster.Find().HasAddress(text))
+        {
+            return $"{address} is in use by {mac} on {link.Name}";
+        }
+
+        return null;
     }
 
     private static string? SubnetProblem(IPAddress address, string text, IEnumerable<AddressInfo> subnets)

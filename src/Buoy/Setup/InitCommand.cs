@@ -198,7 +198,11 @@ internal static class InitCommand
             : floating is null ? null : StarterFiles.ClusterCrm(floating, servesAlone, isRouted,
                 api.Parameters + (gateway is null ? "" : " protection=auto"),
                 Migrate.InstalledStack.Haproxy().CrmParameters(), services);
-        lines = gateway is null ? lines : lines + StarterFiles.ServerGateway(gateway);
+        if (gateway is not null)
+        {
+            lines = lines + StarterFiles.ServerGateway(gateway);
+        }
+
         if ((further is null && !api.Add()) || (services.Length > 0 && !ExternalService.Install("init", services))
             || !ClusterStart.Service("init")
             || (lines is not null && !ClusterStart.Configure("init", lines)))
@@ -278,27 +282,69 @@ internal static class InitCommand
             return 0;
         }
 
-        return alone ? 0 : Composition.CommandTree.Run(["invite"], Console.Out, Console.Error);
+        if (alone)
+        {
+            return 0;
+        }
+
+        return Composition.CommandTree.Run(["invite"], Console.Out, Console.Error);
     }
 
     /// <summary>Of IP[/LENGTH]; null: it is not that.</summary>
-    public static UdpAddress? AddressOf(string? text) => text?.Split('/') is [var first, .. var rest]
-        && UdpAddress.Parse(first) is { } address && (rest is not [var length, ..]
-            || (int.TryParse(length, out int bits) && bits >= 0 && bits <= (address.IsV6 ? 128 : 32))) ? address : null;
+    public static UdpAddress? AddressOf(string? text)
+    {
+        if (text?.Split('/') is [var first, .. var rest]
+            && UdpAddress.Parse(first) is { } address && (rest is not [var length, ..]
+                || (int.TryParse(length, out int bits) && bits >= 0 && bits <= (address.IsV6 ? 128 : 32))))
+        {
+            return address;
+        }
+
+        return null;
+    }
 
     private sealed record Bgp(string[] Routers, uint As, uint PeerAs)
     {
-        public string? Problem(UdpAddress? floating) =>
-            Routers.Length == 0 ? As + (ulong)PeerAs > 0 ? "--as and --peer-as need --bgp" : null
-            : Array.Find(Routers, static r => UdpAddress.Parse(r) is null) is { } wrong
-                ? $"--bgp is '{wrong}', expected the IP address of a router"
-            : Array.Find(Routers, static r => BgpNeighbour.Parse(r, 0) is var n && (n.Interface is { } name
-                ? !UdpInterfaces.List().Any(i => i.Name == name) : n.Address.IsIPv6LinkLocal)) is { } local
-                ? $"--bgp is '{local}', expected an interface of this machine after it, as in fe80::1%eth0"
-            : As == 0 || PeerAs == 0 ? "--bgp needs --as and --peer-as, each a number from 1 to 4294967295"
-            : floating is { } f && Routers.All(r => UdpAddress.Parse(r)!.Value.IsV6 != f.IsV6)
-                ? $"--bgp names no router with an {(f.IsV6 ? "IPv6" : "IPv4")} address, as the floating IP has"
-            : File.Exists(BirdFile.Program) ? null : BirdFile.Missing;
+        public string? Problem(UdpAddress? floating)
+        {
+            if (Routers.Length == 0)
+            {
+                if (As + (ulong)PeerAs > 0)
+                {
+                    return "--as and --peer-as need --bgp";
+                }
+
+                return null;
+            }
+
+            if (Array.Find(Routers, static r => UdpAddress.Parse(r) is null) is { } wrong)
+            {
+                return $"--bgp is '{wrong}', expected the IP address of a router";
+            }
+
+            if (Array.Find(Routers, static r => BgpNeighbour.Parse(r, 0) is var n && (n.Interface is { } name
+                ? !UdpInterfaces.List().Any(i => i.Name == name) : n.Address.IsIPv6LinkLocal)) is { } local)
+            {
+                return $"--bgp is '{local}', expected an interface of this machine after it, as in fe80::1%eth0";
+            }
+
+            if (As == 0 || PeerAs == 0)
+            {
+                return "--bgp needs --as and --peer-as, each a number from 1 to 4294967295";
+            }
+
+            if (floating is { } f && Routers.All(r => UdpAddress.Parse(r)!.Value.IsV6 != f.IsV6))
+            {
+                return $"--bgp names no router with an {(f.IsV6 ? "IPv6" : "IPv4")} address, as the floating IP has";
+            }
+
+            if (File.Exists(BirdFile.Program))
+            {
+                return null;
+            }
+
+            return BirdFile.Missing;
+        }
     }
 
     private static void WriteMissing(string path, Func<byte[]> content, UnixFileMode mode = NodeFiles.Public)

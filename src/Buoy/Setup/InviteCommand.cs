@@ -180,9 +180,13 @@ internal static class InviteCommand
         var nodes = CorosyncConfig.Parse(text, NodeFiles.Corosync).Nodes;
         bool MayBeOwn(string listed) => UdpAddress.Parse(listed) is not { } ip
             || request.Addresses?.Any(own => UdpAddress.Parse(own)?.IsSame(ip) == true) != false;
-        return nodes.Count == 0 || nodes.SelectMany(static n => n.Addresses).OfType<string>().Any(MayBeOwn) ? null
-            : $"corosync.conf has {request.Node} at another address. If that machine is gone for good, run this on "
-                + $"{HostName.Full} and join again: buoy node remove {request.Node} --force";
+        if (nodes.Count == 0 || nodes.SelectMany(static n => n.Addresses).OfType<string>().Any(MayBeOwn))
+        {
+            return null;
+        }
+
+        return $"corosync.conf has {request.Node} at another address. If that machine is gone for good, run this on "
+            + $"{HostName.Full} and join again: buoy node remove {request.Node} --force";
     }
 
     /// <summary>Only one address of the node is known here, and a cluster with several links needs all.</summary>

@@ -22,7 +22,12 @@ internal sealed class JoinCode
     {
         string letters = string.Concat(text.ToUpperInvariant().Where(char.IsAsciiLetterOrDigit))
             .Replace('O', '0').Replace('I', '1').Replace('L', '1');
-        return letters.Length == Length && letters.All(l => Alphabet.Contains(l)) ? new JoinCode(letters) : null;
+        if (letters.Length == Length && letters.All(l => Alphabet.Contains(l)))
+        {
+            return new JoinCode(letters);
+        }
+
+        return null;
     }
 
     /// <summary>In groups of four.</summary>

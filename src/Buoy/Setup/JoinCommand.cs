@@ -177,7 +177,12 @@ internal static class JoinCommand
         }
 
         JoinWire.Send(stream, code.Encrypt("ready", salt, []));
-        return code.Open("go", salt, JoinWire.Receive(stream)) is null ? "the cluster did not take this node" : null;
+        if (code.Open("go", salt, JoinWire.Receive(stream)) is null)
+        {
+            return "the cluster did not take this node";
+        }
+
+        return null;
     }
 
     /// <summary>The key comes last: a machine that has it counts as a member, and would need --force.</summary>

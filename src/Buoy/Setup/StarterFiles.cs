@@ -143,7 +143,11 @@ internal static class StarterFiles
             if (line.EndsWith('{'))
             {
                 inList |= depth == 0 && line.StartsWith("nodelist", StringComparison.Ordinal);
-                ids += inList && depth == 1 ? 1 : 0;
+                if (inList && depth == 1)
+                {
+                    ids++;
+                }
+
                 depth++;
             }
             else if (line == "}")
@@ -151,7 +155,8 @@ internal static class StarterFiles
                 depth--;
                 if (inList && depth == 0)
                 {
-                    (end, inList) = (i, false);
+                    end = i;
+                    inList = false;
                 }
             }
             else if (inList && line.Split(':', 2) is [var key, var value])

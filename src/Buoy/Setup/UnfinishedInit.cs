@@ -19,8 +19,15 @@ internal static class UnfinishedInit
     public static void End() => File.Delete(Path);
 
     /// <summary>Null: there is none, or the cluster has come into use with it.</summary>
-    public static string? Address(ExistingCluster cluster) =>
-        File.Exists(Path) && File.ReadAllText(Path) is var address && !cluster.IsInUse(address) ? address : null;
+    public static string? Address(ExistingCluster cluster)
+    {
+        if (File.Exists(Path) && File.ReadAllText(Path) is var address && !cluster.IsInUse(address))
+        {
+            return address;
+        }
+
+        return null;
+    }
 
     /// <summary>Replaces that address wherever <c>init</c> has written it. Returns why that has failed.</summary>
     public static string? Replace(string former, string address, ExistingCluster cluster)
@@ -35,7 +42,8 @@ internal static class UnfinishedInit
         try
         {
             var source = new LiveCibSource(daemon);
-            var (before, parts) = (source.Query(), address.Split('/'));
+            var before = source.Query();
+            var parts = address.Split('/');
             var after = before.Clone();
             after.Edit(_ =>
             {

@@ -41,8 +41,13 @@ internal static class UserData
     {
         try
         {
-            return Read(own).Children.Keys.OfType<YamlScalarNode>().FirstOrDefault(static k => Taken.Contains(k.Value))
-                is { } key ? $"line {key.Start.Line}: '{key.Value}' is written by buoy cloud-init: leave it out" : null;
+            if (Read(own).Children.Keys.OfType<YamlScalarNode>().FirstOrDefault(static k => Taken.Contains(k.Value))
+                is { } key)
+            {
+                return $"line {key.Start.Line}: '{key.Value}' is written by buoy cloud-init: leave it out";
+            }
+
+            return null;
         }
         catch (FormatException e)
         {

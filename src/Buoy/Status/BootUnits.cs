@@ -53,8 +53,12 @@ internal static class BootUnits
     {
         try
         {
-            return !MachineSetup.HasSystemd
-                ? "" : BlockingRun.Wait(Path.Combine(ControlPaths.RunDirectory, "units.out"),
+            if (!MachineSetup.HasSystemd)
+            {
+                return "";
+            }
+
+            return BlockingRun.Wait(Path.Combine(ControlPaths.RunDirectory, "units.out"),
                 "/bin/systemctl", ["show", "--value", "-p", properties, unit], []).Output.Trim();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)

@@ -18,8 +18,12 @@ internal static class KeepalivedSurvey
             return new(Runs: true, [.. files.SelectMany(AddressesIn).Distinct()]);
         }
 
-        return AddressesIn(DefaultFile) is [_, ..] addresses && BootUnits.IsEnabled("keepalived.service")
-            ? new(Runs: false, addresses) : null;
+        if (AddressesIn(DefaultFile) is [_, ..] addresses && BootUnits.IsEnabled("keepalived.service"))
+        {
+            return new(Runs: false, addresses);
+        }
+
+        return null;
     }
 
     /// <summary>It spares a node without keepalived the reading of every process. VRRP is protocol 112, or AH's 51.
@@ -51,8 +55,12 @@ internal static class KeepalivedSurvey
 
             // Any user can name a process so, and must not choose which file the daemon reads.
             isOurs = isOurs && File.ReadLines($"{process}/status").Contains("Uid:\t0\t0\t0\t0");
-            return isOurs && FileIn(Linux.ProcessArguments.Of(pid)) is { } file
-                ? Path.Join(process, Path.IsPathRooted(file) ? "root" : "cwd", file) : null;
+            if (isOurs && FileIn(Linux.ProcessArguments.Of(pid)) is { } file)
+            {
+                return Path.Join(process, Path.IsPathRooted(file) ? "root" : "cwd", file);
+            }
+
+            return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

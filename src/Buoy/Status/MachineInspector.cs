@@ -86,13 +86,18 @@ internal sealed class MachineInspector(string? path, string? authkey)
     {
         _unitsChangedAt = BootUnits.LastChange;
         List<string> stopped = [.. _services.Where(BootUnits.IsStopped)];
-        _last = stopped.SequenceEqual(_last.StoppedServices ?? []) ? _last : _last with { StoppedServices = stopped };
+        if (!stopped.SequenceEqual(_last.StoppedServices ?? []))
+        {
+            _last = _last with { StoppedServices = stopped };
+        }
+
         InspectMasks();
     }
 
     private void InspectKeepalived()
     {
-        var (keepalived, known) = (KeepalivedSurvey.Find(), _last.Keepalived);
+        var keepalived = KeepalivedSurvey.Find();
+        var known = _last.Keepalived;
         bool isKnown = keepalived?.Runs == known?.Runs
             && keepalived?.Addresses.SequenceEqual(known!.Addresses) != false;
         _last = _last with { Keepalived = isKnown ? known : keepalived };

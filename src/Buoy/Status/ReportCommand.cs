@@ -73,8 +73,15 @@ internal static class ReportCommand
         return result.Output + result.Errors;
     });
 
-    private static IEnumerable<string> FilesIn(string path) =>
-        Directory.Exists(path) ? Directory.GetFiles(path, "*.cfg").Order(StringComparer.Ordinal) : [path];
+    private static IEnumerable<string> FilesIn(string path)
+    {
+        if (Directory.Exists(path))
+        {
+            return Directory.GetFiles(path, "*.cfg").Order(StringComparer.Ordinal);
+        }
+
+        return [path];
+    }
 
     /// <summary>The stored CIB, and the configuration of each balancer in it.</summary>
     private static List<(string, string)> Files()

@@ -124,7 +124,8 @@ internal static class StatusCommand
     public static ServiceSummary AskUntil(int seconds, Func<ServiceSummary, bool> isGood)
     {
         const int PollMs = 250, QuietMs = 2000;
-        var (clock, reported) = (System.Diagnostics.Stopwatch.StartNew(), new HashSet<string>());
+        var clock = System.Diagnostics.Stopwatch.StartNew();
+        var reported = new HashSet<string>();
         var summary = Ask();
         for (; !isGood(summary) && clock.Elapsed.TotalSeconds < seconds; summary = Ask())
         {
@@ -169,7 +170,12 @@ internal static class StatusCommand
         {
             _ = Control.ControlPaths.IsPod ? null : CorosyncConfig.Load(Setup.NodeFiles.Corosync);
             bool isRemoved = !File.Exists(Setup.NodeFiles.Key) && File.Exists($"{Setup.NodeFiles.Key}.removed");
-            return !isRemoved ? null : new(ServiceState.Unknown, "This node was removed from its cluster.",
+            if (!isRemoved)
+            {
+                return null;
+            }
+
+            return new(ServiceState.Unknown, "This node was removed from its cluster.",
                 "To join again, run buoy invite on one of its nodes.", Label);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)

@@ -40,7 +40,12 @@ internal static class CertificateSection
             return Health.Critical;
         }
 
-        return certificate.NeedsAttention(now) || certificate.RenewalError is not null ? Health.Warning : Health.Good;
+        if (certificate.NeedsAttention(now) || certificate.RenewalError is not null)
+        {
+            return Health.Warning;
+        }
+
+        return Health.Good;
     }
 
     private static string Title(CertificateDiagnostics certificate, ILookup<string, string> names) =>

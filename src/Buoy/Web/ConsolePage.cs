@@ -164,6 +164,13 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
     }
 
     /// <summary>The history keeps its own terms, because scripts read them.</summary>
-    private static string Label(FailoverStep step) => step.What == "view installed" ? "membership changed"
-        : step.What.Replace(" first answer", " got its next new client", StringComparison.Ordinal);
+    private static string Label(FailoverStep step)
+    {
+        if (step.What == "view installed")
+        {
+            return "membership changed";
+        }
+
+        return step.What.Replace(" first answer", " got its next new client", StringComparison.Ordinal);
+    }
 }

@@ -44,20 +44,28 @@ internal sealed class ConsoleSite(string? password, bool actions)
         if (password is null)
         {
             // A foreign site can point its own name at loopback (DNS rebinding), but cannot hide that name.
-            return Uri.TryCreate($"http://{request.Headers.GetValueOrDefault("Host")}", UriKind.Absolute, out var host)
-                && host.IsLoopback
-                ? null : new("403 Forbidden", "without a password the console accepts only requests for localhost\n");
+            if (Uri.TryCreate($"http://{request.Headers.GetValueOrDefault("Host")}", UriKind.Absolute, out var host)
+                && host.IsLoopback)
+            {
+                return null;
+            }
+
+            return new("403 Forbidden", "without a password the console accepts only requests for localhost\n");
         }
 
         string given = request.Headers.GetValueOrDefault("Authorization", "");
         byte[] pair = new byte[given.Length];
-        return given.StartsWith("Basic ", StringComparison.OrdinalIgnoreCase)
+        if (given.StartsWith("Basic ", StringComparison.OrdinalIgnoreCase)
             && Convert.TryFromBase64String(given["Basic ".Length..], pair, out int length)
             && Array.IndexOf(pair, (byte)':') is >= 0 and var colon
             && CryptographicOperations.FixedTimeEquals(pair.AsSpan(colon + 1, length - colon - 1),
-                Encoding.UTF8.GetBytes(password))
-            ? null : new("401 Unauthorized", "the console needs its password, with any user name\n",
-                Headers: "WWW-Authenticate: Basic realm=\"Buoy\", charset=\"UTF-8\"\r\n");
+                Encoding.UTF8.GetBytes(password)))
+        {
+            return null;
+        }
+
+        return new("401 Unauthorized", "the console needs its password, with any user name\n",
+            Headers: "WWW-Authenticate: Basic realm=\"Buoy\", charset=\"UTF-8\"\r\n");
     }
 
     private WebReply Act(WebRequest request)
@@ -85,7 +93,12 @@ internal sealed class ConsoleSite(string? password, bool actions)
                 ["resource", "cleanup", var id] => overview.Resources.Any(r => r.Id == id),
                 _ => false,
             };
-            return known ? Run(words) : new("404 Not Found", "there is no such action, node, resource or server\n");
+            if (known)
+            {
+                return Run(words);
+            }
+
+            return new("404 Not Found", "there is no such action, node, resource or server\n");
         }
         catch (CibException e)
         {

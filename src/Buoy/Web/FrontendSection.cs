@@ -105,8 +105,15 @@ internal sealed class FrontendSection(
         return servers.Any(static s => s.IsUp) ? Health.Warning : Health.Critical;
     }
 
-    private Health Attention(ServerRow frontend) => frontend.State != "OPEN" ? Health.Critical
-        : site.Backends[frontend.Proxy].Select(HealthOf).Append(Health.Good).Max();
+    private Health Attention(ServerRow frontend)
+    {
+        if (frontend.State != "OPEN")
+        {
+            return Health.Critical;
+        }
+
+        return site.Backends[frontend.Proxy].Select(HealthOf).Append(Health.Good).Max();
+    }
 
     private Html Frontend(ServerRow frontend, HashSet<string> listed)
     {
@@ -124,8 +131,16 @@ internal sealed class FrontendSection(
     /// <summary>Backends with the same servers share one table.</summary>
     private Html Backends(IEnumerable<string> names, HashSet<string> listed)
     {
-        string TableOf(string name) => listed.Contains(name) || !_servers.Contains(name) ? name
-            : ServerGroup.KeyOf(ServerGroup.Of(_servers[name]));
+        string TableOf(string name)
+        {
+            if (listed.Contains(name) || !_servers.Contains(name))
+            {
+                return name;
+            }
+
+            return ServerGroup.KeyOf(ServerGroup.Of(_servers[name]));
+        }
+
         var tables = names.GroupBy(TableOf).OrderByDescending(same => same.Max(HealthOf)).ToList();
         return Fold(tables.Select(same => Backend([.. same], listed)), ShownBackends, "backends", Join);
     }
@@ -155,8 +170,15 @@ internal sealed class FrontendSection(
             """);
     }
 
-    private string Load(params IReadOnlyList<ServerRow> lines) =>
-        isActive ? $"{lines.Sum(static l => l.Sessions)} open, {lines.Sum(static l => l.Rate)} new/s" : "";
+    private string Load(params IReadOnlyList<ServerRow> lines)
+    {
+        if (isActive)
+        {
+            return $"{lines.Sum(static l => l.Sessions)} open, {lines.Sum(static l => l.Rate)} new/s";
+        }
+
+        return "";
+    }
 
     private Html Server(ServerGroup server)
     {
@@ -202,6 +224,17 @@ internal sealed class FrontendSection(
         public List<ServerGroup> Down { get; } = Servers.FindAll(static server => server.IsDown);
 
         /// <summary>Equal for backends that share one warning.</summary>
-        public string Cause => Missed.Count > 0 || Down.Count == 0 ? Backend : $"{HasNone} {ServerGroup.KeyOf(Down)}";
+        public string Cause
+        {
+            get
+            {
+                if (Missed.Count > 0 || Down.Count == 0)
+                {
+                    return Backend;
+                }
+
+                return $"{HasNone} {ServerGroup.KeyOf(Down)}";
+            }
+        }
     }
 }

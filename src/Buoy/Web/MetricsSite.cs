@@ -13,9 +13,20 @@ internal sealed class MetricsSite(Func<string> text)
     private string _last = "";
     private long _lastAt = -FreshMs;
 
-    public WebReply Respond(WebRequest request) =>
-        request.Method is not ("GET" or "HEAD") ? new("405 Method Not Allowed", "expected GET\n")
-        : request.Path == "/metrics" ? Metrics() : new("404 Not Found", "expected /metrics\n");
+    public WebReply Respond(WebRequest request)
+    {
+        if (request.Method is not ("GET" or "HEAD"))
+        {
+            return new("405 Method Not Allowed", "expected GET\n");
+        }
+
+        if (request.Path == "/metrics")
+        {
+            return Metrics();
+        }
+
+        return new("404 Not Found", "expected /metrics\n");
+    }
 
     private WebReply Metrics()
     {

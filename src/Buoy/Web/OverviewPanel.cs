@@ -59,7 +59,12 @@ internal sealed class OverviewPanel(bool quotes)
             return new(Health.Critical, "Failing", outage.Title + ".");
         }
 
-        return probesPass && counted.Health == Health.Neutral ? new(Health.Good, "Probes pass", counted.Text) : counted;
+        if (probesPass && counted.Health == Health.Neutral)
+        {
+            return new(Health.Good, "Probes pass", counted.Text);
+        }
+
+        return counted;
     }
 
     private static bool IsOnAddressCard(Finding f) =>
@@ -83,9 +88,15 @@ internal sealed class OverviewPanel(bool quotes)
     }
 
     /// <summary>With several active nodes the table has what is good, and the card only the problems.</summary>
-    private Html CardBesideTable(ClusterOverview o, string name, string title, IEnumerable<Finding> findings) =>
-        findings.Where(f => o.Active.Count == 0 || f.Health > Health.Good).ToList() is [_, ..] shown
-            ? Card(name, title, shown) : default;
+    private Html CardBesideTable(ClusterOverview o, string name, string title, IEnumerable<Finding> findings)
+    {
+        if (findings.Where(f => o.Active.Count == 0 || f.Health > Health.Good).ToList() is not [_, ..] shown)
+        {
+            return default;
+        }
+
+        return Card(name, title, shown);
+    }
 
     private Html Card(string name, string title, IReadOnlyList<Finding> findings) => Html.Of($"""
         <section class="card {findings.Max(static f => f.Health)}" data-card="{name}"><h2>{title}</h2>
@@ -96,6 +107,18 @@ internal sealed class OverviewPanel(bool quotes)
 
     private Html FindingHtml(Finding f) => Html.Of($"<b class=\"mark {f.Health}\">{f.Title}</b> {f.Text} {Quote(f)}");
 
-    private Html Quote(Finding f) => string.IsNullOrEmpty(f.Quote) ? default
-        : quotes ? Html.Of($"<samp>{f.Quote}</samp>") : new("For the reason: crm status");
+    private Html Quote(Finding f)
+    {
+        if (string.IsNullOrEmpty(f.Quote))
+        {
+            return default;
+        }
+
+        if (quotes)
+        {
+            return Html.Of($"<samp>{f.Quote}</samp>");
+        }
+
+        return new("For the reason: crm status");
+    }
 }

@@ -39,7 +39,12 @@ internal sealed class ServerGroup
                 return Health.Good;
             }
 
-            return IsDown && !_deciding.Exists(static line => line.IsUp) ? Health.Critical : Health.Warning;
+            if (IsDown && !_deciding.Exists(static line => line.IsUp))
+            {
+                return Health.Critical;
+            }
+
+            return Health.Warning;
         }
     }
 
@@ -51,7 +56,12 @@ internal sealed class ServerGroup
             var worst = Worst;
             var alike = _deciding.FindAll(line => line.IsUp == worst.IsUp && line.IsDown == worst.IsDown);
             var backends = alike.Select(static line => line.Proxy).Distinct();
-            return alike.Count == _deciding.Count ? worst.State : $"{worst.State} in {string.Join(", ", backends)}";
+            if (alike.Count == _deciding.Count)
+            {
+                return worst.State;
+            }
+
+            return $"{worst.State} in {string.Join(", ", backends)}";
         }
     }
 

@@ -20,7 +20,8 @@ internal sealed class TrafficSection
     {
         _readings.RemoveAll(r => r.At < now - WindowMs);
         var rates = _meter.Read(rows, now);
-        (_responds, _hasRates) = (rows.Count > 0, rates is not null);
+        _responds = rows.Count > 0;
+        _hasRates = rates is not null;
         if (rates is not null)
         {
             var frontends = rows.Where(static r => r.IsFrontend).ToList();

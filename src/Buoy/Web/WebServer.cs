@@ -181,6 +181,11 @@ internal sealed class WebServer : IDisposable
             headers[name] = value.Trim();
         }
 
-        return lines[0].Split(' ') is [var method, var target, _] ? new(method, target.Split('?')[0], headers) : null;
+        if (lines[0].Split(' ') is not [var method, var target, _])
+        {
+            return null;
+        }
+
+        return new(method, target.Split('?')[0], headers);
     }
 }

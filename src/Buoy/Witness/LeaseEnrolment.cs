@@ -59,8 +59,16 @@ internal static class LeaseEnrolment
             throw Wrong($"line {e.LineNumber + 1} is not JSON");
         }
 
-        string Field(string part, string key) => LeaseJson.Text(secret, part, key) is { Length: > 0 } text
-            && (part != "data" || Base64.IsValid(text)) ? text : throw Wrong($"it has no {part}.{key}");
+        string Field(string part, string key)
+        {
+            if (LeaseJson.Text(secret, part, key) is { Length: > 0 } text && (part != "data" || Base64.IsValid(text)))
+            {
+                return text;
+            }
+
+            throw Wrong($"it has no {part}.{key}");
+        }
+
         return new LeaseAccess(
             LeaseAddress.Of(wish.Servers, Field("metadata", "namespace"), Field("metadata", "name")).ToString(),
             Encoding.UTF8.GetString(Convert.FromBase64String(Field("data", "token"))), Field("data", "ca.crt"));

@@ -34,7 +34,10 @@ internal sealed class QdeviceHost : IQuorumProvider
 
     public QdeviceHost(EventLoop loop, RingEngine ring, QdeviceSettings settings, Action<bool, string> log)
     {
-        (_loop, _ring, _settings, _log) = (loop, ring, settings, log);
+        _loop = loop;
+        _ring = ring;
+        _settings = settings;
+        _log = log;
         _core = new QdeviceCore(settings, ring.ClusterName, ring.LocalNodeId, Random.Shared.Next);
         Rearm();
     }

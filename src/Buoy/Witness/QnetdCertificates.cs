@@ -14,13 +14,24 @@ internal sealed class QnetdCertificates
     private const string AuthorityFile = "qnetd-cacert.crt", AuthorityKey = "qnetd-ca.key", ServerFile = "qnetd.pem";
     private readonly X509Certificate2 _authority, _server;
 
-    private QnetdCertificates(X509Certificate2 authority, X509Certificate2 server) =>
-        (_authority, _server) = (authority, server);
+    private QnetdCertificates(X509Certificate2 authority, X509Certificate2 server)
+    {
+        _authority = authority;
+        _server = server;
+    }
 
     /// <summary>Those of a folder; null: it has none, and connections stay plain.</summary>
-    public static QnetdCertificates? Load(string directory) => !File.Exists(Path.Combine(directory, ServerFile)) ? null
-        : new QnetdCertificates(X509CertificateLoader.LoadCertificateFromFile(Path.Combine(directory, AuthorityFile)),
+    public static QnetdCertificates? Load(string directory)
+    {
+        if (!File.Exists(Path.Combine(directory, ServerFile)))
+        {
+            return null;
+        }
+
+        return new QnetdCertificates(
+            X509CertificateLoader.LoadCertificateFromFile(Path.Combine(directory, AuthorityFile)),
             X509Certificate2.CreateFromPemFile(Path.Combine(directory, ServerFile)));
+    }
 
     /// <summary>Makes authority and server certificate, unless they are there. Returns the authority's file.</summary>
     public static string Make(string directory)
@@ -52,7 +63,8 @@ internal sealed class QnetdCertificates
     public static string SignFor(string directory, string cluster, string requestFile)
     {
         string text = File.ReadAllText(requestFile);
-        var (hash, padding) = (HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        var hash = HashAlgorithmName.SHA256;
+        var padding = RSASignaturePadding.Pkcs1;
         var asked = text.Contains("-----BEGIN", StringComparison.Ordinal)
             ? CertificateRequest.LoadSigningRequestPem(text, hash, default, padding)
             : CertificateRequest.LoadSigningRequest(File.ReadAllBytes(requestFile), hash, default, padding);
@@ -95,8 +107,15 @@ internal sealed class QnetdCertificates
     }
 
     /// <summary>The name (CN) in a certificate.</summary>
-    public static string NameOf(X509Certificate? certificate) => certificate is null ? ""
-        : new X509Certificate2(certificate).GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+    public static string NameOf(X509Certificate? certificate)
+    {
+        if (certificate is null)
+        {
+            return "";
+        }
+
+        return new X509Certificate2(certificate).GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+    }
 
     private static DateTimeOffset From { get; } = DateTimeOffset.UtcNow.AddDays(-1);
 

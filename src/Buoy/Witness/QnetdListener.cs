@@ -20,7 +20,8 @@ internal sealed class QnetdListener : IDisposable
     /// <summary>Listens; throws <see cref="SocketException"/> where another program has the port.</summary>
     public QnetdListener(EventLoop loop, ushort port, QnetdCertificates? certificates, bool requiresTls)
     {
-        (_loop, _certificates) = (loop, certificates);
+        _loop = loop;
+        _certificates = certificates;
         _server = new QnetdServer(certificates is not null, requiresTls);
         DescriptorBudget.Raise();
         _listener = TcpListener.Create(port);
@@ -34,10 +35,13 @@ internal sealed class QnetdListener : IDisposable
     {
         string[] words = query.Split(' ', 3);
         bool verbose = words.Length > 1 && words[1] == "verbose";
-        return words[0] == "list"
-            ? QnetdText.List(_server.Clients, words.Length > 2 ? words[2] : "", verbose)
-            : QnetdText.Status(_server.Clients, $"*:{((IPEndPoint)_listener.LocalEndpoint).Port}",
-                _certificates is null ? "Unsupported" : "Required (client certificate required)", verbose);
+        if (words[0] == "list")
+        {
+            return QnetdText.List(_server.Clients, words.Length > 2 ? words[2] : "", verbose);
+        }
+
+        return QnetdText.Status(_server.Clients, $"*:{((IPEndPoint)_listener.LocalEndpoint).Port}",
+            _certificates is null ? "Unsupported" : "Required (client certificate required)", verbose);
     }
 
     /// <inheritdoc/>

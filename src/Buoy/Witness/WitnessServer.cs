@@ -173,7 +173,11 @@ internal sealed class WitnessServer : IDisposable
 
             _loop.Post(() =>
             {
-                cluster.Stored = done ? now : cluster.Stored;
+                if (done)
+                {
+                    cluster.Stored = now;
+                }
+
                 cluster.Core.OnStored(done);
                 if (done)
                 {

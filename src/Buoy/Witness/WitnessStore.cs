@@ -24,7 +24,8 @@ internal sealed class WitnessStore : IDisposable
 
     private WitnessStore(string directory, FileStream locked)
     {
-        (_directory, _lock) = (directory, locked);
+        _directory = directory;
+        _lock = locked;
         foreach (string file in Directory.GetFiles(directory, "*" + Extension))
         {
             var cluster = Read(file, File.ReadAllLines(file));
@@ -107,17 +108,25 @@ internal sealed class WitnessStore : IDisposable
     {
         var words = lines.Select(static l => l.Split(' ', 2)).Where(static w => w.Length == 2)
             .ToDictionary(static w => w[0], static w => w[1]);
-        return KeyOf(words.GetValueOrDefault("key", "")) is { } key
-            && uint.TryParse(words.GetValueOrDefault("owner"), CultureInfo.InvariantCulture, out uint owner)
-                ? new StoredCluster(words.GetValueOrDefault("name", ""), key,
-                    new WitnessRecord(owner, words.GetValueOrDefault("long") == "yes"))
-                : throw new IOException($"{file}: expected lines with name, key, owner and long; a cluster whose file "
-                    + "is removed must be added again");
+        if (KeyOf(words.GetValueOrDefault("key", "")) is { } key
+            && uint.TryParse(words.GetValueOrDefault("owner"), CultureInfo.InvariantCulture, out uint owner))
+        {
+            return new StoredCluster(words.GetValueOrDefault("name", ""), key,
+                new WitnessRecord(owner, words.GetValueOrDefault("long") == "yes"));
+        }
+
+        throw new IOException($"{file}: expected lines with name, key, owner and long; a cluster whose file "
+            + "is removed must be added again");
     }
 
     private static byte[]? KeyOf(string text)
     {
         byte[] key = new byte[WitnessCodec.KeyBytes];
-        return Convert.TryFromBase64String(text, key, out int n) && n == key.Length ? key : null;
+        if (Convert.TryFromBase64String(text, key, out int n) && n == key.Length)
+        {
+            return key;
+        }
+
+        return null;
     }
 }

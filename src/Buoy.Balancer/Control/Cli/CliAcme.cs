@@ -27,8 +27,18 @@ internal static class CliAcme
             CultureInfo.InvariantCulture, $"{time:yyyy-MM-ddTHH:mm:ssZ}\t{left.Days}d {left:h\\hmm\\mss\\s}");
     }
 
-    public static CliReply Renew(CliContext c, string[] w) => w.Length < 3
-        ? CliReply.Error("'acme renew' expects the name of a certificate")
-        : c.Plane.Acme.Renew(w[2]) ? CliReply.Done
-        : CliReply.Error($"Can't renew '{w[2]}': it is no certificate with 'acme'.");
+    public static CliReply Renew(CliContext c, string[] w)
+    {
+        if (w.Length < 3)
+        {
+            return CliReply.Error("'acme renew' expects the name of a certificate");
+        }
+
+        if (c.Plane.Acme.Renew(w[2]))
+        {
+            return CliReply.Done;
+        }
+
+        return CliReply.Error($"Can't renew '{w[2]}': it is no certificate with 'acme'.");
+    }
 }

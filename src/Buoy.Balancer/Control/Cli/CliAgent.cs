@@ -53,7 +53,12 @@ internal static class CliAgent
 
         if (s.Agent is not { } agent)
         {
-            return enabled ? CliReply.Error("Agent was not configured on this server, cannot enable.") : CliReply.Done;
+            if (enabled)
+            {
+                return CliReply.Error("Agent was not configured on this server, cannot enable.");
+            }
+
+            return CliReply.Done;
         }
 
         agent.Enabled = s.Health.HasAgent = enabled;

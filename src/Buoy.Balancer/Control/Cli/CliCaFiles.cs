@@ -105,9 +105,12 @@ internal sealed record CliCaFiles(string Word, string Kind)
         }
 
         store.Changes.PendingAuthorities[Word] = null;
-        return store.ReplaceAuthorities(w[3], pending.Pem, out int users) is { } why
-            ? CliReply.Error($"Committing {w[3]}\n{why}\nCan't commit {w[3]}!")
-            : CliReply.Note($"Committing {w[3]}{new string('.', users)}\nSuccess!");
+        if (store.ReplaceAuthorities(w[3], pending.Pem, out int users) is { } why)
+        {
+            return CliReply.Error($"Committing {w[3]}\n{why}\nCan't commit {w[3]}!");
+        }
+
+        return CliReply.Note($"Committing {w[3]}{new string('.', users)}\nSuccess!");
     }
 
     public CliReply Abort(CliContext c, string[] w)
@@ -169,8 +172,15 @@ internal sealed record CliCaFiles(string Word, string Kind)
         return CliReply.Note($"{Kind} file '{w[3]}' deleted!");
     }
 
-    private SortedSet<string> Added(CertificateStore store) =>
-        Word == "ca-file" ? store.Changes.AddedAuthorities : store.Changes.AddedRevocations;
+    private SortedSet<string> Added(CertificateStore store)
+    {
+        if (Word == "ca-file")
+        {
+            return store.Changes.AddedAuthorities;
+        }
+
+        return store.Changes.AddedRevocations;
+    }
 
     private (string Path, byte[] Pem)? Pending(CertificateStore store) =>
         store.Changes.PendingAuthorities.GetValueOrDefault(Word);
@@ -184,16 +194,25 @@ internal sealed record CliCaFiles(string Word, string Kind)
         var config = c.Plane.State.Config;
         var settings = config.Certificates.Entrances
             .SelectMany(static e => e.Entries).Select(static e => e.Settings).ToList();
-        return Word == "ca-file"
-            ? [.. settings.SelectMany(static s => (string?[])[s.Authorities, s.UntoldAuthorities])
-                .Concat(config.Certificates.Clients.Select(static s => s.Authorities)).OfType<string>()]
-            : [.. settings.Select(static s => s.Revocations)
-                .Concat(config.Certificates.Clients.Select(static s => s.Revocations)).OfType<string>()];
+        if (Word == "ca-file")
+        {
+            return [.. settings.SelectMany(static s => (string?[])[s.Authorities, s.UntoldAuthorities])
+                .Concat(config.Certificates.Clients.Select(static s => s.Authorities)).OfType<string>()];
+        }
+
+        return [.. settings.Select(static s => s.Revocations)
+            .Concat(config.Certificates.Clients.Select(static s => s.Revocations)).OfType<string>()];
     }
 
-    private string Line(string path, IReadOnlyList<byte[]> texts) => Word == "ca-file"
-        ? string.Create(CultureInfo.InvariantCulture, $"{path} - {Parts(texts).Count()} certificate(s)\n")
-        : path + "\n";
+    private string Line(string path, IReadOnlyList<byte[]> texts)
+    {
+        if (Word == "ca-file")
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"{path} - {Parts(texts).Count()} certificate(s)\n");
+        }
+
+        return path + "\n";
+    }
 
     private void Describe(StringBuilder s, byte[] der, int number)
     {

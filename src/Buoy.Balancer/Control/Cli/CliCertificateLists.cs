@@ -150,10 +150,16 @@ internal static class CliCertificateLists
     }
 
     /// <summary>A name that no certificate has is relative to crt-base, as in the list's file.</summary>
-    private static string Resolve(BalancerConfig config, string name) =>
-        config.Certificates.Certificates.ContainsKey(name) ? name
-        : new LoadingContext(static _ => null, config.Certificates) { CertificateBase = config.Global.CrtBase }
+    private static string Resolve(BalancerConfig config, string name)
+    {
+        if (config.Certificates.Certificates.ContainsKey(name))
+        {
+            return name;
+        }
+
+        return new LoadingContext(static _ => null, config.Certificates) { CertificateBase = config.Global.CrtBase }
             .CertificateName(name);
+    }
 
     private static IEnumerable<BindConfig> Binds(CliContext c) =>
         c.Plane.State.Config.Binds.Where(static b => b.Tls?.Entrance is not null);

@@ -12,8 +12,19 @@ namespace Buoy.Balancer.Control.Cli;
 internal static class CliCertificates
 {
     /// <summary>Null: OpenSSL is there. A process that has entered its chroot without it cannot load it.</summary>
-    public static CliReply? WithoutOpenSsl => TlsLibrary.Problem is null ? null : CliReply.Error(
-        "This process has started without TLS, and cannot load OpenSSL. Reload it with a configuration that uses TLS.");
+    public static CliReply? WithoutOpenSsl
+    {
+        get
+        {
+            if (TlsLibrary.Problem is null)
+            {
+                return null;
+            }
+
+            return CliReply.Error(
+                "This process has started without TLS, and cannot load OpenSSL. Reload it with a configuration that uses TLS.");
+        }
+    }
 
     private static readonly string[] Endings = [".key", ".issuer", ".ocsp", ".sctl"];
 
@@ -49,14 +60,25 @@ internal static class CliCertificates
 
         if (name[0] == '*' && changes.Pending is { } pending && pending.Path == name[1..])
         {
-            return pending.Certificate is { } prepared ? new CliReply(Details(name, prepared, used: false))
-                : CliReply.Error($"Can't display the certificate: {pending.Problem}");
+            if (pending.Certificate is { } prepared)
+            {
+                return new CliReply(Details(name, prepared, used: false));
+            }
+
+            return CliReply.Error($"Can't display the certificate: {pending.Problem}");
         }
 
-        return changes.Empty.Contains(name) ? new CliReply($"Filename: {name}\nStatus: Empty\nOCSP Response Key: \n")
-            : store.Certificates.TryGetValue(name, out var known)
-            ? new CliReply(Details(name, known, store.UsersOf(name) > 0))
-            : CliReply.Error("Can't display the certificate: Not found or the certificate is a bundle!");
+        if (changes.Empty.Contains(name))
+        {
+            return new CliReply($"Filename: {name}\nStatus: Empty\nOCSP Response Key: \n");
+        }
+
+        if (store.Certificates.TryGetValue(name, out var known))
+        {
+            return new CliReply(Details(name, known, store.UsersOf(name) > 0));
+        }
+
+        return CliReply.Error("Can't display the certificate: Not found or the certificate is a bundle!");
     }
 
     public static CliReply Set(CliContext c, string[] w)
@@ -70,7 +92,8 @@ internal static class CliCertificates
         string path = w[3], ending = "";
         if (!IsKnown(store, path) && Array.Find(Endings, e => path.EndsWith(e, StringComparison.Ordinal)) is { } found)
         {
-            (path, ending) = (path[..^found.Length], found);
+            path = path[..^found.Length];
+            ending = found;
             path += store.DropsExtension && !IsKnown(store, path) ? ".crt" : "";
         }
 
@@ -98,9 +121,12 @@ internal static class CliCertificates
         }
 
         bool updates = store.Changes.Pending is not null;
-        return store.Changes.Prepare(path, ending, content) is { } problem
-            ? CliReply.Error($"{problem}\nCan't load the payload\nCan't update {w[3]}!")
-            : CliReply.Note($"Transaction {(updates ? "updated" : "created")} for certificate {path}!");
+        if (store.Changes.Prepare(path, ending, content) is { } problem)
+        {
+            return CliReply.Error($"{problem}\nCan't load the payload\nCan't update {w[3]}!");
+        }
+
+        return CliReply.Note($"Transaction {(updates ? "updated" : "created")} for certificate {path}!");
     }
 
     public static CliReply Commit(CliContext c, string[] w)
@@ -116,8 +142,12 @@ internal static class CliCertificates
             return CliReply.Error($"{problem}\nCan't commit {w[3]}!");
         }
 
-        return store.Changes.Commit() is { } why ? CliReply.Error($"Committing {w[3]}\n{why}\nCan't commit {w[3]}!")
-            : CliReply.Note($"Committing {w[3]}{new string('.', store.UsersOf(w[3]))}\nSuccess!");
+        if (store.Changes.Commit() is { } why)
+        {
+            return CliReply.Error($"Committing {w[3]}\n{why}\nCan't commit {w[3]}!");
+        }
+
+        return CliReply.Note($"Committing {w[3]}{new string('.', store.UsersOf(w[3]))}\nSuccess!");
     }
 
     public static CliReply Abort(CliContext c, string[] w)
@@ -176,9 +206,20 @@ internal static class CliCertificates
 
     private const string NothingPending = "No ongoing transaction! !";
 
-    private static string? Mismatch(CertificateStore store, string path) =>
-        store.Changes.Pending is not { } pending ? NothingPending : pending.Path == path ? null
-        : $"The ongoing transaction is about '{pending.Path}' but you are trying to set '{path}'";
+    private static string? Mismatch(CertificateStore store, string path)
+    {
+        if (store.Changes.Pending is not { } pending)
+        {
+            return NothingPending;
+        }
+
+        if (pending.Path == path)
+        {
+            return null;
+        }
+
+        return $"The ongoing transaction is about '{pending.Path}' but you are trying to set '{path}'";
+    }
 
     private static bool IsKnown(CertificateStore store, string path) =>
         store.Certificates.ContainsKey(path) || store.Changes.Empty.Contains(path);
@@ -216,6 +257,14 @@ internal static class CliCertificates
         + time.ToUniversalTime().ToString(" HH:mm:ss yyyy 'GMT'", CultureInfo.InvariantCulture);
 
     /// <summary>show ssl providers.</summary>
-    public static CliReply Providers() => TlsLibrary.Problem is { } missing ? CliReply.Error(missing)
-        : new($"Loaded providers : \n{string.Concat(TlsProviders.Names().Select(static name => $"\t- {name}\n"))}");
+    public static CliReply Providers()
+    {
+        if (TlsLibrary.Problem is { } missing)
+        {
+            return CliReply.Error(missing);
+        }
+
+        return new(
+            $"Loaded providers : \n{string.Concat(TlsProviders.Names().Select(static name => $"\t- {name}\n"))}");
+    }
 }

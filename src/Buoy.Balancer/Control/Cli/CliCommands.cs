@@ -335,8 +335,12 @@ public static class CliCommands
 
         try
         {
-            return replica is not null && found.Describe is { } describe
-                ? replica.Run(context, words, found.Run, describe) : found.Run(context, words);
+            if (replica is not null && found.Describe is { } describe)
+            {
+                return replica.Run(context, words, found.Run, describe);
+            }
+
+            return found.Run(context, words);
         }
         catch (Exception e)
         {
@@ -400,9 +404,12 @@ public static class CliCommands
         // What shares no letter with any command is near to none.
         string text = string.Concat(words);
         var near = All.Any(c => c.Words.AsSpan().IndexOfAny(text) >= 0) ? Matching(words) : [];
-        return near.Count == 0
-            ? List("Unknown command. Please enter one of the following commands only:", Shown)
-            : List("Unknown command, but maybe one of the following ones is a better match:", near);
+        if (near.Count == 0)
+        {
+            return List("Unknown command. Please enter one of the following commands only:", Shown);
+        }
+
+        return List("Unknown command, but maybe one of the following ones is a better match:", near);
     }
 
     private static string List(string title, IReadOnlyList<Command> commands)

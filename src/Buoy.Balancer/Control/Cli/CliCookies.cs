@@ -5,8 +5,15 @@ namespace Buoy.Balancer.Control.Cli;
 /// <summary>enable and disable dynamic-cookie, set dynamic-cookie-key (management manual 9.3).</summary>
 internal static class CliCookies
 {
-    public static CliReply Enable(CliContext c, string[] words, bool on) =>
-        Find(c, words, 3, out var cookies) is { } wrong ? wrong : Changed(() => cookies?.Change(enabled: on));
+    public static CliReply Enable(CliContext c, string[] words, bool on)
+    {
+        if (Find(c, words, 3, out var cookies) is { } wrong)
+        {
+            return wrong;
+        }
+
+        return Changed(() => cookies?.Change(enabled: on));
+    }
 
     public static CliReply SetKey(CliContext c, string[] words)
     {
@@ -15,8 +22,12 @@ internal static class CliCookies
             return wrong;
         }
 
-        return words.Length < 5 || words[4].Length == 0 ? CliReply.Error("String value expected.")
-            : Changed(() => cookies?.Change(key: words[4]));
+        if (words.Length < 5 || words[4].Length == 0)
+        {
+            return CliReply.Error("String value expected.");
+        }
+
+        return Changed(() => cookies?.Change(key: words[4]));
     }
 
     private static CliReply Changed(Action change)

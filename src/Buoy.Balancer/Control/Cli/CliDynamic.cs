@@ -47,7 +47,11 @@ internal static class CliDynamic
             }
 
             // Another node's id may be taken here. The stand-in must not take the id of a server that is still to come.
-            id = id > 0 ? id : server.Id > 0 ? server.Id : FreeId(backend);
+            if (id <= 0)
+            {
+                id = server.Id > 0 ? server.Id : FreeId(backend);
+            }
+
             while (backend.Servers.Exists(s => s.Config.Id == id))
             {
                 id = Math.Max(FirstStandInId, unchecked(id + 1));
@@ -102,14 +106,26 @@ internal static class CliDynamic
     }
 
     /// <summary>Why a server cannot be deleted even without connections; null = it can.</summary>
-    public static string? Unremovable(ServerRuntime s) => s.Config.Pinned
-        ? "This server cannot be removed at runtime due to other configuration elements pointing to it."
-        : s.Health.InMaintenance ? null : "Only servers in maintenance mode can be deleted.";
+    public static string? Unremovable(ServerRuntime s)
+    {
+        if (s.Config.Pinned)
+        {
+            return "This server cannot be removed at runtime due to other configuration elements pointing to it.";
+        }
+
+        if (s.Health.InMaintenance)
+        {
+            return null;
+        }
+
+        return "Only servers in maintenance mode can be deleted.";
+    }
 
     /// <summary>The arguments, read as a server line of that backend.</summary>
     private static ServerConfig Read(BalancerState state, ProxyConfig backend, string name, string[] words)
     {
-        var (config, global) = (state.Config, state.Config.Global);
+        var config = state.Config;
+        var global = state.Config.Global;
         var context = new LoadingContext(Environment.GetEnvironmentVariable, config.Certificates)
         {
             Words = ["server", name, .. words.Skip(3)], Place = new SourcePlace("", 0), Section = backend.Name,
@@ -161,9 +177,17 @@ internal static class CliDynamic
             return $"unable to find required server '{wanted}' for tracking.";
         }
 
-        return s.Config.Dynamic ? $"unable to use {s.FullName} for tracking as it is a dynamic server."
-            : !s.Config.Check && s.Config.Agent is null && s.Config.Track is null
-            ? $"unable to use {s.FullName} for tracking as it does not have any check nor agent enabled." : null;
+        if (s.Config.Dynamic)
+        {
+            return $"unable to use {s.FullName} for tracking as it is a dynamic server.";
+        }
+
+        if (!s.Config.Check && s.Config.Agent is null && s.Config.Track is null)
+        {
+            return $"unable to use {s.FullName} for tracking as it does not have any check nor agent enabled.";
+        }
+
+        return null;
     }
 
     private static string At(string[] words, int i) => i < words.Length ? words[i] : "";

@@ -38,9 +38,17 @@ internal static class CliErrors
 
     private static void Write(StringBuilder s, CliContext c, CapturedError e)
     {
-        string Name(int proxy) => proxy < 0 ? "<NONE> (#-1)"
-            : FormattableString.Invariant(
+        string Name(int proxy)
+        {
+            if (proxy < 0)
+            {
+                return "<NONE> (#-1)";
+            }
+
+            return FormattableString.Invariant(
                 $"{c.Plane.Proxies[proxy].Config.Name} (#{c.Plane.Proxies[proxy].Config.Id})");
+        }
+
         var config = c.Plane.State.Config;
         string server = e.Server < 0 ? "<NONE> (#-1)"
             : FormattableString.Invariant($"{config.Servers[e.Server].Name} (#{config.Servers[e.Server].Id})");

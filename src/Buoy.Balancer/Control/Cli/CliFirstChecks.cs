@@ -59,6 +59,11 @@ internal static class CliFirstChecks
         // A state file or init-state can make it take several checks to rise or fall.
         bool isChanging = checker.Health.Usable ? checker.CheckResult == CheckResult.Failed
             : checker.CheckResult == CheckResult.Passed && checker.Health.Health < checker.Health.Rise;
-        return !checker.WasChecked || isChanging ? null : server.Counts;
+        if (!checker.WasChecked || isChanging)
+        {
+            return null;
+        }
+
+        return server.Counts;
     }
 }

@@ -171,7 +171,12 @@ internal static class CliMaps
         bool good = words[3].StartsWith('#')
             ? Number(words[3]) is { } id && reference.Set(id, words[4], out error)
             : reference.Set(words[3], words[4], out error);
-        return good ? CliReply.Done : CliReply.Error((error ?? "entry not found") + ".");
+        if (good)
+        {
+            return CliReply.Done;
+        }
+
+        return CliReply.Error((error ?? "entry not found") + ".");
     }
 
     public static CliReply Clear(CliContext context, string[] words, bool map)
@@ -215,13 +220,25 @@ internal static class CliMaps
             return Unknown(map);
         }
 
-        return reference.Commit(version) ? CliReply.Done : CliReply.Error("Version number out of range.");
+        if (reference.Commit(version))
+        {
+            return CliReply.Done;
+        }
+
+        return CliReply.Error("Version number out of range.");
     }
 
     private static PatternStore Store(CliContext context) => context.Plane.State.Config.Patterns;
 
-    private static PatternReference? Find(CliContext context, string name, bool map) =>
-        Store(context).Find(name) is { } r && (map ? r.UsedByMap : r.UsedByAcl) ? r : null;
+    private static PatternReference? Find(CliContext context, string name, bool map)
+    {
+        if (Store(context).Find(name) is { } r && (map ? r.UsedByMap : r.UsedByAcl))
+        {
+            return r;
+        }
+
+        return null;
+    }
 
     private static string Kind(bool map) => map ? "map" : "ACL";
 
@@ -243,9 +260,16 @@ internal static class CliMaps
     }
 
     /// <summary><c>#0x…</c> as shown.</summary>
-    internal static long? Number(string word) =>
-        long.TryParse(word.Replace("#0x", "", StringComparison.Ordinal), NumberStyles.AllowHexSpecifier,
-            CultureInfo.InvariantCulture, out long id) ? id : null;
+    internal static long? Number(string word)
+    {
+        if (!long.TryParse(word.Replace("#0x", "", StringComparison.Ordinal), NumberStyles.AllowHexSpecifier,
+            CultureInfo.InvariantCulture, out long id))
+        {
+            return null;
+        }
+
+        return id;
+    }
 
     private static string Value(PatternSet set, PatternEntry entry) => (set.Output, entry.Value) switch
     {

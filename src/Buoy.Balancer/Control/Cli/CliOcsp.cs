@@ -15,8 +15,12 @@ internal static class CliOcsp
         {
             var one = CliCertificates.Store(c).Certificates.GetValueOrDefault(w[^1])?.Status
                 ?? all.Find(s => Convert.ToHexStringLower(s.Certificate) == w[^1]);
-            return one is null ? CliReply.Error("Certificate ID does not match any certificate.")
-                : new CliReply(w[3] == "base64" ? Convert.ToBase64String(one.Der) + "\n" : Text(one));
+            if (one is null)
+            {
+                return CliReply.Error("Certificate ID does not match any certificate.");
+            }
+
+            return new CliReply(w[3] == "base64" ? Convert.ToBase64String(one.Der) + "\n" : Text(one));
         }
 
         var s = new StringBuilder("# Certificate IDs\n");
@@ -57,8 +61,12 @@ internal static class CliOcsp
                 $"OCSP single response: {(status.IsUnknown ? "certificate status is unknown" : "no longer valid")}.");
         }
 
-        return CliCertificates.Store(c).SetStatus(reply[..length]) ? CliReply.Note("OCSP Response updated!")
-            : CliReply.Error("OCSP single response: Certificate ID does not match any certificate or issuer.");
+        if (CliCertificates.Store(c).SetStatus(reply[..length]))
+        {
+            return CliReply.Note("OCSP Response updated!");
+        }
+
+        return CliReply.Error("OCSP single response: Certificate ID does not match any certificate or issuer.");
     }
 
     /// <summary>How <c>ocsp-update</c> fares, the next to be asked for first.</summary>
@@ -68,8 +76,15 @@ internal static class CliOcsp
             static u => $"{Convert.ToHexStringLower(u.Query!.Id)} | {u.Path} | {Time(u.Next)} | {Time(u.Last)} | "
                 + $"{u.Successes} | {u.Failures} | {u.Result.Code} | {u.Result.Text}\n")));
 
-    private static string Time(DateTimeOffset? time) => time is { } known
-        ? Expressions.Samples.StrfTime.Format("%d/%b/%Y:%T %z", Linux.LocalTime.At(known), "") : "-";
+    private static string Time(DateTimeOffset? time)
+    {
+        if (time is { } known)
+        {
+            return Expressions.Samples.StrfTime.Format("%d/%b/%Y:%T %z", Linux.LocalTime.At(known), "");
+        }
+
+        return "-";
+    }
 
     /// <summary>Asks the issuer now; the log tells what came of it.</summary>
     public static CliReply Update(CliContext c, string[] w)
@@ -81,7 +96,12 @@ internal static class CliOcsp
 
         string? problem = CliCertificates.Store(c).Certificates.ContainsKey(w[3]) ? c.Plane.Statuses.Update(w[3])
             : "Unknown certificate! 'update ssl ocsp-response' expects an already known certificate file name";
-        return problem is null ? CliReply.Done : CliReply.Error($"{problem}.\nCan't send ocsp request for {w[3]}!");
+        if (problem is null)
+        {
+            return CliReply.Done;
+        }
+
+        return CliReply.Error($"{problem}.\nCan't send ocsp request for {w[3]}!");
     }
 
     /// <summary>In words; an empty line would end the answer.</summary>

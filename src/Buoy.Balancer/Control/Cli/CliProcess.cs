@@ -135,8 +135,12 @@ internal static class CliProcess
                 p.DataPlane?.SetTlsAcceptRate(n);
                 return CliReply.Done;
             default:
-                return n == 0 ? CliReply.Done
-                    : CliReply.Error("'set rate-limit http-compression' is not supported: only 0 (no limit) applies.");
+                if (n == 0)
+                {
+                    return CliReply.Done;
+                }
+
+                return CliReply.Error("'set rate-limit http-compression' is not supported: only 0 (no limit) applies.");
         }
 
         p.LimitRates();

@@ -37,16 +37,20 @@ internal static class CliProfiling
             switch (word)
             {
                 case "all":
-                    (status, tasks) = (true, true);
+                    status = true;
+                    tasks = true;
                     break;
                 case "status":
-                    (status, tasks) = (true, false);
+                    status = true;
+                    tasks = false;
                     break;
                 case "tasks":
-                    (status, tasks) = (false, true);
+                    status = false;
+                    tasks = true;
                     break;
                 case "memory":
-                    (status, tasks) = (false, false);
+                    status = false;
+                    tasks = false;
                     break;
                 case "byaddr":
                     break;

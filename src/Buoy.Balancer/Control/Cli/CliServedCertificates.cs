@@ -27,7 +27,8 @@ internal static class CliServedCertificates
                     frontend = w[++i];
                     break;
                 case "-t" when Seconds(value) is { } seconds:
-                    (ahead, i) = (seconds, i + 1);
+                    ahead = seconds;
+                    i = i + 1;
                     break;
                 default:
                     return CliReply.Error(
@@ -52,9 +53,16 @@ internal static class CliServedCertificates
             "# Frontend/Bind\tSNI\tNegative Filter\tType\tFilename\tNotAfter\tNotBefore\n" + string.Concat(lines));
     }
 
-    private static long? Seconds(string text) => text is not [>= '0' and <= '9', ..] ? null
-        : Math.Min(int.MaxValue, Units.Atol(text, out string unit))
+    private static long? Seconds(string text)
+    {
+        if (text is not [>= '0' and <= '9', ..])
+        {
+            return null;
+        }
+
+        return Math.Min(int.MaxValue, Units.Atol(text, out string unit))
             * unit switch { "" or "s" => 1, "m" => 60, "h" => 3600, "d" => 86400, _ => (long?)null };
+    }
 
     /// <summary>Key, certificate and chain in PEM; behind a star of the one that is prepared.</summary>
     public static CliReply Dump(CliContext c, string[] w)
@@ -63,9 +71,13 @@ internal static class CliServedCertificates
         string name = w.ElementAtOrDefault(3) ?? "";
         var found = store.Changes.Pending is { } pending && name == "*" + pending.Path
             ? pending.Certificate : store.Certificates.GetValueOrDefault(name);
-        return found is null ? CliReply.Error($"Can't display the certificate: there is none called '{name}'!")
-            : new CliReply(KeyOf(found.Texts) + string.Concat(found.Chain.Prepend(found.Facts)
-                .Select(static f => PemEncoding.WriteString("CERTIFICATE", f.Der) + "\n")));
+        if (found is null)
+        {
+            return CliReply.Error($"Can't display the certificate: there is none called '{name}'!");
+        }
+
+        return new CliReply(KeyOf(found.Texts) + string.Concat(found.Chain.Prepend(found.Facts)
+            .Select(static f => PemEncoding.WriteString("CERTIFICATE", f.Der) + "\n")));
     }
 
     private static string KeyOf(CertificateTexts texts)

@@ -102,7 +102,8 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     /// </summary>
     public void Follow(LogRing ring, long number)
     {
-        (_followed, _next) = (ring, number);
+        _followed = ring;
+        _next = number;
         ring.Written += OnWritten;
     }
 
@@ -117,7 +118,8 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             return;
         }
 
-        (_wait, Abandon) = (null, null);
+        _wait = null;
+        Abandon = null;
         Work(Format(reply, new StringBuilder()));
     });
 
@@ -182,7 +184,11 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     {
         if (_slices is not null && _sent == _output.Length)
         {
-            _slices = _slices.MoveNext() ? _slices : null;
+            if (!_slices.MoveNext())
+            {
+                _slices = null;
+            }
+
             Work(_slices?.Current ?? Format(CliReply.Done, new StringBuilder()));
             return;
         }
@@ -281,13 +287,19 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
                     continue;
                 }
 
-                (line, Payload, _payloadOf) = (_payloadOf, _payload.ToString(), null);
+                line = _payloadOf;
+                Payload = _payload.ToString();
+                _payloadOf = null;
                 _payload.Clear();
                 _input.RemoveRange(0, _payloadEnd.Length > 0 && _input is [(byte)'\n', ..] ? 1 : 0);
             }
 
             _anyLine = true;
-            _commandLines += line.Length > 0 ? 1 : 0;
+            if (line.Length > 0)
+            {
+                _commandLines++;
+            }
+
             if (line == MasterChannel.GetTickets)
             {
                 if (Exposed && plane.State.Config.Tickets is { } tickets)
@@ -471,8 +483,12 @@ public static class CliParser
     public static (string Commands, string End)? Payload(string line)
     {
         int at = line.LastIndexOf(' ');
-        return at >= 0 && line.AsSpan(at) is [' ', '<', '<', .. { Length: <= MaxPattern } end]
-            ? (line[..at], end.ToString()) : null;
+        if (at >= 0 && line.AsSpan(at) is [' ', '<', '<', .. { Length: <= MaxPattern } end])
+        {
+            return (line[..at], end.ToString());
+        }
+
+        return null;
     }
 
     /// <summary>Commands lie between ';', words between blanks; a backslash takes the next character as it

@@ -42,7 +42,12 @@ internal static class CliSessions
                 Detail(s, c, one);
             }
 
-            return s.Length == 0 && id is not null ? CliReply.Error("Session not found.") : new CliReply(s.ToString());
+            if (s.Length == 0 && id is not null)
+            {
+                return CliReply.Error("Session not found.");
+            }
+
+            return new CliReply(s.ToString());
         }
 
         foreach (var one in sessions)
@@ -113,7 +118,12 @@ internal static class CliSessions
             there = found;
             answered.Set();
         });
-        return answered.Wait(TimeoutMs) && there ? CliReply.Done : CliReply.Error("No such session (use 'show sess').");
+        if (answered.Wait(TimeoutMs) && there)
+        {
+            return CliReply.Done;
+        }
+
+        return CliReply.Error("No such session (use 'show sess').");
     }
 
     private static IReadOnlyList<SessionInfo> Ask(CliContext c)
@@ -129,17 +139,42 @@ internal static class CliSessions
         return answered.Wait(TimeoutMs) ? [.. found.OrderByDescending(x => x.Age)] : [];
     }
 
-    private static long IdOf(string text) =>
-        long.TryParse(
+    private static long IdOf(string text)
+    {
+        if (!long.TryParse(
             text.StartsWith("0x", StringComparison.Ordinal) ? text.AsSpan(2) : text, NumberStyles.HexNumber,
-            CultureInfo.InvariantCulture, out long id) ? id : 0;
+            CultureInfo.InvariantCulture, out long id))
+        {
+            return 0;
+        }
 
-    private static string Protocol(IPEndPoint? e) =>
-        e is null ? "unix_stream" : e.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6
-            ? "tcpv6" : "tcpv4";
+        return id;
+    }
 
-    private static string Address(IPEndPoint? e) =>
-        e is null ? "unix:1" : string.Create(CultureInfo.InvariantCulture, $"{e.Address}:{e.Port}");
+    private static string Protocol(IPEndPoint? e)
+    {
+        if (e is null)
+        {
+            return "unix_stream";
+        }
+
+        if (e.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6)
+        {
+            return "tcpv6";
+        }
+
+        return "tcpv4";
+    }
+
+    private static string Address(IPEndPoint? e)
+    {
+        if (e is null)
+        {
+            return "unix:1";
+        }
+
+        return string.Create(CultureInfo.InvariantCulture, $"{e.Address}:{e.Port}");
+    }
 
     private static string Seconds(long ms) => ms < 0 ? "" : FormattableString.Invariant($"{ms / 1000}s");
 

@@ -93,9 +93,15 @@ internal static class CliSet
         return CliReply.Done;
     }
 
-    public static CliReply GetWeight(CliContext c, string[] words) =>
-        FindServer(c, At(words, 2), out var s, out var error)
-        ? new CliReply(FormattableString.Invariant($"{s.UserWeight} (initial {s.Config.Weight})\n")) : error;
+    public static CliReply GetWeight(CliContext c, string[] words)
+    {
+        if (FindServer(c, At(words, 2), out var s, out var error))
+        {
+            return new CliReply(FormattableString.Invariant($"{s.UserWeight} (initial {s.Config.Weight})\n"));
+        }
+
+        return error;
+    }
 
     public static CliReply MaxConnServer(CliContext c, string[] words)
     {
@@ -231,7 +237,10 @@ internal static class CliSet
             p.ConnectionRate.ClearMax();
             p.RequestRate.ClearMax();
             p.BackendRate.ClearMax();
-            p.Downs = all ? 0 : p.Downs;
+            if (all)
+            {
+                p.Downs = 0;
+            }
         }
 
         foreach (var s in c.Plane.Servers)

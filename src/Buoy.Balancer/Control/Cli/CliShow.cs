@@ -27,8 +27,12 @@ internal static class CliShow
     {
         if (words.Length > 2)
         {
-            return System.Environment.GetEnvironmentVariable(words[2]) is { } value
-                ? new CliReply($"{words[2]}={ByteText.FromSystem(value)}\n") : CliReply.Error("Variable not found");
+            if (System.Environment.GetEnvironmentVariable(words[2]) is { } value)
+            {
+                return new CliReply($"{words[2]}={ByteText.FromSystem(value)}\n");
+            }
+
+            return CliReply.Error("Variable not found");
         }
 
         var s = new StringBuilder();
@@ -67,7 +71,8 @@ internal static class CliShow
         if (rest.Count >= 3)
         {
             // Three words are always taken for proxy, type and server, as the original does.
-            (type, sid) = (Language.Units.Atoi(rest[1]), Language.Units.Atoi(rest[2]));
+            type = Language.Units.Atoi(rest[1]);
+            sid = Language.Units.Atoi(rest[2]);
             if (rest[0] != "-1" && (only = c.Plane.FindProxyOrId(ProxySide.Either, rest[0])) is null)
             {
                 if (!int.TryParse(rest[0], out _))

@@ -30,8 +30,12 @@ internal static class CliTables
         // Keys are clients' addresses, cookies and tokens.
         if (context.Session.Level < CliLevel.Operator)
         {
-            return words is [_, _, _, "key", ..] ? CliReply.Error("Permission denied")
-                : new(Head(table) + "# contents not dumped due to insufficient privileges\n");
+            if (words is [_, _, _, "key", ..])
+            {
+                return CliReply.Error("Permission denied");
+            }
+
+            return new(Head(table) + "# contents not dumped due to insufficient privileges\n");
         }
 
         long now = EventLoop.Now;
@@ -44,7 +48,12 @@ internal static class CliTables
 
             _ = table.Sweep(now);
             var one = new Printer(table, null, new StringBuilder());
-            return table.Peek(key, now, ref one) ? new CliReply(Head(table) + one.Text) : CliReply.Done;
+            if (table.Peek(key, now, ref one))
+            {
+                return new CliReply(Head(table) + one.Text);
+            }
+
+            return CliReply.Done;
         }
 
         if (CliTableFilters.Read(table, words, ShowUsage, out var filters) is { } error)
@@ -59,7 +68,8 @@ internal static class CliTables
     private static IEnumerator<StringBuilder> List(StickTable table, CliTableFilters filters)
     {
         const int sliceChars = 32 << 10;
-        var (keys, text) = (new SortedKeys(), new StringBuilder());
+        var keys = new SortedKeys();
+        var text = new StringBuilder();
         for (var walk = new StickWalk([table]); !walk.IsOver;)
         {
             long now = EventLoop.Now;
@@ -108,8 +118,12 @@ internal static class CliTables
                 return CliReply.Error(wrong);
             }
 
-            return table.Remove(key) == StickTable.Removal.InUse
-                ? CliReply.Error("Entry currently in use, cannot remove") : CliReply.Done;
+            if (table.Remove(key) == StickTable.Removal.InUse)
+            {
+                return CliReply.Error("Entry currently in use, cannot remove");
+            }
+
+            return CliReply.Done;
         }
 
         if (CliTableFilters.Read(table, words, ClearUsage, out var filters) is { } error)
@@ -158,8 +172,17 @@ internal static class CliTables
 
         // What stands before an error is set, as in the original.
         var changes = new Changes(words);
-        return !table.Change(key, EventLoop.Now, ref changes) ? CliReply.Error("Unable to allocate a new entry")
-            : changes.Error is { } error ? CliReply.Error(error) : CliReply.Done;
+        if (!table.Change(key, EventLoop.Now, ref changes))
+        {
+            return CliReply.Error("Unable to allocate a new entry");
+        }
+
+        if (changes.Error is { } error)
+        {
+            return CliReply.Error(error);
+        }
+
+        return CliReply.Done;
     }
 
     private static string Head(StickTable table) => FormattableString.Invariant(
@@ -207,8 +230,17 @@ internal static class CliTables
     private static string? Key(StickTable table, string[] words, out byte[] key)
     {
         key = [];
-        return words.Length < 5 ? "Key value expected"
-            : StickKeys.Read(table.Config, words[4], out key) ? null : "Invalid key";
+        if (words.Length < 5)
+        {
+            return "Key value expected";
+        }
+
+        if (StickKeys.Read(table.Config, words[4], out key))
+        {
+            return null;
+        }
+
+        return "Invalid key";
     }
 
     private readonly record struct Printer(StickTable Table, CliTableFilters? Filters, StringBuilder Text)

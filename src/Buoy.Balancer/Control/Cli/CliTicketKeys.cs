@@ -48,10 +48,17 @@ internal static class CliTicketKeys
         }
 
         byte[] key = new byte[w[4].Length];
-        return !Convert.TryFromBase64String(w[4], key, out int length)
-            ? CliReply.Error("'set ssl tls-key' received invalid base64 encoded TLS key.")
-            : file.Keys.Add(key[..length]) ? CliReply.Note("TLS ticket key updated!")
-            : CliReply.Error("'set ssl tls-key' received a key of wrong size.");
+        if (!Convert.TryFromBase64String(w[4], key, out int length))
+        {
+            return CliReply.Error("'set ssl tls-key' received invalid base64 encoded TLS key.");
+        }
+
+        if (file.Keys.Add(key[..length]))
+        {
+            return CliReply.Note("TLS ticket key updated!");
+        }
+
+        return CliReply.Error("'set ssl tls-key' received a key of wrong size.");
     }
 
     private static List<(int Id, TicketKeys Keys)> Files(CliContext c) => [.. c.Plane.State.Config.Binds

@@ -24,9 +24,12 @@ internal static unsafe class CliVariables
         }
 
         string type = sample.Type == SampleType.Method ? "meth" : sample.Type.ToString().ToLowerInvariant();
-        return SampleCasts.Apply(scope, ref sample, SampleType.Str)
-            ? new CliReply($"{words[2]}: type={type} value=<{Shown(sample)}>\n")
-            : CliReply.Error("Variable not found.");
+        if (SampleCasts.Apply(scope, ref sample, SampleType.Str))
+        {
+            return new CliReply($"{words[2]}: type={type} value=<{Shown(sample)}>\n");
+        }
+
+        return CliReply.Error("Variable not found.");
     }
 
     /// <summary>Text with a dot for what is not printable ASCII; a number or an address as it is.</summary>

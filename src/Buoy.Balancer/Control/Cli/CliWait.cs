@@ -53,8 +53,18 @@ internal static class CliWait
     }
 
     /// <summary>Null while the server has connections. Another session may delete it meanwhile.</summary>
-    private static CliReply? Removable(CliContext c, string name) =>
-        !CliSet.FindServer(c, name, out var s, out _) || CliDynamic.Unremovable(s) is not null
-        ? CliReply.Error("Failed.")
-        : c.Plane.Attached(s.Config.Index) == 0 ? CliReply.Note("Done.") : null;
+    private static CliReply? Removable(CliContext c, string name)
+    {
+        if (!CliSet.FindServer(c, name, out var s, out _) || CliDynamic.Unremovable(s) is not null)
+        {
+            return CliReply.Error("Failed.");
+        }
+
+        if (c.Plane.Attached(s.Config.Index) == 0)
+        {
+            return CliReply.Note("Done.");
+        }
+
+        return null;
+    }
 }

@@ -18,7 +18,12 @@ internal static class MasterChannel
         var found = new List<int>();
         Span<byte> bytes = stackalloc byte[2];
         int n = DescriptorPassing.Receive(channel, bytes, found);
-        return n > 0 || n is -ControlSocket.EAgain or -ControlSocket.EIntr ? found : null;
+        if (n > 0 || n is -ControlSocket.EAgain or -ControlSocket.EIntr)
+        {
+            return found;
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -72,7 +77,12 @@ internal static class MasterChannel
 
         string text = Language.ByteText.Of(buffer.AsSpan(0, have)).Trim();
         byte[] keys = new byte[text.Length];
-        return Convert.TryFromBase64String(text, keys, out int length) ? keys[..length] : [];
+        if (!Convert.TryFromBase64String(text, keys, out int length))
+        {
+            return [];
+        }
+
+        return keys[..length];
     }
 
     /// <summary>

@@ -15,7 +15,8 @@ internal static class ClientTrust
         var verifying = listener.Entries.Where(static e => e.Settings.Verification != ClientVerification.None);
         foreach (var entries in verifying.GroupBy(static e => e.Settings))
         {
-            var (settings, periods) = (entries.Key, store.PeriodsOf(entries.Key)!);
+            var settings = entries.Key;
+            var periods = store.PeriodsOf(entries.Key)!;
             bool isUsed = entries.SelectMany(static e => e.Paths).Select(p => store.Certificates.GetValueOrDefault(p))
                 .Any(static c => c is { WasRequested: true } or { WasDefault: true });
             if (periods.LastAuthority(now) is { } last && !Ignores(settings.IgnoredAuthorityErrors, CertificateExpired))

@@ -73,7 +73,8 @@ internal sealed class InventoryReporter(ControlPlane plane)
 
     private List<LoadedCertificate> Certificates()
     {
-        var (store, errors) = (Config.Certificates.Certificates, plane.Acme.RenewalErrors());
+        var store = Config.Certificates.Certificates;
+        var errors = plane.Acme.RenewalErrors();
         Dictionary<string, LoadedCertificate> found = [];
         foreach (var listener in Binds.Select(static b => b.Tls?.Entrance).OfType<Tls.ListenerTlsContext>().Distinct())
         {

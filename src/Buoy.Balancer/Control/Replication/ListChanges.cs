@@ -13,7 +13,8 @@ internal sealed class ListChanges(PatternStore store)
 {
     public static Func<Change>? Describe(CliContext c, string[] words)
     {
-        var (store, payload) = (c.Plane.State.Config.Patterns, c.Session.Payload);
+        var store = c.Plane.State.Config.Patterns;
+        string? payload = c.Session.Payload;
         if (words is not [var verb, _, _, ..])
         {
             return null;
@@ -65,10 +66,17 @@ internal sealed class ListChanges(PatternStore store)
     }
 
     /// <summary>Runs <c>_element LIST PATTERN NTH [VALUE]</c>. Each process numbers elements in its own way.</summary>
-    public CliReply Edit(string[] words) => store.Find(words[1]) is { } list
-        && list.IdOf(words[2], int.Parse(words[3], CultureInfo.InvariantCulture)) is { } id
-        && (words.Length > 4 ? list.Set(id, words[4], out _) : list.Delete(id))
-            ? CliReply.Done : CliReply.Error("Key not found.");
+    public CliReply Edit(string[] words)
+    {
+        if (store.Find(words[1]) is { } list
+            && list.IdOf(words[2], int.Parse(words[3], CultureInfo.InvariantCulture)) is { } id
+            && (words.Length > 4 ? list.Set(id, words[4], out _) : list.Delete(id)))
+        {
+            return CliReply.Done;
+        }
+
+        return CliReply.Error("Key not found.");
+    }
 
     /// <summary>Runs <c>_content LIST VERSION [PATTERN VALUE]...</c>.</summary>
     public CliReply Fill(string[] words)
@@ -107,9 +115,16 @@ internal sealed class ListChanges(PatternStore store)
     }
 
     /// <summary>The list and version that an entry is about; null: it is about something else.</summary>
-    public (PatternReference List, uint Version)? Find(string key) =>
-        key.Split(Journal.Separator, 4) is ["list", var name, var digits, _]
-        && uint.TryParse(digits, out uint version) && store.Find(name) is { } list ? (list, version) : null;
+    public (PatternReference List, uint Version)? Find(string key)
+    {
+        if (key.Split(Journal.Separator, 4) is ["list", var name, var digits, _]
+            && uint.TryParse(digits, out uint version) && store.Find(name) is { } list)
+        {
+            return (list, version);
+        }
+
+        return null;
+    }
 
     /// <summary>The pattern that an entry is about is in its list.</summary>
     public bool Contains(string key) => Find(key) is var (list, version) && version == list.Current.Number

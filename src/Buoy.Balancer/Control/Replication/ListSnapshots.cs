@@ -34,7 +34,8 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
         var progress = ProgressOf(list, version);
         if (VersionVector.IsSnapshot(entry))
         {
-            (progress.Seen, progress.Entries) = (VersionVector.Of(entry), 0);
+            progress.Seen = VersionVector.Of(entry);
+            progress.Entries = 0;
         }
         else if (entry.Key == progress.Key)
         {
@@ -79,7 +80,8 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
     /// <param name="run">Runs an entry, and those that it has overtaken.</param>
     public Change? Merge(Frame snapshot, Action<Frame> run)
     {
-        var (seen, previous) = (VersionVector.Of(snapshot), journal[snapshot.Key]);
+        var seen = VersionVector.Of(snapshot);
+        var previous = journal[snapshot.Key];
         if (!journal.Take(snapshot) || lists.Find(snapshot.Key) is not var (list, version))
         {
             return null;
@@ -96,8 +98,15 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
         return missed > 0 ? Take(list, version) : null;
     }
 
-    private long LimitOf(PatternReference list) => journal.Entries.Count > Journal.MaxEntries / 2 ? CrowdedAfter
-        : Math.Max(CompactAfter, list.Count / Math.Max(1, list.Sets.Count) / ElementsPerEntry);
+    private long LimitOf(PatternReference list)
+    {
+        if (journal.Entries.Count > Journal.MaxEntries / 2)
+        {
+            return CrowdedAfter;
+        }
+
+        return Math.Max(CompactAfter, list.Count / Math.Max(1, list.Sets.Count) / ElementsPerEntry);
+    }
 
     private Progress ProgressOf(PatternReference list, uint version)
     {

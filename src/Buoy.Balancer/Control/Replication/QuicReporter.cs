@@ -30,7 +30,12 @@ internal sealed class QuicReporter(EventLoop loop, QuicHooks quic) : IQuicObserv
         quic.Observer = this;
         _listener = new DaemonListener(loop,
             Path.Combine(Path.GetDirectoryName(beside)!, $"{Environment.ProcessId}{QuicClient.SocketEnd}"), Add);
-        return _listener.Problem is { } problem ? $"QUIC connections will not outlive a move: {problem}" : null;
+        if (_listener.Problem is { } problem)
+        {
+            return $"QUIC connections will not outlive a move: {problem}";
+        }
+
+        return null;
     }
 
     public void OnPath(long connection, IPEndPoint local, IPEndPoint client, ReadOnlySpan<byte> resetToken) =>

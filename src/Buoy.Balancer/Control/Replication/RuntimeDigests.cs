@@ -34,7 +34,8 @@ internal sealed class RuntimeDigests
     /// <summary>Before any command runs.</summary>
     public RuntimeDigests(ControlPlane plane, Func<ServerRuntime, bool> isOwn)
     {
-        (_plane, _isOwn) = (plane, isOwn);
+        _plane = plane;
+        _isOwn = isOwn;
         var config = plane.State.Config;
         foreach (var s in plane.Servers.Where(static s => !s.Config.Dynamic))
         {
@@ -100,7 +101,8 @@ internal sealed class RuntimeDigests
             .. _settling.Except(_changed).Select(part => Of(part, Read(part))),
         ];
         _touched.ExceptWith(news.Where(static p => p.Value == p.Basis).Select(static p => p.Key));
-        (_settling, _changed) = (_changed, []);
+        _settling = _changed;
+        _changed = [];
         return news;
     }
 
@@ -160,9 +162,16 @@ internal sealed class RuntimeDigests
     private static long DigestOf(IReadOnlyList<string> settings) =>
         settings.Count == 0 ? 0 : (long)Change.DigestOf([.. settings], null);
 
-    private long DigestOfCertificate(string name) =>
-        _plane.State.Config.Certificates.Certificates.GetValueOrDefault(name) is { } certificate
-        && !_plane.State.Config.Acme.Any(c => c.Name == name) ? (long)XxHash3.HashToUInt64(certificate.Facts.Der) : 0;
+    private long DigestOfCertificate(string name)
+    {
+        if (_plane.State.Config.Certificates.Certificates.GetValueOrDefault(name) is { } certificate
+            && !_plane.State.Config.Acme.Any(c => c.Name == name))
+        {
+            return (long)XxHash3.HashToUInt64(certificate.Facts.Der);
+        }
+
+        return 0;
+    }
 
     private long DigestOf(PatternReference list)
     {

@@ -58,7 +58,8 @@ internal sealed class RuntimeReplica : IDisposable
 
     public RuntimeReplica(EventLoop loop, ControlPlane plane)
     {
-        (_loop, _plane) = (loop, plane);
+        _loop = loop;
+        _plane = plane;
         _servers = new ServerChanges(plane);
         _lists = new ListChanges(plane.State.Config.Patterns);
         _snapshots = new ListSnapshots(_lists, _journal);
@@ -144,7 +145,12 @@ internal sealed class RuntimeReplica : IDisposable
         bool failed = reply.Severity == Error;
         if (failed && (words is not ["add", "map", ..] || payload is null))
         {
-            return twin is not null && _duplicates.Stands(twin) ? earlier : reply;
+            if (twin is not null && _duplicates.Stands(twin))
+            {
+                return earlier;
+            }
+
+            return reply;
         }
 
         switch (describe?.Invoke())
@@ -241,9 +247,16 @@ internal sealed class RuntimeReplica : IDisposable
     }
 
     /// <summary>Two nodes that run the same command at the same time choose the same key, so it counts once.</summary>
-    private string NextKey(Change change, long stamp) => change.Typed == 0 ? change.Key + Journal.KeyOf($"{stamp:x}")
-        : Enumerable.Range(0, int.MaxValue).Select(n => change.Key + Journal.KeyOf($"{change.Typed:x}.{n}"))
+    private string NextKey(Change change, long stamp)
+    {
+        if (change.Typed == 0)
+        {
+            return change.Key + Journal.KeyOf($"{stamp:x}");
+        }
+
+        return Enumerable.Range(0, int.MaxValue).Select(n => change.Key + Journal.KeyOf($"{change.Typed:x}.{n}"))
             .First(key => _journal[key] is null);
+    }
 
     private void WarnFull()
     {
@@ -508,7 +521,8 @@ internal sealed class RuntimeReplica : IDisposable
             _journal.Below(Journal.KeyOf("server")).OrderBy(static e => e.Stamp).ToList().ForEach(Replay);
             _holds.ApplyAgain();
             _plane.Flush();
-            (_hasOwnState, _hasReported) = (false, false);
+            _hasOwnState = false;
+            _hasReported = false;
             ReportAll();
         }
         else if (_isReload && _roles.HasFlag(BalancerRoles.Current))

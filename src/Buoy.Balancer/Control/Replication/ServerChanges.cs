@@ -78,10 +78,17 @@ internal sealed class ServerChanges(ControlPlane plane)
     /// The keys of a server that can have its id now, and of those after it, which keep their order. The journal
     /// forgets that a server was deleted once it is added again, so in a replay it keeps its old id for too long.
     /// </summary>
-    public string[] TakeRenumbered() => _wantedIds
-        .SelectMany(w => Named(w.Key).Where(s => !s.Backend.Servers.Exists(o => o.Config.Id == w.Value)))
-        .FirstOrDefault() is { } first && _wantedIds.Remove(KeyOf(first))
-        ? [.. first.Backend.Servers.SkipWhile(s => s != first).Select(static s => KeyOf(s))] : [];
+    public string[] TakeRenumbered()
+    {
+        if (_wantedIds
+            .SelectMany(w => Named(w.Key).Where(s => !s.Backend.Servers.Exists(o => o.Config.Id == w.Value)))
+            .FirstOrDefault() is { } first && _wantedIds.Remove(KeyOf(first)))
+        {
+            return [.. first.Backend.Servers.SkipWhile(s => s != first).Select(static s => KeyOf(s))];
+        }
+
+        return [];
+    }
 
     /// <summary>Runs <c>_health NAME STATE COUNTER</c>. A balancer believes its own checks more.</summary>
     public static CliReply Learn(CliContext c, string[] words, bool leads)
@@ -190,14 +197,33 @@ internal sealed class ServerChanges(ControlPlane plane)
     private static Change Added(ServerRuntime s, string[] arguments) =>
         new(KeyOf(s), ["_server", $"{s.Config.Id}", s.FullName, .. arguments]);
 
-    private IEnumerable<ServerRuntime> Named(string key) => key.Split(Journal.Separator) is ["server", var name, ..]
-        && Find(plane.Cli.Context(), name) is { } s ? [s] : [];
+    private IEnumerable<ServerRuntime> Named(string key)
+    {
+        if (key.Split(Journal.Separator) is ["server", var name, ..] && Find(plane.Cli.Context(), name) is { } s)
+        {
+            return [s];
+        }
+
+        return [];
+    }
 
     private static bool IsUnchecked(ServerRuntime s) => s is { CheckEnabled: false, Agent: null };
 
     /// <summary>Null: it follows from maintenance or from a tracked server.</summary>
-    private static OperationalState? StateOf(ServerRuntime s) => s.Health.InMaintenance || s.Tracked is not null ? null
-        : s.Health.State == OperationalState.Starting ? OperationalState.Running : s.Health.State;
+    private static OperationalState? StateOf(ServerRuntime s)
+    {
+        if (s.Health.InMaintenance || s.Tracked is not null)
+        {
+            return null;
+        }
+
+        if (s.Health.State == OperationalState.Starting)
+        {
+            return OperationalState.Running;
+        }
+
+        return s.Health.State;
+    }
 
     /// <summary>An address without a port leaves the port that an earlier command has set.</summary>
     private static Change Setting(ServerRuntime s, params string[] words) => new(
@@ -209,8 +235,15 @@ internal sealed class ServerChanges(ControlPlane plane)
     private static Change Switch(ServerRuntime s, string checks, bool on) =>
         new(KeyOf(s, checks + " checks"), [on ? "enable" : "disable", checks, s.FullName]);
 
-    private static Func<Change>? Of(CliContext c, string[] words, int nameAt, Func<ServerRuntime, Change> make) =>
-        nameAt < words.Length && Find(c, words[nameAt]) is { } s ? () => make(s) : null;
+    private static Func<Change>? Of(CliContext c, string[] words, int nameAt, Func<ServerRuntime, Change> make)
+    {
+        if (nameAt < words.Length && Find(c, words[nameAt]) is { } s)
+        {
+            return () => make(s);
+        }
+
+        return null;
+    }
 
     private static ServerRuntime? Find(CliContext c, string name) =>
         CliSet.FindServer(c, name, out var s, out _) ? s : null;

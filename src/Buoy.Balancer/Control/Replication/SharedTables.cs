@@ -141,7 +141,8 @@ internal sealed class SharedTables(
     /// <summary>Sends a batch now. True: it was full.</summary>
     public bool Flush()
     {
-        var (entries, lesson) = (Session(), Session());
+        var entries = Session();
+        var lesson = Session();
         using var edits = new TableEdits();
         long now = EventLoop.Now, stamp = Journal.StampOf(DateTimeOffset.UtcNow);
         (StickTable Table, StickEntry Entry) change = default;
@@ -178,10 +179,25 @@ internal sealed class SharedTables(
         roles.HasFlag(BalancerRoles.OtherIsActive)
             && (roles.HasFlag(BalancerRoles.Active) || !roles.HasFlag(BalancerRoles.MixedVersions));
 
-    private PeerMerge MergeOf(long kind) =>
-        IsOneOfSeveral ? sums || IsLearning ? PeerMerge.Larger : PeerMerge.Tags
-        : kind == Changes || (kind == ActiveLesson && !IsActive && !IsLearning) ? PeerMerge.Overwrite
-        : PeerMerge.Larger;
+    private PeerMerge MergeOf(long kind)
+    {
+        if (IsOneOfSeveral)
+        {
+            if (sums || IsLearning)
+            {
+                return PeerMerge.Larger;
+            }
+
+            return PeerMerge.Tags;
+        }
+
+        if (kind == Changes || (kind == ActiveLesson && !IsActive && !IsLearning))
+        {
+            return PeerMerge.Overwrite;
+        }
+
+        return PeerMerge.Larger;
+    }
 
     private void EndLearning()
     {

@@ -25,7 +25,8 @@ internal sealed class TableEdits : IDisposable
         using var r = new BinaryReader(new MemoryStream(batch), Encoding.Latin1);
         while (r.BaseStream.Position < batch.Length)
         {
-            var (table, keyType) = (tables.Find(r.ReadString()), (StickKeyType)r.ReadByte());
+            var table = tables.Find(r.ReadString());
+            var keyType = (StickKeyType)r.ReadByte();
             byte[] key = r.ReadBytes(r.Read7BitEncodedInt());
             var update = new Update(r.Read7BitEncodedInt(), r.ReadString(), []);
             for (byte type; (type = r.ReadByte()) != End;)

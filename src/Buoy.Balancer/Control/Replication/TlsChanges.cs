@@ -12,17 +12,29 @@ internal sealed class TlsChanges(Configuration.BalancerConfig config)
 {
     private byte[] _sharedTickets = [];
 
-    public static Func<Change>? Certificate(CliContext c, string[] words) =>
-        c.Plane.State.Config.Certificates.Changes.Pending is not { Texts: var t } ? null
-            : () => new(ContentKey(c, words),
-            [
-                "_cert", words[3], Text(t.Pem), Text(t.Key), t.IsKeyNamed ? "named" : "", Text(t.Issuer),
-                Text(t.Status), Text(t.Timestamps),
-            ]) { IsSecret = true };
+    public static Func<Change>? Certificate(CliContext c, string[] words)
+    {
+        if (c.Plane.State.Config.Certificates.Changes.Pending is not { Texts: var t })
+        {
+            return null;
+        }
 
-    public static Func<Change>? Authorities(CliContext c, string[] words) =>
-        c.Plane.State.Config.Certificates.Changes.PendingAuthorities.GetValueOrDefault(words[2]) is not { } pending
-            ? null : () => new(ContentKey(c, words), ["_authorities", words[2], words[3], Text(pending.Pem)]);
+        return () => new(ContentKey(c, words),
+        [
+            "_cert", words[3], Text(t.Pem), Text(t.Key), t.IsKeyNamed ? "named" : "", Text(t.Issuer),
+            Text(t.Status), Text(t.Timestamps),
+        ]) { IsSecret = true };
+    }
+
+    public static Func<Change>? Authorities(CliContext c, string[] words)
+    {
+        if (c.Plane.State.Config.Certificates.Changes.PendingAuthorities.GetValueOrDefault(words[2]) is not { } pending)
+        {
+            return null;
+        }
+
+        return () => new(ContentKey(c, words), ["_authorities", words[2], words[3], Text(pending.Pem)]);
+    }
 
     public static Func<Change> File(CliContext _, string[] words) =>
         () => new(Journal.KeyOf(words[2], words[3]), words);
@@ -80,7 +92,12 @@ internal sealed class TlsChanges(Configuration.BalancerConfig config)
     private static string ContentKey(CliContext c, string[] words)
     {
         string first = Journal.KeyOf(words[2], words[3], "first");
-        return c.Plane.Cli.Replica?.Has(first) == true ? Journal.KeyOf(words[2], words[3], "last") : first;
+        if (c.Plane.Cli.Replica?.Has(first) == true)
+        {
+            return Journal.KeyOf(words[2], words[3], "last");
+        }
+
+        return first;
     }
 
     private static string Text(byte[]? bytes) => ByteText.Of(bytes);

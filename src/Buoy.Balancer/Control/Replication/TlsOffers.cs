@@ -41,7 +41,8 @@ internal static class TlsOffers
 
     private static OfferedCertificate Describe(string file, CertificateUse use, bool isManaged)
     {
-        var (certificate, facts) = (use.Certificate, use.Certificate.Facts);
+        var certificate = use.Certificate;
+        var facts = use.Certificate.Facts;
         var chain = certificate.IssuerInChain switch
         {
             _ when facts.IsSelfIssued => ChainKind.SelfSigned,
@@ -60,8 +61,12 @@ internal static class TlsOffers
         var valid = Lower(facts.DnsNames.Count > 0 ? facts.DnsNames
             : facts.HostNames.Where(static n => n.Contains('.') && !n.Contains(' ')));
         var selecting = Lower(use.Names ?? []);
-        return selecting.Contains("*") ? valid
-            : valid.Union(selecting).Where(n => TlsOffer.Covers(valid, n) && TlsOffer.Covers(selecting, n));
+        if (selecting.Contains("*"))
+        {
+            return valid;
+        }
+
+        return valid.Union(selecting).Where(n => TlsOffer.Covers(valid, n) && TlsOffer.Covers(selecting, n));
 
         static HashSet<string> Lower(IEnumerable<string> names) => [.. names.Select(static n => n.ToLowerInvariant())];
     }

@@ -25,7 +25,11 @@ internal sealed class TrafficReporter
     private List<DownBackend>? _down;
     private ReachedLimits _limits = ReachedLimits.None;
 
-    public TrafficReporter(ControlPlane plane) => (_plane, plane.State.Tallies.AreWanted) = (plane, true);
+    public TrafficReporter(ControlPlane plane)
+    {
+        _plane = plane;
+        plane.State.Tallies.AreWanted = true;
+    }
 
     /// <summary>Whether <c>buoy server</c> has taken a server out.</summary>
     public Predicate<ServerRuntime> IsHeld { get; init; } = static _ => false;
@@ -44,7 +48,9 @@ internal sealed class TrafficReporter
     /// <summary>Once a second. Null: there is no news.</summary>
     public Frame? Report()
     {
-        var (counts, down, config) = (Counts().ToList(), Down().Concat(Empty()).ToList(), _plane.State.Config);
+        var counts = Counts().ToList();
+        var down = Down().Concat(Empty()).ToList();
+        var config = _plane.State.Config;
         var limits = Limits();
         if (counts.Count == 0 && _down?.SequenceEqual(down) == true && limits.IsSameAs(_limits))
         {
@@ -105,7 +111,8 @@ internal sealed class TrafficReporter
     {
         foreach (var (at, cells) in _plane.State.Tallies.All)
         {
-            var (now, then) = (cells[0], cells[1]);
+            var now = cells[0];
+            var then = cells[1];
             if (at is not null && now != then)
             {
                 cells[1] = now;

@@ -160,7 +160,11 @@ internal static unsafe class HashKeys
             {
                 value = HttpHead.Value(data, f);
                 int comma = value.IndexOf((byte)',');
-                value = comma < 0 ? value : HttpHead.Trim(value[..comma]);
+                if (comma >= 0)
+                {
+                    value = HttpHead.Trim(value[..comma]);
+                }
+
                 return value.Length > 0;
             }
         }
@@ -178,14 +182,22 @@ internal static unsafe class HashKeys
         var body = new ReadOnlySpan<byte>(data + head.Length, have - head.Length);
         if (!head.Chunked)
         {
-            return head.IsUnsized || head.ContentLength >= body.Length
-                ? body : body[..(int)Math.Max(0, head.ContentLength)];
+            if (head.IsUnsized || head.ContentLength >= body.Length)
+            {
+                return body;
+            }
+
+            return body[..(int)Math.Max(0, head.ContentLength)];
         }
 
         int line = body.IndexOf((byte)'\n');
         int digits = body.IndexOfAnyExcept(System.Buffers.SearchValues.Create("0123456789abcdefABCDEF"u8));
-        return line > 0 && digits is > 0 and < 8
-            && System.Buffers.Text.Utf8Parser.TryParse(body[..digits], out int size, out _, 'x')
-            ? body[(line + 1)..Math.Min(body.Length, line + 1 + size)] : default;
+        if (line > 0 && digits is > 0 and < 8
+            && System.Buffers.Text.Utf8Parser.TryParse(body[..digits], out int size, out _, 'x'))
+        {
+            return body[(line + 1)..Math.Min(body.Length, line + 1 + size)];
+        }
+
+        return default;
     }
 }

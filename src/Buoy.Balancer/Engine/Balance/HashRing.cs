@@ -20,7 +20,11 @@ internal sealed class HashRing
     private readonly ulong[] _points;
     private readonly Member[] _members;
 
-    private HashRing(ulong[] points, Member[] members) => (_points, _members) = (points, members);
+    private HashRing(ulong[] points, Member[] members)
+    {
+        _points = points;
+        _members = members;
+    }
 
     public static HashRing Empty { get; } = new([], []);
 
@@ -98,7 +102,12 @@ internal sealed class HashRing
             previous = (previous == 0 ? Length : previous) - 1;
         }
         while (!IsUsed(previous));
-        return unchecked(PositionAt(next) - position <= position - PositionAt(previous)) ? next : previous;
+        if (unchecked(PositionAt(next) - position <= position - PositionAt(previous)))
+        {
+            return next;
+        }
+
+        return previous;
     }
 
     private static ulong[] Merge(ulong[] old, ulong[] added)

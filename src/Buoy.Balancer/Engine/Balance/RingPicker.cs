@@ -127,7 +127,9 @@ internal sealed class RandomPicker(string? draws, int factor) : RingPicker(facto
             if (server != key.Avoid && HasCapacity(server, load)
                 && (best < 0 || mine * bestWeight < bestLoad * weight))
             {
-                (best, bestLoad, bestWeight) = (server, mine, weight);
+                best = server;
+                bestLoad = mine;
+                bestWeight = weight;
             }
         }
 

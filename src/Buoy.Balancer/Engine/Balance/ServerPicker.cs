@@ -104,7 +104,9 @@ internal abstract class ServerPicker
         }
 
         var next = (ServerPicker)MemberwiseClone();
-        (next.Backend, next.Candidates, next._sixteenths) = (backend.Index, [.. scratch], sixteenths);
+        next.Backend = backend.Index;
+        next.Candidates = [.. scratch];
+        next._sixteenths = sixteenths;
         next.OnRebuilt(sixteenths);
         return next;
     }
@@ -134,7 +136,12 @@ internal abstract class ServerPicker
         }
 
         int chosen = Choose(load, key);
-        return chosen != None || key.Avoid < 0 ? chosen : Choose(load, key with { Avoid = -1 });
+        if (chosen != None || key.Avoid < 0)
+        {
+            return chosen;
+        }
+
+        return Choose(load, key with { Avoid = -1 });
     }
 
     protected abstract int Choose(IServerLoad load, in PickKey key);
@@ -301,7 +308,10 @@ internal sealed class LeastConnPicker : ServerPicker
             long order = (mine * bestWeight) - (bestLoad * weight);
             if (best < 0 || order < 0 || (order == 0 && change < bestChange))
             {
-                (best, bestLoad, bestWeight, bestChange) = (server, mine, weight, change);
+                best = server;
+                bestLoad = mine;
+                bestWeight = weight;
+                bestChange = change;
             }
         }
 

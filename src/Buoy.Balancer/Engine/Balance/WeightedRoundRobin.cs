@@ -42,7 +42,10 @@ internal static class WeightedRoundRobin
                     (low, high) = paid[group[middle]] > max ? (middle + 1, high) : (low, middle);
                 }
 
-                first = low < group.Length ? Math.Min(first, group[low]) : first;
+                if (low < group.Length)
+                {
+                    first = Math.Min(first, group[low]);
+                }
             }
 
             return first;

@@ -149,9 +149,14 @@ internal sealed unsafe class Acceptor<TPoller>(
             return false;
         }
 
-        (_taken, _batchLimit) = (0, Math.Max(1, l->Batch));
+        _taken = 0;
+        _batchLimit = Math.Max(1, l->Batch);
         _places = l->IsWaiting ? 0 : _admissions.Claim(_id, l->Entrance.Bind, _batchLimit, _shard.Now);
-        _places = _places > 0 ? _places : Wait(l);
+        if (_places <= 0)
+        {
+            _places = Wait(l);
+        }
+
         return _places > 0;
     }
 

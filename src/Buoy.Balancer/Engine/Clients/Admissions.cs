@@ -278,8 +278,15 @@ internal sealed class Admissions(Plane plane)
     {
         promised.All += places;
         promised.Tls += HasTls(_config.Binds[at]) ? places : 0;
-        promised.Frontend += _config.Binds[at].Proxy == _config.Binds[bind].Proxy ? places : 0;
-        promised.Bind += at == bind ? places : 0;
+        if (_config.Binds[at].Proxy == _config.Binds[bind].Proxy)
+        {
+            promised.Frontend += places;
+        }
+
+        if (at == bind)
+        {
+            promised.Bind += places;
+        }
     }
 
     /// <summary>Connections that the limits of the process, the frontend and the bind still allow.</summary>

@@ -29,9 +29,12 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
             && ((char)c->EndCause is 'S' or 's' or 'R' or 'I' || (isClients && hasWaited)))
         {
             // Scanners ask for what no backend serves, and for backends that are down by design.
-            c->ListenerContext->Tally->Failed += c->Server >= 0 || c->EndPhase == 'Q' || (c->Backend >= 0
+            if (c->Server >= 0 || c->EndPhase == 'Q' || (c->Backend >= 0
                 && c->Backend == (config.Proxies[c->Frontend].DefaultBackend ?? c->Frontend)
-                && config.Proxies[c->Backend].Servers.Count > 0) ? 1 : 0;
+                && config.Proxies[c->Backend].Servers.Count > 0))
+            {
+                c->ListenerContext->Tally->Failed++;
+            }
         }
         else if (hasWaited && (isClients || c->EndCause == 's') && c->BytesOut == 0 && !c->Has(StreamFlags.NotFirst)
             && (c->BytesIn > 0 || TcpSequenceState.DataSegmentsIn(c->Client.Fd) > 0))

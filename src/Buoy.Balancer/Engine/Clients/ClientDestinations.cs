@@ -31,8 +31,15 @@ internal sealed unsafe class ClientDestinations(ShardContext shard)
     public SocketAddressBytes Kept(Stream* c) => c->Client.Index < _kept.Length ? _kept[c->Client.Index] : default;
 
     /// <summary>Where the client connected to: by its PROXY header or a rule, else by its socket.</summary>
-    public SocketAddressBytes BytesOf(Stream* c) =>
-        Sockets.IsSet(Kept(c)) ? Kept(c) : Sockets.OriginalDestination(c->Client.Fd);
+    public SocketAddressBytes BytesOf(Stream* c)
+    {
+        if (Sockets.IsSet(Kept(c)))
+        {
+            return Kept(c);
+        }
+
+        return Sockets.OriginalDestination(c->Client.Fd);
+    }
 
     public IPEndPoint? Of(Stream* c)
     {

@@ -22,7 +22,8 @@ internal sealed class ClientSpread(Plane plane, int shard)
     {
         if (now / 1000 != _second)
         {
-            (_second, _choices) = (now / 1000, 0);
+            _second = now / 1000;
+            _choices = 0;
         }
 
         int own = Volatile.Read(ref plane.Active(shard));
@@ -39,7 +40,8 @@ internal sealed class ClientSpread(Plane plane, int shard)
             int other = (shard + i) % plane.State.Shards, clients = Volatile.Read(ref plane.Active(other));
             if (clients < fewest)
             {
-                (best, fewest) = (other, clients);
+                best = other;
+                fewest = clients;
             }
         }
 

@@ -39,8 +39,15 @@ internal static class ConnectionErrors
     ];
 
     /// <summary>fc_err_name.</summary>
-    public static string Name(ConnectionError error) =>
-        error == ConnectionError.None ? "" : Names[error - ConnectionError.ProxyAbort];
+    public static string Name(ConnectionError error)
+    {
+        if (error == ConnectionError.None)
+        {
+            return "";
+        }
+
+        return Names[error - ConnectionError.ProxyAbort];
+    }
 
     public static string Text(ConnectionError error) => error switch
     {

@@ -93,8 +93,12 @@ internal sealed class InheritedListeners
                 string path = Encoding.UTF8.GetString(end > 0 ? bytes[..end] : bytes);
                 path += isAbstract && end == 0 ? "\0" : ""; // abnsz@ is not padded
                 string[] parts = path.Split('.');
-                return !isAbstract && parts.Length > 2 && parts[^1] == "tmp" && parts[^2].All(char.IsAsciiDigit)
-                    ? string.Join('.', parts[..^2]) : path;
+                if (!isAbstract && parts.Length > 2 && parts[^1] == "tmp" && parts[^2].All(char.IsAsciiDigit))
+                {
+                    return string.Join('.', parts[..^2]);
+                }
+
+                return path;
             default:
                 return "";
         }

@@ -33,8 +33,12 @@ internal static unsafe class ListenerFactory
             bind, Backlog(config, bind), out error, SharesPorts(config), fd => Tune(fd, config, bind));
 
         // Several bind lines may name one descriptor, and each is watched and closed by itself.
-        return fd == bind.Fd && config.Binds.Any(b => b.Fd == fd && b.Index < bind.Index)
-            ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : fd;
+        if (fd == bind.Fd && config.Binds.Any(b => b.Fd == fd && b.Index < bind.Index))
+        {
+            return fcntl(fd, F_DUPFD_CLOEXEC, 0);
+        }
+
+        return fd;
     }
 
     /// <summary>

@@ -54,8 +54,12 @@ internal sealed unsafe class SessionStart<TPoller>(
         if (c->Client.Has(LinkFlags.Channeled))
         {
             // A transport's connection has its handshake behind it, and no PROXY header can come.
-            return _streams.Of(c) is { ExpectsProxy: true } or { ExpectsNetScaler: > 0 }
-                ? Refuse(c, ConnectionError.ProxyError) : OpenChannel(c);
+            if (_streams.Of(c) is { ExpectsProxy: true } or { ExpectsNetScaler: > 0 })
+            {
+                return Refuse(c, ConnectionError.ProxyError);
+            }
+
+            return OpenChannel(c);
         }
 
         if (_config.Binds[c->Bind] is { AcceptProxy: true } or { NetScalerMagic: not null }
@@ -66,7 +70,12 @@ internal sealed unsafe class SessionStart<TPoller>(
             return Next.Wait;
         }
 
-        return _wire.Accept(&c->Client, _config.Binds[c->Bind], default) ? OpenChannel(c) : BeginStream(c, 0);
+        if (_wire.Accept(&c->Client, _config.Binds[c->Bind], default))
+        {
+            return OpenChannel(c);
+        }
+
+        return BeginStream(c, 0);
     }
 
     /// <summary>A client that has to say something before its first byte did so, or a part of it.</summary>

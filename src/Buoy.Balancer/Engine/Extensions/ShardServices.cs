@@ -37,9 +37,15 @@ internal abstract unsafe class ShardServices(
     /// <summary>
     /// A server with room, by the backend's algorithm and other than <c>avoid</c> if possible; or negative.
     /// </summary>
-    public int PickServer(int backend, int avoid, uint? hash) =>
-        context.Plane.Pickers.Current[backend] is { Any: true } picker
-            ? picker.Pick(context.Plane, new PickKey(hash.HasValue, hash ?? 0, avoid, _seed += 0x9E3779B9)) : -1;
+    public int PickServer(int backend, int avoid, uint? hash)
+    {
+        if (context.Plane.Pickers.Current[backend] is not { Any: true } picker)
+        {
+            return -1;
+        }
+
+        return picker.Pick(context.Plane, new PickKey(hash.HasValue, hash ?? 0, avoid, _seed += 0x9E3779B9));
+    }
 
     /// <summary>Gives the request a server, at once or when its turn in the backend's queue has come.</summary>
     public void Dispatch(SideRequest request)

@@ -70,7 +70,8 @@ internal sealed unsafe class SideLinks<TPoller>(
         }
 
         owner.Output.Clear();
-        (owner.HasEnded, owner.Due) = (true, long.MaxValue);
+        owner.HasEnded = true;
+        owner.Due = long.MaxValue;
     }
 
     /// <summary>An event, a timer or a turn.</summary>

@@ -34,8 +34,15 @@ internal sealed unsafe class ChannelTable
     public Framing FramingOf(Link* link) => link->Has(LinkFlags.Stream) ? StreamOf(link).Framing : Framing.Fields;
 
     /// <summary>What is known of a link's TLS; null = its bytes are clear, or there is no link.</summary>
-    public TlsConnection? TlsOf(Link* link) =>
-        link != null && link->Has(LinkFlags.Channeled) && this[link].Tls is { IsClosed: false } tls ? tls : null;
+    public TlsConnection? TlsOf(Link* link)
+    {
+        if (link != null && link->Has(LinkFlags.Channeled) && this[link].Tls is { IsClosed: false } tls)
+        {
+            return tls;
+        }
+
+        return null;
+    }
 
     public void Add(Link* link, IChannel channel)
     {

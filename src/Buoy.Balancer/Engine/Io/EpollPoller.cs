@@ -97,7 +97,8 @@ internal unsafe struct EpollPoller : IPoller
 
     public readonly bool TakeUnsent(out int number, out nint result)
     {
-        (number, result) = (0, 0);
+        number = 0;
+        result = 0;
         return false;
     }
 

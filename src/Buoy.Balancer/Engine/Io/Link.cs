@@ -264,7 +264,23 @@ internal unsafe struct Link
     public readonly int InLength => BufferPool.Length(In);
 
     /// <summary>Of a client. Only HTTP/3 has streams without a descriptor.</summary>
-    public readonly int HttpMajor => !Has(LinkFlags.Stream) ? 1 : Fd < 0 ? 3 : 2;
+    public readonly int HttpMajor
+    {
+        get
+        {
+            if (!Has(LinkFlags.Stream))
+            {
+                return 1;
+            }
+
+            if (Fd < 0)
+            {
+                return 3;
+            }
+
+            return 2;
+        }
+    }
 
     public readonly bool Has(LinkFlags flags) => (Flags & flags) != 0;
 

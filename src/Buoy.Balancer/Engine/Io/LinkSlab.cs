@@ -87,9 +87,11 @@ internal sealed unsafe class LinkSlab(int size) : IDisposable
 
         if (GuardPages.IsOn)
         {
-            var (index, generation) = (c->Index, c->Generation);
+            int index = c->Index;
+            int generation = c->Generation;
             Unsafe.InitBlockUnaligned(c, GuardPages.Freed, (uint)_size);
-            (c->Index, c->Generation) = (index, generation);
+            c->Index = index;
+            c->Generation = generation;
         }
 
         c->Kind = LinkKind.Free;

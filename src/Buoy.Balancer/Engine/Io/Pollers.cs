@@ -42,6 +42,11 @@ public static class Pollers
             _ = IoUring.Try();
         }
 
-        return Forced is null && global.Kept.ContainsKey("noepoll") && IoUring.IsAllowed() ? PollerKind.IoUring : Usual;
+        if (Forced is null && global.Kept.ContainsKey("noepoll") && IoUring.IsAllowed())
+        {
+            return PollerKind.IoUring;
+        }
+
+        return Usual;
     }
 }

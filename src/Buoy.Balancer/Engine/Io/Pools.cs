@@ -49,7 +49,11 @@ internal sealed unsafe class BufferPool : IDisposable
             block = null;
         }
 
-        block = block == null ? Rent(length) : block;
+        if (block == null)
+        {
+            block = Rent(length);
+        }
+
         Buffer.MemoryCopy(data, block, Of(block)->Capacity, length);
         Of(block)->Start = block;
         Of(block)->Length = length;
@@ -119,7 +123,10 @@ internal sealed unsafe class BufferPool : IDisposable
             int capacity = i == Sizes.Length ? size : Sizes[i];
             kept = (nint)((Header*)NativeMemory.Alloc((nuint)(capacity + sizeof(Header))) + 1);
             Of((byte*)kept)->Capacity = capacity;
-            LargeBytes += i == Sizes.Length ? capacity : 0;
+            if (i == Sizes.Length)
+            {
+                LargeBytes += capacity;
+            }
         }
 
         var block = (byte*)kept;

@@ -94,7 +94,12 @@ internal static unsafe class Sockets
         }
 
         // If conntrack first saw one of our packets, as after a flush, its entry has the client as the destination.
-        return getpeername(fd, &peer, &length) == 0 && IsSame(&peer, &original) ? local : original;
+        if (getpeername(fd, &peer, &length) == 0 && IsSame(&peer, &original))
+        {
+            return local;
+        }
+
+        return original;
 
         // Family, port and address.
         static bool IsSame(SocketAddressBytes* a, SocketAddressBytes* b) => *(ulong*)a == *(ulong*)b;
@@ -131,7 +136,8 @@ internal static unsafe class Sockets
     /// <summary>Sets the TOS byte and the mark, unless they are negative.</summary>
     public static void MarkPackets(int fd, long tos, long mark)
     {
-        var (tosValue, markValue) = ((int)tos, (uint)mark);
+        int tosValue = (int)tos;
+        uint markValue = (uint)mark;
         if (tos >= 0)
         {
             _ = setsockopt(fd, IPPROTO_IP, IP_TOS, &tosValue, sizeof(int));

@@ -386,7 +386,8 @@ internal unsafe struct UringPoller : IPoller
     {
         if (_unsent is null || !_unsent.TryDequeue(out var one))
         {
-            (number, result) = (0, 0);
+            number = 0;
+            result = 0;
             return false;
         }
 
@@ -761,7 +762,12 @@ internal unsafe struct UringPoller : IPoller
             }
         }
 
-        return cqe.Result >= 0 ? (uint)cqe.Result & (EPOLLIN | EPOLLOUT | HangUp) : EPOLLIN | EPOLLOUT | HangUp;
+        if (cqe.Result >= 0)
+        {
+            return (uint)cqe.Result & (EPOLLIN | EPOLLOUT | HangUp);
+        }
+
+        return EPOLLIN | EPOLLOUT | HangUp;
     }
 
     private readonly void Hold(Entry* e, int id, int length)

@@ -98,7 +98,12 @@ internal sealed unsafe partial class Wire<TPoller>
         nint result = _channels[link].Open();
 
         // Of an end that was announced with the last bytes the socket does not tell again.
-        return result == -EAGAIN && link->Has(LinkFlags.ReadHangUp) ? _channels[link].Open() : result;
+        if (result == -EAGAIN && link->Has(LinkFlags.ReadHangUp))
+        {
+            return _channels[link].Open();
+        }
+
+        return result;
     }
 
     /// <inheritdoc cref="IChannel.Protocol"/>
@@ -115,14 +120,28 @@ internal sealed unsafe partial class Wire<TPoller>
     /// How much is worth reading for a link: what a stream of HTTP/2 cannot pass on now would only lie here. A little
     /// more than it can, so that its turn to take is seen.
     /// </summary>
-    public nint Bounded(Link* to, nint want) =>
-        to->Has(LinkFlags.Stream) ? Math.Min(want, _channels.StreamOf(to).Room + SpillLimit) : want;
+    public nint Bounded(Link* to, nint want)
+    {
+        if (to->Has(LinkFlags.Stream))
+        {
+            return Math.Min(want, _channels.StreamOf(to).Room + SpillLimit);
+        }
+
+        return want;
+    }
 
     private const int SpillLimit = 4096;
 
     /// <inheritdoc cref="IPoller.Receive"/>
-    public nint Receive(Link* c, byte* into, nint want) =>
-        c->Has(LinkFlags.Channeled) ? ReceiveFromChannel(c, into, want) : _poller.Receive(c->Fd, into, want);
+    public nint Receive(Link* c, byte* into, nint want)
+    {
+        if (c->Has(LinkFlags.Channeled))
+        {
+            return ReceiveFromChannel(c, into, want);
+        }
+
+        return _poller.Receive(c->Fd, into, want);
+    }
 
     private nint ReceiveFromChannel(Link* c, byte* into, nint want)
     {
@@ -140,9 +159,15 @@ internal sealed unsafe partial class Wire<TPoller>
     }
 
     /// <inheritdoc cref="IPoller.Send"/>
-    private nint Put(Link* to, byte* data, nint length, bool more = false) =>
-        to->Has(LinkFlags.Channeled)
-        ? _channels[to].Send(data, length, more) : _poller.Send(to->Fd, data, length, more);
+    private nint Put(Link* to, byte* data, nint length, bool more = false)
+    {
+        if (to->Has(LinkFlags.Channeled))
+        {
+            return _channels[to].Send(data, length, more);
+        }
+
+        return _poller.Send(to->Fd, data, length, more);
+    }
 
     /// <summary>Says that no more will come.</summary>
     public void EndSending(Link* dst)

@@ -184,7 +184,11 @@ internal sealed unsafe partial class Wire<TPoller>
 
         while (_poller.TakeUnsent(out int number, out nint result))
         {
-            _delivered = _delivered == 0 ? _parcelCount : _delivered;
+            if (_delivered == 0)
+            {
+                _delivered = _parcelCount;
+            }
+
             var to = _parcels[number].To;
             if (!to->Has(LinkFlags.Dead) && !IsPending(to, _parcels[number], result))
             {

@@ -28,21 +28,37 @@ internal static class ErrorReplies
     private static readonly ConcurrentDictionary<byte[], ErrorPage> Files = new();
 
     /// <summary>The backend's page, else the frontend's, else the built-in one.</summary>
-    public static ErrorPage Get(ProxyConfig proxy, ProxyConfig frontend, int status) =>
-        proxy.ErrorFiles.TryGetValue(status, out var file) || frontend.ErrorFiles.TryGetValue(status, out file)
-            ? Files.GetOrAdd(file, ErrorPage.Read) : BuiltIn[status];
+    public static ErrorPage Get(ProxyConfig proxy, ProxyConfig frontend, int status)
+    {
+        if (proxy.ErrorFiles.TryGetValue(status, out var file) || frontend.ErrorFiles.TryGetValue(status, out file))
+        {
+            return Files.GetOrAdd(file, ErrorPage.Read);
+        }
+
+        return BuiltIn[status];
+    }
 
     /// <summary>
     /// What goes out where the request could not be read at all: the original writes these as they stand, without
     /// making a message of them.
     /// </summary>
-    public static byte[] Unread(ProxyConfig proxy, int status) =>
-        proxy.ErrorFiles.TryGetValue(status, out var file) ? file
-        : proxy.Rules?.Errors.GetValueOrDefault(status) is { Complete: true } page ? Encoding.Latin1.GetBytes(
-            $"HTTP/1.{page.Minor} {page.Status} {page.Reason}\r\n"
-            + string.Concat(page.FixedHeaders.Select(static h => $"{h.Name.Text}: {h.Value.Text}\r\n"))
-            + $"connection: close\r\n\r\n{page.Body?.Text}")
-        : UnreadPages[status];
+    public static byte[] Unread(ProxyConfig proxy, int status)
+    {
+        if (proxy.ErrorFiles.TryGetValue(status, out var file))
+        {
+            return file;
+        }
+
+        if (proxy.Rules?.Errors.GetValueOrDefault(status) is { Complete: true } page)
+        {
+            return Encoding.Latin1.GetBytes(
+                $"HTTP/1.{page.Minor} {page.Status} {page.Reason}\r\n"
+                + string.Concat(page.FixedHeaders.Select(static h => $"{h.Name.Text}: {h.Value.Text}\r\n"))
+                + $"connection: close\r\n\r\n{page.Body?.Text}");
+        }
+
+        return UnreadPages[status];
+    }
 
     private static readonly Dictionary<int, byte[]> UnreadPages = new()
     {

@@ -86,9 +86,13 @@ internal sealed unsafe class ForwardedHeaders(
         var all = new ReadOnlySpan<byte>(request, length);
         if (!StoredHeaders.BeginsPacked(all) || s->Has(LinkFlags.Stream))
         {
-            return c->RequestBody.Kind != BodyKind.Frames || _streams.Of(c)?.RequestFilters?.Encoder is not null
-                ? request
-                : _framed.Frame(&c->Client, s, request, new StoredHeaders(all).Length, ref length, c->RequestBody.Done);
+            if (c->RequestBody.Kind != BodyKind.Frames || _streams.Of(c)?.RequestFilters?.Encoder is not null)
+            {
+                return request;
+            }
+
+            return _framed.Frame(
+                &c->Client, s, request, new StoredHeaders(all).Length, ref length, c->RequestBody.Done);
         }
 
         var head = new StoredHeaders(all);
@@ -162,8 +166,15 @@ internal sealed unsafe class ForwardedHeaders(
     /// <summary>By status.</summary>
     private readonly Dictionary<int, byte[]> _reasons = [];
 
-    private byte[] ReasonOf(int status) => _reasons.TryGetValue(status, out byte[]? known) ? known
-        : _reasons[status] = Encoding.ASCII.GetBytes(Rules.StatusTexts.Reason(status));
+    private byte[] ReasonOf(int status)
+    {
+        if (_reasons.TryGetValue(status, out byte[]? known))
+        {
+            return known;
+        }
+
+        return _reasons[status] = Encoding.ASCII.GetBytes(Rules.StatusTexts.Reason(status));
+    }
 
     public int WriteResponse(Stream* c, bool tunnel)
     {

@@ -51,8 +51,12 @@ internal sealed unsafe class HttpExchange<TPoller>(
         int backend = frontend.DefaultBackend ?? (frontend.HasBackend ? frontend.Index : -1);
         var method = new ReadOnlySpan<byte>(_scratch + _head.Method, _head.MethodLength);
         var target = new ReadOnlySpan<byte>(_scratch + _head.Target, _head.TargetLength);
-        return _pages.Asked(c, method, target, backend) is >= 0 and var page
-            ? new Outcome(Next.Serve, have, page) : new Outcome(Next.Forward, have, backend);
+        if (_pages.Asked(c, method, target, backend) is >= 0 and var page)
+        {
+            return new Outcome(Next.Serve, have, page);
+        }
+
+        return new Outcome(Next.Forward, have, backend);
     }
 
     /// <summary>What is in the scratch buffer goes to a backend, -1 = there is none, which is answered.</summary>
@@ -64,7 +68,12 @@ internal sealed unsafe class HttpExchange<TPoller>(
         }
 
         int length = _http.PassRequest(c, have, backend, out byte* start);
-        return length < 0 ? new Outcome(Next.BadRequest, status: 400) : _path.Enter(c, backend, start, length);
+        if (length < 0)
+        {
+            return new Outcome(Next.BadRequest, status: 400);
+        }
+
+        return _path.Enter(c, backend, start, length);
     }
 
     public Outcome ClientLeft(Stream* c, int have, bool reset)
@@ -165,7 +174,11 @@ internal sealed unsafe class HttpExchange<TPoller>(
             _wire.ReleaseHold(c);
         }
 
-        c->ResponseAt = held ? c->ResponseAt : _shard.Now;
+        if (!held)
+        {
+            c->ResponseAt = _shard.Now;
+        }
+
         bool tunnel = _http.IsTunnel(c);
         bool bodiless = _http.IsBodiless(c);
         _http.TakeResponse(c, s, held);

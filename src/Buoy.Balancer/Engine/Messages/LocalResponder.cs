@@ -158,9 +158,13 @@ internal sealed unsafe class LocalResponder<TPoller>(
     public Stream* Asker(int index, int generation)
     {
         var c = (Stream*)_shard.Clients[index];
-        return c->Client.Kind != LinkKind.Client || c->Client.Generation != generation || c->Client.Has(LinkFlags.Dead)
-            || c->State != StreamState.Local || c->Has(StreamFlags.Answered) || c->Client.Mode == InMode.Collect
-            ? null : c;
+        if (c->Client.Kind != LinkKind.Client || c->Client.Generation != generation || c->Client.Has(LinkFlags.Dead)
+            || c->State != StreamState.Local || c->Has(StreamFlags.Answered) || c->Client.Mode == InMode.Collect)
+        {
+            return null;
+        }
+
+        return c;
     }
 
     public Outcome Send(Stream* c, byte[] reply, bool close)
@@ -190,7 +194,12 @@ internal sealed unsafe class LocalResponder<TPoller>(
         CountOwn(c, reply);
         fixed (byte* p = reply)
         {
-            return _wire.Send(&c->Client, p, reply.Length) ? Next.Answered : Next.ClientGone;
+            if (_wire.Send(&c->Client, p, reply.Length))
+            {
+                return Next.Answered;
+            }
+
+            return Next.ClientGone;
         }
     }
 

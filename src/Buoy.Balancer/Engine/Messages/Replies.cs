@@ -241,7 +241,11 @@ internal sealed unsafe class Replies<TPoller>(
 
         _accounts.End(c);
         c->State = StreamState.Local;
-        return _wire.Send(&c->Client, data, length) && _wire.Send(&c->Client, body, bodyLength)
-            ? Next.Answered : Next.ClientGone;
+        if (_wire.Send(&c->Client, data, length) && _wire.Send(&c->Client, body, bodyLength))
+        {
+            return Next.Answered;
+        }
+
+        return Next.ClientGone;
     }
 }

@@ -57,8 +57,20 @@ internal sealed unsafe class Workspace : IDisposable
     public bool IsTooLong() => Head.Length > _storedLimit - FarFromLimit && Head.StoredSize > _storedLimit;
 
     /// <summary>For a request in the scratch buffer that is too long: 414 if its first line alone is.</summary>
-    public int TooLongStatus(int have) => Head.IsPacked ? 400
-        : new ReadOnlySpan<byte>(Scratch, have).Contains((byte)'\n') ? 431 : 414;
+    public int TooLongStatus(int have)
+    {
+        if (Head.IsPacked)
+        {
+            return 400;
+        }
+
+        if (new ReadOnlySpan<byte>(Scratch, have).Contains((byte)'\n'))
+        {
+            return 431;
+        }
+
+        return 414;
+    }
 
     /// <summary>
     /// How many bytes in the scratch buffer from <paramref name="at"/> on belong to the body; -1 = broken framing.

@@ -13,7 +13,15 @@ internal sealed unsafe class CompositeMultiplexer(IMultiplexer sockets) : IMulti
 
     private IMultiplexedConnections Of(Link* link) => link->Fd < 0 ? Transport : sockets;
 
-    public Link* SendAll() => sockets.SendAll() is var gone && gone != null ? gone : Transport.SendAll();
+    public Link* SendAll()
+    {
+        if (sockets.SendAll() is var gone && gone != null)
+        {
+            return gone;
+        }
+
+        return Transport.SendAll();
+    }
 
     public void Begin(Stream* c, int have) => Of(&c->Client).Begin(c, have);
 

@@ -74,7 +74,11 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
     /// <summary>Headers, a part of the body, or trailers came. Gives what the link can do now.</summary>
     public LinkFlags Take(in Http2Event met)
     {
-        _error = met.Kind == Http2EventKind.Request && met.Bytes.IsEmpty ? EMSGSIZE : _error;
+        if (met.Kind == Http2EventKind.Request && met.Bytes.IsEmpty)
+        {
+            _error = EMSGSIZE;
+        }
+
         if (_error != 0)
         {
             // A body without its headers must never be read in their place.
@@ -95,7 +99,12 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
         }
 
         // The end of a tunnel is read, as that of a socket.
-        return met.Ended && IsConnect ? LinkFlags.ReadReady | LinkFlags.ReadHangUp : LinkFlags.ReadReady;
+        if (met.Ended && IsConnect)
+        {
+            return LinkFlags.ReadReady | LinkFlags.ReadHangUp;
+        }
+
+        return LinkFlags.ReadReady;
     }
 
     /// <summary>What the peer sent is no message.</summary>
@@ -114,7 +123,8 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
     {
         if (_error is 0 or EMSGSIZE)
         {
-            (_error, _reason) = (ECONNRESET, code);
+            _error = ECONNRESET;
+            _reason = code;
         }
 
         if (!Session.Connection.IsClient)
@@ -142,11 +152,19 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
         _received.Bytes[..given].CopyTo(new Span<byte>(into, given));
         _received.Skip(given);
         bool last = _ended && Framing == Framing.Open && _received.Length == 0;
-        Framing = last ? Framing.Ended : Framing;
+        if (last)
+        {
+            Framing = Framing.Ended;
+        }
+
         if (given == 0)
         {
-            return last ? IMessageChannel.EndOfBody
-                : _ended && IsConnect ? 0 : _error != 0 ? -_error : Session.HasEnded ? 0 : -EAGAIN;
+            if (last)
+            {
+                return IMessageChannel.EndOfBody;
+            }
+
+            return _ended && IsConnect ? 0 : _error != 0 ? -_error : Session.HasEnded ? 0 : -EAGAIN;
         }
 
         // Headers count in no window.
@@ -200,7 +218,17 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
 
         Waits = taken < length;
         Session.MayHaveWaiting |= Waits;
-        return taken < 0 || IsStuck ? -EPIPE : taken == 0 && length > 0 ? -EAGAIN : taken;
+        if (taken < 0 || IsStuck)
+        {
+            return -EPIPE;
+        }
+
+        if (taken == 0 && length > 0)
+        {
+            return -EAGAIN;
+        }
+
+        return taken;
     }
 
     public void End()
@@ -225,7 +253,11 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
         _trailers.Clear();
         _writer.Clear();
         bool gaveUp = !_ended && _error == 0;
-        (_ended, _error, _reason, _otherReason, Framing) = (false, 0, null, null, default);
+        _ended = false;
+        _error = 0;
+        _reason = null;
+        _otherReason = null;
+        Framing = default;
         Link = null;
         Forget();
         Session.Leave(this, gaveUp);

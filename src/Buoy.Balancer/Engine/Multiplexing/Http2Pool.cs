@@ -74,8 +74,15 @@ internal sealed unsafe class Http2Pool(ShardContext shard, SniNames names, Serve
     private bool IsUsedUp(Http2Session session) => session.IsUnresponsive || sockets.IsRetired(session.MuxLink)
         || (_config.Servers[session.MuxLink->Server].MaxReuse is >= 0 and var max && session.Connection.Opened > max);
 
-    private Stream* ConnectionOf(Stream* c) =>
-        c->Client.Has(LinkFlags.Stream) ? (Stream*)shard.Channels.StreamOf(&c->Client).MuxLink : c;
+    private Stream* ConnectionOf(Stream* c)
+    {
+        if (c->Client.Has(LinkFlags.Stream))
+        {
+            return (Stream*)shard.Channels.StreamOf(&c->Client).MuxLink;
+        }
+
+        return c;
+    }
 
     private void Reserve(Http2Session session, Stream* c)
     {
@@ -131,15 +138,25 @@ internal sealed unsafe class Http2Pool(ShardContext shard, SniNames names, Serve
         int max = _config.Servers[server].PoolMaxConn, shards = shard.Plane.State.Shards, idle = 0;
         for (int i = 0; max > 0 && i < _shared[server]?.Count; i++)
         {
-            idle += _shared[server]![i] is { Live: 0 } other && other != except ? 1 : 0;
+            if (_shared[server]![i] is { Live: 0 } other && other != except)
+            {
+                idle++;
+            }
         }
 
         return max >= 0 && idle >= (max + shards - 1) / shards;
     }
 
     /// <summary>Takes out the connection to a server that a leaving client had reserved; null = it had none.</summary>
-    public Http2Session? TakeReserved(int server, Stream* client) =>
-        _reserved.Remove(Key(server, client->Client.Index), out var session) ? session : null;
+    public Http2Session? TakeReserved(int server, Stream* client)
+    {
+        if (!_reserved.Remove(Key(server, client->Client.Index), out var session))
+        {
+            return null;
+        }
+
+        return session;
+    }
 
     /// <summary>A connection is closed.</summary>
     public void Remove(Http2Session session)

@@ -77,7 +77,18 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     public bool IsOver => Live == 0 && (HasEnded || Connection.IsOver || Connection.HasLeft);
 
     /// <summary>Bytes of bodies that may be written now.</summary>
-    public int Room => HasUnsentRecords ? 0 : Math.Max(0, SendBuffer - MuxLink->OutLength - Connection.Output.Length);
+    public int Room
+    {
+        get
+        {
+            if (HasUnsentRecords)
+            {
+                return 0;
+            }
+
+            return Math.Max(0, SendBuffer - MuxLink->OutLength - Connection.Output.Length);
+        }
+    }
 
     /// <summary>TLS holds up to a send buffer of its own then, and more frames would only wait behind that.</summary>
     private bool HasUnsentRecords => MuxLink->OutLength > 0 && MuxLink->Has(LinkFlags.Channeled);

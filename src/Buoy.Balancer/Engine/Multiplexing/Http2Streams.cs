@@ -125,7 +125,15 @@ internal sealed unsafe class Http2Streams<TPoller>(
     }
 
     /// <summary>A stream of an open connection to the server that was chosen; null = there is none with room.</summary>
-    public Link* Take(Stream* c) => !_pool.IsUnused && _pool.Take(c) is { } session ? Open(session, c) : null;
+    public Link* Take(Stream* c)
+    {
+        if (!_pool.IsUnused && _pool.Take(c) is { } session)
+        {
+            return Open(session, c);
+        }
+
+        return null;
+    }
 
     private Link* Open(Http2Session session, Stream* c)
     {
@@ -141,7 +149,12 @@ internal sealed unsafe class Http2Streams<TPoller>(
         channel.IsSecure = c->Client.Has(LinkFlags.Stream) ? _shard.Channels.StreamOf(&c->Client).IsSecure
             : session.Tls is not null || _shard.Channels.TlsOf(&c->Client) is not null;
         channel.IsUpgrade = c->Has(StreamFlags.UpgradeRequest) && c->RequestBody.Kind == BodyKind.None;
-        (session.QuietSince, session.OwesResponse) = (session.OwesResponse ? session.QuietSince : _shard.Now, true);
+        if (!session.OwesResponse)
+        {
+            session.QuietSince = _shard.Now;
+        }
+
+        session.OwesResponse = true;
         if (session.Live == 0)
         {
             session.SentSinceIdle = 0;
@@ -300,7 +313,9 @@ internal sealed unsafe class Http2Streams<TPoller>(
         var c = session.MuxLink;
         var connection = session.Connection;
         var input = new ReadOnlySpan<byte>(_scratch, have);
-        (session.QuietSince, session.OwesResponse, session.IsUnresponsive) = (_shard.Now, false, false);
+        session.QuietSince = _shard.Now;
+        session.OwesResponse = false;
+        session.IsUnresponsive = false;
         while (true)
         {
             var met = connection.Next(ref input, _shard.Now);
@@ -507,7 +522,11 @@ internal sealed unsafe class Http2Streams<TPoller>(
             }
 
             bool sent = !c->Has(LinkFlags.OutEnd);
-            session.SentSinceIdle += sent ? output.Length : 0;
+            if (sent)
+            {
+                session.SentSinceIdle += output.Length;
+            }
+
             try
             {
                 fixed (byte* p = output.Bytes)

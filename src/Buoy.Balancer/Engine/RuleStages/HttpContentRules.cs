@@ -24,11 +24,18 @@ internal sealed class HttpContentRules(RuleList rules, bool hasDelay)
         run.Scope.Response.Present = run.Scope.Final = true;
         if (result == RuleResult.Close && EndedEarly(run.Stream))
         {
-            (run.Reply, run.ReplyStatus, run.ReplyCause) = (null, 502, 'S');
+            run.Reply = null;
+            run.ReplyStatus = 502;
+            run.ReplyCause = 'S';
             return RuleResult.Reply;
         }
 
-        return result is RuleResult.Continue or RuleResult.Stop ? run.Run(_verdicts) : result;
+        if (result is RuleResult.Continue or RuleResult.Stop)
+        {
+            return run.Run(_verdicts);
+        }
+
+        return result;
     }
 
     private bool EndedEarly(StreamRules stream) => Array.Exists(_early, r => r.Place == stream.LastRule);

@@ -150,7 +150,11 @@ internal sealed unsafe class HttpRules<TPoller>(
                 }
 
                 // Who did not send its body in time has not yet asked for anything, as the log has it.
-                c->RequestAt = run.ReplyCause == 'c' ? 0 : c->RequestAt;
+                if (run.ReplyCause == 'c')
+                {
+                    c->RequestAt = 0;
+                }
+
                 return Respond(c, have, headLength + body, run.ReplyCause, refusedIn > 0 ? refusedIn : 'R');
             case RuleResult.Upgrade:
                 return Outcome.Drop('I', 'R');
@@ -328,13 +332,30 @@ internal sealed unsafe class HttpRules<TPoller>(
             HeaderRewriter.WriteResponse(ref w, run.Message, hopByHop: true);
             w.End();
             st.CachedHeaders = Reply.FromFile(new ReadOnlySpan<byte>(_headOut, w.Length).ToArray());
-            return st.CachedHeaders is null ? Outcome.Fail(502, 'P', 'H') : Hold(c, st, &c->Client, _scratch, have);
+            if (st.CachedHeaders is null)
+            {
+                return Outcome.Fail(502, 'P', 'H');
+            }
+
+            return Hold(c, st, &c->Client, _scratch, have);
         }
 
-        return result is RuleResult.Reply && BuildReply(c, run)
-            ? Respond(c, have, used, run.ReplyCause, 'H')
-            : result is RuleResult.Continue or RuleResult.Stop ? Respond(c, have, used, 'L', 'R')
-            : result == RuleResult.Error ? InternalError(c, 'H') : Outcome.Fail(502, 'P', 'H');
+        if (result is RuleResult.Reply && BuildReply(c, run))
+        {
+            return Respond(c, have, used, run.ReplyCause, 'H');
+        }
+
+        if (result is RuleResult.Continue or RuleResult.Stop)
+        {
+            return Respond(c, have, used, 'L', 'R');
+        }
+
+        if (result == RuleResult.Error)
+        {
+            return InternalError(c, 'H');
+        }
+
+        return Outcome.Fail(502, 'P', 'H');
     }
 
     // Responses.
@@ -356,7 +377,11 @@ internal sealed unsafe class HttpRules<TPoller>(
         run.Scope.IsResponse = true;
         LoadResponse(c, run, have);
         st.ResponseMinor = _head.Minor;
-        st.ServerStatus = again ? st.ServerStatus : _head.Status;
+        if (!again)
+        {
+            st.ServerStatus = _head.Status;
+        }
+
         var frontend = _config.Proxies[c->Frontend].Rules;
         if (frontend is { ResponseCaptures.Length: > 0 } && !again)
         {

@@ -219,12 +219,16 @@ internal sealed unsafe class RuleStage
                     break;
                 case RulePhase.Frontend or RulePhase.Backend
                     when !RestrictNames(run.Message, _config.Proxies[run.Scope.CurrentProxy].HeaderNames):
-                    (run.Reply, run.ReplyStatus, run.ReplyCause) = (null, 403, 'P');
+                    run.Reply = null;
+                    run.ReplyStatus = 403;
+                    run.ReplyCause = 'P';
                     return RuleResult.Reply;
                 case RulePhase.Frontend or RulePhase.Backend
                     when _pages.IsPage(run.Scope.CurrentProxy, run.Message.MethodBytes, run.Message.UriBytes):
                     // The page comes before the section's "redirect" lines, and a frontend's before any backend.
-                    (st.Page, st.Upgraded, st.Phase) = (run.Scope.CurrentProxy, null, RulePhase.BackendRedirect);
+                    st.Page = run.Scope.CurrentProxy;
+                    st.Upgraded = null;
+                    st.Phase = RulePhase.BackendRedirect;
                     run.Scope.Backend = c->Backend =
                         _config.Proxies[st.Page].HasBackend || st.Cached is not null ? st.Page : -1;
                     break;
@@ -290,7 +294,8 @@ internal sealed unsafe class RuleStage
 
         bool ofFrontend = st.Phase is < RulePhase.BackendBody or RulePhase.FrontendResponse || c->Backend < 0;
         var proxy = _config.Proxies[run.Scope.CurrentProxy = ofFrontend ? c->Frontend : c->Backend];
-        var (rules, http) = (proxy.Rules, c->Has(StreamFlags.Http));
+        var rules = proxy.Rules;
+        bool http = c->Has(StreamFlags.Http);
         var list = st.Phase switch
         {
             RulePhase.FrontendContent or RulePhase.BackendContent => rules?.Content,
@@ -338,7 +343,8 @@ internal sealed unsafe class RuleStage
     private int ChooseBackend(Stream* c, RuleRun run)
     {
         var frontend = _config.Proxies[c->Frontend];
-        var (rules, index) = (frontend.Rules?.Backends ?? [], frontend.Rules?.BackendIndex);
+        var rules = frontend.Rules?.Backends ?? [];
+        var index = frontend.Rules?.BackendIndex;
         var walk = new ConditionIndex.Walk(index, stackalloc ulong[index?.ScratchWords ?? 0]);
         for (int i = 0; (i = walk.Next(run.Scope, i)) < rules.Length; i++)
         {
@@ -417,9 +423,20 @@ internal sealed unsafe class RuleStage
             ?? PageOf(_config.Proxies[c->Frontend], status) ?? StatusTexts.Page(status);
 
     /// <summary>A section's own page; one without rules has only files.</summary>
-    private static Reply? PageOf(ProxyConfig proxy, int status) =>
-        proxy.Rules is { } rules && rules.Errors.TryGetValue(status, out var page) ? page
-            : proxy.ErrorFiles.TryGetValue(status, out byte[]? file) ? Reply.OfErrorFile(file) : null;
+    private static Reply? PageOf(ProxyConfig proxy, int status)
+    {
+        if (proxy.Rules is { } rules && rules.Errors.TryGetValue(status, out var page))
+        {
+            return page;
+        }
+
+        if (proxy.ErrorFiles.TryGetValue(status, out byte[]? file))
+        {
+            return Reply.OfErrorFile(file);
+        }
+
+        return null;
+    }
 
     /// <summary>Runs http-after-response rules of both sides on the response; false where one fails.</summary>
     public bool RunAfterResponse(Stream* c, RuleRun run, StreamRules st)

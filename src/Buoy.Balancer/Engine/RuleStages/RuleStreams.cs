@@ -63,8 +63,15 @@ internal sealed unsafe class RuleStreams
     }
 
     /// <summary>How often its backend tries again: <c>retries</c>, or what a rule of that section set.</summary>
-    public int RetriesOf(Stream* c) => Of(c)?.Retries is { } set && set.Section == c->Backend
-        ? set.Count : _shard.Config.Proxies[c->Backend].Retries;
+    public int RetriesOf(Stream* c)
+    {
+        if (Of(c)?.Retries is { } set && set.Section == c->Backend)
+        {
+            return set.Count;
+        }
+
+        return _shard.Config.Proxies[c->Backend].Retries;
+    }
 
     /// <summary>A new connection; null where its frontend has no rules.</summary>
     public StreamRules? Begin(Stream* c)

@@ -51,14 +51,35 @@ internal sealed unsafe class StickPersistence
         _serverAddresses = new string?[_servers.Count];
     }
 
-    private (StickTable Table, StickRule Rule)[]? SticksOf(ProxyConfig p) => p.StickRules.Count == 0 ? null
-        : [.. p.StickRules.Select(r => (_plane.State.Tables.Find(r.Table ?? p.Name)!, r))];
+    private (StickTable Table, StickRule Rule)[]? SticksOf(ProxyConfig p)
+    {
+        if (p.StickRules.Count == 0)
+        {
+            return null;
+        }
 
-    private static Dictionary<int, int>? ServerIdsOf(ProxyConfig p) =>
-        p.StickRules.Count == 0 ? null : p.Servers.ToDictionary(s => s.Id, s => s.Index);
+        return [.. p.StickRules.Select(r => (_plane.State.Tables.Find(r.Table ?? p.Name)!, r))];
+    }
 
-    private static Dictionary<string, int>? ServerNamesOf(ProxyConfig p) =>
-        p.StickRules.Count == 0 ? null : p.Servers.ToDictionary(s => s.Name, s => s.Index, StringComparer.Ordinal);
+    private static Dictionary<int, int>? ServerIdsOf(ProxyConfig p)
+    {
+        if (p.StickRules.Count == 0)
+        {
+            return null;
+        }
+
+        return p.Servers.ToDictionary(s => s.Id, s => s.Index);
+    }
+
+    private static Dictionary<string, int>? ServerNamesOf(ProxyConfig p)
+    {
+        if (p.StickRules.Count == 0)
+        {
+            return null;
+        }
+
+        return p.Servers.ToDictionary(s => s.Name, s => s.Index, StringComparer.Ordinal);
+    }
 
     /// <summary>The backend is known and the request at hand: keys of rules on more than the address.</summary>
     public void NoteRequest(RuleRun run, StreamRules st, int backend)
@@ -162,7 +183,12 @@ internal sealed unsafe class StickPersistence
             return named;
         }
 
-        return id > 0 && _serverIds[c->Backend]!.TryGetValue(id, out int server) ? server : -1;
+        if (id > 0 && _serverIds[c->Backend]!.TryGetValue(id, out int server))
+        {
+            return server;
+        }
+
+        return -1;
     }
 
     /// <summary>A server answers the stream: tables remember it.</summary>
@@ -236,7 +262,12 @@ internal sealed unsafe class StickPersistence
     {
         var (table, rule) = _rules[c->Backend]![index];
         key = default;
-        return rule.Plain ? SourceKey(c, table, own, out key) : st is not null && st.StickKeys.TryGet(index, out key);
+        if (rule.Plain)
+        {
+            return SourceKey(c, table, own, out key);
+        }
+
+        return st is not null && st.StickKeys.TryGet(index, out key);
     }
 
     /// <summary>The client's address in the form of the table's keys; false where it has none.</summary>
@@ -292,8 +323,12 @@ internal sealed unsafe class StickPersistence
         _ = Utf8Formatter.TryFormat(slot.Port, text[length..], out int digits);
         text = text[..(length + digits)];
         string? known = _serverAddresses[server];
-        return known is not null && System.Text.Ascii.Equals(text, known)
-            ? known : _serverAddresses[server] = System.Text.Encoding.ASCII.GetString(text);
+        if (known is not null && System.Text.Ascii.Equals(text, known))
+        {
+            return known;
+        }
+
+        return _serverAddresses[server] = System.Text.Encoding.ASCII.GetString(text);
     }
 
     /// <summary>A backend's servers changed.</summary>

@@ -164,7 +164,11 @@ internal sealed unsafe class TcpRules<TPoller>(
         var run = _streams.FillScope(c, st);
 
         // A wait for the first bytes is not one that a rule has to resume.
-        st.WaitUntil = st is { Pending: null, Cursor.InspectUntil: 0 } ? 0 : st.WaitUntil;
+        if (st is { Pending: null, Cursor.InspectUntil: 0 })
+        {
+            st.WaitUntil = 0;
+        }
+
         run.Scope.RequestBytes = _scratch;
         run.Scope.RequestLength = have;
         run.NothingMore = ended || have >= _work.HeadLimit;

@@ -171,7 +171,8 @@ internal sealed unsafe class ConnectionPool<TPoller>(
             return true;
         }
 
-        var (owner, client) = (_belongings[s->Index], BelongingOf(c));
+        var owner = _belongings[s->Index];
+        var client = BelongingOf(c);
         return new ReadOnlySpan<byte>(&owner, sizeof(ClientEndpoints))
             .SequenceEqual(new ReadOnlySpan<byte>(&client, sizeof(ClientEndpoints)));
     }
@@ -315,8 +316,15 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     }
 
     /// <summary>An idle server connection is closed after that time, ms (pool-purge-delay).</summary>
-    private int Limit(Link* s) =>
-        s->Has(LinkFlags.SaidClose) ? ServerClose.MaxWaitMs : _config.Servers[s->Server].PoolPurgeDelay;
+    private int Limit(Link* s)
+    {
+        if (s->Has(LinkFlags.SaidClose))
+        {
+            return ServerClose.MaxWaitMs;
+        }
+
+        return _config.Servers[s->Server].PoolPurgeDelay;
+    }
 
     private long* CountersOf(int server) => _counters.Block(_id, _counters.Server(server));
 
@@ -502,7 +510,8 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
             Unlink(s, CountersOf(loan.Server));
             (loan.Fd, loan.Uses, loan.Epoch) = (s->Fd, s->Uses, _sockets.EpochOf(s));
-            (loan.HasNoDelay, loan.IdleSince) = (s->Has(LinkFlags.Hurries), s->LastActivity);
+            loan.HasNoDelay = s->Has(LinkFlags.Hurries);
+            loan.IdleSince = s->LastActivity;
             _wire.Bury(s);
             return true;
         }

@@ -89,7 +89,12 @@ internal sealed class CookiePlan
         }
 
         Encoding.Latin1.GetChars(value, text);
-        return _lookup.TryGetValue(text[..value.Length], out int[]? servers) ? servers : [];
+        if (!_lookup.TryGetValue(text[..value.Length], out int[]? servers))
+        {
+            return [];
+        }
+
+        return servers;
     }
 
     /// <summary>A server's value, null = it has none.</summary>

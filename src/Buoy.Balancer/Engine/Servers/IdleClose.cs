@@ -12,10 +12,15 @@ internal static class IdleClose
     /// <param name="sent">Bytes that were written to it since it was idle, at least.</param>
     /// <param name="hasError">All that a Unix socket tells of a reset.</param>
     /// <param name="hasStreams">A reset means unread bytes, but they may then be another request's.</param>
-    public static bool HasCrossed(int fd, long sent, bool hasError, bool hasStreams) =>
-        TcpSequenceState.Info(fd, out var tcp)
-            ? HasCrossed(tcp, TcpSequenceState.Unacknowledged(fd), sent, hasStreams)
-            : hasError && !hasStreams;
+    public static bool HasCrossed(int fd, long sent, bool hasError, bool hasStreams)
+    {
+        if (TcpSequenceState.Info(fd, out var tcp))
+        {
+            return HasCrossed(tcp, TcpSequenceState.Unacknowledged(fd), sent, hasStreams);
+        }
+
+        return hasError && !hasStreams;
+    }
 
     public static bool HasCrossed(in TcpInfo tcp, int unacknowledged, long sent, bool hasStreams)
     {

@@ -36,8 +36,15 @@ internal sealed unsafe class PersistenceCookies
         _plans = [.. _config.Proxies.Select(PlanOf)];
     }
 
-    private CookiePlan? PlanOf(ProxyConfig p) => p is { HasBackend: true, Mode: ProxyMode.Http, Cookie: not null }
-        ? new CookiePlan(p, _plane.State.DynamicCookies[p.Index]) : null;
+    private CookiePlan? PlanOf(ProxyConfig p)
+    {
+        if (p is not { HasBackend: true, Mode: ProxyMode.Http, Cookie: not null })
+        {
+            return null;
+        }
+
+        return new CookiePlan(p, _plane.State.DynamicCookies[p.Index]);
+    }
 
     private static long UnixSeconds => DateTimeOffset.UtcNow.ToUnixTimeSeconds();
 

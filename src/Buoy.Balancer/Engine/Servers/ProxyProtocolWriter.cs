@@ -176,8 +176,15 @@ internal static class ProxyProtocolWriter
         return at;
     }
 
-    private static int Text(Span<byte> into, byte type, string? text) =>
-        text is { Length: > 0 and <= MaxName } ? Value(into, type, Encoding.Latin1.GetBytes(text)) : 0;
+    private static int Text(Span<byte> into, byte type, string? text)
+    {
+        if (text is not { Length: > 0 and <= MaxName })
+        {
+            return 0;
+        }
+
+        return Value(into, type, Encoding.Latin1.GetBytes(text));
+    }
 
     private static int Value(Span<byte> into, byte type, ReadOnlySpan<byte> value)
     {
@@ -187,8 +194,15 @@ internal static class ProxyProtocolWriter
         return 3 + value.Length;
     }
 
-    private static IPAddress Wide(IPAddress address, bool six) =>
-        six && address.AddressFamily == AddressFamily.InterNetwork ? address.MapToIPv6() : address;
+    private static IPAddress Wide(IPAddress address, bool six)
+    {
+        if (six && address.AddressFamily == AddressFamily.InterNetwork)
+        {
+            return address.MapToIPv6();
+        }
+
+        return address;
+    }
 
     private static string Text(IPAddress address, bool six) => Wide(address, six).ToString();
 

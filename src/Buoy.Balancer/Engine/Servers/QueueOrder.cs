@@ -68,7 +68,8 @@ internal sealed class QueueOrder
                 long order = Volatile.Read(ref cells[i * Pad]);
                 if (order < best && (passed & (1UL << i)) == 0)
                 {
-                    (best, next) = (order, i);
+                    best = order;
+                    next = i;
                 }
             }
         }

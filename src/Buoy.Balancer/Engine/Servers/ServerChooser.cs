@@ -67,16 +67,23 @@ internal sealed unsafe class ServerChooser
         RequestAndBody,
     }
 
-    private static KeyKind KeyKindOf(ProxyConfig proxy) =>
-        !proxy.HasBackend ? KeyKind.None : proxy.Balance.Algorithm switch
+    private static KeyKind KeyKindOf(ProxyConfig proxy)
     {
-        "source" => KeyKind.Address,
-        "rdp-cookie" => KeyKind.RdpCookie,
-        "hash" => KeyKind.Expression,
-        "uri" or "url_param" or "hdr" when proxy.Mode == ProxyMode.Http =>
-            proxy.Balance.CheckPost ? KeyKind.RequestAndBody : KeyKind.Request,
-        _ => KeyKind.None,
-    };
+        if (!proxy.HasBackend)
+        {
+            return KeyKind.None;
+        }
+
+        return proxy.Balance.Algorithm switch
+        {
+            "source" => KeyKind.Address,
+            "rdp-cookie" => KeyKind.RdpCookie,
+            "hash" => KeyKind.Expression,
+            "uri" or "url_param" or "hdr" when proxy.Mode == ProxyMode.Http =>
+                proxy.Balance.CheckPost ? KeyKind.RequestAndBody : KeyKind.Request,
+            _ => KeyKind.None,
+        };
+    }
 
     /// <summary>The choice's key of a stream whose backend is known.</summary>
     private PickKey Key(Stream* c)
@@ -87,9 +94,12 @@ internal sealed unsafe class ServerChooser
                 c->Avoid);
         }
 
-        return _keyKinds[c->Backend] == KeyKind.Expression && _streams.Of(c) is { } st
-            ? new PickKey(
-                st.KeyHash.HasValue, st.KeyHash ?? 0, c->Avoid) : new PickKey(c->HasKey, c->KeyHash, c->Avoid);
+        if (_keyKinds[c->Backend] == KeyKind.Expression && _streams.Of(c) is { } st)
+        {
+            return new PickKey(st.KeyHash.HasValue, st.KeyHash ?? 0, c->Avoid);
+        }
+
+        return new PickKey(c->HasKey, c->KeyHash, c->Avoid);
     }
 
     /// <summary>The backend is known and the request at hand: the key of <c>balance hash</c>.</summary>
@@ -180,7 +190,12 @@ internal sealed unsafe class ServerChooser
     {
         var picker = _pickers[request.Backend]!;
         int server = picker.Pick(_plane, new(request.Hash.HasValue, request.Hash ?? 0, request.Avoid, NextSeed()));
-        return server == request.Avoid && picker.HasOther(server) ? ServerPicker.None : server;
+        if (server == request.Avoid && picker.HasOther(server))
+        {
+            return ServerPicker.None;
+        }
+
+        return server;
     }
 
     /// <summary>
@@ -194,8 +209,20 @@ internal sealed unsafe class ServerChooser
     private uint NextSeed() => _seed = unchecked(_seed + 0x9E3779B9);
 
     /// <summary>Room at a server that persistence wants: itself, a wait, or none where too many wait already.</summary>
-    private int Ask(Stream* c, int server) => _plane.HasCapacity(server) ? server
-        : IsWaitedForTooMuch(server, c) ? ServerPicker.None : ServerPicker.WaitFor(server);
+    private int Ask(Stream* c, int server)
+    {
+        if (_plane.HasCapacity(server))
+        {
+            return server;
+        }
+
+        if (IsWaitedForTooMuch(server, c))
+        {
+            return ServerPicker.None;
+        }
+
+        return ServerPicker.WaitFor(server);
+    }
 
     /// <summary>maxqueue; who waits already is not turned away.</summary>
     private bool IsWaitedForTooMuch(int server, Stream* c) =>

@@ -242,8 +242,15 @@ internal sealed unsafe class ServerConnector<TPoller>(
     }
 
     /// <summary>Another shard answered: the stream goes on with its connection, or makes one of its own.</summary>
-    public Outcome GoOnWith(Stream* c, Link* borrowed) =>
-        borrowed != null && Reuse(c, borrowed, c->Hold, c->HoldLength) ? Next.Joined : Connect(c);
+    public Outcome GoOnWith(Stream* c, Link* borrowed)
+    {
+        if (borrowed != null && Reuse(c, borrowed, c->Hold, c->HoldLength))
+        {
+            return Next.Joined;
+        }
+
+        return Connect(c);
+    }
 
     /// <summary>
     /// False where the kept connection turns out to be dead before a byte was sent: another one is tried.
@@ -284,8 +291,15 @@ internal sealed unsafe class ServerConnector<TPoller>(
     }
 
     /// <summary>What a stream has for its server so far, as this connection takes it.</summary>
-    private byte* AsSent(Stream* c, Link* s, byte* payload, ref int length) =>
-        c->Client.Has(LinkFlags.Stream) ? _heads.ForServer(c, s, payload, ref length) : payload;
+    private byte* AsSent(Stream* c, Link* s, byte* payload, ref int length)
+    {
+        if (c->Client.Has(LinkFlags.Stream))
+        {
+            return _heads.ForServer(c, s, payload, ref length);
+        }
+
+        return payload;
+    }
 
     public Outcome Connect(Stream* c)
     {
@@ -373,7 +387,11 @@ internal sealed unsafe class ServerConnector<TPoller>(
 
         if (fd < 0)
         {
-            c->Retries = resources ? NoMore : c->Retries;
+            if (resources)
+            {
+                c->Retries = NoMore;
+            }
+
             return ConnectFailed(c, timedOut: false, resources);
         }
 
@@ -634,7 +652,8 @@ internal sealed unsafe class ServerConnector<TPoller>(
         _accounts.NoteServerEnds(c, s);
         if (_streams.Of(c) is { } st)
         {
-            (st.IsConnected, st.IsReused) = (true, reused);
+            st.IsConnected = true;
+            st.IsReused = reused;
             ResponseFilterStage.MarkLinks(c, st);
         }
 

@@ -35,7 +35,12 @@ internal sealed unsafe class ServerPreambles<TPoller>(
                 shard.Channels.TlsOf(&c->Client), values);
 
         // It stands before the channel's first byte.
-        return s->Has(LinkFlags.Channeled) ? wire.SendBelow(s, header, length) : wire.Send(s, header, length);
+        if (s->Has(LinkFlags.Channeled))
+        {
+            return wire.SendBelow(s, header, length);
+        }
+
+        return wire.Send(s, header, length);
     }
 
     /// <summary>
@@ -87,7 +92,11 @@ internal sealed unsafe class ServerPreambles<TPoller>(
         }
 
         wire.ReleaseIn(s);
-        return Socks4.IsGranted(new ReadOnlySpan<byte>(reply, Socks4.ReplyLength))
-            ? SocksProgress.Granted : SocksProgress.Failed;
+        if (Socks4.IsGranted(new ReadOnlySpan<byte>(reply, Socks4.ReplyLength)))
+        {
+            return SocksProgress.Granted;
+        }
+
+        return SocksProgress.Failed;
     }
 }

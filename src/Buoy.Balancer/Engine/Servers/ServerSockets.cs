@@ -225,8 +225,15 @@ internal sealed unsafe class ServerSockets(
     }
 
     /// <summary>Ports that are tried: those of the range, or the one that the kernel chooses.</summary>
-    private static int Range(SourceConfig? source) =>
-        source is null || source.Port == 0 ? 1 : Math.Min(MaxPorts, source.LastPort - source.Port + 1);
+    private static int Range(SourceConfig? source)
+    {
+        if (source is null || source.Port == 0)
+        {
+            return 1;
+        }
+
+        return Math.Min(MaxPorts, source.LastPort - source.Port + 1);
+    }
 
     private SourceConfig? SourceOf(int server)
     {
@@ -261,8 +268,12 @@ internal sealed unsafe class ServerSockets(
                 return *(ushort*)&own == family && BindForeign(c, fd, family, &own, length);
             case UseSource.Header when names.SourceOf(c) is { } named:
                 length = Sockets.Write(Sockets.Unmapped(named), 0, &own);
-                return *(ushort*)&own == family ? BindForeign(c, fd, family, &own, length)
-                    : BindOwn(c, fd, family, source);
+                if (*(ushort*)&own == family)
+                {
+                    return BindForeign(c, fd, family, &own, length);
+                }
+
+                return BindOwn(c, fd, family, source);
             case UseSource.Address:
                 length = Sockets.Write(source.UseAddress!.Address, source.UseAddress.Port, &own);
                 return BindForeign(c, fd, family, &own, length);

@@ -37,7 +37,11 @@ ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams stre
         {
             var scope = ScopeOf(c, payload, length);
             key = key with { Sni = Text(server.Tls.TrafficName, scope), PoolName = Text(server.PoolName, scope) };
-            key = IPAddress.TryParse(Text(source, scope), out var address) ? key with { Source = address } : key;
+            if (IPAddress.TryParse(Text(source, scope), out var address))
+            {
+                key = key with { Source = address };
+            }
+
             key = key with { HasFailed = scope.Failure is not null };
             scope.Request.Present = false;
         }
@@ -60,9 +64,15 @@ ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams stre
         return scope;
     }
 
-    private static string? Text(SampleExpression? expression, SampleScope scope) =>
-        expression is not null && expression.Evaluate(scope, SampleType.Str, out var sample) && sample.Length > 0
-            ? ByteText.Of(sample.Bytes) : null;
+    private static string? Text(SampleExpression? expression, SampleScope scope)
+    {
+        if (expression is not null && expression.Evaluate(scope, SampleType.Str, out var sample) && sample.Length > 0)
+        {
+            return ByteText.Of(sample.Bytes);
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// Keys do not travel between shards, so neither a stream nor a connection with one takes part in loans.

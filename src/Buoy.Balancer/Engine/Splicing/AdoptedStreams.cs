@@ -39,7 +39,12 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
             return sessions.Find((long)tag);
         }
 
-        return _names.Remove(tag, out long name) && _tags.Remove(name) ? sessions.Find(name) : null;
+        if (_names.Remove(tag, out long name) && _tags.Remove(name))
+        {
+            return sessions.Find(name);
+        }
+
+        return null;
     }
 
     /// <summary>The daemon is gone, and its tags with it.</summary>
@@ -87,7 +92,8 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
         }
 
         // The log has all its bytes, the counters only those from here on.
-        (c->BytesIn, c->BytesOut) = ((long)m.End.FromClient, (long)m.End.FromServer);
+        c->BytesIn = (long)m.End.FromClient;
+        c->BytesOut = (long)m.End.FromServer;
         accounts.Adopt(c, source, to);
         _names[m.Tag] = sessions.NameOf(c);
         _tags[sessions.NameOf(c)] = m.Tag;
@@ -143,8 +149,11 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
 
         // Generated lists give a name to another machine, and earlier releases name no server.
         bool IsThere(ServerConfig s) => at.Equals(SpliceProbes.AddressOf(shard.Servers[s.Index]));
-        return _servers.GetValueOrDefault(key) is { } named
-            ? config.Proxies[named.Proxy].Servers.Prepend(named).FirstOrDefault(IsThere, named)
-            : all.Where(IsThere).OrderBy(s => s.Proxy != (frontend.DefaultBackend ?? frontend.Index)).FirstOrDefault();
+        if (_servers.GetValueOrDefault(key) is { } named)
+        {
+            return config.Proxies[named.Proxy].Servers.Prepend(named).FirstOrDefault(IsThere, named);
+        }
+
+        return all.Where(IsThere).OrderBy(s => s.Proxy != (frontend.DefaultBackend ?? frontend.Index)).FirstOrDefault();
     }
 }

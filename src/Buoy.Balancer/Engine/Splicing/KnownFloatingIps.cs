@@ -12,7 +12,8 @@ internal sealed class KnownFloatingIps
     /// <param name="former">What it said before. A floating IP that stays keeps its trials.</param>
     public KnownFloatingIps(ProtectionScope fronts, bool namesPaths, int servers, KnownFloatingIps? former, long now)
     {
-        (Fronts, NamesPaths) = (fronts, namesPaths);
+        Fronts = fronts;
+        NamesPaths = namesPaths;
         Nodes = [.. fronts.Nodes.Concat(fronts.Addresses).Select(WireAddress.Of)];
         HashSet<IPAddress> auto = [.. fronts.Auto], shared = [.. fronts.Shared], kubernetes = [.. fronts.Kubernetes];
         foreach (var address in fronts.Addresses)

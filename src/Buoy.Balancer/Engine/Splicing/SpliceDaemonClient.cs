@@ -32,7 +32,8 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
 
     private SpliceDaemonClient(Plane plane, int listener)
     {
-        (_plane, _listener) = (plane, listener);
+        _plane = plane;
+        _listener = listener;
         Sources = new SpliceSources(plane.State, _loop);
         _findings = new SpliceFindings(plane.State.Config, Sources, _loop, message => _outbox?.Send(message));
         Sources.OnProbe(_findings.ReportSoon);

@@ -89,11 +89,16 @@ internal sealed unsafe class SpliceProbes(
     }
 
     /// <summary>A server's address; null: it has none that is fixed.</summary>
-    public static IPEndPoint? AddressOf(ServerSlot slot) =>
-        slot is { Family: AF_INET or AF_INET6, MapPort: 0, AnyAddress: 0 }
-            ? new IPEndPoint(
-                new IPAddress(new ReadOnlySpan<byte>(slot.Address, slot.Family == AF_INET ? 4 : 16)), slot.Port)
-            : null;
+    public static IPEndPoint? AddressOf(ServerSlot slot)
+    {
+        if (slot is not { Family: AF_INET or AF_INET6, MapPort: 0, AnyAddress: 0 })
+        {
+            return null;
+        }
+
+        return new IPEndPoint(
+            new IPAddress(new ReadOnlySpan<byte>(slot.Address, slot.Family == AF_INET ? 4 : 16)), slot.Port);
+    }
 
     /// <summary>Tries all servers from a floating IP that has arrived.</summary>
     public void TryAll(ProbedIp front)
@@ -150,14 +155,25 @@ internal sealed unsafe class SpliceProbes(
         }
 
         var old = Volatile.Read(ref front.Trials[target.Server]);
-        return old?.Target == target && (old.Responds || old.Generation == target.Generation) ? old
-            : Renew(old, new SourceProbe(front, target));
+        if (old?.Target == target && (old.Responds || old.Generation == target.Generation))
+        {
+            return old;
+        }
+
+        return Renew(old, new SourceProbe(front, target));
     }
 
     /// <summary>A connect from the floating IP has no response. An older result is void.</summary>
     /// <param name="since">When that connect began.</param>
-    public SourceProbe? Doubt(SourceProbe trial, long since) => trial.Responds && trial.RespondedAt <= since
-        ? Renew(trial, new SourceProbe(trial.ProbedIp, trial.Target) { FollowsSilence = true }) : trial;
+    public SourceProbe? Doubt(SourceProbe trial, long since)
+    {
+        if (trial.Responds && trial.RespondedAt <= since)
+        {
+            return Renew(trial, new SourceProbe(trial.ProbedIp, trial.Target) { FollowsSilence = true });
+        }
+
+        return trial;
+    }
 
     /// <summary>The server has accepted the node's address in place of the floating IP, so it is up.</summary>
     /// <param name="since">When that connect began.</param>
@@ -187,9 +203,13 @@ internal sealed unsafe class SpliceProbes(
     private IPEndPoint? AddressOf(int index)
     {
         var server = state.Config.Servers[index];
-        return state.Config.Proxies[server.Proxy] is { Mode: ProxyMode.Tcp, Source: null, Udp: null }
-            && server is { Source: null, Namespace: null, Socks4: null, Tls.IsOn: false }
-            ? AddressOf(state.Servers[index]) : null;
+        if (state.Config.Proxies[server.Proxy] is { Mode: ProxyMode.Tcp, Source: null, Udp: null }
+            && server is { Source: null, Namespace: null, Socks4: null, Tls.IsOn: false })
+        {
+            return AddressOf(state.Servers[index]);
+        }
+
+        return null;
     }
 
     private void Enqueue(SourceProbe trial)
@@ -203,7 +223,10 @@ internal sealed unsafe class SpliceProbes(
         int begun = 0;
         while (begun < BatchSize && _due.TryDequeue(out var trial))
         {
-            begun += Begin(trial) ? 1 : 0;
+            if (Begin(trial))
+            {
+                begun++;
+            }
         }
 
         _nextBatch = begun > 0 ? loop.Schedule(BatchMs, BeginBatch) : null;
@@ -228,7 +251,8 @@ internal sealed unsafe class SpliceProbes(
         Connect(trial);
         _ = loop.Schedule(trial.PauseMs, () =>
         {
-            (trial.IsDue, trial.PauseMs) = (true, Math.Min(trial.PauseMs * 2, MaxPauseMs));
+            trial.IsDue = true;
+            trial.PauseMs = Math.Min(trial.PauseMs * 2, MaxPauseMs);
             Enqueue(trial);
         });
         return true;
@@ -236,7 +260,8 @@ internal sealed unsafe class SpliceProbes(
 
     private void Connect(SourceProbe trial)
     {
-        var (from, to) = (trial.ProbedIp.Address, trial.Target.At!);
+        var from = trial.ProbedIp.Address;
+        var to = trial.Target.At!;
         int port = nextPort(from, to);
         int fd = ControlSocket.ConnectTcp(to, null, new SourceBinding(from, port, port, null), out _);
         if (fd < 0)

@@ -100,7 +100,8 @@ internal sealed unsafe class SpliceSources
     /// </summary>
     public (UnprotectedReason Reason, IPAddress? Server) ObstacleOf(IPAddress front, int server)
     {
-        var (known, backend) = (_known, _state.Config.Servers[server].Proxy);
+        var known = _known;
+        int backend = _state.Config.Servers[server].Proxy;
         if (known.Find(WireAddress.Of(front)) is not { } local || LeftOut(local, backend) is not null
             || _state.Servers[server].Eligible == 0 || _trials.TargetOf(server) is not { At: { } at } target)
         {
@@ -123,8 +124,12 @@ internal sealed unsafe class SpliceSources
         }
 
         var address = FrontOf(c);
-        return known.Find(address) is not { } local ? known.IsArriving(address, now)
-            : ProbeOf(known, local, target, c->Backend) is { } trial && _trials.Await(trial, now);
+        if (known.Find(address) is not { } local)
+        {
+            return known.IsArriving(address, now);
+        }
+
+        return ProbeOf(known, local, target, c->Backend) is { } trial && _trials.Await(trial, now);
     }
 
     /// <summary>Prepares a stream's socket to its server, and notes in the stream what became of that.</summary>
@@ -152,8 +157,15 @@ internal sealed unsafe class SpliceSources
     }
 
     /// <inheritdoc cref="SpliceProbes.Doubt"/>
-    public SpliceProbes.SourceProbe? Doubt(Stream* c) =>
-        ProbeOf(c) is { } trial ? _trials.Doubt(trial, c->ServerLink->LastActivity) : null;
+    public SpliceProbes.SourceProbe? Doubt(Stream* c)
+    {
+        if (ProbeOf(c) is not { } trial)
+        {
+            return null;
+        }
+
+        return _trials.Doubt(trial, c->ServerLink->LastActivity);
+    }
 
     /// <inheritdoc cref="SpliceProbes.Recheck"/>
     public void Recheck(Stream* c)
@@ -230,17 +242,50 @@ internal sealed unsafe class SpliceSources
     private UnprotectedReason WhyNot(
         KnownFloatingIps known, KnownFloatingIps.Local local, SpliceProbes.Target target,
         SpliceProbes.SourceProbe? trial, int backend,
-        bool isClientOnNode) =>
-        target.At is null || target.At.AddressFamily != local.Front.Address.AddressFamily ? UnprotectedReason.Source
-        : LeftOut(local, backend) is { } reason ? reason
-        : IsOnNode(known, target.At.Address) || isClientOnNode ? UnprotectedReason.OnNode
-        : known.IsEncrypted(target.At.Address) ? UnprotectedReason.Encrypted
-        : trial is { IsTranslated: true } ? UnprotectedReason.Unseen
-        : local.IsShared ? UnprotectedReason.NoReturnAddress : UnprotectedReason.NoAnswer;
+        bool isClientOnNode)
+    {
+        if (target.At is null || target.At.AddressFamily != local.Front.Address.AddressFamily)
+        {
+            return UnprotectedReason.Source;
+        }
 
-    private SpliceProbes.SourceProbe? ProbeOf(Stream* c) =>
-        _known is { IsEmpty: false } known && known.Find(FrontOf(c)) is { } local
-            ? ProbeOf(known, local, _trials.TargetOf(c->Server), c->Backend) : null;
+        if (LeftOut(local, backend) is { } reason)
+        {
+            return reason;
+        }
+
+        if (IsOnNode(known, target.At.Address) || isClientOnNode)
+        {
+            return UnprotectedReason.OnNode;
+        }
+
+        if (known.IsEncrypted(target.At.Address))
+        {
+            return UnprotectedReason.Encrypted;
+        }
+
+        if (trial is { IsTranslated: true })
+        {
+            return UnprotectedReason.Unseen;
+        }
+
+        if (local.IsShared)
+        {
+            return UnprotectedReason.NoReturnAddress;
+        }
+
+        return UnprotectedReason.NoAnswer;
+    }
+
+    private SpliceProbes.SourceProbe? ProbeOf(Stream* c)
+    {
+        if (_known is { IsEmpty: false } known && known.Find(FrontOf(c)) is { } local)
+        {
+            return ProbeOf(known, local, _trials.TargetOf(c->Server), c->Backend);
+        }
+
+        return null;
+    }
 
     /// <summary>The trial of the address from which a client of a floating IP would be connected to a server.</summary>
     private SpliceProbes.SourceProbe? ProbeOf(
@@ -278,9 +323,20 @@ internal sealed unsafe class SpliceSources
         && !IsOnNode(known, at) && !known.IsEncrypted(at);
 
     /// <summary>Why a floating IP's setting leaves a backend out; null: it does not.</summary>
-    private UnprotectedReason? LeftOut(KnownFloatingIps.Local local, int backend) =>
-        local.IsForKubernetes && !_kubernetes[backend] ? UnprotectedReason.NotKubernetes
-        : local.IsAuto && _sensitive[backend] ? UnprotectedReason.AddressMatters : null;
+    private UnprotectedReason? LeftOut(KnownFloatingIps.Local local, int backend)
+    {
+        if (local.IsForKubernetes && !_kubernetes[backend])
+        {
+            return UnprotectedReason.NotKubernetes;
+        }
+
+        if (local.IsAuto && _sensitive[backend])
+        {
+            return UnprotectedReason.AddressMatters;
+        }
+
+        return null;
+    }
 
     private static bool IsOnNode(KnownFloatingIps known, IPAddress server) =>
         IPAddress.IsLoopback(server) || known.Nodes.Contains(WireAddress.Of(server));

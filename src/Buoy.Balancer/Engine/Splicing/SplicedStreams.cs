@@ -187,11 +187,27 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     {
         const LinkFlags ends = LinkFlags.InEnd | LinkFlags.OutEnd | LinkFlags.Error | LinkFlags.ReadHangUp;
         var both = c->Client.Flags | s->Flags;
-        return (both & (LinkFlags.Channeled | LinkFlags.Filtered)) != 0
-            ? UnprotectedReason.Terminated
-            : (both & ends) != 0 ? UnprotectedReason.Closing
-            : c->BytesIn + c->BytesOut == 0 ? UnprotectedReason.Silent
-            : _shard.Plane.Splices!.Sources.IsPaused ? UnprotectedReason.Successor : UnprotectedReason.Young;
+        if ((both & (LinkFlags.Channeled | LinkFlags.Filtered)) != 0)
+        {
+            return UnprotectedReason.Terminated;
+        }
+
+        if ((both & ends) != 0)
+        {
+            return UnprotectedReason.Closing;
+        }
+
+        if (c->BytesIn + c->BytesOut == 0)
+        {
+            return UnprotectedReason.Silent;
+        }
+
+        if (_shard.Plane.Splices!.Sources.IsPaused)
+        {
+            return UnprotectedReason.Successor;
+        }
+
+        return UnprotectedReason.Young;
     }
 
     private SpliceMessage OfferOf(Stream* c, Link* s)
@@ -210,8 +226,15 @@ internal sealed unsafe class SplicedStreams<TPoller>(
         };
     }
 
-    private static byte[] Pending(Link* l) =>
-        l->Out == null ? [] : new ReadOnlySpan<byte>(BufferPool.Start(l->Out), l->OutLength).ToArray();
+    private static byte[] Pending(Link* l)
+    {
+        if (l->Out == null)
+        {
+            return [];
+        }
+
+        return new ReadOnlySpan<byte>(BufferPool.Start(l->Out), l->OutLength).ToArray();
+    }
 
     /// <summary>Nothing of it is on its way here but what a buffer holds.</summary>
     private static bool Rests(Link* l) =>

@@ -84,11 +84,19 @@ internal sealed unsafe class Deadlines
     {
         if (c->State != StreamState.Joined)
         {
-            return c->Has(StreamFlags.MayLeave) && c->State == StreamState.Connecting
-                ? Math.Min(due, _shard.Now + SourceMs) : due;
+            if (c->Has(StreamFlags.MayLeave) && c->State == StreamState.Connecting)
+            {
+                return Math.Min(due, _shard.Now + SourceMs);
+            }
+
+            return due;
         }
 
-        due = AwaitsHello(c) ? Math.Min(due, _shard.Now + HelloMs) : due;
+        if (AwaitsHello(c))
+        {
+            due = Math.Min(due, _shard.Now + HelloMs);
+        }
+
         int? client = ClientTimeout(c);
         int? server = _streams.Of(c)?.ServerTimeout ?? _config.Proxies[c->Backend].Timeouts.Server;
         due = Math.Min(due, Math.Min(After(_shard.Now, client), After(_shard.Now, server)));
@@ -201,7 +209,8 @@ internal sealed unsafe class Deadlines
     /// <summary>The time-outs of a stream that only passes bytes, for whoever goes on with it.</summary>
     public (Splice.SplicePeerSettings Client, Splice.SplicePeerSettings Server) SettingsOf(Stream* c)
     {
-        var (frontend, backend) = (_config.Proxies[c->Frontend].Timeouts, _config.Proxies[c->Backend].Timeouts);
+        var frontend = _config.Proxies[c->Frontend].Timeouts;
+        var backend = _config.Proxies[c->Backend].Timeouts;
         var ruled = _streams.Of(c);
         int? tunnel = ruled?.TunnelTimeout ?? backend.Tunnel;
         return (Of(tunnel ?? ruled?.ClientTimeout ?? frontend.Client, frontend.ClientFin),
@@ -217,7 +226,11 @@ internal sealed unsafe class Deadlines
         server = false;
         var client = _config.Proxies[c->Frontend].Timeouts;
         var backend = c->Backend >= 0 ? _config.Proxies[c->Backend].Timeouts : client;
-        client = _streams.Of(c)?.ClientTimeout is { } set ? client with { Client = set } : client;
+        if (_streams.Of(c)?.ClientTimeout is { } set)
+        {
+            client = client with { Client = set };
+        }
+
         if (_streams.Of(c) is { } ruled && (ruled.ServerTimeout ?? ruled.TunnelTimeout) is not null)
         {
             backend = backend with
@@ -233,8 +246,12 @@ internal sealed unsafe class Deadlines
             case StreamState.Request when c->Has(StreamFlags.NotFirst) && c->Client.InLength == 0:
                 return OfKeptClient(c, client);
             case StreamState.Request:
-                return client.HttpRequest is { } whole ? c->StateSince + whole
-                    : After(Math.Max(c->StateSince, c->Client.LastActivity), client.Client);
+                if (client.HttpRequest is { } whole)
+                {
+                    return c->StateSince + whole;
+                }
+
+                return After(Math.Max(c->StateSince, c->Client.LastActivity), client.Client);
             case StreamState.Handshake:
                 return After(c->StateSince, client.ClientHandshake ?? client.Client);
             case StreamState.Carrier:
@@ -260,8 +277,12 @@ internal sealed unsafe class Deadlines
             case StreamState.Joined:
                 return OfTunnel(c, client, backend, out server);
             case StreamState.Local:
-                return c->Client.OutLength > 0 || c->Client.Mode == InMode.Collect
-                    ? After(c->Client.LastActivity, client.Client) : Never;
+                if (c->Client.OutLength > 0 || c->Client.Mode == InMode.Collect)
+                {
+                    return After(c->Client.LastActivity, client.Client);
+                }
+
+                return Never;
             default:
                 return Never;
         }
@@ -307,11 +328,20 @@ internal sealed unsafe class Deadlines
     /// A side's time-out runs only while something is expected of it: that it takes what is there for it, or that it
     /// speaks. Who is not read, because the other side is slow, may be silent.
     /// </summary>
-    private static long SideDue(Link* side, bool takes, bool speaks, int? timeout, int? halfClosed) =>
-        takes ? After(side->LastActivity, timeout)
-        : speaks && !side->Has(LinkFlags.InEnd)
-            ? After(side->LastActivity, side->Has(LinkFlags.OutEnd) ? halfClosed ?? timeout : timeout)
-        : Never;
+    private static long SideDue(Link* side, bool takes, bool speaks, int? timeout, int? halfClosed)
+    {
+        if (takes)
+        {
+            return After(side->LastActivity, timeout);
+        }
+
+        if (speaks && !side->Has(LinkFlags.InEnd))
+        {
+            return After(side->LastActivity, side->Has(LinkFlags.OutEnd) ? halfClosed ?? timeout : timeout);
+        }
+
+        return Never;
+    }
 
     private static long OfHttp(Stream* c, TimeoutsConfig client, TimeoutsConfig backend, out bool server)
     {
@@ -322,6 +352,11 @@ internal sealed unsafe class Deadlines
 
         // A server owes nothing while the request is open: an upload may pause, and a two-way stream may be quiet.
         server = !toClient && (toServer || requestDone);
-        return server ? After(s->LastActivity, backend.Server) : After(c->Client.LastActivity, client.Client);
+        if (server)
+        {
+            return After(s->LastActivity, backend.Server);
+        }
+
+        return After(c->Client.LastActivity, client.Client);
     }
 }

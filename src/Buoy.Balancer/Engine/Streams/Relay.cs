@@ -67,7 +67,20 @@ internal sealed unsafe class Relay<TPoller>(
 
     /// <summary>The count towards <see cref="SpliceAfter"/> after a copy's read.</summary>
     /// <param name="first">It was the first read of its turn.</param>
-    public static int FullReadsAfter(int count, bool full, bool first) => full ? count + 1 : first ? 0 : count;
+    public static int FullReadsAfter(int count, bool full, bool first)
+    {
+        if (full)
+        {
+            return count + 1;
+        }
+
+        if (first)
+        {
+            return 0;
+        }
+
+        return count;
+    }
 
     /// <summary>Moves what a link has to its peer until one of them has no more to give or to take.</summary>
     /// <param name="src">The link that is read.</param>
@@ -361,7 +374,11 @@ internal sealed unsafe class Relay<TPoller>(
         }
 
         int length = headLength + bodyLength;
-        data = framed ? _framed.Frame(src, src->Peer, data, headLength, ref length, last) : data;
+        if (framed)
+        {
+            data = _framed.Frame(src, src->Peer, data, headLength, ref length, last);
+        }
+
         return Send(c, src, data, headLength, length);
     }
 
@@ -372,7 +389,8 @@ internal sealed unsafe class Relay<TPoller>(
         // Filters and the cache keep trailers as they stand in the last chunk.
         var lines = new HeaderWriter(_headOut);
         lines.Fields(new FieldReader(trailers, packed: true));
-        var (filters, body) = (FiltersOf(c, src), c->BodyOf(src));
+        var filters = FiltersOf(c, src);
+        var body = c->BodyOf(src);
         var output = filters.Take(bytes, body.Done, body.Kind == BodyKind.Chunked, new(_headOut, lines.Length));
         if (src == &c->Client)
         {
@@ -433,7 +451,8 @@ internal sealed unsafe class Relay<TPoller>(
 
     private SendResult FlushFiltered(Stream* c, Link* src)
     {
-        var (filters, delivery) = (FiltersOf(c, src), SendResult.Sent);
+        var filters = FiltersOf(c, src);
+        var delivery = SendResult.Sent;
         var dst = src->Peer;
         while (delivery == SendResult.Sent && dst->OutLength is > 0 and var held)
         {

@@ -257,8 +257,11 @@ internal sealed unsafe class SessionAccounting
             var log = SoFar(c, Needs(c) & ~LogNeeds.PrintedId);
 
             // What is no stream yet the original tells as one that was refused.
-            log = step is LogStep.ConnectionRule or LogStep.SessionRule
-                ? log with { Termination = "PR" + log.Termination[2..] } : log;
+            if (step is LogStep.ConnectionRule or LogStep.SessionRule)
+            {
+                log = log with { Termination = "PR" + log.Termination[2..] };
+            }
+
             (log.Step, log.Status, log.UniqueId) = (step, status ?? log.Status, _uniqueIds.Of(c));
             Send(c, ref log, named: false);
         }
@@ -287,11 +290,17 @@ internal sealed unsafe class SessionAccounting
         c, needs, Since(c->RequestAt, c->QueueAt), Since(c->QueueAt, c->ConnectAt), Since(c->ConnectAt, c->ResponseAt),
         _shard.Now - c->Begin);
 
-    private StreamPosition? Multiplexed(Stream* c, bool server) => (server ? c->ServerLink : &c->Client) is var link
-        && link == null ? null
-        : link->Has(LinkFlags.Channeled) && _shard.Channels[link] is IMessageChannel own
-            ? own.Position with { ResetCode = own.ResetCode }
-        : new(0, 1, 1, null);
+    private StreamPosition? Multiplexed(Stream* c, bool server)
+    {
+        if ((server ? c->ServerLink : &c->Client) is var link && link == null)
+        {
+            return null;
+        }
+
+        return link->Has(LinkFlags.Channeled) && _shard.Channels[link] is IMessageChannel own
+                ? own.Position with { ResetCode = own.ResetCode }
+            : new(0, 1, 1, null);
+    }
 
     private void Send(Stream* c, ref SessionLog log, bool named = true)
     {
@@ -312,14 +321,26 @@ internal sealed unsafe class SessionAccounting
 
         int key = c->EndCause | (c->EndPhase << 8) | (http ? (c->RequestCookie << 16) | (c->ResponseCookie << 24)
             : int.MinValue);
-        return _terminations.TryGetValue(key, out string? known) ? known : _terminations[key] =
+        if (_terminations.TryGetValue(key, out string? known))
+        {
+            return known;
+        }
+
+        return _terminations[key] =
             Letters(c->EndCause, c->EndPhase) + (http ? Letters(c->RequestCookie, c->ResponseCookie) : "");
 
         static string Letters(byte first, byte second) => first == 0 ? "--" : $"{(char)first}{(char)second}";
     }
 
-    private LogAddress? LocalOf(Stream* c, LogNeeds needs) =>
-        (needs & LogNeeds.LocalAddress) == 0 ? null : LogAddress.Of(_destinations.BytesOf(c));
+    private LogAddress? LocalOf(Stream* c, LogNeeds needs)
+    {
+        if ((needs & LogNeeds.LocalAddress) == 0)
+        {
+            return null;
+        }
+
+        return LogAddress.Of(_destinations.BytesOf(c));
+    }
 
     /// <summary>The client's socket is about to be closed, and the log or <c>show sess</c> will ask later.</summary>
     public void KeepDestination(Stream* c)
@@ -439,7 +460,8 @@ internal sealed unsafe class SessionAccounting
         var scope = _streams.Run!.Scope;
         var s = (needs & LogNeeds.ServerAddresses) != 0 ? c->ServerLink : null;
         var line = scope.Http && _streams.Of(c) is { Line.Text: { } text } ? text : null;
-        var (client, destination) = (scope.Source, scope.Destination);
+        var client = scope.Source;
+        var destination = scope.Destination;
         return SoFar(c, needs & ~LogNeeds.LocalAddress) with
         {
             // Rules of the same list may have set them.
@@ -482,9 +504,15 @@ internal sealed unsafe class SessionAccounting
         }
     }
 
-    private (LogAddress? Source, LogAddress? Server) ServerEnds(Stream* c) =>
-        (c->ConnectAt > 0 || c->Server >= 0) && c->Client.Index < _serverEnds.Length
-            ? _serverEnds[c->Client.Index] : default;
+    private (LogAddress? Source, LogAddress? Server) ServerEnds(Stream* c)
+    {
+        if ((c->ConnectAt > 0 || c->Server >= 0) && c->Client.Index < _serverEnds.Length)
+        {
+            return _serverEnds[c->Client.Index];
+        }
+
+        return default;
+    }
 
     /// <summary>The stream is about to leave its server's connection: notes what the log needs of that.</summary>
     public void NoteParting(Stream* c)
@@ -601,7 +629,8 @@ internal sealed unsafe class SessionAccounting
         if (ServerEnds(c) is ({ } near, { } far))
         {
             // The connection itself may be gone, or serve another.
-            (scope.ServerSource, scope.ServerDestination) = (near.Raw, far.Raw);
+            scope.ServerSource = near.Raw;
+            scope.ServerDestination = far.Raw;
         }
 
         scope.ClientMajor = c->Client.HttpMajor;

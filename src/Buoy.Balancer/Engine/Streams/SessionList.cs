@@ -62,6 +62,11 @@ internal sealed unsafe class SessionList(ShardContext shard, Deadlines deadlines
         }
 
         var c = (Stream*)_clients[index];
-        return c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead) && NameOf(c) == name ? c : null;
+        if (c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead) && NameOf(c) == name)
+        {
+            return c;
+        }
+
+        return null;
     }
 }

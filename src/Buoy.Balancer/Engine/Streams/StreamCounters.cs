@@ -190,7 +190,11 @@ internal static unsafe class StreamCounters
     public static void CountStatus(Stream* c, int status, bool own = false, bool isMonitor = false)
     {
         var counter = CounterOf(status);
-        c->ListenerContext->Tally->Answered += !isMonitor && (!own || (char)c->EndCause is '\0' or 'P' or 'L') ? 1 : 0;
+        if (!isMonitor && (!own || (char)c->EndCause is '\0' or 'P' or 'L'))
+        {
+            c->ListenerContext->Tally->Answered++;
+        }
+
         if (!own)
         {
             ClientCensus.Serve(c);

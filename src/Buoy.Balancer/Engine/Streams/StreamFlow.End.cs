@@ -104,7 +104,10 @@ internal sealed unsafe partial class StreamFlow<TPoller>
                 break;
             }
 
-            passed |= served < 0 ? 1UL << _id : 0;
+            if (served < 0)
+            {
+                passed |= 1UL << _id;
+            }
         }
 
         _serving = outer;
@@ -199,8 +202,12 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             return _replies.SendRuledError(c, ruled, why.Status);
         }
 
-        return c->EndPhase == 'R' && why.Status is 400 or 408 or 413 or 414 or 422 or 431
-            ? _replies.SendUnread(c, why.Status) : _replies.SendError(c, why.Status);
+        if (c->EndPhase == 'R' && why.Status is 400 or 408 or 413 or 414 or 422 or 431)
+        {
+            return _replies.SendUnread(c, why.Status);
+        }
+
+        return _replies.SendError(c, why.Status);
     }
 
     /// <summary>A rule ends the stream without an answer.</summary>

@@ -151,7 +151,11 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                     Drop(c, outcome);
                     return;
                 case Next.Abort:
-                    c->QueueAt = c->State == StreamState.Queued ? _shard.Now : c->QueueAt;
+                    if (c->State == StreamState.Queued)
+                    {
+                        c->QueueAt = _shard.Now;
+                    }
+
                     CountClientAbort(c);
                     outcome = Outcome.Fail(0, 'C', (char)outcome.Phase);
                     break;

@@ -133,7 +133,9 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
     public void Reopen(ListenerTlsContext entrance, IUnderlyingSocket socket)
     {
         _ = entrance.Open(_shard, closed: _tls);
-        (_below, Failure, IsFlooded) = (socket, ConnectionError.None, false);
+        _below = socket;
+        Failure = ConnectionError.None;
+        IsFlooded = false;
         _holdsOne = _isPartlyRead = _isEmpty = _hasSent = _hasReceived = false;
         _isAgreed = _isOpen = _isOver = _isBroken = HidesPeersClose = false;
     }
@@ -156,8 +158,12 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
             _hasSent = true;
             if (result <= 0)
             {
-                return result == -EAGAIN ? result
-                    : Fail(result == 0 ? ConnectionError.TlsAbort : ConnectionError.TlsError);
+                if (result == -EAGAIN)
+                {
+                    return result;
+                }
+
+                return Fail(result == 0 ? ConnectionError.TlsAbort : ConnectionError.TlsError);
             }
 
             if (KeepsHello)
@@ -222,7 +228,9 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
             nint room = length - got;
             if ((got == 0 && records >= MaxRecords) || _unsent.Length >= MaxRecords)
             {
-                (_isBroken, IsFlooded, result) = (true, true, -ECONNRESET);
+                _isBroken = true;
+                IsFlooded = true;
+                result = -ECONNRESET;
                 break;
             }
 
@@ -348,9 +356,25 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
         return -ECONNRESET;
     }
 
-    private ConnectionError Reason() => _tls.IsClient && _tls.IsForAnotherName ? ConnectionError.TlsOtherName
-        : _tls.AuthorityError != 0 ? ConnectionError.TlsAuthority
-        : _tls.CertificateError != 0 ? ConnectionError.TlsCertificate : ConnectionError.TlsHandshake;
+    private ConnectionError Reason()
+    {
+        if (_tls.IsClient && _tls.IsForAnotherName)
+        {
+            return ConnectionError.TlsOtherName;
+        }
+
+        if (_tls.AuthorityError != 0)
+        {
+            return ConnectionError.TlsAuthority;
+        }
+
+        if (_tls.CertificateError != 0)
+        {
+            return ConnectionError.TlsCertificate;
+        }
+
+        return ConnectionError.TlsHandshake;
+    }
 
     /// <summary>Records into the tray: those that are kept, or what the socket has. As recv(2).</summary>
     private nint Fill(int max)
@@ -411,7 +435,11 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
             result = _below.Send(_unsent.Start, _unsent.Length, more);
             if (result <= 0)
             {
-                result = result == -EINTR ? -EAGAIN : result;
+                if (result == -EINTR)
+                {
+                    result = -EAGAIN;
+                }
+
                 return false;
             }
 

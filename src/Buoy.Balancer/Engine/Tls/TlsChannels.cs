@@ -12,9 +12,15 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannelFactory, I
     private readonly ServerTlsSessions _sessions = new();
 
     /// <summary>What the lines of a configuration need; null = all connections are plain ones.</summary>
-    public static TlsChannels? For(BalancerConfig config) =>
-        config.Binds.Any(static b => b.Tls?.Entrance is not null) || config.Servers.Any(static s => s.Tls.IsOn)
-        ? new TlsChannels(config.Global.Tuning.CapturedHello > 0) : null;
+    public static TlsChannels? For(BalancerConfig config)
+    {
+        if (config.Binds.Any(static b => b.Tls?.Entrance is not null) || config.Servers.Any(static s => s.Tls.IsOn))
+        {
+            return new TlsChannels(config.Global.Tuning.CapturedHello > 0);
+        }
+
+        return null;
+    }
 
     /// <inheritdoc/>
     public IChannel? Accept(BindConfig bind, IUnderlyingSocket below, ReadOnlySpan<byte> first)
@@ -40,8 +46,15 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannelFactory, I
     }
 
     /// <inheritdoc/>
-    public IChannel? Connect(ServerConfig server, IUnderlyingSocket below, string? name, bool isRetry = false) =>
-        server.Tls is { IsOn: true, Context: { } context } ? Connect(server, context, below, name, isRetry) : null;
+    public IChannel? Connect(ServerConfig server, IUnderlyingSocket below, string? name, bool isRetry = false)
+    {
+        if (server.Tls is not { IsOn: true, Context: { } context })
+        {
+            return null;
+        }
+
+        return Connect(server, context, below, name, isRetry);
+    }
 
     /// <summary>A method of its own, or a connection without TLS would allocate the closure too.</summary>
     private TlsChannel Connect(

@@ -52,7 +52,8 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
 
     private bool FindOthers(bool backups)
     {
-        var (context, backend) = (shard.Context, shard.Context.Config.Proxies[proxy]);
+        var context = shard.Context;
+        var backend = shard.Context.Config.Proxies[proxy];
         _others.Clear();
         for (int i = 0; i < backend.Servers.Count && (!backups || backend.AllBackups || _others.Count == 0); i++)
         {
@@ -72,7 +73,12 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
     private Failure Of(int server)
     {
         int epoch = shard.Context.Servers[server].Epoch;
-        return _failures.TryGetValue(server, out var failure) && failure.Epoch == epoch ? failure : new(epoch, 0, 0);
+        if (_failures.TryGetValue(server, out var failure) && failure.Epoch == epoch)
+        {
+            return failure;
+        }
+
+        return new(epoch, 0, 0);
     }
 
     private readonly record struct Failure(int Epoch, int Unanswered, long Until);

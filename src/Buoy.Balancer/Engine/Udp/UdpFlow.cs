@@ -75,8 +75,13 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
         // A client that keeps asking must not keep its flow to a silent server alive.
         bool isUnanswered = _limits is { Requests: 0, Responses: > 0 } && _record.Requests > 0
             && _record.Responses == _responsesBefore;
-        (_activeAt, _responsesBefore) = (Shard.Now, _record.Responses);
-        _owedSince = isUnanswered ? _owedSince : Shard.Now;
+        _activeAt = Shard.Now;
+        _responsesBefore = _record.Responses;
+        if (!isUnanswered)
+        {
+            _owedSince = Shard.Now;
+        }
+
         _record.BytesIn += request.Length;
         Count(Counter.BytesIn, request.Length, isSent ? null : Counter.DeniedRequests);
         if (++_record.Requests == _limits.Requests || Shard.Now - _owedSince >= section.Proxy.Timeouts.Client)
@@ -156,7 +161,11 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
         section.Failing.OnResponse(Server);
 
         // A server that keeps sending must not keep a stopping process alive.
-        _activeAt = section.IsStopping ? _activeAt : Shard.Now;
+        if (!section.IsStopping)
+        {
+            _activeAt = Shard.Now;
+        }
+
         _record.BytesOut += response.Length;
         Count(Counter.BytesOut, response.Length, isSent ? null : Counter.DeniedResponses);
         return ++_record.Responses != _record.Requests * (_limits.Responses ?? 1);
@@ -210,7 +219,8 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
     public void End(string termination)
     {
         Unlist();
-        (_listener, Due) = (null, long.MaxValue);
+        _listener = null;
+        Due = long.MaxValue;
         section.Finish(_record, termination);
         section.Pool.Return(this);
     }

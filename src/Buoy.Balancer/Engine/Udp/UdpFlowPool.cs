@@ -47,7 +47,11 @@ internal sealed unsafe class UdpFlowPool(UdpSection section)
             return null;
         }
 
-        (flow.WasConnected, flow.Key, flow.Source, flow.Epoch, flow.Target) = (true, key, source, epoch, target);
+        flow.WasConnected = true;
+        flow.Key = key;
+        flow.Source = source;
+        flow.Epoch = epoch;
+        flow.Target = target;
         return flow;
     }
 

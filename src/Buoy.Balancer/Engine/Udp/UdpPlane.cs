@@ -65,7 +65,8 @@ internal sealed unsafe class UdpPlane(BalancerState state) : IDisposable
     public static int CountOwners(int fd, int more)
     {
         const int LowWaterMark = 18;
-        var (count, length) = (0, (uint)sizeof(int));
+        int count = 0;
+        uint length = (uint)sizeof(int);
         _ = getsockopt(fd, SOL_SOCKET, LowWaterMark, &count, &length);
         count += more;
         _ = more == 0 ? 0 : setsockopt(fd, SOL_SOCKET, LowWaterMark, &count, length);

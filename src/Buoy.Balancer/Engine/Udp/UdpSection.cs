@@ -113,8 +113,15 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
         Failing.OnRefusal(server);
     }
 
-    private uint? HashOf(DatagramAddress client) => proxy.Balance.Algorithm != "source" ? null
-        : Hashes.OfAddress(proxy.HashType, Sockets.Bytes((SocketAddressBytes*)&client));
+    private uint? HashOf(DatagramAddress client)
+    {
+        if (proxy.Balance.Algorithm != "source")
+        {
+            return null;
+        }
+
+        return Hashes.OfAddress(proxy.HashType, Sockets.Bytes((SocketAddressBytes*)&client));
+    }
 
     /// <summary>Counts at the server and the backend.</summary>
     public void Count(int server, Counter counter, long amount = 1)
@@ -146,7 +153,9 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
 
     private void Log(in FlowRecord flow, string termination)
     {
-        var (client, local, ms) = (flow.Path.Remote, flow.Path.Local, shard.Now - flow.BegunAt);
+        var client = flow.Path.Remote;
+        var local = flow.Path.Local;
+        long ms = shard.Now - flow.BegunAt;
         int flows = Volatile.Read(ref _plane.Udp.FlowsOf(proxy.Index)), reached = flow.Server < 0 ? -1 : 0;
         shard.Context.Logs.Session(new SessionLog
         {

@@ -30,7 +30,12 @@ internal sealed class AclExpression(SampleExpression expression, PatternTest tes
             }
         }
         while ((sample.Flags & SampleFlags.NotLast) != 0);
-        return (sample.Flags & SampleFlags.MayChange) != 0 && !scope.Final ? AclResult.Maybe : AclResult.False;
+        if ((sample.Flags & SampleFlags.MayChange) != 0 && !scope.Final)
+        {
+            return AclResult.Maybe;
+        }
+
+        return AclResult.False;
     }
 }
 

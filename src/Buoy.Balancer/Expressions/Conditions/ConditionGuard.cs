@@ -48,7 +48,8 @@ internal sealed record ConditionGuard(string Key, List<AclExpression> Lines, Lis
             {
                 // Each alternative must depend on the sample.
                 common = common is null ? group : [.. common.Join(group, static a => a.Key, static b => b.Key, Either)];
-                (group, isStable) = ([], true);
+                group = [];
+                isStable = true;
             }
         }
 
@@ -75,18 +76,28 @@ internal sealed record ConditionGuard(string Key, List<AclExpression> Lines, Lis
         }
 
         var each = sets.Select(static s => s.Literals()).ToList();
-        return each.Contains(null) ? null : new(key, [.. acl.Lines], [.. each.SelectMany(static l => l!)]);
+        if (each.Contains(null))
+        {
+            return null;
+        }
+
+        return new(key, [.. acl.Lines], [.. each.SelectMany(static l => l!)]);
     }
 
     private static bool IsStable(SampleExpression expression, bool variables) =>
         (StableFetches.Contains(expression.Fetch.Name) || (variables && expression.Fetch.Name == "var"))
         && expression.Converters.All(static c => StableConverters.Contains(c.Entry.Name));
 
-    private static string? KeyOf(AclExpression line) =>
-        line.Test.Method.Input() is (SampleType.Str or SampleType.Address) and var type
-            ? type + Call(line.Expression.Fetch.Name, line.Expression.Arguments)
-                + string.Concat(line.Expression.Converters.Select(static c => Call(c.Entry.Name, c.Arguments)))
-            : null;
+    private static string? KeyOf(AclExpression line)
+    {
+        if (line.Test.Method.Input() is (SampleType.Str or SampleType.Address) and var type)
+        {
+            return type + Call(line.Expression.Fetch.Name, line.Expression.Arguments)
+                + string.Concat(line.Expression.Converters.Select(static c => Call(c.Entry.Name, c.Arguments)));
+        }
+
+        return null;
+    }
 
     private static string Call(string name, SampleArguments arguments) => $",{name}" + string.Concat(
         Enumerable.Range(0, arguments.Count).Select(i => $" {arguments[i]?.Length}:{arguments[i]?.Text}"));

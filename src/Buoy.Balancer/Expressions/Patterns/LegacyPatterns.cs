@@ -49,7 +49,12 @@ internal static class LegacyPatterns
                 or DuplicateName or LongLookbehind);
         try
         {
-            return !known ? null : Search(new Regex(
+            if (!known)
+            {
+                return null;
+            }
+
+            return Search(new Regex(
                 pattern, RegexOptions.CultureInvariant | (ignoreCase ? RegexOptions.IgnoreCase : RegexOptions.None)));
         }
         catch (RegexParseException)

@@ -44,7 +44,8 @@ internal sealed class LiteralFilter
             count += Text(i).Length - (i == 0 ? 0 : Text(i).CommonPrefixLength(Text(i - 1)));
         }
 
-        (_nodes, _labels) = (new Node[count], new byte[count]);
+        _nodes = new Node[count];
+        _labels = new byte[count];
         _nodes[0].EndId = literals.Count;
         for (int n = 0, made = 1, depth = 0, levelEnd = 1; n < count; n++)
         {
@@ -56,7 +57,8 @@ internal sealed class LiteralFilter
                 at++;
             }
 
-            (node.EndId, node.FirstChild) = (at, made);
+            node.EndId = at;
+            node.FirstChild = made;
             node.Output = at > node.FirstId ? n : _nodes[node.Fallback].Output;
             for (; at < end; made++, node.Children++)
             {

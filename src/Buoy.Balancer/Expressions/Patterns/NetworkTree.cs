@@ -20,8 +20,15 @@ internal sealed class NetworkTree
     }
 
     /// <summary>An address in the upper bits: 4 bytes fill the first 32.</summary>
-    public static UInt128 Bits(ReadOnlySpan<byte> address) => address.Length == 4
-        ? (UInt128)BinaryPrimitives.ReadUInt32BigEndian(address) << 96 : BinaryPrimitives.ReadUInt128BigEndian(address);
+    public static UInt128 Bits(ReadOnlySpan<byte> address)
+    {
+        if (address.Length == 4)
+        {
+            return (UInt128)BinaryPrimitives.ReadUInt32BigEndian(address) << 96;
+        }
+
+        return BinaryPrimitives.ReadUInt128BigEndian(address);
+    }
 
     /// <summary>The entry of the smallest network that has the address. Allocates nothing.</summary>
     public PatternEntry? Find(UInt128 address)
@@ -98,6 +105,13 @@ internal sealed class NetworkTree
 
     private static bool Bit(UInt128 value, int index) => ((value >> (127 - index)) & UInt128.One) != UInt128.Zero;
 
-    private static UInt128 Cut(UInt128 value, int bits) => bits == 0 ? UInt128.Zero
-        : value & (UInt128.MaxValue << (128 - bits));
+    private static UInt128 Cut(UInt128 value, int bits)
+    {
+        if (bits == 0)
+        {
+            return UInt128.Zero;
+        }
+
+        return value & (UInt128.MaxValue << (128 - bits));
+    }
 }

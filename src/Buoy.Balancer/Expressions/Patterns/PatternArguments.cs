@@ -92,7 +92,12 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
         }
 
         error = _error;
-        return _error.Length == 0 ? new PatternTest(_method!.Value, _sets) { HasMethods = HasMethods } : null;
+        if (_error.Length != 0)
+        {
+            return null;
+        }
+
+        return new PatternTest(_method!.Value, _sets) { HasMethods = HasMethods };
     }
 
     private bool HasMethods => subject.Type == SampleType.Method && !_methodGiven;

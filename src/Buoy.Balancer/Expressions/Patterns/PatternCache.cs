@@ -36,7 +36,9 @@ internal sealed unsafe class PatternCache(int size)
 
         public void Set(long version, ReadOnlySpan<byte> text, int result)
         {
-            (_version, _length, Result) = (version, text.Length, result);
+            _version = version;
+            _length = text.Length;
+            Result = result;
             text.CopyTo(_text);
         }
     }

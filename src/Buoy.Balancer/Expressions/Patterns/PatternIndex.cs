@@ -117,7 +117,12 @@ internal abstract class PatternIndex
                 var e = (RangeEntry)entry;
                 if (number >= e.Low && number <= e.High)
                 {
-                    return single is not null && single.Element.Order < e.Element.Order ? single : e;
+                    if (single is not null && single.Element.Order < e.Element.Order)
+                    {
+                        return single;
+                    }
+
+                    return e;
                 }
             }
 

@@ -38,8 +38,13 @@ internal static class PatternReader
             case MatchMethod.Bin:
                 return Binary(element, out error);
             case MatchMethod.Reg or MatchMethod.Regm:
-                return ByteRegex.Create(element.Pattern, ignoreCase, method == MatchMethod.Regm, out error) is { } regex
-                    ? new RegexEntry(element, regex) : null;
+                if (ByteRegex.Create(
+                    element.Pattern, ignoreCase, method == MatchMethod.Regm, out error) is not { } regex)
+                {
+                    return null;
+                }
+
+                return new RegexEntry(element, regex);
             default:
                 byte[] bytes = element.Key;
                 if (method is MatchMethod.Dir or MatchMethod.Dom)
@@ -52,7 +57,12 @@ internal static class PatternReader
                     bytes = AsciiFold.Lower(bytes);
                 }
 
-                return bytes == element.Key && !element.HasEntry ? element : new DerivedEntry(element) { Text = bytes };
+                if (bytes == element.Key && !element.HasEntry)
+                {
+                    return element;
+                }
+
+                return new DerivedEntry(element) { Text = bytes };
         }
     }
 
@@ -205,7 +215,9 @@ internal static class PatternReader
             }
             else if (b == '.' && digits > 0 && part <= byte.MaxValue && ++dots < Parts)
             {
-                (address, part, digits) = ((address << 8) | part, 0, 0);
+                address = (address << 8) | part;
+                part = 0;
+                digits = 0;
             }
             else
             {
@@ -213,7 +225,12 @@ internal static class PatternReader
             }
         }
 
-        return dots == Parts - 1 && digits > 0 && part <= byte.MaxValue ? (address << 8) | part : null;
+        if (dots == Parts - 1 && digits > 0 && part <= byte.MaxValue)
+        {
+            return (address << 8) | part;
+        }
+
+        return null;
     }
 
     /// <summary>Dotted, also abbreviated: the last number is the last byte, what is left out is 0 (10.12 =
@@ -250,7 +267,12 @@ internal static class PatternReader
 
         if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int bits))
         {
-            return bits > BitsV4 ? null : bits == 0 ? 0 : uint.MaxValue << (BitsV4 - bits);
+            if (bits > BitsV4)
+            {
+                return null;
+            }
+
+            return bits == 0 ? 0 : uint.MaxValue << (BitsV4 - bits);
         }
 
         return text.Count(c => c == '.') == 3 ? V4(text) : null;

@@ -306,7 +306,12 @@ internal sealed class PatternReference(string file, SourcePlace place)
     {
         lock (_lock)
         {
-            return ById(id) is [var e] && InForce(e.Pattern).IndexOf(e) is >= 0 and var nth ? (e.Pattern, nth) : null;
+            if (ById(id) is [var e] && InForce(e.Pattern).IndexOf(e) is >= 0 and var nth)
+            {
+                return (e.Pattern, nth);
+            }
+
+            return null;
         }
     }
 
@@ -461,7 +466,12 @@ internal sealed class PatternReference(string file, SourcePlace place)
             (low, high) = _elements[middle].Order < id ? (middle + 1, high) : (low, middle);
         }
 
-        return low < _elements.Count && _elements[low] is { Deleted: false } found && found.Order == id ? [found] : [];
+        if (low < _elements.Count && _elements[low] is { Deleted: false } found && found.Order == id)
+        {
+            return [found];
+        }
+
+        return [];
     }
 
     private void PutInForce(Generation generation)

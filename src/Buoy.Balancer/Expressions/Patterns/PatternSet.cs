@@ -29,7 +29,12 @@ internal sealed class PatternSet(
     public List<byte[]>? Literals()
     {
         var each = Reference.Elements().Select(e => RequiredLiterals.Of(e[ordinal], Method)).ToList();
-        return each.Contains(null) ? null : [.. each.SelectMany(static literals => literals!)];
+        if (each.Contains(null))
+        {
+            return null;
+        }
+
+        return [.. each.SelectMany(static literals => literals!)];
     }
 
     /// <summary>The matching entry; the sample has the method's input type already.</summary>

@@ -87,8 +87,12 @@ internal sealed class PatternStore
             return _files.GetValueOrDefault(name);
         }
 
-        return int.TryParse(name.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out int id)
-            ? References.FirstOrDefault(r => r.Id == id) : null;
+        if (!int.TryParse(name.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out int id))
+        {
+            return null;
+        }
+
+        return References.FirstOrDefault(r => r.Id == id);
     }
 
     /// <summary>The list of a file that something has opened; null = none.</summary>
@@ -101,7 +105,11 @@ internal sealed class PatternStore
         string kind = at == 4 ? file[..4] : file.StartsWith("opt@", StringComparison.Ordinal) ? "opt" : "";
         error = $"failed to open pattern file <{file}>";
         string path = Language.ByteText.ToSystem(kind is "virt" or "file" or "opt" ? file[(at + 1)..] : file);
-        path = kind == "virt" ? path : Locate(path);
+        if (kind != "virt")
+        {
+            path = Locate(path);
+        }
+
         if (kind == "virt" || (kind == "opt" && !ReferencedFiles.Exists(path)))
         {
             error = "";

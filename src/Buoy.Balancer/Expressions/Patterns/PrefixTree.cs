@@ -59,7 +59,8 @@ internal sealed class PrefixTree(bool fold, bool backwards)
             if (common < child.Label.Length)
             {
                 var lower = child.Part(common, child.Label.Length);
-                (lower.Entries, lower.Children) = (child.Entries, child.Children);
+                lower.Entries = child.Entries;
+                lower.Children = child.Children;
                 var upper = child.Part(0, common);
                 upper.Children = [lower];
                 Node[] children = [.. node.Children];

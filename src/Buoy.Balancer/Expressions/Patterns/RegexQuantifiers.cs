@@ -8,9 +8,16 @@ namespace Buoy.Balancer.Expressions.Patterns;
 /// </summary>
 internal static partial class RegexQuantifiers
 {
-    public static string Normalize(string pattern) => !pattern.Contains('{') ? pattern
-        : Tokens().Replace(pattern, static token => token.Value[0] != '{' ? token.Value
+    public static string Normalize(string pattern)
+    {
+        if (!pattern.Contains('{'))
+        {
+            return pattern;
+        }
+
+        return Tokens().Replace(pattern, static token => token.Value[0] != '{' ? token.Value
             : token.Value.Replace(" ", "").Replace("\t", "").Replace("{,", "{0,"));
+    }
 
     /// <summary>Quoted text, an escape, a class or a comment, in which braces mean nothing; or a quantifier.</summary>
     [GeneratedRegex("""

@@ -33,7 +33,12 @@ internal ref struct RequiredLiterals(ReadOnlySpan<byte> regex)
     {
         var reader = new RequiredLiterals(regex.StartsWith("(?i)"u8) ? regex[4..] : regex);
         var literals = reader.Alternatives(depth: 0);
-        return reader._isUnknown || !reader._rest.IsEmpty ? null : literals;
+        if (reader._isUnknown || !reader._rest.IsEmpty)
+        {
+            return null;
+        }
+
+        return literals;
     }
 
     private List<byte[]>? Alternatives(int depth)
@@ -43,7 +48,11 @@ internal ref struct RequiredLiterals(ReadOnlySpan<byte> regex)
         while (Take("|"u8))
         {
             var next = Sequence(depth);
-            all = next is null ? null : all;
+            if (next is null)
+            {
+                all = null;
+            }
+
             all?.AddRange(next!);
         }
 
@@ -59,7 +68,11 @@ internal ref struct RequiredLiterals(ReadOnlySpan<byte> regex)
         {
             int literal = Atom(depth, out var group);
             var (optional, repeated) = Quantifiers();
-            best = optional ? best : Better(best, group);
+            if (!optional)
+            {
+                best = Better(best, group);
+            }
+
             if (literal != NoLiteral && !optional)
             {
                 run.Add(AsciiFold.Lower((byte)literal));
@@ -76,8 +89,15 @@ internal ref struct RequiredLiterals(ReadOnlySpan<byte> regex)
     }
 
     /// <summary>Routes tend to share their beginning, so the later one wins a tie.</summary>
-    private static List<byte[]>? Better(List<byte[]>? first, List<byte[]>? second) =>
-        second?.Min(static l => l.Length) >= (first?.Min(static l => l.Length) ?? 1) ? second : first;
+    private static List<byte[]>? Better(List<byte[]>? first, List<byte[]>? second)
+    {
+        if (second?.Min(static l => l.Length) >= (first?.Min(static l => l.Length) ?? 1))
+        {
+            return second;
+        }
+
+        return first;
+    }
 
     private int Atom(int depth, out List<byte[]>? group)
     {
@@ -134,7 +154,8 @@ internal ref struct RequiredLiterals(ReadOnlySpan<byte> regex)
         while (_rest is [(byte)'?' or (byte)'*' or (byte)'+' or (byte)'{', ..])
         {
             char c = Next();
-            (optional, repeated) = (optional || c != '+', true);
+            optional = optional || c != '+';
+            repeated = true;
             if (c == '{')
             {
                 _rest = _rest.TrimStart("0123456789,"u8);

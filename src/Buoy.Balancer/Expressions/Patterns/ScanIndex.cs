@@ -35,7 +35,12 @@ internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIn
         if (!cached.IsEmpty && cached[0].Holds(state.Version, text))
         {
             // An entry that is being removed may have hidden a later match.
-            return cached[0].Result < 0 ? null : state.Entries[cached[0].Result] ?? Scan(state, text, out _);
+            if (cached[0].Result < 0)
+            {
+                return null;
+            }
+
+            return state.Entries[cached[0].Result] ?? Scan(state, text, out _);
         }
 
         // A match that PCRE2 gave up is counted each time.

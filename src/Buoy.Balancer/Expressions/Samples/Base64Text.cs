@@ -59,7 +59,11 @@ internal static class Base64Text
 
         // In base64url the original takes padding for six set bits each.
         int ones = url ? text.Length - pad : text.Length;
-        text = url ? text : text[..^pad];
+        if (!url)
+        {
+            text = text[..^pad];
+        }
+
         if (text.Length % 4 == 1)
         {
             return -1;

@@ -18,7 +18,8 @@ internal sealed class CaptureStore
     /// <summary>Empty slots, as many as the frontend declares.</summary>
     public void Reset(int requestSlots, int responseSlots)
     {
-        (_request, _response) = (requestSlots, responseSlots);
+        _request = requestSlots;
+        _response = responseSlots;
         if (_slots.Length < _request + _response)
         {
             Array.Resize(ref _slots, _request + _response);

@@ -32,18 +32,34 @@ internal static class ForwardedText
     }
 
     /// <summary>Null where it is no node.</summary>
-    public static (string Name, string? Port)? Node(string text) => Split(text) is var (name, port)
-        && (name == "unknown" || IsHidden(name) || Address(name) is not null)
-        && (port is null || IsHidden(port) || IsPort(port)) ? (name, port) : null;
+    public static (string Name, string? Port)? Node(string text)
+    {
+        if (Split(text) is var (name, port)
+            && (name == "unknown" || IsHidden(name) || Address(name) is not null)
+            && (port is null || IsHidden(port) || IsPort(port)))
+        {
+            return (name, port);
+        }
+
+        return null;
+    }
 
     public static bool IsHost(string text) => Split(text) is ({ Length: > 0 } name, var port)
         && (name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-') || Address(name) is not null)
         && (port is null || IsPort(port));
 
     /// <summary>Four numbers, or IPv6 in brackets.</summary>
-    public static IPAddress? Address(string name) => IPAddress.TryParse(name, out var address)
-        && (address.AddressFamily == AddressFamily.InterNetwork ? address.ToString() == name
-            : name is ['[', .., ']'] && !name.Contains('%')) ? address : null;
+    public static IPAddress? Address(string name)
+    {
+        if (IPAddress.TryParse(name, out var address)
+            && (address.AddressFamily == AddressFamily.InterNetwork ? address.ToString() == name
+                : name is ['[', .., ']'] && !name.Contains('%')))
+        {
+            return address;
+        }
+
+        return null;
+    }
 
     /// <summary>A sample as a node's name; null where it cannot be one.</summary>
     public static string? Name(SampleScope scope, Sample sample) => (sample.Type, Text(scope, sample)) switch
@@ -55,11 +71,30 @@ internal static class ForwardedText
     };
 
     /// <summary>Likewise as its port.</summary>
-    public static string? Port(SampleScope scope, Sample sample) => sample.Type != SampleType.Sint
-        ? Hidden(Text(scope, sample)) : sample.Integer is > 0 and <= ushort.MaxValue ? Text(scope, sample) : null;
+    public static string? Port(SampleScope scope, Sample sample)
+    {
+        if (sample.Type != SampleType.Sint)
+        {
+            return Hidden(Text(scope, sample));
+        }
 
-    private static string? Text(SampleScope scope, Sample sample) =>
-        SampleCasts.Apply(scope, ref sample, SampleType.Str) ? ByteText.Of(sample.Bytes) : null;
+        if (sample.Integer is > 0 and <= ushort.MaxValue)
+        {
+            return Text(scope, sample);
+        }
+
+        return null;
+    }
+
+    private static string? Text(SampleScope scope, Sample sample)
+    {
+        if (!SampleCasts.Apply(scope, ref sample, SampleType.Str))
+        {
+            return null;
+        }
+
+        return ByteText.Of(sample.Bytes);
+    }
 
     private static string? Hidden(string? text) => IsHidden("_" + text) ? "_" + text : null;
 

@@ -65,7 +65,11 @@ internal ref struct JsonPath(ReadOnlySpan<byte> json)
         int i = 1;
         for (; i < path.Length && path[i] is not ((byte)'.' or (byte)'['); i++)
         {
-            i += path[i] == '\\' && i + 1 < path.Length ? 1 : 0;
+            if (path[i] == '\\' && i + 1 < path.Length)
+            {
+                i++;
+            }
+
             name[n++] = path[i];
         }
 
@@ -162,9 +166,19 @@ internal ref struct JsonPath(ReadOnlySpan<byte> json)
             case (byte)'"':
                 return SkipText() ? JsonKind.Text : JsonKind.None;
             case (byte)'{':
-                return SkipMany((byte)'}', depth, names: true) ? JsonKind.Object : JsonKind.None;
+                if (SkipMany((byte)'}', depth, names: true))
+                {
+                    return JsonKind.Object;
+                }
+
+                return JsonKind.None;
             case (byte)'[':
-                return SkipMany((byte)']', depth, names: false) ? JsonKind.Array : JsonKind.None;
+                if (SkipMany((byte)']', depth, names: false))
+                {
+                    return JsonKind.Array;
+                }
+
+                return JsonKind.None;
             case (byte)'t':
                 return Literal("true"u8) ? JsonKind.True : JsonKind.None;
             case (byte)'f':
@@ -254,7 +268,11 @@ internal ref struct JsonPath(ReadOnlySpan<byte> json)
     private bool Literal(ReadOnlySpan<byte> word)
     {
         bool good = _json[_at..].StartsWith(word);
-        _at += good ? word.Length : 0;
+        if (good)
+        {
+            _at += word.Length;
+        }
+
         return good;
     }
 

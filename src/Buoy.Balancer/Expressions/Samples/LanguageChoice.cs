@@ -22,7 +22,9 @@ internal static unsafe class LanguageChoice
             var name = (semicolon < 0 ? item : item[..semicolon]).Trim(" \t"u8);
             if (quality > best && !name.IsEmpty && Find(offered, name, out int at, out int size))
             {
-                (best, start, length) = (quality, at, size);
+                best = quality;
+                start = at;
+                length = size;
             }
         }
 

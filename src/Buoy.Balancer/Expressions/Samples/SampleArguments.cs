@@ -76,8 +76,15 @@ internal sealed class SampleArguments(IReadOnlyList<SampleArgument> list)
     /// <summary>What an entry's check made of the arguments (a parsed pattern, a table, a compiled regex …).</summary>
     public object? Data { get; set; }
 
-    public long Integer(int index, long otherwise) =>
-        index < list.Count && list[index].Text.Length > 0 ? list[index].Integer : otherwise;
+    public long Integer(int index, long otherwise)
+    {
+        if (index < list.Count && list[index].Text.Length > 0)
+        {
+            return list[index].Integer;
+        }
+
+        return otherwise;
+    }
 }
 
 /// <summary>An argument that can only be looked up when all sections are read.</summary>

@@ -116,7 +116,11 @@ internal static unsafe class SampleCasts
         for (int i = 0; i < text.Length; i++)
         {
             chars[i] = (char)text[i];
-            colons += text[i] == ':' ? 1 : 0;
+            if (text[i] == ':')
+            {
+                colons++;
+            }
+
             if (text[i] is (byte)'%' or (byte)'[' or (byte)']' or (byte)'/')
             {
                 return 0;
@@ -128,7 +132,12 @@ internal static unsafe class SampleCasts
             return 0;
         }
 
-        return IPAddress.TryParse(chars[..text.Length], out var ip) && ip.TryWriteBytes(into, out int n) ? n : 0;
+        if (IPAddress.TryParse(chars[..text.Length], out var ip) && ip.TryWriteBytes(into, out int n))
+        {
+            return n;
+        }
+
+        return 0;
     }
 
     /// <summary>Four numbers; what follows the last one counts only where it is one more dot.</summary>
@@ -264,7 +273,11 @@ internal static unsafe class SampleCasts
         {
             case SampleType.Bin:
                 int end = s.Bytes.IndexOf((byte)0);
-                s.Length = end < 0 ? s.Length : end;
+                if (end >= 0)
+                {
+                    s.Length = end;
+                }
+
                 s.Type = SampleType.Str;
                 return true;
             case SampleType.Bool or SampleType.Sint:

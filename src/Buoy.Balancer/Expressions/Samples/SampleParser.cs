@@ -105,10 +105,16 @@ internal static class SampleParser
     /// Null where the expression may stand there, else the message, whose subject is the caller's (the original names
     /// the first word of the rule, not the fetch).
     /// </summary>
-    public static string? CheckPlace(SampleExpression expression, SamplePlaces places, string subject) =>
-        (expression.Places & places) != 0 ? null
-            : $"fetch method '{subject}' extracts information from '{expression.Fetch.Source.Text()}', "
-                + "none of which is available here";
+    public static string? CheckPlace(SampleExpression expression, SamplePlaces places, string subject)
+    {
+        if ((expression.Places & places) != 0)
+        {
+            return null;
+        }
+
+        return $"fetch method '{subject}' extracts information from '{expression.Fetch.Source.Text()}', "
+            + "none of which is available here";
+    }
 
     private static bool Converter(
         string word, ref int at, string fetch, SampleContext context,
@@ -173,7 +179,11 @@ internal static class SampleParser
         bool empty = !open || (at + 1 < word.Length && word[at + 1] == ')');
         if (empty)
         {
-            at += open ? 2 : 0;
+            if (open)
+            {
+                at += 2;
+            }
+
             if (signature.Required > 0 && !Missing(signature, list, out error))
             {
                 position = list.Count + 1;
@@ -236,8 +246,12 @@ internal static class SampleParser
 
         at++;
         position = list.Count + 1;
-        return list.Count < signature.Required && !Missing(signature, list, out error)
-            ? null : new SampleArguments(list);
+        if (list.Count < signature.Required && !Missing(signature, list, out error))
+        {
+            return null;
+        }
+
+        return new SampleArguments(list);
     }
 
     private static bool Missing(ArgumentSignature signature, List<SampleArgument> list, out string error)
@@ -314,7 +328,10 @@ internal static class SampleParser
                 char next = word[at + 1];
                 bool known = next is 'n' or 'r' or 't' or '\\' or '"' or '\'' or ' ' or '#';
                 s.Append(!known ? c : next switch { 'n' => '\n', 'r' => '\r', 't' => '\t', _ => next });
-                at += known ? 1 : 0;
+                if (known)
+                {
+                    at++;
+                }
             }
             else
             {

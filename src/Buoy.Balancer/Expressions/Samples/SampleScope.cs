@@ -193,8 +193,20 @@ internal unsafe class SampleScope : IDisposable
     }
 
     /// <summary>Where the connection itself went to, whatever a PROXY header or a rule says.</summary>
-    public SocketAddressBytes LoadConnectionDestination() => Family(ConnectionDestination) != 0 ? ConnectionDestination
-        : ClientFd >= 0 ? ConnectionDestination = AskDestination() : Destination;
+    public SocketAddressBytes LoadConnectionDestination()
+    {
+        if (Family(ConnectionDestination) != 0)
+        {
+            return ConnectionDestination;
+        }
+
+        if (ClientFd >= 0)
+        {
+            return ConnectionDestination = AskDestination();
+        }
+
+        return Destination;
+    }
 
     protected virtual SocketAddressBytes AskDestination() => Sockets.OriginalDestination(ClientFd);
 
@@ -245,9 +257,15 @@ internal unsafe class SampleScope : IDisposable
     /// <summary>An expression is evaluated for a child of this stream, such as its request to an agent.</summary>
     public bool IsParent { get; set; }
 
-    public bool TryGetVariable(VariableName name, ref Sample sample) => name.Scope == VariableScope.Process
-        ? ProcessVariables is { } p && p.TryGet(this, name.Id, ref sample)
-        : name.IsParents == IsParent && Variables(name.Scope) is { } store && store.TryGet(name.Id, ref sample);
+    public bool TryGetVariable(VariableName name, ref Sample sample)
+    {
+        if (name.Scope == VariableScope.Process)
+        {
+            return ProcessVariables is { } p && p.TryGet(this, name.Id, ref sample);
+        }
+
+        return name.IsParents == IsParent && Variables(name.Scope) is { } store && store.TryGet(name.Id, ref sample);
+    }
 
     public bool SetVariable(VariableName name, in Sample value)
     {

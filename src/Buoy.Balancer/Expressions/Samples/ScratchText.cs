@@ -27,7 +27,11 @@ internal readonly unsafe ref struct ScratchText
     {
         var draft = new ScratchText(scope);
         byte* text = draft.Keep(length = format.Write(scope, draft._start, draft.Space.Length));
-        length = text == null ? 0 : length;
+        if (text == null)
+        {
+            length = 0;
+        }
+
         return text;
     }
 

@@ -27,7 +27,10 @@ internal static class Sha224
                 for (int bit = 35; bit >= 0; bit--)
                 {
                     BigInteger next = x | (1ul << bit);
-                    x = next * next * next <= target ? (ulong)next : x;
+                    if (next * next * next <= target)
+                    {
+                        x = (ulong)next;
+                    }
                 }
 
                 constants[found++] = (uint)x;
@@ -81,7 +84,14 @@ internal static class Sha224
         {
             uint first = k + Large(e, 6, 11, 25) + ((e & f) ^ (~e & g)) + Constants[i] + w[i];
             uint second = Large(a, 2, 13, 22) + ((a & b) ^ (a & c) ^ (b & c));
-            (k, g, f, e, d, c, b, a) = (g, f, e, d + first, c, b, a, first + second);
+            k = g;
+            g = f;
+            f = e;
+            e = d + first;
+            d = c;
+            c = b;
+            b = a;
+            a = first + second;
         }
 
         (h[0], h[1], h[2], h[3]) = (h[0] + a, h[1] + b, h[2] + c, h[3] + d);

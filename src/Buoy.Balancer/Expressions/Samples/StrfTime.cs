@@ -32,7 +32,11 @@ internal static class StrfTime
             }
 
             char flag = c is '-' or '_' or '0' or '^' && i + 1 < format.Length ? c : default;
-            c = flag == default ? c : format[++i];
+            if (flag != default)
+            {
+                c = format[++i];
+            }
+
             if (c is 'E' or 'O' && i + 1 < format.Length)
             {
                 c = format[++i];

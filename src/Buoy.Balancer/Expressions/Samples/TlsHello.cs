@@ -46,7 +46,12 @@ internal ref struct TlsHello
         hello = default;
         if (data.Length < RecordHeader + MessageHeader)
         {
-            return data.Length == 0 || data[0] == Handshake ? HelloResult.Incomplete : HelloResult.None;
+            if (data.Length == 0 || data[0] == Handshake)
+            {
+                return HelloResult.Incomplete;
+            }
+
+            return HelloResult.None;
         }
 
         if (data[0] != Handshake || data[1] < 3)
@@ -113,8 +118,15 @@ internal ref struct TlsHello
     }
 
     /// <summary>An extension that is a list behind its length, of so many bytes.</summary>
-    public readonly ReadOnlySpan<byte> ListOf(int type, int head) =>
-        TryExtension(type, out var data) && data.Length > head ? data[head..] : default;
+    public readonly ReadOnlySpan<byte> ListOf(int type, int head)
+    {
+        if (TryExtension(type, out var data) && data.Length > head)
+        {
+            return data[head..];
+        }
+
+        return default;
+    }
 
     /// <summary>The data of an extension; false where there is none.</summary>
     public readonly bool TryExtension(int type, out ReadOnlySpan<byte> data)

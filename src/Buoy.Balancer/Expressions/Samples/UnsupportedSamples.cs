@@ -6,12 +6,26 @@ namespace Buoy.Balancer.Expressions.Samples;
 internal static partial class UnsupportedSamples
 {
     /// <summary>The error for a fetch that is not in the registry.</summary>
-    public static string OfFetch(string name) =>
-        Fetches().IsMatch(name) ? $"fetch method '{name}' is not supported yet" : $"unknown fetch method '{name}'";
+    public static string OfFetch(string name)
+    {
+        if (Fetches().IsMatch(name))
+        {
+            return $"fetch method '{name}' is not supported yet";
+        }
+
+        return $"unknown fetch method '{name}'";
+    }
 
     /// <summary>The error for a converter that is not in the registry.</summary>
-    public static string OfConverter(string name) =>
-        Converters().IsMatch(name) ? $"converter '{name}' is not supported yet" : $"unknown converter '{name}'";
+    public static string OfConverter(string name)
+    {
+        if (Converters().IsMatch(name))
+        {
+            return $"converter '{name}' is not supported yet";
+        }
+
+        return $"unknown converter '{name}'";
+    }
 
     [GeneratedRegex(@"^(internal\.htx(_blk)?\.\w+"
         + @"|cpu_usage_(grp|proc|thr)|dump_all_vars"

@@ -42,7 +42,12 @@ internal readonly record struct VariableName(VariableScope Scope, int Id)
         if (dot > 0 && text[..dot] is "psess" or "ptxn" or "preq" or "pres")
         {
             error = $"the scope '{text[..dot]}' can only be read, by var()";
-            return onlyReads && Parse(text[1..], out error) is { } own ? own with { IsParents = true } : null;
+            if (onlyReads && Parse(text[1..], out error) is { } own)
+            {
+                return own with { IsParents = true };
+            }
+
+            return null;
         }
 
         if (scope is null || dot == text.Length - 1)
@@ -177,7 +182,10 @@ internal sealed unsafe class VariableStore : IDisposable
                 return ref _entries[i];
             }
 
-            free = _entries[i].Set ? free : i;
+            if (!_entries[i].Set)
+            {
+                free = i;
+            }
         }
 
         if (free < 0)
@@ -224,7 +232,8 @@ internal sealed class ProcessVariables
 
     public bool TryGet(SampleScope scope, int id, ref Sample sample)
     {
-        var (copies, current) = (scope.ProcessCopies, (this, Volatile.Read(ref _version)));
+        var copies = scope.ProcessCopies;
+        var current = (this, Volatile.Read(ref _version));
         if (copies.Of != current)
         {
             copies.Of = current;

@@ -14,7 +14,8 @@ internal sealed class BandwidthAction(RuleNumber? bytes, RuleNumber? period) : R
 
     public override RuleResult Run(RuleRun run)
     {
-        var (scope, pacer) = (run.Scope, run.Stream.Attachment<BandwidthPacer>(Limit));
+        var scope = run.Scope;
+        var pacer = run.Stream.Attachment<BandwidthPacer>(Limit);
         pacer.Start(Limit, bytes?.Of(run) is > 0 and var b ? b : Limit.Bytes,
             period?.Of(run) is > 0 and var p ? p : Limit.Period, scope.Now);
         if (Limit.Key is { } expression)

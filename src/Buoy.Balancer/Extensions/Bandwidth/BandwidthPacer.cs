@@ -19,7 +19,11 @@ internal sealed class BandwidthPacer : StreamAttachment, IBodyPacer
     public void Start(BandwidthLimit limit, long bytes, long period, long now)
     {
         Reset();
-        (_limit, _bytes, _perMs, _tokens, _filledAt) = (limit, bytes, (double)bytes / period, 0, now);
+        _limit = limit;
+        _bytes = bytes;
+        _perMs = (double)bytes / period;
+        _tokens = 0;
+        _filledAt = now;
     }
 
     /// <summary>If the table is full, the stream has the limit for itself.</summary>

@@ -67,15 +67,26 @@ internal sealed class BandwidthParser(LoadingContext context) : ConfigurationExt
             }
         }
 
-        return seen.SetEquals(["default-limit", "default-period", "min-size"])
-            || seen.Append("table").ToHashSet().SetEquals(["limit", "key", "table", "min-size"])
-            ? null : "expects a name, then either 'default-limit' and 'default-period', or 'limit' and 'key'";
+        if (seen.SetEquals(["default-limit", "default-period", "min-size"])
+            || seen.Append("table").ToHashSet().SetEquals(["limit", "key", "table", "min-size"]))
+        {
+            return null;
+        }
+
+        return "expects a name, then either 'default-limit' and 'default-period', or 'limit' and 'key'";
     }
 
     private long? Time(string text) => context.Duration(text, out _);
 
-    public override Func<ActionReader, RuleAction?>? FindAction(string ruleset, string name) =>
-        name == "set-bandwidth-limit" && ActionTable.MayWait(ruleset) ? ReadAction : null;
+    public override Func<ActionReader, RuleAction?>? FindAction(string ruleset, string name)
+    {
+        if (name == "set-bandwidth-limit" && ActionTable.MayWait(ruleset))
+        {
+            return ReadAction;
+        }
+
+        return null;
+    }
 
     private RuleAction? ReadAction(ActionReader r)
     {
@@ -90,7 +101,11 @@ internal sealed class BandwidthParser(LoadingContext context) : ConfigurationExt
         {
             bool isLimit = r.Take() == "limit";
             long? plain = isLimit ? Units.Size(r[0]) : Time(r[0]);
-            r.At += plain is null ? 0 : 1;
+            if (plain is not null)
+            {
+                r.At++;
+            }
+
             var number = new RuleNumber(plain ?? 0, plain is null ? r.Expression() : null, uint.MaxValue);
             if (plain is null && number.Expression is null)
             {

@@ -27,12 +27,20 @@ internal sealed class FastCgiAction(FastCgiApplication application) : RuleAction
 
     public bool WantsBytes => true;
 
-    public override RuleResult Run(RuleRun run) => Resume(run) is not RuleResult.Wait and var result ? result
-        : run.Wait(this, run.Scope.Config!.Proxies[run.Scope.Frontend].Timeouts.Client ?? int.MaxValue);
+    public override RuleResult Run(RuleRun run)
+    {
+        if (Resume(run) is not RuleResult.Wait and var result)
+        {
+            return result;
+        }
+
+        return run.Wait(this, run.Scope.Config!.Proxies[run.Scope.Frontend].Timeouts.Client ?? int.MaxValue);
+    }
 
     public RuleResult Resume(RuleRun run)
     {
-        var (scope, request) = (run.Scope, run.Message);
+        var scope = run.Scope;
+        var request = run.Message;
 
         // This also answers "Expect: 100-continue", which an application cannot.
         var awaited = request.HasBody ? Body.Resume(run) : RuleResult.Continue;
@@ -109,12 +117,21 @@ internal sealed class FastCgiAction(FastCgiApplication application) : RuleAction
 
     private static RuleResult RequireLength(RuleRun run)
     {
-        (run.Reply, run.ReplyStatus, run.ReplyCause) = (new Reply { Status = 411 }, 411, 'P');
+        run.Reply = new Reply { Status = 411 };
+        run.ReplyStatus = 411;
+        run.ReplyCause = 'P';
         return RuleResult.Reply;
     }
 
-    private static ReadOnlySpan<byte> Text(SampleScope scope, SampleExpression expression) =>
-        expression.Evaluate(scope, SampleType.Str, out var sample) ? sample.Bytes : default;
+    private static ReadOnlySpan<byte> Text(SampleScope scope, SampleExpression expression)
+    {
+        if (!expression.Evaluate(scope, SampleType.Str, out var sample))
+        {
+            return default;
+        }
+
+        return sample.Bytes;
+    }
 
     private static SampleExpression Fetch(string name) => SampleParser.Parse(name, new(), out _)!;
 }

@@ -28,7 +28,8 @@ internal sealed unsafe class FastCgiChannel : IGatewayChannel
 
     public FastCgiChannel(FastCgiApplication application, GatewayLink link)
     {
-        (_application, _link) = (application, link);
+        _application = application;
+        _link = link;
         _unsent = new(link.Shard.Spare);
         _response = new(link.Shard.Context.Config.Global.BufferSize, StatusTexts.Reason,
             application.Logs.Count > 0 ? Log : null, link.Shard.Spare);
@@ -63,7 +64,17 @@ internal sealed unsafe class FastCgiChannel : IGatewayChannel
         }
 
         nint result = Flush();
-        return result == 0 ? length : result == -EAGAIN && length > 1 ? length - 1 : result;
+        if (result == 0)
+        {
+            return length;
+        }
+
+        if (result == -EAGAIN && length > 1)
+        {
+            return length - 1;
+        }
+
+        return result;
     }
 
     private void Encode(ReadOnlySpan<byte> bytes)

@@ -17,7 +17,8 @@ internal sealed class FastCgiCheck(FastCgiApplication application, int bufferSiz
     public byte[] Send(ReadOnlySpan<byte> request)
     {
         var head = new StoredHeaders(request);
-        var (parameters, records) = (new CgiParameters(), new ByteQueue());
+        var parameters = new CgiParameters();
+        var records = new ByteQueue();
 
         // Without a script's name the application reports the failure.
         _ = application.AddTarget(parameters, HttpMessage.PathOf(head.Second));

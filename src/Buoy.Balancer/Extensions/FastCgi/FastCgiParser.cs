@@ -96,7 +96,12 @@ internal sealed class FastCgiParser(LoadingContext context) : ConfigurationExten
         var format = context.Keyword == "set-param" ? r.Format(r.Take(), raw: true) : null;
         if (r.Error.Length > 0 || !r.Ended)
         {
-            return r.Error.Length > 0 ? r.Error : $"expects 'if' or 'unless', but got '{r[0]}'";
+            if (r.Error.Length > 0)
+            {
+                return r.Error;
+            }
+
+            return $"expects 'if' or 'unless', but got '{r[0]}'";
         }
 
         string error = "", name = (format is null ? "HTTP_" : "") + r.Name.ToUpperInvariant().Replace('-', '_');

@@ -43,7 +43,8 @@ internal static class ControlNatives
 
     private static int ServerAddress(LuaCall call, LuaStack s)
     {
-        var (state, index) = (ControlOf(call).State, (int)s.Integer(1));
+        var state = ControlOf(call).State;
+        int index = (int)s.Integer(1);
         return s.Push(state.Config.Servers[index].UnixPath ?? (state.Servers.AddressOf(index) is { } address
             ? new IPEndPoint(address, state.Servers[index].Port).ToString() : "<unknown>"));
     }
@@ -51,10 +52,15 @@ internal static class ControlNatives
     /// <summary>Arguments: the proxy's index, then the type and the ID of a row of <c>show stat</c>.</summary>
     private static int Statistics(LuaCall call, LuaStack s)
     {
-        var (plane, id) = (ControlOf(call), (int)s.Integer(3));
+        var plane = ControlOf(call);
+        int id = (int)s.Integer(3);
         var row = plane.Statistics.Row(plane.Proxies[(int)s.Integer(1)], (StatObject)s.Integer(2), id, EventLoop.Now);
-        return row is null ? s.PushNil()
-            : s.Push(StatFields.All.Select((field, i) => (field.Name, ValueOf(field.Type, row[i]))));
+        if (row is null)
+        {
+            return s.PushNil();
+        }
+
+        return s.Push(StatFields.All.Select((field, i) => (field.Name, ValueOf(field.Type, row[i]))));
     }
 
     private static int Info(LuaCall call, LuaStack s)
@@ -64,8 +70,15 @@ internal static class ControlNatives
             .Select(static item => (item.Name, ValueOf(item.Type, item.Value))));
     }
 
-    private static object? ValueOf(string type, string? text) =>
-        type != "str" && long.TryParse(text, out long number) ? number : text;
+    private static object? ValueOf(string type, string? text)
+    {
+        if (type != "str" && long.TryParse(text, out long number))
+        {
+            return number;
+        }
+
+        return text;
+    }
 
     /// <summary>Arguments: the name of the function in <c>core</c>, the file, the key and the value.</summary>
     private static int ChangePatterns(LuaCall call, LuaStack s)

@@ -37,7 +37,8 @@ internal static class CoreNatives
     /// <summary>Arguments: kind, name, function, and how many arguments a rule gives it.</summary>
     private static int Register(LuaCall call, LuaStack s)
     {
-        var (state, runtime) = (call.State, call.State.Runtime);
+        var state = call.State;
+        var runtime = call.State.Runtime;
         var function = new LuaFunction(
             runtime, s.Text(1), s.Text(2), state.Thread == 0, s.IsTrue(4) ? (int)s.Integer(4) : 0);
         bool isFirst = function.Kind != "api" && state.Thread <= 1;

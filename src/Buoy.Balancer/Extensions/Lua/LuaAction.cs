@@ -70,9 +70,19 @@ internal sealed class LuaAction(LuaFunction function, byte[][] arguments, bool m
             return RuleResult.Error;
         }
 
-        (run.Reply, run.ReplyCause) = (null, 'P');
+        run.Reply = null;
+        run.ReplyCause = 'P';
         run.ReplyStatus = run.Scope.IsResponse ? 502 : code == Deny ? 403 : 400;
-        return !run.Scope.Http || code == Abort ? RuleResult.Reject : code == Error
-            ? RuleResult.Error : RuleResult.Reply;
+        if (!run.Scope.Http || code == Abort)
+        {
+            return RuleResult.Reject;
+        }
+
+        if (code == Error)
+        {
+            return RuleResult.Error;
+        }
+
+        return RuleResult.Reply;
     }
 }

@@ -76,7 +76,8 @@ internal sealed unsafe class LuaCall
     {
         state.Gate.Enter();
         var entered = new Entered(state, _current);
-        (State, _current) = (state, this);
+        State = state;
+        _current = this;
         return entered;
     }
 
@@ -93,8 +94,15 @@ internal sealed unsafe class LuaCall
     /// <param name="limitMs">Of CPU time; 0 = none.</param>
     public LuaStack Begin(int function, int limitMs)
     {
-        (_coroutine, _limit, _used) = (State.TakeCoroutine(), limitMs > 0 ? limitMs * 1000L : long.MaxValue, 0);
-        (_hasStarted, _isLate, _hasReturned, ExitCode, Error, OpenSockets) = (false, false, false, null, null, 0);
+        _coroutine = State.TakeCoroutine();
+        _limit = limitMs > 0 ? limitMs * 1000L : long.MaxValue;
+        _used = 0;
+        _hasStarted = false;
+        _isLate = false;
+        _hasReturned = false;
+        ExitCode = null;
+        Error = null;
+        OpenSockets = 0;
         Fault = _missing = null;
         InstallHook(Stack.Handle, CountHook, State.Runtime.Settings.Instructions);
         _ = lua_checkstack(Stack.Handle, LineReader.MaxWords + 4);
@@ -106,8 +114,9 @@ internal sealed unsafe class LuaCall
     public LuaProgress Resume()
     {
         // Most calls end before their first hook, and never read the clock.
-        (_sliceStart, WaitMs, WantsBytes) =
-            (_hasStarted && _limit != long.MaxValue ? ThreadMicroseconds() : 0, 0, false);
+        _sliceStart = _hasStarted && _limit != long.MaxValue ? ThreadMicroseconds() : 0;
+        WaitMs = 0;
+        WantsBytes = false;
         int arguments = _hasStarted ? 0 : Stack.Count - 1;
         _hasStarted = State.IsInScript = true;
         int status = lua_resume(Stack.Handle, 0, arguments, out int results);
@@ -160,7 +169,10 @@ internal sealed unsafe class LuaCall
     public void NoteMissing(string reason, bool isFunction)
     {
         _missing = reason;
-        State.MissingFunction = isFunction ? reason : State.MissingFunction;
+        if (isFunction)
+        {
+            State.MissingFunction = reason;
+        }
     }
 
     /// <summary>The API raises a script's mistakes at the script's line. An error at its own line is Buoy's.</summary>

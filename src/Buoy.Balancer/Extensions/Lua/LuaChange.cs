@@ -36,7 +36,8 @@ internal sealed class LuaChange(ControlPlane plane, string[] words)
             throw new LuaFaultException($"{MaxPending} changes are waiting for the control thread");
         }
 
-        var (shard, wake) = (call.Shard, call.Wake);
+        var shard = call.Shard;
+        var wake = call.Wake;
         bool waits = wake is not null && lua_isyieldable(s.Handle) != 0 && lua_isyieldable(call.Stack.Handle) != 0;
         _ = Interlocked.Increment(ref _pending);
         control.Post(() =>
@@ -48,7 +49,11 @@ internal sealed class LuaChange(ControlPlane plane, string[] words)
                 shard!.Post(wake!);
             }
         });
-        call.Change = waits ? change : call.Change;
+        if (waits)
+        {
+            call.Change = change;
+        }
+
         return s.Push(waits ? null : "");
     }
 

@@ -52,6 +52,13 @@ internal sealed class LuaCommand(ShardServices shard, LuaFunction function, stri
 
     protected override int Read(LuaStack s) => s.Push(false);
 
-    protected override bool Write(ReadOnlySpan<byte> bytes) => _text.Append(ByteText.Of(bytes)).Length <= MaxOutput
-        ? true : throw new LuaException("a command's output is limited to 64 MB");
+    protected override bool Write(ReadOnlySpan<byte> bytes)
+    {
+        if (_text.Append(ByteText.Of(bytes)).Length <= MaxOutput)
+        {
+            return true;
+        }
+
+        throw new LuaException("a command's output is limited to 64 MB");
+    }
 }

@@ -92,11 +92,16 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
     };
 
     /// <summary>Where an integer is expected, HAProxy takes 2.0 for 2, and a fraction for 0.</summary>
-    private static string Quote(string text, ArgumentType? type) =>
-        type is ArgumentType.Integer or ArgumentType.Mask4 or ArgumentType.Mask6 && !long.TryParse(text, out _)
-            && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
-            ? (double.IsInteger(number) ? (long)number : 0).ToString(CultureInfo.InvariantCulture)
-            : $"\"{text.Replace("\\", "\\\\").Replace("\"", "\\\"")}\"";
+    private static string Quote(string text, ArgumentType? type)
+    {
+        if (type is ArgumentType.Integer or ArgumentType.Mask4 or ArgumentType.Mask6 && !long.TryParse(text, out _)
+            && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double number))
+        {
+            return (double.IsInteger(number) ? (long)number : 0).ToString(CultureInfo.InvariantCulture);
+        }
+
+        return $"\"{text.Replace("\\", "\\\\").Replace("\"", "\\\"")}\"";
+    }
 
     private static int Append(Span<char> key, int mark, ReadOnlySpan<byte> text)
     {

@@ -100,15 +100,33 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
 
         byte[][] arguments = [.. r.Words.Skip(r.At).Take(function.Arguments).Select(static w => ByteText.Bytes(w))];
         r.At += arguments.Length;
-        return arguments.Length < function.Arguments ? r.Fail($"expect {function.Arguments} arguments")
-            : new LuaAction(function, arguments, ActionTable.MayWait(r.Ruleset)) { RunsOnce = true };
+        if (arguments.Length < function.Arguments)
+        {
+            return r.Fail($"expect {function.Arguments} arguments");
+        }
+
+        return new LuaAction(function, arguments, ActionTable.MayWait(r.Ruleset)) { RunsOnce = true };
     }
 
-    public override IExtension? FindService(string name, bool http) =>
-        Find(http ? "http service" : "tcp service", name) is { } function ? new LuaService(function, http) : null;
+    public override IExtension? FindService(string name, bool http)
+    {
+        if (Find(http ? "http service" : "tcp service", name) is not { } function)
+        {
+            return null;
+        }
 
-    private LuaFunction? Find(string kind, string name) => name.StartsWith(Prefix, StringComparison.Ordinal)
-        ? _runtime.Functions.GetValueOrDefault($"{kind} {name[Prefix.Length..]}") : null;
+        return new LuaService(function, http);
+    }
+
+    private LuaFunction? Find(string kind, string name)
+    {
+        if (!name.StartsWith(Prefix, StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        return _runtime.Functions.GetValueOrDefault($"{kind} {name[Prefix.Length..]}");
+    }
 
     public override void Finish(IReadOnlyList<ProxyBuilder> proxies)
     {

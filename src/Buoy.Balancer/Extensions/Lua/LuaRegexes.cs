@@ -32,8 +32,12 @@ internal sealed class LuaRegexes
             _cached.Clear();
         }
 
-        return ByteRegex.Create(pattern, ignoreCase, capture: true, out error) is { } regex
-            ? _cached[(pattern, ignoreCase)] = regex : null;
+        if (ByteRegex.Create(pattern, ignoreCase, capture: true, out error) is not { } regex)
+        {
+            return null;
+        }
+
+        return _cached[(pattern, ignoreCase)] = regex;
     }
 
     /// <summary>Gives whether the text matches, and the groups before the first unset one, as HAProxy does.</summary>

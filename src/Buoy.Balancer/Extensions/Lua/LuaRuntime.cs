@@ -74,8 +74,17 @@ internal sealed class LuaRuntime(PatternStore patterns, AddedSamples samples) : 
     /// <summary>A file without its byte-order mark and its <c>#!</c> line, as Lua's own loader reads it.</summary>
     public static ReadOnlySpan<byte> Source(ReadOnlySpan<byte> file)
     {
-        file = file.StartsWith(Encoding.UTF8.Preamble) ? file[3..] : file;
-        return file is [(byte)'#', ..] ? file[Math.Max(0, file.IndexOf((byte)'\n'))..] : file;
+        if (file.StartsWith(Encoding.UTF8.Preamble))
+        {
+            file = file[3..];
+        }
+
+        if (file is [(byte)'#', ..])
+        {
+            return file[Math.Max(0, file.IndexOf((byte)'\n'))..];
+        }
+
+        return file;
     }
 
     private LuaState StateFor(int thread)

@@ -38,8 +38,11 @@ internal sealed class LuaSample(LuaFunction function)
             return scope.Fail("Lua fetches and converters are nested too deeply");
         }
 
-        var (state, call, iterates) = (function.StateOf(scope.Shard), _spare ?? new(), scope.Iterate);
-        (_spare, call.Scope) = (null, scope);
+        var state = function.StateOf(scope.Shard);
+        var call = _spare ?? new();
+        bool iterates = scope.Iterate;
+        _spare = null;
+        call.Scope = scope;
         call.Shard = state.Runtime.Shards.ElementAtOrDefault(scope.Shard) is { Context.IsCurrentThread: true } own
             ? own : null;
         using var entered = call.Enter(state);
@@ -66,7 +69,8 @@ internal sealed class LuaSample(LuaFunction function)
         if (exists)
         {
             var value = stack.SampleAt(-1);
-            (sample.Type, sample.Integer) = (value.Type, value.Integer);
+            sample.Type = value.Type;
+            sample.Integer = value.Integer;
             exists = !value.IsText || sample.SetCopy(scope, value.Bytes);
         }
 
@@ -76,7 +80,8 @@ internal sealed class LuaSample(LuaFunction function)
             state.Runtime.Report($"{function.Kind} '{function.Name}'", call);
         }
 
-        (_spare, scope.Iterate) = (call, iterates);
+        _spare = call;
+        scope.Iterate = iterates;
         return exists;
     }
 }

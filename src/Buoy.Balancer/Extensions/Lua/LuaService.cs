@@ -60,7 +60,17 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
         {
             if (HasEnded || _request.Length >= InputLimit)
             {
-                return !HasEnded ? -EAGAIN : isHttp ? length : -EPIPE;
+                if (!HasEnded)
+                {
+                    return -EAGAIN;
+                }
+
+                if (isHttp)
+                {
+                    return length;
+                }
+
+                return -EPIPE;
             }
 
             var bytes = new ReadOnlySpan<byte>(data, (int)length);
@@ -87,7 +97,12 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
             int given = (int)Math.Min(length, _response.Length);
             if (given == 0)
             {
-                return !HasEnded ? -EAGAIN : Call.Error is null ? 0 : -ECONNRESET;
+                if (!HasEnded)
+                {
+                    return -EAGAIN;
+                }
+
+                return Call.Error is null ? 0 : -ECONNRESET;
             }
 
             _response.Bytes[..given].CopyTo(new(into, given));

@@ -36,16 +36,37 @@ internal sealed class LuaSettings
         switch (name)
         {
             case "session-timeout" or "service-timeout" or "task-timeout" or "burst-timeout" when isTime:
-                SessionMs = name == "session-timeout" ? ms : SessionMs;
-                ServiceMs = name == "service-timeout" ? ms : ServiceMs;
-                TaskMs = name == "task-timeout" ? ms : TaskMs;
-                BurstMs = name == "burst-timeout" ? ms : BurstMs;
+                if (name == "session-timeout")
+                {
+                    SessionMs = ms;
+                }
+
+                if (name == "service-timeout")
+                {
+                    ServiceMs = ms;
+                }
+
+                if (name == "task-timeout")
+                {
+                    TaskMs = ms;
+                }
+
+                if (name == "burst-timeout")
+                {
+                    BurstMs = ms;
+                }
+
                 return null;
             case "forced-yield" when number > 0:
-                (Instructions, SliceMicroseconds) = (number, 0);
+                Instructions = number;
+                SliceMicroseconds = 0;
                 return null;
             case "maxmem" or "forced-yield":
-                MemoryBytes = name == "maxmem" ? (long)number << 20 : MemoryBytes;
+                if (name == "maxmem")
+                {
+                    MemoryBytes = (long)number << 20;
+                }
+
                 return isNumber ? null : "a number";
             case "bool-sample-conversion":
                 HasBooleans = value == "normal";

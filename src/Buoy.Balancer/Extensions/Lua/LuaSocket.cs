@@ -32,7 +32,9 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
     private static int Open(LuaCall call, LuaStack s)
     {
         CoreNatives.RequireWait(call);
-        var (target, port, host) = (s.Text(1), (int)s.Integer(2), s.IsTrue(4) ? s.Text(4) : null);
+        string target = s.Text(1);
+        int port = (int)s.Integer(2);
+        string? host = s.IsTrue(4) ? s.Text(4) : null;
         string? path = target is ['/' or '\0', ..] ? target : null;
         if (path is null & !IPAddress.TryParse(target, out var address) && host is null)
         {

@@ -29,7 +29,12 @@ internal readonly unsafe struct LuaStack(nint l)
     public ReadOnlySpan<byte> Bytes(int at)
     {
         byte* text = lua_tolstring(l, at, out nint length);
-        return text != null ? new(text, checked((int)length)) : throw Unexpected(at, "string");
+        if (text == null)
+        {
+            throw Unexpected(at, "string");
+        }
+
+        return new(text, checked((int)length));
     }
 
     public string Text(int at) => ByteText.Of(Bytes(at));
@@ -38,7 +43,12 @@ internal readonly unsafe struct LuaStack(nint l)
     {
         int isInteger;
         long number = lua_tointegerx(l, at, &isInteger);
-        return isInteger != 0 ? number : throw Unexpected(at, "integer");
+        if (isInteger == 0)
+        {
+            throw Unexpected(at, "integer");
+        }
+
+        return number;
     }
 
     private LuaException Unexpected(int at, string type) =>
@@ -106,7 +116,8 @@ internal readonly unsafe struct LuaStack(nint l)
     /// <summary>As in HAProxy, a fraction is 0, and nil or a table is false. Text points into the stack.</summary>
     public Sample SampleAt(int at)
     {
-        var (sample, type) = (default(Sample), TypeOf(at));
+        var sample = default(Sample);
+        var type = TypeOf(at);
         if (type == LuaType.String)
         {
             sample.SetText(lua_tolstring(l, at, out nint length), (int)length);

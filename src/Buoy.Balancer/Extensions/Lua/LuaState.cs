@@ -136,7 +136,8 @@ internal sealed unsafe class LuaState
     {
         if (bytes > 0)
         {
-            (_heap->Used, _heap->Limit) = (lua_gc(Main.Handle, 3) * 1024L, bytes);
+            _heap->Used = lua_gc(Main.Handle, 3) * 1024L;
+            _heap->Limit = bytes;
             lua_setallocf(Main.Handle, &Allocate, _heap);
         }
     }
@@ -183,13 +184,19 @@ internal sealed unsafe class LuaState
     [UnmanagedCallersOnly]
     private static int Dispatch(nint l)
     {
-        var (call, stack) = (LuaCall.Current!, new LuaStack(l));
+        var call = LuaCall.Current!;
+        var stack = new LuaStack(l);
         bool wasInScript = call.State.IsInScript;
         call.State.IsInScript = false;
         try
         {
             int results = Natives[lua_tointegerx(l, Registry - 1, null)].Run(call, stack);
-            return call.Scope?.Failure is { } failure ? throw new LuaFaultException(failure) : results;
+            if (call.Scope?.Failure is { } failure)
+            {
+                throw new LuaFaultException(failure);
+            }
+
+            return results;
         }
         catch (Exception e)
         {

@@ -36,25 +36,44 @@ internal static unsafe class MessageNatives
     private static RuleRun RulesOf(LuaCall call) =>
         call.Run ?? throw new LuaFaultException("only an action can do that");
 
-    private static HttpMessage MessageOf(LuaCall call, LuaStack s) =>
-        (s.IsTrue(1) ? SampleNatives.StreamOf(call).Response : SampleNatives.StreamOf(call).Request)
-            is { Present: true } message ? message
-            : throw new LuaException($"the HTTP {(s.IsTrue(1) ? "response" : "request")} is not available here");
+    private static HttpMessage MessageOf(LuaCall call, LuaStack s)
+    {
+        if ((s.IsTrue(1) ? SampleNatives.StreamOf(call).Response
+            : SampleNatives.StreamOf(call).Request) is not { Present: true } message)
+        {
+            throw new LuaException($"the HTTP {(s.IsTrue(1) ? "response" : "request")} is not available here");
+        }
 
-    private static ReadOnlySpan<byte> Line(LuaStack s, int at) =>
-        s.Bytes(at) is var text && !text.ContainsAny(LineEnds) ? text : throw new LuaFaultException(BadLine);
+        return message;
+    }
+
+    private static ReadOnlySpan<byte> Line(LuaStack s, int at)
+    {
+        if (s.Bytes(at) is var text && !text.ContainsAny(LineEnds))
+        {
+            return text;
+        }
+
+        throw new LuaFaultException(BadLine);
+    }
 
     /// <summary>What a fetch takes of the scope's memory lasts only as long as its expression.</summary>
     private static byte* Keep(LuaCall call, ReadOnlySpan<byte> bytes)
     {
         byte* copy = call.Run is { } run ? run.Keep(bytes) : (byte*)SampleNatives.TransactionOf(call).Keep(bytes);
-        return copy != null ? copy : throw new LuaFaultException("a rule's memory is used up");
+        if (copy == null)
+        {
+            throw new LuaFaultException("a rule's memory is used up");
+        }
+
+        return copy;
     }
 
     /// <summary>A table by name, of tables whose values count from 0.</summary>
     private static int Headers(LuaCall call, LuaStack s)
     {
-        var (message, l) = (MessageOf(call, s), s.Handle);
+        var message = MessageOf(call, s);
+        var l = s.Handle;
         lua_createtable(l, 0, message.Count);
         foreach (ref readonly var line in message.Lines.AsSpan(0, message.Count))
         {
@@ -95,8 +114,12 @@ internal static unsafe class MessageNatives
 
         bool changesUri = Add(call, message, name, value) == KnownField.Host && !s.IsTrue(1)
             && message.UriBytes is not [(byte)'/', ..];
-        return !changesUri || HeaderNames.FollowHost(RulesOf(call), value) ? s.Push(true)
-            : throw new LuaFaultException("there is no room for the new URI");
+        if (!changesUri || HeaderNames.FollowHost(RulesOf(call), value))
+        {
+            return s.Push(true);
+        }
+
+        throw new LuaFaultException("there is no room for the new URI");
     }
 
     private static KnownField Add(LuaCall call, HttpMessage message, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
@@ -107,9 +130,13 @@ internal static unsafe class MessageNatives
         // Rules see a header with an invalid name. It is not sent, because its receiver would read another name.
         var known = name.IsEmpty || name.ContainsAnyExcept(Token) ? KnownField.Dropped
             : HeaderNames.Known(ByteText.Of(new(lower, name.Length)));
-        return message.HeadSize() + name.Length + value.Length + HeaderRewriter.Reserve < call.Scope!.BufferSize
-            && message.Add(lower, name.Length, Keep(call, value), value.Length, known)
-            ? known : throw new LuaFaultException($"there is no room for the header '{ByteText.Of(name)}'");
+        if (message.HeadSize() + name.Length + value.Length + HeaderRewriter.Reserve < call.Scope!.BufferSize
+            && message.Add(lower, name.Length, Keep(call, value), value.Length, known))
+        {
+            return known;
+        }
+
+        throw new LuaFaultException($"there is no room for the header '{ByteText.Of(name)}'");
     }
 
     private static int DeleteHeader(LuaCall call, LuaStack s)
@@ -129,8 +156,15 @@ internal static unsafe class MessageNatives
 
     private sealed class Literal(byte[] text) : IFormatString
     {
-        public int Write(SampleScope scope, byte* into, int capacity) => text.AsSpan().TryCopyTo(new(into, capacity))
-            ? text.Length : throw new LuaFaultException($"the text is longer than {capacity} bytes");
+        public int Write(SampleScope scope, byte* into, int capacity)
+        {
+            if (!text.AsSpan().TryCopyTo(new(into, capacity)))
+            {
+                throw new LuaFaultException($"the text is longer than {capacity} bytes");
+            }
+
+            return text.Length;
+        }
     }
 
     /// <summary>Then: what is rewritten, its new text, and a status or a header's name and pattern.</summary>
@@ -152,8 +186,12 @@ internal static unsafe class MessageNatives
                 ?? throw new LuaException(error), text, values: s.Text(2) == "value"),
             var part => new RequestLineAction(Enum.Parse<LinePart>(part, ignoreCase: true), null, text),
         };
-        return action.Run(RulesOf(call)) == RuleResult.Continue ? s.Push(true)
-            : throw new LuaFaultException($"there is no room for the new {s.Text(2)}");
+        if (action.Run(RulesOf(call)) != RuleResult.Continue)
+        {
+            throw new LuaFaultException($"there is no room for the new {s.Text(2)}");
+        }
+
+        return s.Push(true);
     }
 
     /// <summary>Arguments: status, reason, body, and then the name and the value of each header.</summary>
@@ -165,7 +203,9 @@ internal static unsafe class MessageNatives
             : throw new LuaFaultException("a status is between 100 and 999");
         byte* reason = Keep(call, Line(s, 2)), body = Keep(call, s.Bytes(3));
         response.Clear();
-        (response.Present, response.Minor, response.Status) = (true, 1, status);
+        response.Present = true;
+        response.Minor = 1;
+        response.Status = status;
         response.SetReason(reason, s.Bytes(2).Length);
         response.SetBody(body, s.Bytes(3).Length, complete: true);
         for (int at = 4; at < s.Count; at += 2)
@@ -176,7 +216,9 @@ internal static unsafe class MessageNatives
             }
         }
 
-        (run.ReplyWritten, run.ReplyStatus, run.ReplyCause) = (true, status, 'L');
+        run.ReplyWritten = true;
+        run.ReplyStatus = status;
+        run.ReplyCause = 'L';
         return 0;
     }
 
@@ -185,7 +227,8 @@ internal static unsafe class MessageNatives
     {
         const int Class = PriorityAction.MaxClass, Offset = PriorityAction.MaxOffset;
         var run = call.Shard?.Streams.Run is { } own && own.Scope == call.Scope ? own : RulesOf(call);
-        var (stream, number) = (run.Scope.Stream!, s.Integer(2));
+        var stream = run.Scope.Stream!;
+        long number = s.Integer(2);
         _ = s.Text(1) switch
         {
             "loglevel" => stream.LogLevel = number is >= 0 and <= 7 ? (int)number : StreamRules.Silent,
@@ -209,13 +252,21 @@ internal static unsafe class MessageNatives
             + s.Push(scope.BufferSize);
     }
 
-    private static SampleScope TcpOf(LuaCall call) => SampleNatives.StreamOf(call) is { Http: false } scope ? scope
-        : throw new LuaException("Cannot manipulate HAProxy channels in HTTP mode.");
+    private static SampleScope TcpOf(LuaCall call)
+    {
+        if (SampleNatives.StreamOf(call) is not { Http: false } scope)
+        {
+            throw new LuaException("Cannot manipulate HAProxy channels in HTTP mode.");
+        }
+
+        return scope;
+    }
 
     /// <summary>Gives the bytes, and for how many ms more may come (or false).</summary>
     private static int ReadBuffer(LuaCall call, LuaStack s)
     {
-        var (scope, isResponse) = (TcpOf(call), s.IsTrue(1));
+        var scope = TcpOf(call);
+        bool isResponse = s.IsTrue(1);
         _ = s.Push(isResponse ? new ReadOnlySpan<byte>(scope.ResponseBytes, scope.ResponseLength)
             : new(scope.RequestBytes, scope.RequestLength));
         _ = call.Run is { } run && !scope.Final && isResponse == scope.IsResponse

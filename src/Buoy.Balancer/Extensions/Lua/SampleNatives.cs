@@ -43,7 +43,8 @@ internal static unsafe class SampleNatives
 
         var bare = call.State.Samples.Bare;
         bare.Temporary.Reset();
-        (bare.Failure, bare.Settings) = (null, call.State.Runtime.Control?.State.Config);
+        bare.Failure = null;
+        bare.Settings = call.State.Runtime.Control?.State.Config;
         bare.ProcessVariables = call.State.Runtime.Control?.State.Variables;
         return bare;
     }
@@ -63,7 +64,8 @@ internal static unsafe class SampleNatives
     private static int Convert(LuaCall call, LuaStack s)
     {
         var (entry, arguments) = call.State.Samples.Find(call, s, 4, isConverter: true).Converters[0];
-        var (scope, sample) = (AnyScope(call), s.SampleAt(3));
+        var scope = AnyScope(call);
+        var sample = s.SampleAt(3);
         var mark = scope.Temporary.Mark;
 
         // Lua's strings must not be changed in place, and may be larger than the memory of rules.
@@ -87,17 +89,31 @@ internal static unsafe class SampleNatives
     {
         if (exists && !asText && sample.Type is SampleType.Bool or SampleType.Sint)
         {
-            return sample.Type == SampleType.Bool && call.State.Runtime.Settings.HasBooleans
-                ? s.Push(sample.Integer != 0) : s.Push(sample.Integer);
+            if (sample.Type == SampleType.Bool && call.State.Runtime.Settings.HasBooleans)
+            {
+                return s.Push(sample.Integer != 0);
+            }
+
+            return s.Push(sample.Integer);
         }
 
-        return exists && (sample.IsText || SampleCasts.Apply(scope, ref sample, SampleType.Str)) ? s.Push(sample.Bytes)
-            : asText ? s.Push(""u8) : s.PushNil();
+        if (exists && (sample.IsText || SampleCasts.Apply(scope, ref sample, SampleType.Str)))
+        {
+            return s.Push(sample.Bytes);
+        }
+
+        if (asText)
+        {
+            return s.Push(""u8);
+        }
+
+        return s.PushNil();
     }
 
     private static int GetVariable(LuaCall call, LuaStack s)
     {
-        var (scope, sample) = (AnyScope(call), default(Sample));
+        var scope = AnyScope(call);
+        var sample = default(Sample);
         bool exists = call.State.Variables.Find("", s.Bytes(2), create: false, out _) is { } name
             && scope.TryGetVariable(name, ref sample);
         return Push(call, s, scope, exists, ref sample, asText: false);
@@ -110,9 +126,17 @@ internal static unsafe class SampleNatives
     {
         var text = s.Count >= 3 ? s.Bytes(2) : throw new LuaException("'set_var' needs a name and a value");
         bool creates = !s.IsTrue(4) || !text.StartsWith("proc."u8);
-        return call.State.Variables.Find("", text, creates, out string error) is { } name
-            ? s.Push(StreamOf(call).SetVariable(name, s.SampleAt(3)))
-            : creates && IsValidName(s.Text(2)) ? throw new LuaFaultException(error) : s.Push(false);
+        if (call.State.Variables.Find("", text, creates, out string error) is { } name)
+        {
+            return s.Push(StreamOf(call).SetVariable(name, s.SampleAt(3)));
+        }
+
+        if (creates && IsValidName(s.Text(2)))
+        {
+            throw new LuaFaultException(error);
+        }
+
+        return s.Push(false);
     }
 
     private static bool IsValidName(string name) =>

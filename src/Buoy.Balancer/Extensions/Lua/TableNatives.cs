@@ -34,7 +34,9 @@ internal static class TableNatives
         // A number is looked up as its text.
         _ = s.Bytes(2);
         SampleScope scope = SampleNatives.AnyScope(call);
-        var (table, sample, mark) = (TableOf(call, s), s.SampleAt(2), scope.Temporary.Mark);
+        var table = TableOf(call, s);
+        var sample = s.SampleAt(2);
+        var mark = scope.Temporary.Mark;
         var reader = new EntryReader(table, []);
         bool exists = StickKeys.Make(scope, table.Config, ref sample, out var key)
             && table.Peek(key, EventLoop.Now, ref reader);
@@ -45,14 +47,16 @@ internal static class TableNatives
     /// <summary>Then: the filters of <c>show table</c>. Gives the entries by key, or nil and an error.</summary>
     private static int Dump(LuaCall call, LuaStack s)
     {
-        var (table, now) = (TableOf(call, s), EventLoop.Now);
+        var table = TableOf(call, s);
+        long now = EventLoop.Now;
         string[] words = ["show", "table", .. Enumerable.Range(1, s.Count).Select(s.Text)];
         if (CliTableFilters.Read(table, words, "", out var filters) is { } error)
         {
             return s.PushNil() + s.Push(error);
         }
 
-        var (type, entries) = (table.Config.Type, new List<(string, object?)>());
+        var type = table.Config.Type;
+        var entries = new List<(string, object?)>();
         table.ForEach(now, e =>
         {
             if (filters.Pass(e, now))

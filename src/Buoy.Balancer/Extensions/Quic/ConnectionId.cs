@@ -22,7 +22,10 @@ internal readonly unsafe record struct ConnectionId
 
     public ConnectionId(ReadOnlySpan<byte> bytes)
     {
-        (_first, _second, _third, _length) = (0, 0, 0, bytes.Length);
+        _first = 0;
+        _second = 0;
+        _third = 0;
+        _length = bytes.Length;
         fixed (ulong* p = &_first)
         {
             bytes.CopyTo(new(p, MaxLength));

@@ -224,7 +224,12 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
             ApplicationError = (long)error;
         }
 
-        return error == Http3Error.ExcessiveLoad ? EndFlood() : error == Http3Error.None;
+        if (error == Http3Error.ExcessiveLoad)
+        {
+            return EndFlood();
+        }
+
+        return error == Http3Error.None;
     }
 
     /// <summary>False at the threshold.</summary>
@@ -363,8 +368,20 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         }
     }
 
-    private QuicStream? Find(long id) => Streams.TryGetValue(id, out var stream) ? stream
-        : id == _control.Id ? _control : null;
+    private QuicStream? Find(long id)
+    {
+        if (Streams.TryGetValue(id, out var stream))
+        {
+            return stream;
+        }
+
+        if (id == _control.Id)
+        {
+            return _control;
+        }
+
+        return null;
+    }
 
     public override void OnAcknowledged(long id, int bytes)
     {
@@ -439,7 +456,10 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
             SendGoAway(ShutdownPhase.Announced, ControlStreams.AnyRequest);
 
             // Until GOAWAY has arrived the client may well send requests, and a bad path can lose it a few times.
-            _stepEnds += hurries ? 0 : DeliveryTime;
+            if (!hurries)
+            {
+                _stepEnds += DeliveryTime;
+            }
         }
     }
 

@@ -55,8 +55,19 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
     /// <summary>
     /// Bytes beyond the client's credit would fill the connection's buffer while it pauses this stream.
     /// </summary>
-    public int Room => IsShut ? 0 : (int)Math.Max(0, Math.Min(_connection.Room,
-        Math.Min(MaxUnsent, ngtcp2_conn_get_max_stream_data_left(_connection.Native, Id)) - Output.Unsent));
+    public int Room
+    {
+        get
+        {
+            if (IsShut)
+            {
+                return 0;
+            }
+
+            return (int)Math.Max(0, Math.Min(_connection.Room,
+                Math.Min(MaxUnsent, ngtcp2_conn_get_max_stream_data_left(_connection.Native, Id)) - Output.Unsent));
+        }
+    }
 
     public Framing Framing { get; private set; }
 
@@ -90,7 +101,12 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
 
     public void Begin(Http3Connection connection, long id)
     {
-        (_connection, Id, _error, _serverReason, ResetCode, Framing) = (connection, id, 0, null, null, default);
+        _connection = connection;
+        Id = id;
+        _error = 0;
+        _serverReason = null;
+        ResetCode = null;
+        Framing = default;
         _isAbandoned = _hasLastByte = IsClosed = IsFinished = IsShut = false;
     }
 
@@ -160,7 +176,8 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
 
     private void Reset(Http3Error error)
     {
-        (IsShut, IsFinished) = (true, false);
+        IsShut = true;
+        IsFinished = false;
         _ = IsClosed ? 0 : ngtcp2_conn_shutdown_stream(_connection.Native, 0, Id, (long)error);
     }
 
@@ -187,9 +204,22 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
         _untaken -= taken;
         _connection.Grant(_request.HasEnded ? -1 : Id, taken);
         bool last = _request.HasEnded && Framing == Framing.Open && message.Length == 0;
-        Framing = last ? Framing.Ended : Framing;
-        return given > 0 ? given : last ? IMessageChannel.EndOfBody
-            : _request.HasEnded && _request.IsConnect ? 0 : -EAGAIN;
+        if (last)
+        {
+            Framing = Framing.Ended;
+        }
+
+        if (given > 0)
+        {
+            return given;
+        }
+
+        if (last)
+        {
+            return IMessageChannel.EndOfBody;
+        }
+
+        return _request.HasEnded && _request.IsConnect ? 0 : -EAGAIN;
     }
 
     public nint Send(byte* data, nint length, bool more)
@@ -200,7 +230,17 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
             _connection.AwaitRoom(this);
         }
 
-        return taken < 0 ? -EPIPE : taken == 0 && length > 0 ? -EAGAIN : taken;
+        if (taken < 0)
+        {
+            return -EPIPE;
+        }
+
+        if (taken == 0 && length > 0)
+        {
+            return -EAGAIN;
+        }
+
+        return taken;
     }
 
     public void BeginPlainBody() => _writer.IsPlain = true;

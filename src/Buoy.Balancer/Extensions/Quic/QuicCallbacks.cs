@@ -64,9 +64,16 @@ internal static unsafe class QuicCallbacks
         Guard(user, ConnectionId.Of(id), static (c, id) => c.Handshake.Begin(id.Bytes));
 
     [UnmanagedCallersOnly]
-    private static int OnCrypto(nint conn, int level, long offset, byte* data, nint length, nint user) =>
-        Guard(user, (level, at: (nint)data, length),
-            static (c, a) => c.Handshake.Read(a.level, new((byte*)a.at, (int)a.length))) == 0 ? 0 : CryptoFailed;
+    private static int OnCrypto(nint conn, int level, long offset, byte* data, nint length, nint user)
+    {
+        if (Guard(user, (level, at: (nint)data, length),
+            static (c, a) => c.Handshake.Read(a.level, new((byte*)a.at, (int)a.length))) == 0)
+        {
+            return 0;
+        }
+
+        return CryptoFailed;
+    }
 
     [UnmanagedCallersOnly]
     private static int OnData(nint conn, uint flags, long id, long offset, byte* data, nint length, nint user) =>
@@ -137,8 +144,15 @@ internal static unsafe class QuicCallbacks
 
     [UnmanagedCallersOnly]
     private static int Encrypt(
-        byte* into, nint kind, nint* key, byte* data, nint length, byte* nonce, nint _, byte* head, nint headLength) =>
-        PacketCipher.Encrypt(*key, into, data, (int)length, nonce, head, (int)headLength) ? 0 : CallbackFailed;
+        byte* into, nint kind, nint* key, byte* data, nint length, byte* nonce, nint _, byte* head, nint headLength)
+    {
+        if (PacketCipher.Encrypt(*key, into, data, (int)length, nonce, head, (int)headLength))
+        {
+            return 0;
+        }
+
+        return CallbackFailed;
+    }
 
     [UnmanagedCallersOnly]
     private static int Decrypt(

@@ -80,11 +80,14 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     /// <param name="original">From a valid Retry token.</param>
     public void Start(in IncomingDatagram first, Header* header, ConnectionId? original)
     {
-        var (path, bind, config) = (first.Path, listener.Bind, shard.Host.Shard.Config);
+        var path = first.Path;
+        var bind = listener.Bind;
+        var config = shard.Host.Shard.Config;
         (Local, _proved, _hasToken, UsedId) = (path.Local, path.Remote, original is not null, shard.NewId());
         Settings settings;
         ngtcp2_settings_default_versioned(SettingsVersion, &settings);
-        (settings.Now, settings.Congestion) = (QuicShard.Now, (int)bind.Quic!.Congestion);
+        settings.Now = QuicShard.Now;
+        settings.Congestion = (int)bind.Quic!.Congestion;
         settings.HandshakeTimeout =
             QuicShard.Millisecond * (config.Proxies[bind.Proxy].Timeouts.ClientHandshake ?? HandshakeMs);
         var parameters = ParametersOf(shard.Service.Settings, config.Global.BufferSize);
@@ -94,8 +97,10 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         {
             const int OfRetry = 1;
             settings.Token = header->Token;
-            (settings.TokenLength, settings.TokenKind) = (header->TokenLength, OfRetry);
-            (parameters.RetryId, parameters.HasRetryId) = (header->Destination, 1);
+            settings.TokenLength = header->TokenLength;
+            settings.TokenKind = OfRetry;
+            parameters.RetryId = header->Destination;
+            parameters.HasRetryId = 1;
         }
 
         var id = UsedId.ToNative();
@@ -124,8 +129,12 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         long window = settings.ReceiveWindow > 0 ? settings.ReceiveWindow : settings.Streams * buffer;
         p.Window = Math.Clamp(window, buffer, 1 << 30);
         p.StreamWindow = Math.Max(1, ((p.Window * settings.StreamPercent / 100) + buffer - 1) / buffer) * buffer;
-        (p.Streams, p.OneWayStreams, p.OneWayWindow) = (settings.Streams, Http.Http3.ControlStreams.MaxStreams, buffer);
-        (p.IdleTimeout, p.MaxDatagram, p.ActiveIds) = (settings.IdleMs * QuicShard.Millisecond, MaxReceived, 4);
+        p.Streams = settings.Streams;
+        p.OneWayStreams = Http.Http3.ControlStreams.MaxStreams;
+        p.OneWayWindow = buffer;
+        p.IdleTimeout = settings.IdleMs * QuicShard.Millisecond;
+        p.MaxDatagram = MaxReceived;
+        p.ActiveIds = 4;
         p.HasOriginalId = p.HasResetToken = 1;
         return p;
     }
@@ -200,7 +209,8 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     {
         if (AddressAt(route->Remote) is var address && address != _proved)
         {
-            (_provedBefore, _proved) = (_proved, address);
+            _provedBefore = _proved;
+            _proved = address;
         }
     }
 
@@ -209,7 +219,11 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         var remote = Remote;
 
         // A probe of another path has an ID of its own.
-        UsedId = arrival.Kind == PacketKind.Short && arrival.Path.Remote == remote ? arrival.Id : UsedId;
+        if (arrival.Kind == PacketKind.Short && arrival.Path.Remote == remote)
+        {
+            UsedId = arrival.Id;
+        }
+
         remote = remote == _proved || remote == _provedBefore ? remote : _proved;
         if (remote == _reported && UsedId == _reportedId)
         {
@@ -221,7 +235,8 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
             shard.Count(QuicCount.Migrations);
         }
 
-        (_reported, _reportedId) = (remote, UsedId);
+        _reported = remote;
+        _reportedId = UsedId;
         if (shard.Host.Shard.Plane.State.Quic.Observer is { } observer)
         {
             Span<byte> token = stackalloc byte[QuicTokens.Length];
@@ -342,7 +357,9 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
                 || !shard.Service.Settings.Segments)
             {
                 Flush();
-                (start, segment, batchPath) = (end, length, path);
+                start = end;
+                segment = length;
+                batchPath = path;
             }
 
             end += length;
@@ -394,12 +411,17 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
             }
 
             bool isRefused = length is StreamShut or StreamNotFound;
-            stream.WaitsSince = stream.IsInFlight ? stream.WaitsSince : shard.Host.Shard.Now;
+            if (!stream.IsInFlight)
+            {
+                stream.WaitsSince = shard.Host.Shard.Now;
+            }
+
             stream.Output.MarkSent((int)Math.Max(0, taken));
             if (isRefused || length == StreamBlocked || (taken >= 0 && stream.Output.Unsent == 0))
             {
                 stream.IsShut = isRefused || (length != StreamBlocked && stream.IsFinished);
-                (stream.IsQueued, _writing) = (false, null);
+                stream.IsQueued = false;
+                _writing = null;
             }
 
             if (!isRefused && length is not (WriteMore or StreamBlocked))

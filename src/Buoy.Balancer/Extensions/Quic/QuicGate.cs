@@ -148,7 +148,9 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
         var scope = (_rules ??= new RuleRun()).Scope;
         scope.Temporary.Reset();
         (scope.Config, scope.State, scope.Shard) = (context.Config, context.Plane.State, context.Id);
-        (scope.ProcessVariables, scope.Now, scope.Final) = (context.Plane.ProcessVariables, context.Now, true);
+        scope.ProcessVariables = context.Plane.ProcessVariables;
+        scope.Now = context.Now;
+        scope.Final = true;
         scope.Frontend = scope.CurrentProxy = arrival.Listener.Bind.Proxy;
         scope.Bind = arrival.Listener.Bind.Index;
         scope.Source = scope.ConnectionSource =

@@ -38,7 +38,11 @@ internal sealed unsafe class QuicListener(BindConfig bind)
         long identity;
         uint length = sizeof(long);
         bool isNew = getsockopt(fd, SOL_SOCKET, Cookie, &identity, &length) != 0 || _adopted.Add(identity);
-        Sockets = isNew ? [.. Sockets, fd] : Sockets;
+        if (isNew)
+        {
+            Sockets = [.. Sockets, fd];
+        }
+
         return isNew;
     }
 
@@ -46,7 +50,11 @@ internal sealed unsafe class QuicListener(BindConfig bind)
     public string? Open(BalancerConfig config, int shards, InheritedListeners? inherited)
     {
         // After a crash only the cluster's daemon still has them.
-        Sockets = Sockets.Length > 0 ? Sockets : inherited?.TakeDatagrams(bind.Quic!.EndPoint, bind.Interface) ?? [];
+        if (Sockets.Length <= 0)
+        {
+            Sockets = inherited?.TakeDatagrams(bind.Quic!.EndPoint, bind.Interface) ?? [];
+        }
+
         IsInherited = Sockets.Length > 0;
         string error = "";
         while (Sockets.Length < (ListenerFactory.SharesPorts(config) ? shards : 1)

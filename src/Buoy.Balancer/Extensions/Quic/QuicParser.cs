@@ -18,8 +18,18 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
     private QuicSettings _settings = new();
     private IReadOnlyList<ProxyBuilder> _proxies = [];
 
-    public override IEnumerable<IExtension> Parts => context.Quic.Any
-        ? [new QuicService(_settings, [.. _proxies.Select(static p => p.Settings.InitialRules)])] : [];
+    public override IEnumerable<IExtension> Parts
+    {
+        get
+        {
+            if (!context.Quic.Any)
+            {
+                return [];
+            }
+
+            return [new QuicService(_settings, [.. _proxies.Select(static p => p.Settings.InitialRules)])];
+        }
+    }
 
     public override void Finish(IReadOnlyList<ProxyBuilder> proxies) => _proxies = proxies;
 
@@ -73,16 +83,38 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
 
     private ConfigurationException Expected(string what) => new($"it expects {what}, but got '{Value}'");
 
-    private bool IsOn() => Value is "on" or "off" ? Value == "on" : throw Expected("'on' or 'off'");
+    private bool IsOn()
+    {
+        if (Value is "on" or "off")
+        {
+            return Value == "on";
+        }
+
+        throw Expected("'on' or 'off'");
+    }
 
     private long Size() => Units.Size(Value) ?? throw Expected("a size below 4g");
 
-    private int Time() => Units.Time(Value, out int ms, out string rest) == Units.TimeError.None && rest.Length == 0
-        && Value.Length > 0 ? ms : throw Expected("a time");
+    private int Time()
+    {
+        if (Units.Time(Value, out int ms, out string rest) == Units.TimeError.None && rest.Length == 0
+            && Value.Length > 0)
+        {
+            return ms;
+        }
 
-    private int Number(int min, int max = int.MaxValue) =>
-        int.TryParse(Value, CultureInfo.InvariantCulture, out int number) && number >= min && number <= max
-            ? number : throw Expected($"a number from {min} to {max}");
+        throw Expected("a time");
+    }
+
+    private int Number(int min, int max = int.MaxValue)
+    {
+        if (int.TryParse(Value, CultureInfo.InvariantCulture, out int number) && number >= min && number <= max)
+        {
+            return number;
+        }
+
+        throw Expected($"a number from {min} to {max}");
+    }
 
     public override bool ParseProxy(RuleSection section)
     {

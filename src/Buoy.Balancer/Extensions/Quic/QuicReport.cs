@@ -45,15 +45,24 @@ internal static unsafe class QuicReport
         };
         if (fields.Except(Fields).FirstOrDefault() is { } unknown)
         {
-            return format == "help" ? CliReply.Note(Usage) : CliReply.Error($"'{unknown}' is not supported.\n{Usage}");
+            if (format == "help")
+            {
+                return CliReply.Note(Usage);
+            }
+
+            return CliReply.Error($"'{unknown}' is not supported.\n{Usage}");
         }
 
         var parts = Array.ConvertAll(service.Shards, static _ => new TaskCompletionSource<string>());
         service.OnEachShard(shard => parts[shard.Host.Shard.Id].SetResult(string.Concat(
             shard.Connections.Where(c => only is null || c.Number == only).Select(c => Describe(c, fields)))));
-        return Task.WaitAll([.. parts.Select(static p => p.Task)], TimeoutMs)
-            ? new CliReply((fields.Length == 0 ? Heading : "") + string.Concat(parts.Select(static p => p.Task.Result)))
-            : CliReply.Error("A thread did not respond in time.");
+        if (Task.WaitAll([.. parts.Select(static p => p.Task)], TimeoutMs))
+        {
+            return new CliReply(
+                (fields.Length == 0 ? Heading : "") + string.Concat(parts.Select(static p => p.Task.Result)));
+        }
+
+        return CliReply.Error("A thread did not respond in time.");
     }
 
     private static string Describe(Http3Connection c, string[] fields)

@@ -51,7 +51,8 @@ internal sealed class QuicService(QuicSettings settings, QuicInitialRule[][] rul
 
     public List<(BindConfig Bind, string Error)> Bind(Plane plane, InheritedListeners? inherited)
     {
-        (_plane, Shards) = (plane, new QuicShard[plane.State.Shards]);
+        _plane = plane;
+        Shards = new QuicShard[plane.State.Shards];
         var config = plane.State.Config;
         var wanted =
             config.Binds.Where(static b => b.Quic is not null).Select(static b => new QuicListener(b)).ToList();
@@ -97,8 +98,12 @@ internal sealed class QuicService(QuicSettings settings, QuicInitialRule[][] rul
         try
         {
             key = File.ReadAllBytes(path);
-            return key.Length >= MinKey ? null
-                : $"{KeyVariable}: '{path}' has {key.Length} bytes, expected at least {MinKey}";
+            if (key.Length >= MinKey)
+            {
+                return null;
+            }
+
+            return $"{KeyVariable}: '{path}' has {key.Length} bytes, expected at least {MinKey}";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -167,8 +172,15 @@ internal sealed class QuicService(QuicSettings settings, QuicInitialRule[][] rul
     {
     }
 
-    public CliReply? Run(CliContext context, string[] words) =>
-        words is ["show", "quic", .. var rest] ? QuicReport.Show(this, rest) : null;
+    public CliReply? Run(CliContext context, string[] words)
+    {
+        if (words is not ["show", "quic", .. var rest])
+        {
+            return null;
+        }
+
+        return QuicReport.Show(this, rest);
+    }
 
     public void Write(MetricText to) => QuicMetrics.Write(this, to);
 

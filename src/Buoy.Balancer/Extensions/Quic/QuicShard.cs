@@ -75,8 +75,18 @@ internal sealed unsafe class QuicShard : IShardTransport
 
     public bool HasMore => _touched.Count > 0;
 
-    public int WaitMs => _timers.Min is { } next
-        ? (int)Math.Clamp((next.Due - Now + Millisecond - 1) / Millisecond, 0, int.MaxValue) : -1;
+    public int WaitMs
+    {
+        get
+        {
+            if (_timers.Min is not { } next)
+            {
+                return -1;
+            }
+
+            return (int)Math.Clamp((next.Due - Now + Millisecond - 1) / Millisecond, 0, int.MaxValue);
+        }
+    }
 
     public void Count(QuicCount what) => Counts[(int)what]++;
 

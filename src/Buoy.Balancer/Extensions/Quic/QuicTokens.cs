@@ -50,9 +50,13 @@ internal sealed class QuicTokens(byte[] key)
 
         Span<byte> expected = stackalloc byte[Length];
         Sign(path, id, token[..^Length], expected);
-        return CryptographicOperations.FixedTimeEquals(expected, token[^Length..])
-            && Math.Abs(now - BinaryPrimitives.ReadInt64BigEndian(token[RetryMagic.Length..])) <= RetryLifetimeMs
-            ? new ConnectionId(token[IdAt..^Length]) : null;
+        if (CryptographicOperations.FixedTimeEquals(expected, token[^Length..])
+            && Math.Abs(now - BinaryPrimitives.ReadInt64BigEndian(token[RetryMagic.Length..])) <= RetryLifetimeMs)
+        {
+            return new ConnectionId(token[IdAt..^Length]);
+        }
+
+        return null;
     }
 
     private void Sign(in DatagramPath path, in ConnectionId id, ReadOnlySpan<byte> rest, Span<byte> into)

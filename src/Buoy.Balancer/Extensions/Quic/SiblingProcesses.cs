@@ -242,7 +242,8 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
 
         lock (_lock)
         {
-            (younger.Owner, younger.Ports) = (BitConverter.ToUInt64(hello), ports);
+            younger.Owner = BitConverter.ToUInt64(hello);
+            younger.Ports = ports;
             foreach (var listener in service.IsBound ? shared : [])
             {
                 foreach (int[] fds in listener.Sockets.Chunk(DescriptorPassing.MaxPerMessage))

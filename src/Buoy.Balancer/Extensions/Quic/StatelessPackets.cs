@@ -48,7 +48,12 @@ internal static unsafe class StatelessPackets
         uint version = BinaryPrimitives.ReadUInt32BigEndian(datagram[1..]);
         if (version != 1 || datagram[5] > ConnectionId.MaxLength)
         {
-            return version > 1 && datagram.Length >= MinInitial ? PacketKind.OtherVersion : PacketKind.Junk;
+            if (version > 1 && datagram.Length >= MinInitial)
+            {
+                return PacketKind.OtherVersion;
+            }
+
+            return PacketKind.Junk;
         }
 
         id = new(datagram.Slice(6, datagram[5]));
@@ -97,7 +102,12 @@ internal static unsafe class StatelessPackets
             keys.Free();
             p[0] ^= (byte)(mask[0] & 0x0f);
             body[-1] ^= mask[1];
-            return done ? packet : throw new CryptographicException("OpenSSL could not encrypt a QUIC packet");
+            if (!done)
+            {
+                throw new CryptographicException("OpenSSL could not encrypt a QUIC packet");
+            }
+
+            return packet;
         }
     }
 

@@ -12,7 +12,9 @@ internal ref struct AgentAction
 
     public static bool Read(scoped ref SpopReader from, out AgentAction action)
     {
-        var (type, arguments, scope) = (from.Byte(), from.Byte(), (VariableScope)from.Byte());
+        byte type = from.Byte();
+        byte arguments = from.Byte();
+        var scope = (VariableScope)from.Byte();
         action = new() { Scope = scope, Name = from.Text(), Value = type == 1 ? from.Value() : default };
         return !from.HasFailed && (type, arguments) is (1, 3) or (2, 2) && scope <= VariableScope.Response;
     }

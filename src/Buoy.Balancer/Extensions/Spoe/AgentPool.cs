@@ -54,7 +54,8 @@ internal sealed unsafe class AgentPool(SpoeAgent agent, ShardServices shard)
 
     public void Count(int server, Counter counter, int change)
     {
-        var (counters, id) = (Shard.Context.Counters, Shard.Context.Id);
+        var counters = Shard.Context.Counters;
+        int id = Shard.Context.Id;
         counters.Block(id, counters.Server(server))[(int)counter] += change;
         counters.Block(id, counters.Backend(agent.Backend))[(int)counter] += change;
     }

@@ -35,8 +35,12 @@ internal sealed class SpoeAction(string subject) : RuleAction
         }
 
         scope.Final = wasFinal;
-        return exchange.Bytes.Length == 0 || scope.Failure is not null ? RuleResult.Continue
-            : exchange.Begin(run, Agent, subject);
+        if (exchange.Bytes.Length == 0 || scope.Failure is not null)
+        {
+            return RuleResult.Continue;
+        }
+
+        return exchange.Begin(run, Agent, subject);
     }
 
     private static void Write(ByteQueue into, SpoeMessage message, SampleScope scope)

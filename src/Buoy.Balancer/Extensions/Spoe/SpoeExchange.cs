@@ -42,7 +42,11 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
         }
 
         (_agent, _pool, _waker, _subject) = (agent, agent.PoolOf(run.Scope.Shard), run.Waker, subject);
-        (_begunAt, _error, _retries, _redispatches, _retryAt) = (run.Scope.Now, null, 0, 0, null);
+        _begunAt = run.Scope.Now;
+        _error = null;
+        _retries = 0;
+        _redispatches = 0;
+        _retryAt = null;
         _deadline = _begunAt + (agent.Timeout ?? _pool.Backend.Timeouts.Server ?? int.MaxValue);
         (Request.Backend, Request.Avoid) = (agent.Backend, -1);
         run.Scope.IsParent = true;
@@ -116,7 +120,11 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
 
         // All actions are checked first: half a verdict is none.
         int error = _error ?? NoResponse;
-        error = error == 0 ? Apply(null) : error;
+        if (error == 0)
+        {
+            error = Apply(null);
+        }
+
         _error = error = error == 0 ? Apply(run.Scope) : error;
         long ms = run.Scope.Now - _begunAt;
         Set(run.Scope, error == 0 ? null : _agent.ErrorVariable, error);
@@ -134,7 +142,8 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
 
     public override void Reset()
     {
-        (_error, _totalMs) = (null, 0);
+        _error = null;
+        _totalMs = 0;
         Bytes.Clear();
     }
 

@@ -85,7 +85,8 @@ internal sealed class SpoeFile(LoadingContext context, ProxyBuilder proxy, strin
         switch (context.Words)
         {
             case ["spoe-agent", var name] when Agent is null:
-                (Agent, Backend) = (new SpoeAgent(name), ("", context.Place));
+                Agent = new SpoeAgent(name);
+                Backend = ("", context.Place);
                 _section = () => ReadAgent(Agent);
                 return null;
             case ["spoe-message", var name] when _messages.TryAdd(name, new(name)):
@@ -123,7 +124,12 @@ internal sealed class SpoeFile(LoadingContext context, ProxyBuilder proxy, strin
                 return isTime ? null : "expects a time, such as 500ms";
             case ["max-frame-size", var size]:
                 agent.FrameSize = context.Number(size);
-                return agent.FrameSize < SpopSession.MinFrame ? "expects a size from 256 on" : null;
+                if (agent.FrameSize < SpopSession.MinFrame)
+                {
+                    return "expects a size from 256 on";
+                }
+
+                return null;
             case ["log", ..] when context.Negated:
                 agent.Logs.Clear();
                 return null;
@@ -196,7 +202,12 @@ internal sealed class SpoeFile(LoadingContext context, ProxyBuilder proxy, strin
                     message.Arguments.Add((ByteText.Bytes(argument[..Math.Max(0, sign)]), value));
                 }
 
-                return message.Arguments.Count > byte.MaxValue ? "a message has at most 255 arguments" : null;
+                if (message.Arguments.Count > byte.MaxValue)
+                {
+                    return "a message has at most 255 arguments";
+                }
+
+                return null;
             case ["event", _] or ["event", _, "if" or "unless", ..] when Events.Contains(context[1]):
                 message.Event = context[1];
                 message.Condition = context.Words.Count == 2 ? null
@@ -219,9 +230,21 @@ internal sealed class SpoeFile(LoadingContext context, ProxyBuilder proxy, strin
         foreach (var (use, name, place) in _variables)
         {
             var variable = VariableName.Parse($"txn.{agent.Prefix}.{name}", out string error);
-            agent.ErrorVariable = use == "set-on-error" ? variable : agent.ErrorVariable;
-            agent.TimeVariable = use == "set-process-time" ? variable : agent.TimeVariable;
-            agent.TotalTimeVariable = use == "set-total-time" ? variable : agent.TotalTimeVariable;
+            if (use == "set-on-error")
+            {
+                agent.ErrorVariable = variable;
+            }
+
+            if (use == "set-process-time")
+            {
+                agent.TimeVariable = variable;
+            }
+
+            if (use == "set-total-time")
+            {
+                agent.TotalTimeVariable = variable;
+            }
+
             if (variable is null)
             {
                 context.AlertAt(place, $"variable '{agent.Prefix}.{name}' : {error}.");

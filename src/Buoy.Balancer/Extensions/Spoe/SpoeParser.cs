@@ -46,8 +46,15 @@ internal sealed class SpoeParser(LoadingContext context) : ConfigurationExtensio
         return true;
     }
 
-    public override Func<ActionReader, RuleAction?>? FindAction(string ruleset, string name) =>
-        name == "send-spoe-group" && ActionTable.MayWait(ruleset) ? ReadAction : null;
+    public override Func<ActionReader, RuleAction?>? FindAction(string ruleset, string name)
+    {
+        if (name == "send-spoe-group" && ActionTable.MayWait(ruleset))
+        {
+            return ReadAction;
+        }
+
+        return null;
+    }
 
     private RuleAction? ReadAction(ActionReader r)
     {
@@ -73,7 +80,8 @@ internal sealed class SpoeParser(LoadingContext context) : ConfigurationExtensio
                 continue;
             }
 
-            (action.Agent, action.Messages) = (file.Agent!, messages);
+            action.Agent = file.Agent!;
+            action.Messages = messages;
         }
 
         _files.ForEach(AddEvents);
@@ -81,14 +89,16 @@ internal sealed class SpoeParser(LoadingContext context) : ConfigurationExtensio
 
     private void FindBackend(SpoeFile file, IReadOnlyList<ProxyBuilder> proxies)
     {
-        var (agent, (name, place)) = (file.Agent!, file.Backend);
+        var agent = file.Agent!;
+        var (name, place) = file.Backend;
         if (proxies.FirstOrDefault(p => p.HasBackend && p.Name == name) is not { } backend)
         {
             context.AlertAt(place, $"the agent '{agent.Name}' needs 'use-backend', and there is no backend '{name}'.");
             return;
         }
 
-        (agent.Backend, agent.LogRoute) = (backend.Index, proxies.Count + context.OtherLogs.Count);
+        agent.Backend = backend.Index;
+        agent.LogRoute = proxies.Count + context.OtherLogs.Count;
         context.OtherLogs.Add(agent.Logs);
         foreach (var server in backend.Servers)
         {

@@ -51,12 +51,21 @@ internal sealed unsafe class CacheRequest : IBodyFilter
     public CacheTimes Times => _entry->Times;
 
     /// <summary>The request's use of that cache, or else a free one.</summary>
-    public CacheRequest For(HttpCache cache) => Cache is null || Cache == cache ? this : (Next ??= new()).For(cache);
+    public CacheRequest For(HttpCache cache)
+    {
+        if (Cache is null || Cache == cache)
+        {
+            return this;
+        }
+
+        return (Next ??= new()).For(cache);
+    }
 
     public void Begin(HttpCache cache, HttpMessage m)
     {
         Release();
-        (Cache, IsHit) = (cache, false);
+        Cache = cache;
+        IsHit = false;
         int host = m.UriBytes.StartsWith((byte)'/') ? m.Find("host"u8) : -1;
 
         // With the scheme, which the same request has in HTTP/2 over TLS.
@@ -98,7 +107,9 @@ internal sealed unsafe class CacheRequest : IBodyFilter
     {
         Cache!.Blocks.Read((byte*)_entry, new(buffer.Start, withBody ? _entry->Length : _entry->BodyAt));
         m.Clear();
-        (m.Present, m.Minor, m.Status) = (true, 1, 200);
+        m.Present = true;
+        m.Minor = 1;
+        m.Status = 200;
         m.SetReason(buffer.Start + _entry->ReasonAt, _entry->ReasonLength);
         byte* body = buffer.Start + _entry->BodyAt;
         for (byte* at = body - _entry->FieldsLength; at < body;)
@@ -130,7 +141,8 @@ internal sealed unsafe class CacheRequest : IBodyFilter
         }
 
         var tag = m.Find("etag"u8) is >= 0 and var line ? m.Lines[line].ValueBytes : default;
-        (_entry->TagLength, _entry->ReasonLength) = (tag.Length, m.ReasonLength);
+        _entry->TagLength = tag.Length;
+        _entry->ReasonLength = m.ReasonLength;
         Add(tag);
         Add(m.ReasonBytes);
         for (int i = 0; i < m.Count; i++)
@@ -193,7 +205,8 @@ internal sealed unsafe class CacheRequest : IBodyFilter
     public void Reset()
     {
         Release();
-        (Cache, IsHit) = (null, false);
+        Cache = null;
+        IsHit = false;
         Next?.Reset();
     }
 

@@ -42,7 +42,8 @@ internal sealed class MasterCli(EventLoop loop, MasterProcess master) : IDisposa
         }
 
         _fd = ListenerSocket.Open(bind, CliServer.DefaultMaxSessions, out string error);
-        (_level, InheritedDescriptor) = (Enum.Parse<CliLevel>(bind.Level, ignoreCase: true), bind.Fd);
+        _level = Enum.Parse<CliLevel>(bind.Level, ignoreCase: true);
+        InheritedDescriptor = bind.Fd;
         return _fd < 0 ? error : null;
     }
 

@@ -223,7 +223,8 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
     {
         if (!_closed)
         {
-            (_reloading, _closing) = (false, true);
+            _reloading = false;
+            _closing = true;
             WriteText($"Success={(success ? 1 : 0)}\n--\n{master.StartupLogs}\n");
             Work();
         }

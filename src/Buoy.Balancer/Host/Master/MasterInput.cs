@@ -31,7 +31,10 @@ internal static class MasterInput
                 }
 
                 payload = "\n" + text[from..at];
-                at += last.Length > 0 && text.AsSpan(at) is ['\n', ..] ? 1 : 0;
+                if (last.Length > 0 && text.AsSpan(at) is ['\n', ..])
+                {
+                    at++;
+                }
             }
 
             var found = Split(line);

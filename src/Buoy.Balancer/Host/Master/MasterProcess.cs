@@ -49,7 +49,10 @@ internal sealed class MasterProcess : IDisposable
     public MasterProcess(
         CommandLine line, IReadOnlyList<string> prefix, string[] args, string? pidFile, Messages messages)
     {
-        (_line, _command, _pidFile, _messages) = (line, [.. prefix, .. args], pidFile, messages);
+        _line = line;
+        _command = [.. prefix, .. args];
+        _pidFile = pidFile;
+        _messages = messages;
         _programs = new MasterPrograms(_loop, messages, prefix, OnProgramEnd);
     }
 
@@ -112,7 +115,8 @@ internal sealed class MasterProcess : IDisposable
             return;
         }
 
-        (_loading, _next) = (_next, null);
+        _loading = _next;
+        _next = null;
         _messages.Begin();
         Notify("RELOADING=1");
         _messages.Write(Severity.Notice, "Reloading HAProxy");
@@ -145,8 +149,15 @@ internal sealed class MasterProcess : IDisposable
         }));
     }
 
-    private static int? Descriptor(string variable) =>
-        int.TryParse(Environment.GetEnvironmentVariable(variable), out int fd) && fd > 2 ? fd : null;
+    private static int? Descriptor(string variable)
+    {
+        if (int.TryParse(Environment.GetEnvironmentVariable(variable), out int fd) && fd > 2)
+        {
+            return fd;
+        }
+
+        return null;
+    }
 
     private bool Start()
     {
@@ -221,7 +232,8 @@ internal sealed class MasterProcess : IDisposable
         _workerMessages = WorkerReport.Messages(CollectionsMarshal.AsSpan(bytes));
         if (WorkerReport.Read(CollectionsMarshal.AsSpan(bytes)) is { } report)
         {
-            (_maxReloads, _noExit) = (report.MaxReloads, report.NoExitOnFailure);
+            _maxReloads = report.MaxReloads;
+            _noExit = report.NoExitOnFailure;
             string? socket = _line.MasterSocket?.Split(',')[0];
             _programs.Start(report, socket is null ? null : WorkerRole.Named(socket), first: !_served);
             OnReady(worker);

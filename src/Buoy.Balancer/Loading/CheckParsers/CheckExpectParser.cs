@@ -25,7 +25,10 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
             if (inverse)
             {
                 word = word.Length > 1 ? word[1..] : context[++_at];
-                word = word == "!" ? "" : word;
+                if (word == "!")
+                {
+                    word = "";
+                }
             }
 
             if (!inverse && Option(word))
@@ -102,7 +105,12 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
     {
         string a = context[++_at];
         string article = kind == "expression" ? "an" : "a";
-        return a.Length > 0 ? a : throw new ConfigurationException($"'{word}' expects {article} {kind} as argument.");
+        if (a.Length <= 0)
+        {
+            throw new ConfigurationException($"'{word}' expects {article} {kind} as argument.");
+        }
+
+        return a;
     }
 
     private CheckStatus Status(string word, string names, params CheckStatus[] allowed)
@@ -187,9 +195,15 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
 
     private CheckText Format(string text) => formats.Text(text, text);
 
-    private static CheckPattern Compile(string pattern, bool ignoreCase = false) =>
-        ByteRegex.Create(pattern, ignoreCase, capture: true, out string error) is { } regex
-            ? regex.IsMatch : throw new ConfigurationException($"{error}.");
+    private static CheckPattern Compile(string pattern, bool ignoreCase = false)
+    {
+        if (ByteRegex.Create(pattern, ignoreCase, capture: true, out string error) is not { } regex)
+        {
+            throw new ConfigurationException($"{error}.");
+        }
+
+        return regex.IsMatch;
+    }
 
     private List<(int From, int To)> Codes(string text)
     {

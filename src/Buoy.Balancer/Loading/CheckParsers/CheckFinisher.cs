@@ -72,8 +72,20 @@ internal static class CheckFinisher
         RulesOf(s).OfType<CheckConnect>().FirstOrDefault() is { Port: not null } or { PortExpression: not null };
 
     /// <summary>The rules that apply to the section's kind of check.</summary>
-    public static IReadOnlyList<CheckStep> RulesOf(ICheckedSection s) =>
-        s.Check == CheckKind.Http ? s.CheckRules.Http : s.TcpCheckOption ? s.CheckRules.Tcp : [];
+    public static IReadOnlyList<CheckStep> RulesOf(ICheckedSection s)
+    {
+        if (s.Check == CheckKind.Http)
+        {
+            return s.CheckRules.Http;
+        }
+
+        if (s.TcpCheckOption)
+        {
+            return s.CheckRules.Tcp;
+        }
+
+        return [];
+    }
 
     /// <summary>Does every <c>track</c> lead to a server that is checked?</summary>
     public static void Tracking(LoadingContext context, List<ProxyBuilder> proxies)
@@ -129,8 +141,12 @@ internal static class CheckFinisher
             server = proxy.Servers[at] = next with { Pinned = true };
         }
 
-        return server.Check || server.Agent is not null || server.Track is not null ? null
-            : $"unable to use {proxy.Name}/{server.Name} for tracking as it does not have any check nor agent enabled.";
+        if (server.Check || server.Agent is not null || server.Track is not null)
+        {
+            return null;
+        }
+
+        return $"unable to use {proxy.Name}/{server.Name} for tracking as it does not have any check nor agent enabled.";
     }
 
     private static void External(LoadingContext context, ProxyBuilder proxy, GlobalConfig global)

@@ -28,7 +28,12 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
     public CheckText Text(string text)
     {
         var format = LogFormat.Parse(text, Samples("log-format"), out string error);
-        return format is null ? throw new ConfigurationException(error) : new CheckText(text) { Format = format };
+        if (format is null)
+        {
+            throw new ConfigurationException(error);
+        }
+
+        return new CheckText(text) { Format = format };
     }
 
     /// <summary>An expression in one word.</summary>
@@ -42,8 +47,12 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
             throw new ConfigurationException($"{head}{error}.");
         }
 
-        return SampleParser.CheckPlace(expression, SamplePlaces.Check, text) is { } wrong
-            ? throw new ConfigurationException($"{head} {wrong}.\n.") : expression;
+        if (SampleParser.CheckPlace(expression, SamplePlaces.Check, text) is { } wrong)
+        {
+            throw new ConfigurationException($"{head} {wrong}.\n.");
+        }
+
+        return expression;
     }
 
     /// <summary>set-var(NAME[,CONDITION…]), set-var-fmt(…), unset-var(NAME).</summary>
@@ -75,10 +84,13 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
 
         if (verb == "unset-var")
         {
-            return inside.Length > 1
-                ? throw new ConfigurationException($"{head}unset-var does not expect parameters after the "
-                + "variable name. Only \"set-var\" and \"set-var-fmt\" manage conditions.")
-                : new CheckUnsetVariable { Name = name };
+            if (inside.Length > 1)
+            {
+                throw new ConfigurationException($"{head}unset-var does not expect parameters after the "
+                    + "variable name. Only \"set-var\" and \"set-var-fmt\" manage conditions.");
+            }
+
+            return new CheckUnsetVariable { Name = name };
         }
 
         string[] conditions = [.. inside.Skip(1).Where(c => c.Length > 0)];
@@ -89,9 +101,12 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
 
         try
         {
-            return verb == "set-var"
-                ? new CheckSetVariable { Name = name, Conditions = conditions, Expression = Value() }
-                : new CheckSetVariable { Name = name, Conditions = conditions, Value = Text(context[2]) };
+            if (verb == "set-var")
+            {
+                return new CheckSetVariable { Name = name, Conditions = conditions, Expression = Value() };
+            }
+
+            return new CheckSetVariable { Name = name, Conditions = conditions, Value = Text(context[2]) };
         }
         catch (ConfigurationException e)
         {
@@ -108,8 +123,12 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
         int at = 2;
         var expression = SampleParser.Parse(context.Words, ref at, Samples("set-var"), out string error)
             ?? throw new ConfigurationException(error);
-        return SampleParser.CheckPlace(expression, SamplePlaces.Check, context[1]) is { } wrong
-            ? throw new ConfigurationException(wrong) : expression;
+        if (SampleParser.CheckPlace(expression, SamplePlaces.Check, context[1]) is { } wrong)
+        {
+            throw new ConfigurationException(wrong);
+        }
+
+        return expression;
     }
 
     private SampleContext Samples(string what) => new()

@@ -78,7 +78,11 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
         }
     }
 
-    private void Choose(CheckKind kind) => (settings.Check, settings.TcpCheckOption) = (kind, false);
+    private void Choose(CheckKind kind)
+    {
+        settings.Check = kind;
+        settings.TcpCheckOption = false;
+    }
 
     private void Mysql()
     {
@@ -104,7 +108,8 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
                 return;
             }
 
-            (user, old) = (context[3], context[4] == "pre-41");
+            user = context[3];
+            old = context[4] == "pre-41";
         }
 
         Choose(CheckKind.Mysql);
@@ -152,7 +157,12 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
     {
         try
         {
-            return text == context[5] ? new CheckFormats(context, proxy).Text(text) : new CheckText(text);
+            if (text == context[5])
+            {
+                return new CheckFormats(context, proxy).Text(text);
+            }
+
+            return new CheckText(text);
         }
         catch (ConfigurationException e)
         {

@@ -86,12 +86,33 @@ internal static class CheckRuleParser
     private static string Verb(string action)
     {
         int open = action.IndexOf('(');
-        return open > 0 && action[..open] is "set-var" or "set-var-fmt" or "unset-var" ? action[..open] : action;
+        if (open > 0 && action[..open] is "set-var" or "set-var-fmt" or "unset-var")
+        {
+            return action[..open];
+        }
+
+        return action;
     }
 
-    private static IReadOnlyList<CheckStep> Rules(ProxySettings settings, bool http) =>
-        http ? settings.InheritedHttpRules ? [] : settings.CheckRules.Http
-        : settings.InheritedTcpRules ? [] : settings.CheckRules.Tcp;
+    private static IReadOnlyList<CheckStep> Rules(ProxySettings settings, bool http)
+    {
+        if (http)
+        {
+            if (settings.InheritedHttpRules)
+            {
+                return [];
+            }
+
+            return settings.CheckRules.Http;
+        }
+
+        if (settings.InheritedTcpRules)
+        {
+            return [];
+        }
+
+        return settings.CheckRules.Tcp;
+    }
 
     private static void Add(ProxySettings settings, bool http, CheckStep step)
     {
@@ -189,7 +210,12 @@ internal static class CheckRuleParser
             return null;
         }
 
-        return port is > 0 and < 65536 ? (int)port : throw new ConfigurationException(
+        if (port is > 0 and < 65536)
+        {
+            return (int)port;
+        }
+
+        throw new ConfigurationException(
             $"expects a valid TCP port (from range 1 to 65535) or a sample expression, got {a}..");
     }
 
@@ -216,8 +242,15 @@ internal static class CheckRuleParser
         }
     }
 
-    private static string Text(string word, string a) =>
-        a.Length > 0 ? a : throw new ConfigurationException($"'{word}' expects a string as argument..");
+    private static string Text(string word, string a)
+    {
+        if (a.Length <= 0)
+        {
+            throw new ConfigurationException($"'{word}' expects a string as argument..");
+        }
+
+        return a;
+    }
 
     private static CheckSend Send(LoadingContext context, CheckFormats formats, string verb)
     {
@@ -311,12 +344,20 @@ internal static class CheckRuleParser
     }
 
     /// <summary>What a send rule does not say, the option before it may have said.</summary>
-    private static CheckHttpSend Over(CheckHttpSend send, HttpCheckConfig? option) => option is null ? send : send with
+    private static CheckHttpSend Over(CheckHttpSend send, HttpCheckConfig? option)
     {
-        Method = send.Method ?? option.Method, Uri = send.Uri ?? new CheckText(option.Uri),
-        Version = send.Version ?? option.Version,
-        Headers = send.Headers.Count > 0 ? send.Headers : option.Headers, Body = send.Body ?? option.Body,
-    };
+        if (option is null)
+        {
+            return send;
+        }
+
+        return send with
+        {
+            Method = send.Method ?? option.Method, Uri = send.Uri ?? new CheckText(option.Uri),
+            Version = send.Version ?? option.Version,
+            Headers = send.Headers.Count > 0 ? send.Headers : option.Headers, Body = send.Body ?? option.Body,
+        };
+    }
 
     /// <summary>option httpchk: its request, into the first send rule where there is one already.</summary>
     public static void SetOption(ProxySettings settings, HttpCheckConfig? option)

@@ -50,7 +50,12 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         bool needed = tls.Always || tls.IsOn || IsRuled(server.HealthCheck ?? backend);
         try
         {
-            return needed || tls.IsOffered ? WithContext(tls, server, proxy, mode) : tls;
+            if (needed || tls.IsOffered)
+            {
+                return WithContext(tls, server, proxy, mode);
+            }
+
+            return tls;
         }
         catch (ConfigurationException) when (!needed)
         {
@@ -171,8 +176,12 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
             (tls.ClientSignatures, list => made.SetSignatures(list, own: true), "SSL client signature algorithms list"),
         ];
         var wrong = Array.Find(lists, static l => l.List is not null && !l.Set(l.List));
-        return wrong.List is null ? made
-            : throw new ConfigurationException($"unable to set {wrong.What} to '{wrong.List}'.");
+        if (wrong.List is not null)
+        {
+            throw new ConfigurationException($"unable to set {wrong.What} to '{wrong.List}'.");
+        }
+
+        return made;
     }
 
     private string? Setting(string keyword) => global.Kept.TryGetValue(keyword, out string? value) ? value : null;

@@ -93,7 +93,12 @@ internal static class CheckTlsParser
                         ?? throw new ConfigurationException($"'{version}' : unknown ssl/tls version."),
                 };
             default:
-                return Version(tls.Versions, o, "") is { } versions ? tls with { Versions = versions } : null;
+                if (Version(tls.Versions, o, "") is not { } versions)
+                {
+                    return null;
+                }
+
+                return tls with { Versions = versions };
         }
     }
 
@@ -119,15 +124,29 @@ internal static class CheckTlsParser
         {
             int bound = value switch { "SSLv3" => 0x300, "TLSv1.0" => Tls10, "TLSv1.1" => 0x302, "TLSv1.2" => 0x303,
                 "TLSv1.3" => Tls13, _ => 0 };
-            return bound == 0 ? null : o == "ssl-min-ver"
-                ? before with { Lowest = bound } : before with { Highest = bound };
+            if (bound == 0)
+            {
+                return null;
+            }
+
+            if (o == "ssl-min-ver")
+            {
+                return before with { Lowest = bound };
+            }
+
+            return before with { Highest = bound };
         }
 
         int dash = o.IndexOf('-');
         int one = dash < 0
             ? -1 : o[(dash + 1)..] switch { "sslv3" => 0, "tlsv10" => 1, "tlsv11" => 2, "tlsv12" => 3,
                 "tlsv13" => 4, _ => -1 };
-        return one < 0 ? null : o[..dash] switch
+        if (one < 0)
+        {
+            return null;
+        }
+
+        return o[..dash] switch
         {
             "force" => before with { Lowest = 0x300 + one, Highest = 0x300 + one },
             "no" => before with { Without = before.Without | (1 << one) },
@@ -151,8 +170,15 @@ internal static class CheckTlsParser
         };
     }
 
-    private static string Value(LoadingContext context, string o, string missing, ref int i) =>
-        context[++i] is { Length: > 0 } a ? a : throw new ConfigurationException($"'{o}' : {missing}");
+    private static string Value(LoadingContext context, string o, string missing, ref int i)
+    {
+        if (context[++i] is not { Length: > 0 } a)
+        {
+            throw new ConfigurationException($"'{o}' : {missing}");
+        }
+
+        return a;
+    }
 
     private static SampleExpression ServerNameOfTraffic(LoadingContext context, string text, string proxy)
     {

@@ -59,8 +59,12 @@ internal sealed class HealthCheckParser(LoadingContext context)
         }
 
         bool hasType = section.Check != CheckKind.Tcp || section.TcpCheckOption;
-        return hasType ? server with { HealthCheck = section }
-            : throw new ConfigurationException($"healthcheck section '{name}' needs a 'type' line.");
+        if (!hasType)
+        {
+            throw new ConfigurationException($"healthcheck section '{name}' needs a 'type' line.");
+        }
+
+        return server with { HealthCheck = section };
     }
 
     private void Parse()

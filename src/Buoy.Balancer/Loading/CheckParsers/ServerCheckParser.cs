@@ -21,14 +21,22 @@ internal static class ServerCheckParser
             case "check-send-proxy" or "no-check-send-proxy":
                 return server with { CheckSendProxy = o == "check-send-proxy" };
             case "healthcheck":
-                return context[++i].Length > 0 ? server with { HealthCheckName = context[i] }
-                    : throw new ConfigurationException("'healthcheck' expects the name of a healthcheck section.");
+                if (context[++i].Length <= 0)
+                {
+                    throw new ConfigurationException("'healthcheck' expects the name of a healthcheck section.");
+                }
+
+                return server with { HealthCheckName = context[i] };
             case "check-via-socks4":
                 return server with { CheckViaSocks4 = true };
             case "check-proto":
-                return context[++i] is "h1" or "h2" or "fcgi" or "none" ? server with { CheckProtocol = context[i] }
-                    : throw new ConfigurationException(context[i].Length == 0 ? "'check-proto' : missing value."
-                        : $"'check-proto' :  unknown MUX protocol '{context[i]}'.");
+                if (context[++i] is "h1" or "h2" or "fcgi" or "none")
+                {
+                    return server with { CheckProtocol = context[i] };
+                }
+
+                throw new ConfigurationException(context[i].Length == 0 ? "'check-proto' : missing value."
+                    : $"'check-proto' :  unknown MUX protocol '{context[i]}'.");
             case "agent-check":
                 return server with { Agent = server.AgentSettings };
             case "no-agent-check":
@@ -62,11 +70,19 @@ internal static class ServerCheckParser
             case "resolve-net":
                 return server with { ResolveNets = Networks(context, context[++i]) };
             case "track":
-                return context[++i].Length > 0 ? server with { Track = context[i] }
-                    : throw new ConfigurationException("'track' expects [<proxy>/]<server> as argument..");
+                if (context[++i].Length <= 0)
+                {
+                    throw new ConfigurationException("'track' expects [<proxy>/]<server> as argument..");
+                }
+
+                return server with { Track = context[i] };
             default:
-                return CheckTlsParser.Option(context, server.Tls, o, proxy, ref i) is { } tls
-                    ? server with { Tls = tls } : null;
+                if (CheckTlsParser.Option(context, server.Tls, o, proxy, ref i) is not { } tls)
+                {
+                    return null;
+                }
+
+                return server with { Tls = tls };
         }
     }
 
@@ -89,11 +105,25 @@ internal static class ServerCheckParser
     }
 
     /// <summary>What is wrong with the whole of a server line; null = nothing.</summary>
-    public static string? Problem(ServerConfig server) => server is { Check: true, Track: not null }
-        ? "unable to enable checks and tracking at the same time!"
-        : server is { Track: not null, InitialState: not (null or Health.InitialState.Up) }
-        ? "unable to set init-state and tracking at the same time!" : server.Agent is { Port: 0 }
-        ? $"server {server.Name} does not have agent port. Agent check has been disabled." : null;
+    public static string? Problem(ServerConfig server)
+    {
+        if (server is { Check: true, Track: not null })
+        {
+            return "unable to enable checks and tracking at the same time!";
+        }
+
+        if (server is { Track: not null, InitialState: not (null or Health.InitialState.Up) })
+        {
+            return "unable to set init-state and tracking at the same time!";
+        }
+
+        if (server.Agent is { Port: 0 })
+        {
+            return $"server {server.Name} does not have agent port. Agent check has been disabled.";
+        }
+
+        return null;
+    }
 
     private static ObserveMode Observe(
         LoadingContext context, ServerConfig server, string a, ProxyMode? mode, string proxy)
@@ -182,14 +212,21 @@ internal static class ServerCheckParser
         switch (o)
         {
             case "agent-port":
-                return a.Length == 0
-                    ? throw new ConfigurationException("'agent-port' expects a port number as argument..")
-                    : agent with { Port = context.Number(a) is > 0 and < 65536 and var port ? port : 0 };
+                if (a.Length == 0)
+                {
+                    throw new ConfigurationException("'agent-port' expects a port number as argument..");
+                }
+
+                return agent with { Port = context.Number(a) is > 0 and < 65536 and var port ? port : 0 };
             case "agent-inter":
                 return agent with { Inter = delay(a) };
             case "agent-send":
-                return a.Length == 0 ? throw new ConfigurationException("'agent-send' expects a string as argument..")
-                    : agent with { Send = ByteText.Bytes(a) };
+                if (a.Length == 0)
+                {
+                    throw new ConfigurationException("'agent-send' expects a string as argument..");
+                }
+
+                return agent with { Send = ByteText.Bytes(a) };
             default:
                 return agent with { Address = Address(a) };
         }

@@ -64,8 +64,18 @@ internal sealed class ActionReader(RuleSection section, IReadOnlyList<string> wo
     }
 
     /// <summary>What messages call a format's samples.</summary>
-    private string FormatOf =>
-        Ruleset is "http-response" or "http-after-response" ? "http-response response" : $"{Ruleset} expression";
+    private string FormatOf
+    {
+        get
+        {
+            if (Ruleset is "http-response" or "http-after-response")
+            {
+                return "http-response response";
+            }
+
+            return $"{Ruleset} expression";
+        }
+    }
 
     public SampleExpression? Expression()
     {

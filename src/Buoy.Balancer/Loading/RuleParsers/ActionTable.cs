@@ -125,7 +125,12 @@ internal static class ActionTable
                 + "'set-var-fmt(<var-name>)' or 'unset-var(<var-name>)'");
         }
 
-        return Table.TryGetValue(key, out var entry) && entry.Rulesets.Contains(ruleset) ? entry.Parse : null;
+        if (Table.TryGetValue(key, out var entry) && entry.Rulesets.Contains(ruleset))
+        {
+            return entry.Parse;
+        }
+
+        return null;
     }
 
     /// <summary>The ruleset belongs to a stream, which can be parked.</summary>
@@ -162,7 +167,12 @@ internal static class ActionTable
         }
 
         string name = r.Take();
-        return r.Format(r.Take()) is { } format ? new EarlyHintAction(name, format) : null;
+        if (r.Format(r.Take()) is not { } format)
+        {
+            return null;
+        }
+
+        return new EarlyHintAction(name, format);
     }
 
     private static RuleAction? Header(ActionReader r, bool replace)
@@ -173,7 +183,12 @@ internal static class ActionTable
         }
 
         string name = r.Take();
-        return r.Format(r.Take()) is { } format ? new HeaderAction(name, format, replace) : null;
+        if (r.Format(r.Take()) is not { } format)
+        {
+            return null;
+        }
+
+        return new HeaderAction(name, format, replace);
     }
 
     private static RuleAction? DeleteHeader(ActionReader r)
@@ -220,8 +235,12 @@ internal static class ActionTable
         }
 
         string name = r.Take();
-        return r.Regex(r.Take()) is { } regex && r.Format(r.Take()) is { } format
-            ? new ReplaceHeaderAction(name, regex, format, values) : null;
+        if (r.Regex(r.Take()) is { } regex && r.Format(r.Take()) is { } format)
+        {
+            return new ReplaceHeaderAction(name, regex, format, values);
+        }
+
+        return null;
     }
 
     private static RuleAction? Line(ActionReader r, LinePart part)
@@ -231,7 +250,12 @@ internal static class ActionTable
             return r.Fail("expects exactly 1 argument <format>");
         }
 
-        return r.Format(r.Take()) is { } format ? new RequestLineAction(part, null, format) : null;
+        if (r.Format(r.Take()) is not { } format)
+        {
+            return null;
+        }
+
+        return new RequestLineAction(part, null, format);
     }
 
     private static RuleAction? ReplaceLine(ActionReader r, LinePart part)
@@ -241,8 +265,12 @@ internal static class ActionTable
             return r.Fail("expects exactly 2 arguments <match-regex> and <replace-format>");
         }
 
-        return r.Regex(r.Take()) is { } regex && r.Format(r.Take()) is { } format
-            ? new RequestLineAction(part, regex, format) : null;
+        if (r.Regex(r.Take()) is { } regex && r.Format(r.Take()) is { } format)
+        {
+            return new RequestLineAction(part, regex, format);
+        }
+
+        return null;
     }
 
     private static RuleAction? Status(ActionReader r)
@@ -303,20 +331,42 @@ internal static class ActionTable
         return variable;
     }
 
-    private static RuleAction? SetVariable(ActionReader r) =>
-        Variable(r, out var conditions) is { } name && r.PlacedExpression() is { } expression
-            ? new SetVariableAction(name, expression, conditions) : null;
+    private static RuleAction? SetVariable(ActionReader r)
+    {
+        if (Variable(r, out var conditions) is { } name && r.PlacedExpression() is { } expression)
+        {
+            return new SetVariableAction(name, expression, conditions);
+        }
 
-    private static RuleAction? SetVariableFormat(ActionReader r) =>
-        Variable(r, out var conditions) is { } name && r.Format(r.Take(), raw: true) is { } format
-            ? new SetVariableFormatAction(name, format, conditions) : null;
+        return null;
+    }
 
-    private static RuleAction? UnsetVariable(ActionReader r) =>
-        Variable(r, out var conditions) is not { } name ? null
-            : conditions is null ? new UnsetVariableAction(name)
-            : r.Fail("unset-var does not expect parameters after the variable name. Only \"set-var\" and "
-                + "\"set-var-fmt\" manage "
-                + "conditions");
+    private static RuleAction? SetVariableFormat(ActionReader r)
+    {
+        if (Variable(r, out var conditions) is { } name && r.Format(r.Take(), raw: true) is { } format)
+        {
+            return new SetVariableFormatAction(name, format, conditions);
+        }
+
+        return null;
+    }
+
+    private static RuleAction? UnsetVariable(ActionReader r)
+    {
+        if (Variable(r, out var conditions) is not { } name)
+        {
+            return null;
+        }
+
+        if (conditions is null)
+        {
+            return new UnsetVariableAction(name);
+        }
+
+        return r.Fail("unset-var does not expect parameters after the variable name. Only \"set-var\" and "
+            + "\"set-var-fmt\" manage "
+            + "conditions");
+    }
 
     private static RuleAction? Map(ActionReader r, MapChange change)
     {
@@ -333,7 +383,8 @@ internal static class ActionTable
             return null;
         }
 
-        var (patterns, file) = (r.Section.Context.Patterns, r.Inside);
+        var patterns = r.Section.Context.Patterns;
+        string file = r.Inside;
         r.Section.State.Later.Add(_ =>
         {
             patterns.FindFile(file)?.ExpectChanges();
@@ -406,8 +457,15 @@ internal static class ActionTable
         return new CaptureAction(expression, value, null, response);
     }
 
-    private static RuleAction? Address(ActionReader r, bool source, bool port) =>
-        r.PlacedExpression() is { } expression ? new AddressAction(expression, source, port) : null;
+    private static RuleAction? Address(ActionReader r, bool source, bool port)
+    {
+        if (r.PlacedExpression() is not { } expression)
+        {
+            return null;
+        }
+
+        return new AddressAction(expression, source, port);
+    }
 
     private static RuleAction? LogLevel(ActionReader r)
     {
@@ -450,9 +508,12 @@ internal static class ActionTable
             end++;
         }
 
-        return end < text.Length
-            ? r.Fail($"invalid character starting at '{text[end..]}' (integer/hex value expected)")
-            : new PacketAction((uint)value, mark) { MarksPackets = true };
+        if (end < text.Length)
+        {
+            return r.Fail($"invalid character starting at '{text[end..]}' (integer/hex value expected)");
+        }
+
+        return new PacketAction((uint)value, mark) { MarksPackets = true };
     }
 
     private static RuleAction? Timeout(ActionReader r)
@@ -484,11 +545,20 @@ internal static class ActionTable
         if (r.Section.Context.Duration(r[0], out _) is { } ms)
         {
             r.At++;
-            return ms > 0 ? new TimeoutAction(set, ms, null)
-                : r.Fail("null value is not valid for a 'set-timeout' rule");
+            if (ms > 0)
+            {
+                return new TimeoutAction(set, ms, null);
+            }
+
+            return r.Fail("null value is not valid for a 'set-timeout' rule");
         }
 
-        return r.PlacedExpression() is { } expression ? new TimeoutAction(set, null, expression) : null;
+        if (r.PlacedExpression() is not { } expression)
+        {
+            return null;
+        }
+
+        return new TimeoutAction(set, null, expression);
     }
 
     private static RuleAction? StrictMode(ActionReader r)
@@ -499,8 +569,12 @@ internal static class ActionTable
         }
 
         string mode = r.Take();
-        return mode is "on" or "off" ? new StrictModeAction(mode == "on")
-            : r.Fail($"Unexpected value '{mode}'. Only 'on' and 'off' are supported");
+        if (mode is "on" or "off")
+        {
+            return new StrictModeAction(mode == "on");
+        }
+
+        return r.Fail($"Unexpected value '{mode}'. Only 'on' and 'off' are supported");
     }
 
     private static RuleAction? Service(ActionReader r)
@@ -512,10 +586,17 @@ internal static class ActionTable
 
         string name = r.Take();
         bool http = r.Ruleset == Request;
-        return !http && r.Section.Settings.Mode == ProxyMode.Http ? r.Fail("a TCP service needs 'mode tcp'")
-            : r.Section.Context.FromExtensions(e => e.FindService(name, http)) is { } service
-                ? new LocalServerAction(name, service)
-            : r.Fail($"'{name}' unknown service name.");
+        if (!http && r.Section.Settings.Mode == ProxyMode.Http)
+        {
+            return r.Fail("a TCP service needs 'mode tcp'");
+        }
+
+        if (r.Section.Context.FromExtensions(e => e.FindService(name, http)) is { } service)
+        {
+            return new LocalServerAction(name, service);
+        }
+
+        return r.Fail($"'{name}' unknown service name.");
     }
 
     private static RuleAction? WaitForBody(ActionReader r)
@@ -551,7 +632,11 @@ internal static class ActionTable
             }
         }
 
-        return time is null ? r.Fail("expects time <time> [ at-least <bytes> ]")
-            : new WaitForBodyAction(time.Value, min);
+        if (time is null)
+        {
+            return r.Fail("expects time <time> [ at-least <bytes> ]");
+        }
+
+        return new WaitForBodyAction(time.Value, min);
     }
 }

@@ -67,7 +67,8 @@ internal static class InitialVariableParser
         if (expression is not null
             && SampleParser.CheckPlace(expression, SamplePlaces.Configuration, $"set-var({context[1]})") is { } wrong)
         {
-            (expression, error) = (null, wrong);
+            expression = null;
+            error = wrong;
         }
 
         return expression is null ? null : new SetVariableAction(name, expression);

@@ -10,13 +10,25 @@ internal static class NumberActionParser
 {
     public static RuleAction? Pause(ActionReader r) => Time(r) is { } time ? new PauseAction(time) : null;
 
-    public static RuleAction? ClientTimeout(ActionReader r) => !r.Section.HasFrontend
-        ? r.Fail($"proxy '{r.Section.Name}' has no frontend capability")
-        : Set(Time(r), static (run, ms) => run.Stream.ClientTimeout = ms > 0 ? (int)ms : run.Stream.ClientTimeout);
+    public static RuleAction? ClientTimeout(ActionReader r)
+    {
+        if (!r.Section.HasFrontend)
+        {
+            return r.Fail($"proxy '{r.Section.Name}' has no frontend capability");
+        }
 
-    public static RuleAction? Retries(ActionReader r) => r.Section.Proxy is not { HasBackend: true }
-        ? r.Fail("is for a backend or listen section")
-        : Set(Number(r, 100), static (run, n) => run.Stream.Retries = (run.Scope.CurrentProxy, (int)n));
+        return Set(Time(r), static (run, ms) => run.Stream.ClientTimeout = ms > 0 ? (int)ms : run.Stream.ClientTimeout);
+    }
+
+    public static RuleAction? Retries(ActionReader r)
+    {
+        if (r.Section.Proxy is not { HasBackend: true })
+        {
+            return r.Fail("is for a backend or listen section");
+        }
+
+        return Set(Number(r, 100), static (run, n) => run.Stream.Retries = (run.Scope.CurrentProxy, (int)n));
+    }
 
     public static RuleAction? Mark(ActionReader r) =>
         Set(Number(r, uint.MaxValue), static (run, n) => run.Mark = n, marks: true);
@@ -30,9 +42,15 @@ internal static class NumberActionParser
     public static RuleAction? ServerTos(ActionReader r) =>
         Set(Number(r, byte.MaxValue), static (run, n) => run.Stream.ServerTos = (byte)n, marks: true);
 
-    public static RuleAction? ShortReset(ActionReader r) =>
-        r.Arguments() is [_, var text] && byte.TryParse(text, out byte hops) && hops > 0
-            ? new ResetTtlAction(hops) : r.Fail("'rst-ttl' expects a number from 1 to 255");
+    public static RuleAction? ShortReset(ActionReader r)
+    {
+        if (r.Arguments() is [_, var text] && byte.TryParse(text, out byte hops) && hops > 0)
+        {
+            return new ResetTtlAction(hops);
+        }
+
+        return r.Fail("'rst-ttl' expects a number from 1 to 255");
+    }
 
     /// <summary>Decimal, or hexadecimal behind 0x; null after a failure.</summary>
     public static RuleNumber? Number(ActionReader r, long max)
@@ -50,7 +68,12 @@ internal static class NumberActionParser
     {
         if (!r.Ended && r[0] is [>= 'a' and <= 'z', ..])
         {
-            return r.PlacedExpression() is { } expression ? new RuleNumber(0, expression, max) : null;
+            if (r.PlacedExpression() is not { } expression)
+            {
+                return null;
+            }
+
+            return new RuleNumber(0, expression, max);
         }
 
         if (value is null)
@@ -63,6 +86,13 @@ internal static class NumberActionParser
         return new RuleNumber(value.Value, null, max);
     }
 
-    private static SetNumberAction? Set(RuleNumber? number, Action<RuleRun, long> set, bool marks = false) =>
-        number is null ? null : new SetNumberAction(number, set) { MarksPackets = marks };
+    private static SetNumberAction? Set(RuleNumber? number, Action<RuleRun, long> set, bool marks = false)
+    {
+        if (number is null)
+        {
+            return null;
+        }
+
+        return new SetNumberAction(number, set) { MarksPackets = marks };
+    }
 }

@@ -86,7 +86,11 @@ internal static class RedirectParser
 
         // The keyword of old takes plain text, the action a format.
         var format = r.Ruleset == "redirect" ? new TextFormat(target) : r.Format(target);
-        return format is null ? null
-            : new RedirectAction(kind.Value, format, target, code, drop, slash, ignore, cookie) { KeepsQuery = keep };
+        if (format is null)
+        {
+            return null;
+        }
+
+        return new RedirectAction(kind.Value, format, target, code, drop, slash, ignore, cookie) { KeepsQuery = keep };
     }
 }

@@ -12,8 +12,12 @@ internal static class ReplyParser
     public static RuleAction? Return(ActionReader r)
     {
         var p = new Parts { Status = 200, MinStatus = 200, MaxStatus = 599 };
-        return Read(r, p) && Build(r, p, always: true, out var reply)
-            ? Late(r, p, new ReplyAction(tarpit: false, p.Status, reply, 'L')) : null;
+        if (Read(r, p) && Build(r, p, always: true, out var reply))
+        {
+            return Late(r, p, new ReplyAction(tarpit: false, p.Status, reply, 'L'));
+        }
+
+        return null;
     }
 
     public static RuleAction? Deny(ActionReader r)
@@ -36,8 +40,12 @@ internal static class ReplyParser
             }
         }
 
-        return Read(r, p) && Build(r, p, always: false, out var reply)
-            ? Late(r, p, new ReplyAction(tarpit, p.Status, reply, 'P')) : null;
+        if (Read(r, p) && Build(r, p, always: false, out var reply))
+        {
+            return Late(r, p, new ReplyAction(tarpit, p.Status, reply, 'P'));
+        }
+
+        return null;
     }
 
     /// <summary>http-error's: null where the section's page is meant.</summary>

@@ -37,8 +37,12 @@ internal sealed partial class RuleParser(RuleSection section)
             "reqtarpit" or "reqitarpit" => "'http-request tarpit' instead",
             _ => null,
         };
-        return instead is null ? null
-            : $"The '{keyword}' directive is not supported anymore since HAProxy 2.1. Use {instead}.";
+        if (instead is null)
+        {
+            return null;
+        }
+
+        return $"The '{keyword}' directive is not supported anymore since HAProxy 2.1. Use {instead}.";
     }
 
     public void Parse()
@@ -282,7 +286,10 @@ internal sealed partial class RuleParser(RuleSection section)
         {
             condition = AclParser.Condition(section, reader.Words, reader.At, places, "redirect", out error);
             error = $"error in condition: {error}";
-            action = condition is null ? null : action;
+            if (condition is null)
+            {
+                action = null;
+            }
         }
 
         if (action is null)

@@ -34,8 +34,18 @@ internal sealed class RuleSection(
     public bool HasBackend => Proxy?.HasBackend ?? true;
 
     /// <summary>How messages call it: <c>frontend 'f'</c>.</summary>
-    public string Title =>
-        Proxy is null ? $"defaults '{(NamedDefaults ? Context.Section : "")}'" : $"{Proxy.TypeName} '{Proxy.Name}'";
+    public string Title
+    {
+        get
+        {
+            if (Proxy is null)
+            {
+                return $"defaults '{(NamedDefaults ? Context.Section : "")}'";
+            }
+
+            return $"{Proxy.TypeName} '{Proxy.Name}'";
+        }
+    }
 
     public string Name => Proxy?.Name ?? "";
 

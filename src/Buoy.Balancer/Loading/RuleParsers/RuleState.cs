@@ -173,21 +173,29 @@ internal sealed class RuleSettings
     };
 
     /// <param name="filtered">Answers must be looked at whatever the rules are.</param>
-    public ProxyRules? Build(bool filtered) => !Any && !filtered ? null : new ProxyRules
+    public ProxyRules? Build(bool filtered)
     {
-        Connection = new(Connection), Session = new(Session), Content = new(Content),
-        ResponseContent = new(ResponseContent),
-        InspectDelay = InspectDelay, ResponseInspectDelay = ResponseInspectDelay, Request = new(Request),
-        StatsRequest = new(StatsRequest),
-        Redirect = new(Redirect), Response = new(Response), AfterResponse = new(AfterResponse),
-        Backends = [.. Backends], BackendIndex = ConditionIndex.Of([.. Backends.Select(static r => r.Condition)]),
-        Servers = [.. Servers], MonitorFail = [.. MonitorFail], StatsAdmin = [.. StatsAdmin], HashKey = HashKey,
-        Cookie = Cookie,
-        Persists = [.. Persists],
-        MonitorUri = MonitorUri is null ? null : ByteText.Bytes(MonitorUri),
-        RequestCaptures = [.. RequestCaptures], ResponseCaptures = [.. ResponseCaptures], Errors = Errors,
-        BeforeServer = new(BeforeServer),
-        Events = Events.Count == 0 ? null : Array.ConvertAll(Enum.GetValues<StreamEvent>(),
-            one => new RuleList([.. Events.Where(e => e.Event == one).Select(static e => e.Rule)])),
-    };
+        if (!Any && !filtered)
+        {
+            return null;
+        }
+
+        return new ProxyRules
+        {
+            Connection = new(Connection), Session = new(Session), Content = new(Content),
+            ResponseContent = new(ResponseContent),
+            InspectDelay = InspectDelay, ResponseInspectDelay = ResponseInspectDelay, Request = new(Request),
+            StatsRequest = new(StatsRequest),
+            Redirect = new(Redirect), Response = new(Response), AfterResponse = new(AfterResponse),
+            Backends = [.. Backends], BackendIndex = ConditionIndex.Of([.. Backends.Select(static r => r.Condition)]),
+            Servers = [.. Servers], MonitorFail = [.. MonitorFail], StatsAdmin = [.. StatsAdmin], HashKey = HashKey,
+            Cookie = Cookie,
+            Persists = [.. Persists],
+            MonitorUri = MonitorUri is null ? null : ByteText.Bytes(MonitorUri),
+            RequestCaptures = [.. RequestCaptures], ResponseCaptures = [.. ResponseCaptures], Errors = Errors,
+            BeforeServer = new(BeforeServer),
+            Events = Events.Count == 0 ? null : Array.ConvertAll(Enum.GetValues<StreamEvent>(),
+                one => new RuleList([.. Events.Where(e => e.Event == one).Select(static e => e.Rule)])),
+        };
+    }
 }

@@ -65,19 +65,36 @@ internal static class StickActionParser
         }
 
         bool first = r.Name.StartsWith("sc-inc-gpc0", StringComparison.Ordinal);
-        return number >= 0 && number <= MaxNumber(r)
-            ? new IncrementCounterAction((int)number, first ? Gpc0 : Gpc1, 0)
-            : r.Fail($"invalid stick table track ID. The max allowed ID is {MaxNumber(r)}");
+        if (number >= 0 && number <= MaxNumber(r))
+        {
+            return new IncrementCounterAction((int)number, first ? Gpc0 : Gpc1, 0);
+        }
+
+        return r.Fail($"invalid stick table track ID. The max allowed ID is {MaxNumber(r)}");
     }
 
     /// <summary><c>sc-inc-gpc(I,N)</c>.</summary>
-    public static RuleAction? IncrementElement(ActionReader r) =>
-        Element(r, "gpc", "sc-inc-gpc", out int index, out int number)
-            ? new IncrementCounterAction(number, Gpc, index) : null;
+    public static RuleAction? IncrementElement(ActionReader r)
+    {
+        if (!Element(r, "gpc", "sc-inc-gpc", out int index, out int number))
+        {
+            return null;
+        }
+
+        return new IncrementCounterAction(number, Gpc, index);
+    }
 
     /// <summary><c>sc-add-gpc(I,N) { INT | EXPRESSION }</c>.</summary>
-    public static RuleAction? Add(ActionReader r) => Element(r, "gpc", "sc-add-gpc", out int index, out int number)
-        && NumberActionParser.Number(r, uint.MaxValue) is { } more ? new AddCounterAction(number, index, more) : null;
+    public static RuleAction? Add(ActionReader r)
+    {
+        if (Element(r, "gpc", "sc-add-gpc", out int index, out int number)
+            && NumberActionParser.Number(r, uint.MaxValue) is { } more)
+        {
+            return new AddCounterAction(number, index, more);
+        }
+
+        return null;
+    }
 
     /// <summary><c>sc-set-gpt0(N) { INT | EXPRESSION }</c>.</summary>
     public static RuleAction? SetTag(ActionReader r)
@@ -87,14 +104,25 @@ internal static class StickActionParser
             return null;
         }
 
-        return Value(r, out long value, out var expression)
-            ? new SetTagAction(number, StickData.Gpt0, 0, value, expression) : null;
+        if (!Value(r, out long value, out var expression))
+        {
+            return null;
+        }
+
+        return new SetTagAction(number, StickData.Gpt0, 0, value, expression);
     }
 
     /// <summary><c>sc-set-gpt(I,N) { INT | EXPRESSION }</c>.</summary>
-    public static RuleAction? SetElement(ActionReader r) =>
-        Element(r, "gpt", "sc-set-gpt", out int index, out int number) && Value(r, out long value, out var expression)
-            ? new SetTagAction(number, StickData.Gpt, index, value, expression) : null;
+    public static RuleAction? SetElement(ActionReader r)
+    {
+        if (Element(r, "gpt", "sc-set-gpt", out int index, out int number)
+            && Value(r, out long value, out var expression))
+        {
+            return new SetTagAction(number, StickData.Gpt, index, value, expression);
+        }
+
+        return null;
+    }
 
     private static bool Element(ActionReader r, string kind, string name, out int index, out int number)
     {

@@ -55,12 +55,23 @@ internal static class StreamActionParser
         }
 
         string option = r.Take();
-        return option == extra ? new NormalizeUriAction(kind.Value + 1)
-            : r.Fail($"unknown argument '{option}' for '{name}' normalizer");
+        if (option == extra)
+        {
+            return new NormalizeUriAction(kind.Value + 1);
+        }
+
+        return r.Fail($"unknown argument '{option}' for '{name}' normalizer");
     }
 
-    public static RuleAction? Priority(ActionReader r, bool offset) =>
-        r.PlacedExpression() is { } expression ? new PriorityAction(expression, offset) : null;
+    public static RuleAction? Priority(ActionReader r, bool offset)
+    {
+        if (r.PlacedExpression() is not { } expression)
+        {
+            return null;
+        }
+
+        return new PriorityAction(expression, offset);
+    }
 
     public static RuleAction? SwitchMode(ActionReader r)
     {
@@ -127,9 +138,13 @@ internal static class StreamActionParser
         }
 
         r.At++;
-        return r.Ended ? new ExpectProxyAction()
-            : r.Fail($"'tcp-request connection expect-proxy' only accepts 'if' or 'unless', in {r.Section.Title} (got "
-                + $"'{r[0]}')");
+        if (r.Ended)
+        {
+            return new ExpectProxyAction();
+        }
+
+        return r.Fail($"'tcp-request connection expect-proxy' only accepts 'if' or 'unless', in {r.Section.Title} (got "
+            + $"'{r[0]}')");
     }
 
     /// <summary>do-resolve(VARIABLE,RESOLVERS[,ipv4|ipv6]) EXPRESSION.</summary>
@@ -150,8 +165,12 @@ internal static class StreamActionParser
         }
 
         string first = r[0];
-        return r.Expression() is { } expression
-            ? new ResolveAction(variable, words[1], words.Length == 3 && words[2] == "ipv4", expression) : Wrong(first);
+        if (r.Expression() is { } expression)
+        {
+            return new ResolveAction(variable, words[1], words.Length == 3 && words[2] == "ipv4", expression);
+        }
+
+        return Wrong(first);
 
         RuleAction? Wrong(string text) =>
             r.Fail($"Can't parse '{text}'. Expects 'do-resolve(<varname>,<resolvers>[,<options>]) "

@@ -249,7 +249,11 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         }
 
         low = low > 0 ? Math.Max(low, Tls10) : high is > 0 and < Tls12 ? high : Tls12;
-        high = high > 0 ? high : Tls13;
+        if (high <= 0)
+        {
+            high = Tls13;
+        }
+
         while (low <= high && (without & (1 << (low & 0xFF))) != 0)
         {
             low++;
@@ -260,7 +264,11 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
             high--;
         }
 
-        return low <= high ? (low, high)
-            : throw new ConfigurationException($"all SSL/TLS versions are disabled {where}.");
+        if (low > high)
+        {
+            throw new ConfigurationException($"all SSL/TLS versions are disabled {where}.");
+        }
+
+        return (low, high);
     }
 }

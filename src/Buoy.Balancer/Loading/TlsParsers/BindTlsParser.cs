@@ -39,8 +39,15 @@ internal static class BindTlsParser
     public static bool IsListed(string option) => Listed.Contains(option);
 
     /// <summary>The error for an option that may not stand in a list.</summary>
-    public static string NotListed(string o) =>
-        o is "ech" or "ktls" ? $"'{o}' is not supported yet" : $"unknown ssl keyword {o}";
+    public static string NotListed(string o)
+    {
+        if (o is "ech" or "ktls")
+        {
+            return $"'{o}' is not supported yet";
+        }
+
+        return $"unknown ssl keyword {o}";
+    }
 
     /// <summary>
     /// The settings with the option at <paramref name="i"/> applied; null = not one of these options.
@@ -128,14 +135,29 @@ internal static class BindTlsParser
                     return null;
                 }
 
-                return CheckTlsParser.Version(tls.Versions, o, TakesValue(o) ? Value(o, value) : "") is { } versions
-                    ? tls with { Versions = versions }
-                    : TakesValue(o) ? throw new ConfigurationException($"'{value}' : unknown ssl/tls version") : null;
+                if (CheckTlsParser.Version(tls.Versions, o, TakesValue(o) ? Value(o, value) : "") is { } versions)
+                {
+                    return tls with { Versions = versions };
+                }
+
+                if (TakesValue(o))
+                {
+                    throw new ConfigurationException($"'{value}' : unknown ssl/tls version");
+                }
+
+                return null;
         }
     }
 
-    private static string Value(string option, string value) =>
-        value.Length > 0 ? value : throw new ConfigurationException($"'{option}' : {Missing[option]}");
+    private static string Value(string option, string value)
+    {
+        if (value.Length <= 0)
+        {
+            throw new ConfigurationException($"'{option}' : {Missing[option]}");
+        }
+
+        return value;
+    }
 
     /// <summary>The path of a file that must have something in PEM.</summary>
     private static string Readable(LoadingContext context, string option, string value)

@@ -40,9 +40,15 @@ internal static class CertificateLines
                 .. found];
     }
 
-    private static NamedCertificates Find(LoadingContext context, string path) =>
-        context.Certificates.Find(path, out int first, out string? problem) is { } all
-        ? new NamedCertificates(all, first) : throw new ConfigurationException(problem!.TrimEnd('.') + ".");
+    private static NamedCertificates Find(LoadingContext context, string path)
+    {
+        if (context.Certificates.Find(path, out int first, out string? problem) is not { } all)
+        {
+            throw new ConfigurationException(problem!.TrimEnd('.') + ".");
+        }
+
+        return new NamedCertificates(all, first);
+    }
 
     /// <summary>A directory is a list of its files, so that the runtime API can add to it.</summary>
     private static IEnumerable<NamedCertificates> Files(LoadingContext context, string path)

@@ -48,8 +48,12 @@ internal sealed class TicketFiles
             keys.Add(key[..length]);
         }
 
-        return keys.Count >= TicketKeys.MaxKeys ? _read[path] = new TicketKeys(keys) { File = path }
-            : throw new ConfigurationException(
+        if (keys.Count < TicketKeys.MaxKeys)
+        {
+            throw new ConfigurationException(
                 $"'{path}' : please supply at least {TicketKeys.MaxKeys} keys in the tls-tickets-file");
+        }
+
+        return _read[path] = new TicketKeys(keys) { File = path };
     }
 }

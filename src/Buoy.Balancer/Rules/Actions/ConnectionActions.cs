@@ -137,8 +137,15 @@ internal sealed class WaitForBodyAction(int? time, long atLeast) : RuleAction, I
 {
     public bool WantsBytes => true;
 
-    public override RuleResult Run(RuleRun run) =>
-        Resume(run) is var result && result == RuleResult.Wait && time is { } total ? run.Wait(this, total) : result;
+    public override RuleResult Run(RuleRun run)
+    {
+        if (Resume(run) is var result && result == RuleResult.Wait && time is { } total)
+        {
+            return run.Wait(this, total);
+        }
+
+        return result;
+    }
 
     public RuleResult Resume(RuleRun run)
     {
@@ -154,8 +161,22 @@ internal sealed class WaitForBodyAction(int? time, long atLeast) : RuleAction, I
             return RuleResult.Continue;
         }
 
-        return run.TimedOut ? TooLate(run) : run.NothingMore ? RuleResult.Continue
-            : time is null ? run.Wait(this, ClientTimeout(run) ?? int.MaxValue) : RuleResult.Wait;
+        if (run.TimedOut)
+        {
+            return TooLate(run);
+        }
+
+        if (run.NothingMore)
+        {
+            return RuleResult.Continue;
+        }
+
+        if (time is null)
+        {
+            return run.Wait(this, ClientTimeout(run) ?? int.MaxValue);
+        }
+
+        return RuleResult.Wait;
     }
 
     private static int? ClientTimeout(RuleRun run) =>

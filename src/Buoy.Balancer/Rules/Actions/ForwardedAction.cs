@@ -13,7 +13,8 @@ internal sealed unsafe class ForwardedAction(bool protocol, SampleExpression? ho
 {
     public override RuleResult Run(RuleRun run)
     {
-        var (scope, m) = (run.Scope, run.Scope.Request);
+        var scope = run.Scope;
+        var m = run.Scope.Request;
         var pairs = new List<string>(4);
         if (protocol)
         {
@@ -42,8 +43,12 @@ internal sealed unsafe class ForwardedAction(bool protocol, SampleExpression? ho
 
         byte[] all = ByteText.Bytes(before + string.Join(';', pairs));
         byte* name = run.Keep("forwarded"u8), value = run.Keep(all);
-        return name != null && value != null && m.Add(name, "forwarded".Length, value, all.Length)
-            ? RuleResult.Continue : RuleResult.Error;
+        if (name != null && value != null && m.Add(name, "forwarded".Length, value, all.Length))
+        {
+            return RuleResult.Continue;
+        }
+
+        return RuleResult.Error;
     }
 
     private static string Pair(SampleScope scope, ForwardedNode node)
@@ -61,6 +66,11 @@ internal sealed unsafe class ForwardedAction(bool protocol, SampleExpression? ho
             text += ":" + port;
         }
 
-        return node.Quoted || text.Contains(':') ? $"{node.Key}=\"{text}\"" : $"{node.Key}={text}";
+        if (node.Quoted || text.Contains(':'))
+        {
+            return $"{node.Key}=\"{text}\"";
+        }
+
+        return $"{node.Key}={text}";
     }
 }

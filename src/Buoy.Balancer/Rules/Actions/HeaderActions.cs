@@ -30,10 +30,14 @@ internal sealed unsafe class HeaderAction(string name, IFormatString format, boo
         }
 
         int size = m.HeadSize() + _name.Length + length + ": \r\n".Length;
-        return size + Math.Max(HeaderRewriter.Reserve, HeldBody(run, m)) <= run.Scope.BufferSize
+        if (size + Math.Max(HeaderRewriter.Reserve, HeldBody(run, m)) <= run.Scope.BufferSize
             && m.Add(_name.Data, _name.Length, value, length, _known)
-            && (_known != KnownField.Host || HeaderNames.FollowHost(run, new ReadOnlySpan<byte>(value, length)))
-            ? RuleResult.Continue : run.Failed();
+            && (_known != KnownField.Host || HeaderNames.FollowHost(run, new ReadOnlySpan<byte>(value, length))))
+        {
+            return RuleResult.Continue;
+        }
+
+        return run.Failed();
     }
 
     /// <summary>
@@ -45,9 +49,13 @@ internal sealed unsafe class HeaderAction(string name, IFormatString format, boo
         var scope = run.Scope;
         bool Buffers(int proxy) =>
             !scope.IsResponse && proxy >= 0 && scope.Config?.Proxies[proxy].BufferRequest == true;
-        return m.BodyLength > 0 && scope.Settings is { } settings
-            && (m.BodyAwaited || Buffers(scope.Frontend) || Buffers(scope.Backend))
-            ? Math.Min(m.BodyLength, settings.BufferSize - settings.RewriteRoom - m.ReceivedLength) : 0;
+        if (m.BodyLength > 0 && scope.Settings is { } settings
+            && (m.BodyAwaited || Buffers(scope.Frontend) || Buffers(scope.Backend)))
+        {
+            return Math.Min(m.BodyLength, settings.BufferSize - settings.RewriteRoom - m.ReceivedLength);
+        }
+
+        return 0;
     }
 }
 
@@ -121,7 +129,12 @@ internal sealed unsafe class ReplaceHeaderAction(string name, ByteRegex regex, I
         Span<ByteGroup> groups = stackalloc ByteGroup[ByteRegex.MaxGroups];
         length = 0;
         int count = regex.Match(value, 0, groups);
-        return count == 0 ? null : Replacement.Make(run, format, value, groups[..count], out length);
+        if (count == 0)
+        {
+            return null;
+        }
+
+        return Replacement.Make(run, format, value, groups[..count], out length);
     }
 
     private byte* Values(RuleRun run, in HeaderLine line, out int length)

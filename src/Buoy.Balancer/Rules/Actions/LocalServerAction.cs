@@ -21,7 +21,8 @@ internal sealed class LocalServerAction(string name, IExtension service) : RuleA
 
     public override RuleResult Run(RuleRun run)
     {
-        (run.Stream.Server, run.Stream.NoReplay) = (_servers[run.Scope.CurrentProxy], true);
+        run.Stream.Server = _servers[run.Scope.CurrentProxy];
+        run.Stream.NoReplay = true;
         run.Stream.UsesExporter = name == Prometheus;
         if (run.Stream.Cached is not null)
         {

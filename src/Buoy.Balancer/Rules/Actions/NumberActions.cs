@@ -7,9 +7,20 @@ namespace Buoy.Balancer.Rules.Actions;
 internal sealed record RuleNumber(long Fixed, SampleExpression? Expression, long MaxCount)
 {
     /// <summary>Null where the expression gives nothing from 0 to <see cref="MaxCount"/>.</summary>
-    public long? Of(RuleRun run) => Expression is null ? Fixed
-        : Expression.Evaluate(run.Scope, SampleType.Sint, out var sample) && (ulong)sample.Integer <= (ulong)MaxCount
-        ? sample.Integer : null;
+    public long? Of(RuleRun run)
+    {
+        if (Expression is null)
+        {
+            return Fixed;
+        }
+
+        if (Expression.Evaluate(run.Scope, SampleType.Sint, out var sample) && (ulong)sample.Integer <= (ulong)MaxCount)
+        {
+            return sample.Integer;
+        }
+
+        return null;
+    }
 }
 
 /// <summary>Sets something to a number; nothing happens where there is none.</summary>
@@ -64,8 +75,15 @@ internal sealed class ResetTtlAction(int hops) : RuleAction
 /// <summary>pause: the message is held for so many ms.</summary>
 internal sealed class PauseAction(RuleNumber time) : RuleAction, IPendingAction
 {
-    public override RuleResult Run(RuleRun run) =>
-        time.Of(run) is > 0 and var ms ? run.Wait(this, ms) : RuleResult.Continue;
+    public override RuleResult Run(RuleRun run)
+    {
+        if (time.Of(run) is > 0 and var ms)
+        {
+            return run.Wait(this, ms);
+        }
+
+        return RuleResult.Continue;
+    }
 
     public RuleResult Resume(RuleRun run) => run.TimedOut ? RuleResult.Continue : RuleResult.Wait;
 }

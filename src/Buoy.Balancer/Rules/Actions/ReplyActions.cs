@@ -17,7 +17,9 @@ internal sealed class ReplyAction(bool tarpit, int status, Reply? reply, char ca
 
     public override RuleResult Run(RuleRun run)
     {
-        (run.Reply, run.ReplyStatus, run.ReplyCause) = (Reply, status, cause);
+        run.Reply = Reply;
+        run.ReplyStatus = status;
+        run.ReplyCause = cause;
         if (!tarpit)
         {
             return RuleResult.Reply;
@@ -31,7 +33,9 @@ internal sealed class ReplyAction(bool tarpit, int status, Reply? reply, char ca
 
     public RuleResult Resume(RuleRun run)
     {
-        (run.Reply, run.ReplyStatus, run.ReplyCause) = (Reply, status, cause);
+        run.Reply = Reply;
+        run.ReplyStatus = status;
+        run.ReplyCause = cause;
         return run.TimedOut ? RuleResult.Reply : RuleResult.Wait;
     }
 }
@@ -115,7 +119,10 @@ internal sealed unsafe class RedirectAction(
         if (dropQuery)
         {
             int mark = path.IndexOf((byte)'?');
-            path = mark < 0 ? path : path[..mark];
+            if (mark >= 0)
+            {
+                path = path[..mark];
+            }
         }
 
         if (kind == RedirectKind.Location)

@@ -36,7 +36,12 @@ internal sealed class TrackAction(
 
         if (!Key.Evaluate(scope, out var sample))
         {
-            return (sample.Flags & SampleFlags.MayChange) != 0 && !scope.Final ? RuleResult.Wait : RuleResult.Continue;
+            if ((sample.Flags & SampleFlags.MayChange) != 0 && !scope.Final)
+            {
+                return RuleResult.Wait;
+            }
+
+            return RuleResult.Continue;
         }
 
         if (StickKeys.Make(scope, table.Config, ref sample, out var bytes))
@@ -57,7 +62,12 @@ internal sealed class TrackAction(
             events |= StickEvents.Request;
         }
 
-        return response ? events | run.Scope.Config!.Global.Faults[run.Scope.Response.Status] : events;
+        if (response)
+        {
+            return events | run.Scope.Config!.Global.Faults[run.Scope.Response.Status];
+        }
+
+        return events;
     }
 }
 

@@ -47,7 +47,11 @@ internal static class UriNormalizer
     public static int StripFragment(ReadOnlySpan<byte> text, Span<byte> into)
     {
         int end = text.IndexOf((byte)'#');
-        text = end < 0 ? text : text[..end];
+        if (end >= 0)
+        {
+            text = text[..end];
+        }
+
         text.CopyTo(into);
         return text.Length;
     }
@@ -146,7 +150,10 @@ internal static class UriNormalizer
             bool unreserved = value >= 0
                 && (char.IsAsciiLetterOrDigit((char)value) || (char)value is '-' or '.' or '_' or '~');
             into[n++] = unreserved ? (byte)value : text[i];
-            i += unreserved ? 2 : 0;
+            if (unreserved)
+            {
+                i += 2;
+            }
         }
 
         return n;
@@ -248,9 +255,15 @@ internal static class UriNormalizer
         return equals < 0 ? parameter : parameter[..equals];
     }
 
-    private static int HexPair(ReadOnlySpan<byte> text, int at) =>
-        at + 1 < text.Length && char.IsAsciiHexDigit((char)text[at]) && char.IsAsciiHexDigit((char)text[at + 1])
-            ? Convert.ToInt32(((char)text[at]).ToString() + (char)text[at + 1], 16) : -1;
+    private static int HexPair(ReadOnlySpan<byte> text, int at)
+    {
+        if (at + 1 < text.Length && char.IsAsciiHexDigit((char)text[at]) && char.IsAsciiHexDigit((char)text[at + 1]))
+        {
+            return Convert.ToInt32(((char)text[at]).ToString() + (char)text[at + 1], 16);
+        }
+
+        return -1;
+    }
 }
 
 /// <summary>normalize-uri: the part of the target that the normalizer is about is replaced.</summary>

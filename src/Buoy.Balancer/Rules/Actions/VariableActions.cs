@@ -69,8 +69,12 @@ internal sealed class CaptureAction(SampleExpression expression, int slot, Captu
     {
         if (!expression.Evaluate(run.Scope, SampleType.Str, out var sample))
         {
-            return (sample.Flags & SampleFlags.MayChange) != 0 && !run.Scope.Final
-                ? RuleResult.Wait : RuleResult.Continue;
+            if ((sample.Flags & SampleFlags.MayChange) != 0 && !run.Scope.Final)
+            {
+                return RuleResult.Wait;
+            }
+
+            return RuleResult.Continue;
         }
 
         var slots = response ? run.Scope.Captures?.Response : run.Scope.Captures?.Request;
@@ -86,6 +90,13 @@ internal sealed class CaptureAction(SampleExpression expression, int slot, Captu
     }
 
     /// <summary>The frontend's slot.</summary>
-    private CaptureSlot? Declared(SampleScope scope) => scope.Config?.Proxies[scope.Frontend].Rules is { } rules
-        ? (response ? rules.ResponseCaptures : rules.RequestCaptures)[Slot] : own;
+    private CaptureSlot? Declared(SampleScope scope)
+    {
+        if (scope.Config?.Proxies[scope.Frontend].Rules is { } rules)
+        {
+            return (response ? rules.ResponseCaptures : rules.RequestCaptures)[Slot];
+        }
+
+        return own;
+    }
 }

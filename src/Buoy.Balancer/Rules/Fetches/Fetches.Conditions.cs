@@ -92,8 +92,12 @@ internal static class ConditionFetches
             _ => null,
         };
         arguments.Data = holds;
-        return holds is not null ? null
-            : "expects error, forwarded, normal, processed, stopping, toapplet, or acl and a declared ACL's name";
+        if (holds is not null)
+        {
+            return null;
+        }
+
+        return "expects error, forwarded, normal, processed, stopping, toapplet, or acl and a declared ACL's name";
     }
 
     private static bool IsNormal(SampleScope scope) =>

@@ -44,8 +44,15 @@ internal static unsafe class KernelFetches
             OfServer(c) is { } error && s.SetCopy(c, ConnectionErrors.Name(error))) { NeedsStream = true },
     ];
 
-    private static ConnectionError? OfServer(SampleScope scope) =>
-        scope.ServerFd >= 0 || scope.Stream is { IsConnected: true } ? ConnectionError.None : scope.Stream?.ServerError;
+    private static ConnectionError? OfServer(SampleScope scope)
+    {
+        if (scope.ServerFd >= 0 || scope.Stream is { IsConnected: true })
+        {
+            return ConnectionError.None;
+        }
+
+        return scope.Stream?.ServerError;
+    }
 
     /// <summary>A number of a TCP connection; times are in ms unless "us" is asked for.</summary>
     private static FetchEntry Info(string name, int offset, bool time = false, bool server = false) => new(
@@ -66,8 +73,15 @@ internal static unsafe class KernelFetches
         },
         time ? CheckUnit : null);
 
-    private static string? CheckUnit(SampleArguments arguments, SampleContext context) =>
-        arguments[0]?.Text is null or "" or "ms" or "us" ? null : $"expects 'us' or 'ms', got '{arguments[0]!.Text}'";
+    private static string? CheckUnit(SampleArguments arguments, SampleContext context)
+    {
+        if (arguments[0]?.Text is null or "" or "ms" or "us")
+        {
+            return null;
+        }
+
+        return $"expects 'us' or 'ms', got '{arguments[0]!.Text}'";
+    }
 
     /// <summary>An address is local if it reaches itself. With ip_nonlocal_bind, any can be bound.</summary>
     private static bool IsLocal(in SocketAddressBytes address, ref Sample sample)
@@ -79,7 +93,8 @@ internal static unsafe class KernelFetches
             var own = address;
             ((byte*)&own)[2] = ((byte*)&own)[3] = 0;
             int fd = socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-            var (chosen, size) = (own, (uint)sizeof(SocketAddressBytes));
+            var chosen = own;
+            uint size = (uint)sizeof(SocketAddressBytes);
 
             // IPv4 has no route from a foreign source. IPv6 has, so there the kernel must choose the source.
             bool isV4 = family == AF_INET || Sockets.Bytes(&own) is [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 255, 255, ..];

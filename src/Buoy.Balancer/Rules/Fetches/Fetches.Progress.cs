@@ -90,8 +90,15 @@ internal static class ProgressFetches
     private static StreamPosition? Streams(SampleScope scope, bool server = false) =>
         (scope as StreamScope)?.Multiplexed?.Invoke(server);
 
-    private static uint? ServerReset(SampleScope scope) =>
-        Streams(scope, server: true) is { } open ? open.ResetCode : scope.Stream?.ServerResetCode;
+    private static uint? ServerReset(SampleScope scope)
+    {
+        if (Streams(scope, server: true) is { } open)
+        {
+            return open.ResetCode;
+        }
+
+        return scope.Stream?.ServerResetCode;
+    }
 
     private static FetchEntry Timer(string name, SampleSource source, LogVariable variable) =>
         Number(name, source, c => Of(c) is { } log ? LogFormat.Time(variable, log) : null);

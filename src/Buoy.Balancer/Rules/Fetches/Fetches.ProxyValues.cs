@@ -24,7 +24,12 @@ internal static class ProxyTlvFetches
             _ => byte.TryParse(text, out byte n) ? n : -1,
         };
         arguments.Data = type;
-        return type < 0 ? $"expects a number from 0 to 255 or a name such as AUTHORITY, got '{text}'" : null;
+        if (type < 0)
+        {
+            return $"expects a number from 0 to 255 or a name such as AUTHORITY, got '{text}'";
+        }
+
+        return null;
     }
 
     private static bool Next(SampleScope scope, SampleArguments arguments, ref Sample sample)

@@ -82,8 +82,12 @@ internal static class RateFetches
     private static long Free(BalancerState state, int server)
     {
         int max = state.ServerLimit?.Invoke(server) ?? state.Servers[server].MaxConn;
-        return max == 0 ? -1
-            : Math.Max(0, max - state.Counters.Sum(state.Counters.Server(server), Counter.SessionsCurrent));
+        if (max == 0)
+        {
+            return -1;
+        }
+
+        return Math.Max(0, max - state.Counters.Sum(state.Counters.Server(server), Counter.SessionsCurrent));
     }
 
     private static bool ServerFree(SampleScope scope, SampleArguments arguments, ref Sample sample)

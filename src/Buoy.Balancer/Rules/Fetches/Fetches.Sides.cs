@@ -89,9 +89,15 @@ internal static unsafe class SideFetches
         && config.Proxies[scope.Frontend].DefaultBackend is { } backend && backend >= 0
         && sample.SetCopy(scope, config.Proxies[backend].Name);
 
-    private static bool KeptMethod(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        scope.Stream?.Line is { Present: true } line ? sample.SetCopy(scope, line.Method)
-            : scope.Request.Present && sample.SetCopy(scope, scope.Request.MethodBytes);
+    private static bool KeptMethod(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        if (scope.Stream?.Line is { Present: true } line)
+        {
+            return sample.SetCopy(scope, line.Method);
+        }
+
+        return scope.Request.Present && sample.SetCopy(scope, scope.Request.MethodBytes);
+    }
 
     private static bool KeptUri(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         (scope.Stream?.Line is { Present: true } line ? sample.SetCopy(scope, HttpMessage.PathOf(line.Uri))

@@ -58,8 +58,15 @@ internal static unsafe class StateFetches
     /// 1 while a backend's rules look at a request that a frontend sent there: it counts there already, and the
     /// counters follow once the rules let it pass.
     /// </summary>
-    public static int Entering(SampleScope scope, int backend) =>
-        backend == scope.CurrentProxy && backend != scope.Frontend && !scope.IsResponse ? 1 : 0;
+    public static int Entering(SampleScope scope, int backend)
+    {
+        if (backend == scope.CurrentProxy && backend != scope.Frontend && !scope.IsResponse)
+        {
+            return 1;
+        }
+
+        return 0;
+    }
 
     private static bool Current(SampleScope scope, int proxy, bool backend, ref Sample sample)
     {
@@ -93,11 +100,28 @@ internal static unsafe class StateFetches
         {
             ref var slot = ref state.Servers[s.Index];
             int up = Volatile.Read(ref slot.Weight) > 0 ? Volatile.Read(ref slot.Eligible) : 0;
-            count += slot.Backup == 0 ? up : 0;
-            backups += slot.Backup != 0 ? up : 0;
+            if (slot.Backup == 0)
+            {
+                count += up;
+            }
+
+            if (slot.Backup != 0)
+            {
+                backups += up;
+            }
         }
 
-        return count > 0 ? count : state.Config.Proxies[proxy].AllBackups ? backups : Math.Min(1, backups);
+        if (count > 0)
+        {
+            return count;
+        }
+
+        if (state.Config.Proxies[proxy].AllBackups)
+        {
+            return backups;
+        }
+
+        return Math.Min(1, backups);
     }
 
     private static long Queue(BalancerState state, int proxy)

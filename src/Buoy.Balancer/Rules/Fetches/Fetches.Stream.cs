@@ -56,9 +56,15 @@ internal static class StreamFetches
     private static bool Compressed(SampleScope scope) => scope.Stream is { Compressed: true };
 
     /// <summary>A backend's time-outs count from the connection to its server on.</summary>
-    private static Configuration.TimeoutsConfig? InUse(SampleScope scope) =>
-        scope.Stream is { IsConnected: true } && scope.Backend >= 0
-            ? scope.Config?.Proxies[scope.Backend].Timeouts : null;
+    private static Configuration.TimeoutsConfig? InUse(SampleScope scope)
+    {
+        if (scope.Stream is { IsConnected: true } && scope.Backend >= 0)
+        {
+            return scope.Config?.Proxies[scope.Backend].Timeouts;
+        }
+
+        return null;
+    }
 
     /// <summary>No time-out is told as 0.</summary>
     private static bool Timeout(SampleScope scope, int? milliseconds, ref Sample sample)

@@ -150,20 +150,36 @@ internal sealed class AttributeManager(ControllerContext context, AlertSender al
     }
 
     /// <summary>The value as all see it: one that waits goes before the CIB's.</summary>
-    private string? ValueOf(string name, string node) => _attributes.Held(name).TryGetValue(node, out string? held)
-        ? held
-        : StatusWriter.FindNodeByName(context.Cib.Status, node) is { } state
-            ? StatusWriter.Attribute(state, name) : null;
+    private string? ValueOf(string name, string node)
+    {
+        if (_attributes.Held(name).TryGetValue(node, out string? held))
+        {
+            return held;
+        }
+
+        if (StatusWriter.FindNodeByName(context.Cib.Status, node) is { } state)
+        {
+            return StatusWriter.Attribute(state, name);
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// Names of the fail counts of a resource's operations on a node, where an attribute's name means the whole
     /// resource's (fail-count-RSC without an operation).
     /// </summary>
-    private List<string> FailCounts(string name, string node) =>
-        !name.StartsWith("fail-count-", StringComparison.Ordinal) || name.Contains('#')
-            || StatusWriter.FindNodeByName(context.Cib.Status, node) is not { } state ? []
-            : [.. StatusWriter.Attributes(state).Select(static p => p.NameAttribute ?? "")
-                .Where(n => n.StartsWith(name + "#", StringComparison.Ordinal))];
+    private List<string> FailCounts(string name, string node)
+    {
+        if (!name.StartsWith("fail-count-", StringComparison.Ordinal) || name.Contains('#')
+            || StatusWriter.FindNodeByName(context.Cib.Status, node) is not { } state)
+        {
+            return [];
+        }
+
+        return [.. StatusWriter.Attributes(state).Select(static p => p.NameAttribute ?? "")
+            .Where(n => n.StartsWith(name + "#", StringComparison.Ordinal))];
+    }
 
     public void OnChange(AttributeMessage m)
     {
@@ -210,7 +226,12 @@ internal sealed class AttributeManager(ControllerContext context, AlertSender al
 
         _ = long.TryParse(before, CultureInfo.InvariantCulture, out long n);
         long sum = Math.Min(n, Infinity) + Math.Clamp(add, -Infinity, Infinity);
-        return sum >= Infinity ? StatusWriter.Infinity : sum.ToString(CultureInfo.InvariantCulture);
+        if (sum >= Infinity)
+        {
+            return StatusWriter.Infinity;
+        }
+
+        return sum.ToString(CultureInfo.InvariantCulture);
     }
 
     public void OnWrite(AttributeWriteMessage m)

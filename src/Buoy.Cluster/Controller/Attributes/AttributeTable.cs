@@ -60,8 +60,15 @@ internal sealed class AttributeTable
     }
 
     /// <summary>Values by node that the CIB does not have.</summary>
-    public IReadOnlyDictionary<string, string?> Held(string name) =>
-        _held.TryGetValue(name, out var values) ? values : new Dictionary<string, string?>();
+    public IReadOnlyDictionary<string, string?> Held(string name)
+    {
+        if (_held.TryGetValue(name, out var values))
+        {
+            return values;
+        }
+
+        return new Dictionary<string, string?>();
+    }
 
     /// <summary>They are in the CIB now.</summary>
     public void Written(string name)

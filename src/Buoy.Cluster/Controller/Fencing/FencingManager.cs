@@ -120,8 +120,12 @@ internal sealed class FencingManager(
         long Ms(string name, long otherwise)
         {
             string? text = r.Arguments.GetValueOrDefault(name);
-            return long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long n) ? n
-                : otherwise;
+            if (long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long n))
+            {
+                return n;
+            }
+
+            return otherwise;
         }
 
         context.Send(
@@ -133,7 +137,16 @@ internal sealed class FencingManager(
     /// <summary>The DC's transition fences: the same on every member.</summary>
     public void ForTransition(ActionMessage m, uint dc)
     {
-        long Meta(string name) => long.TryParse(m.Action.Attributes.GetValueOrDefault(name), out long n) ? n : 0;
+        long Meta(string name)
+        {
+            if (!long.TryParse(m.Action.Attributes.GetValueOrDefault(name), out long n))
+            {
+                return 0;
+            }
+
+            return n;
+        }
+
         string action = m.Action.Attributes.GetValueOrDefault("CRM_meta_stonith_action", "reboot");
         OnFenceRequest(new FenceMessage(
             m.TransitionKey, m.Action.Node ?? "", action, dc, "pacemaker-controld", 0,
@@ -166,10 +179,15 @@ internal sealed class FencingManager(
     private string? RunOf(string node) => Watchdogs.States.GetValueOrDefault(node)?.Uuid;
 
     /// <summary>Who asked, unless that is the target itself and others are here.</summary>
-    private uint Coordinator(FenceMessage f) =>
-        context.Names.ContainsKey(f.Origin) && (context.NameOf(f.Origin) != f.Target || context.Names.Count == 1)
-            ? f.Origin
-            : context.Names.Where(n => n.Value != f.Target).Select(n => n.Key).FirstOrDefault(f.Origin);
+    private uint Coordinator(FenceMessage f)
+    {
+        if (context.Names.ContainsKey(f.Origin) && (context.NameOf(f.Origin) != f.Target || context.Names.Count == 1))
+        {
+            return f.Origin;
+        }
+
+        return context.Names.Where(n => n.Value != f.Target).Select(n => n.Key).FirstOrDefault(f.Origin);
+    }
 
     private FencingPlan PlanFor(string target) =>
         FencingPlan.For(context.Cib.Root, context.Now.Wall, target, context.Names.Values, Watchdogs.Ms(target));

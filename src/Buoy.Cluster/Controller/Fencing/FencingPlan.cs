@@ -44,7 +44,12 @@ internal sealed record FencingPlan(IReadOnlyList<PlannedLevel> Levels, long? Wat
             .Where(d => d.Unfences && d.Nodes.ContainsKey(target))
             .Select(d => new PlannedDevice(d.Id, d.Agent, FenceOptions.Read(d.Nodes[target]), false, [target]))
             .Where(d => d.Options.CanFence(target) != false)];
-        return devices.Count == 0 ? null : new FencingPlan([new PlannedLevel(1, devices)], null, []);
+        if (devices.Count == 0)
+        {
+            return null;
+        }
+
+        return new FencingPlan([new PlannedLevel(1, devices)], null, []);
     }
 
     /// <summary>Makes the plan.</summary>
@@ -73,7 +78,10 @@ internal sealed record FencingPlan(IReadOnlyList<PlannedLevel> Levels, long? Wat
                 // This agent resets nothing. It only names the nodes that have a watchdog.
                 devices.Remove(device.Id);
                 watchdogs.Add(device.Id);
-                watchdogMs = FenceOptions.Read(parameters).CanFence(target) == false ? null : watchdogMs;
+                if (FenceOptions.Read(parameters).CanFence(target) == false)
+                {
+                    watchdogMs = null;
+                }
             }
         }
 

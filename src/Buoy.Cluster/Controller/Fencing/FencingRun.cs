@@ -134,7 +134,23 @@ internal sealed class FencingRun
     private PlannedLevel Level => _plan.Levels[_level];
 
     /// <summary>What the devices of this level are told now.</summary>
-    private string Action => _action != "reboot" || Level.Devices.Count == 1 ? _action : _turningOn ? "on" : "off";
+    private string Action
+    {
+        get
+        {
+            if (_action != "reboot" || Level.Devices.Count == 1)
+            {
+                return _action;
+            }
+
+            if (_turningOn)
+            {
+                return "on";
+            }
+
+            return "off";
+        }
+    }
 
     private void Succeeded(FencingOrder order, long nowMs)
     {
@@ -147,7 +163,8 @@ internal sealed class FencingRun
 
         if (!_turningOn)
         {
-            (_doer, _usedDevice) = (NodeOf(order), order.Device);
+            _doer = NodeOf(order);
+            _usedDevice = order.Device;
         }
 
         NextDevice(nowMs);

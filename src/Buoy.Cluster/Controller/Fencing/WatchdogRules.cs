@@ -19,8 +19,28 @@ internal sealed class WatchdogRules(ControllerContext context, ViewState view)
     /// <summary>This node was told that it is fenced by its watchdog.</summary>
     public bool IsTarget { get; set; }
 
-    public WatchdogDuty Duty => IsTarget ? WatchdogDuty.Reset : Timeout(context.Cib) == 0 ? WatchdogDuty.Off
-        : _isCutOff && EndsWithoutQuorum ? WatchdogDuty.Starve : WatchdogDuty.Feed;
+    public WatchdogDuty Duty
+    {
+        get
+        {
+            if (IsTarget)
+            {
+                return WatchdogDuty.Reset;
+            }
+
+            if (Timeout(context.Cib) == 0)
+            {
+                return WatchdogDuty.Off;
+            }
+
+            if (_isCutOff && EndsWithoutQuorum)
+            {
+                return WatchdogDuty.Starve;
+            }
+
+            return WatchdogDuty.Feed;
+        }
+    }
 
     /// <summary>How long the others wait for a watchdog.</summary>
     public long WaitMs => Timeout(context.Cib) switch { < 0 => 2 * MaxMs, var set => set };
@@ -43,7 +63,12 @@ internal sealed class WatchdogRules(ControllerContext context, ViewState view)
     public long? Ms(string target)
     {
         bool armed = !States.TryGetValue(target, out var state) || state.Watchdog;
-        return EndsWithoutQuorum && WaitMs > MaxMs && armed && context.Options.WatchdogMs > 0 ? WaitMs : null;
+        if (EndsWithoutQuorum && WaitMs > MaxMs && armed && context.Options.WatchdogMs > 0)
+        {
+            return WaitMs;
+        }
+
+        return null;
     }
 
     /// <summary>After each event.</summary>
@@ -63,7 +88,12 @@ internal sealed class WatchdogRules(ControllerContext context, ViewState view)
     private static long Timeout(CibReplica cib)
     {
         string? text = cib.Option("fencing-watchdog-timeout");
-        return text?.TrimStart().StartsWith('-') == true ? -1 : CibTime.Milliseconds(text) ?? 0;
+        if (text?.TrimStart().StartsWith('-') == true)
+        {
+            return -1;
+        }
+
+        return CibTime.Milliseconds(text) ?? 0;
     }
 
     /// <summary>
@@ -91,7 +121,12 @@ internal sealed class WatchdogRules(ControllerContext context, ViewState view)
     public string? Shortens(XElement next, IEnumerable<string> nodes)
     {
         var changed = new CibReplica(new XElement(next));
-        return Timeout(changed) == Timeout(context.Cib) ? null : TooShort(changed, nodes);
+        if (Timeout(changed) == Timeout(context.Cib))
+        {
+            return null;
+        }
+
+        return TooShort(changed, nodes);
     }
 
     /// <summary>

@@ -11,7 +11,12 @@ internal sealed class WatchdogWait(long waitMs, long nowMs, bool wasMember, bool
     public long DueMs { get; private set; } = nowMs + waitMs;
 
     /// <summary>The target has stopped feeding for good, at the latest now.</summary>
-    public void Confirm(long now) => (_isConfirmed, _isOver, DueMs) = (true, false, now + waitMs);
+    public void Confirm(long now)
+    {
+        _isConfirmed = true;
+        _isOver = false;
+        DueMs = now + waitMs;
+    }
 
     /// <summary>After a new view: the target may have fed its watchdog until now, so the order is sent again.</summary>
     public bool IsVoid(bool isMember) => !_isConfirmed && (wasMember || isMember);
@@ -24,13 +29,35 @@ internal sealed class WatchdogWait(long waitMs, long nowMs, bool wasMember, bool
         if (_isConfirmed && !_isOver && now >= DueMs)
         {
             // The ring may take longer to miss a node than its watchdog takes to reset it.
-            (_isOver, DueMs) = (true, now + waitMs);
+            _isOver = true;
+            DueMs = now + waitMs;
         }
 
-        return _isOver && !isAlive ? ""
-            : now < DueMs ? null
-            : _isConfirmed ? "the node is still a member: its watchdog did not reset it"
-            : wasMember ? "the node is still a member, and did not confirm the order: it runs an earlier release"
-            : hasQuorum ? "" : "this partition has no quorum, so the node may still feed its watchdog";
+        if (_isOver && !isAlive)
+        {
+            return "";
+        }
+
+        if (now < DueMs)
+        {
+            return null;
+        }
+
+        if (_isConfirmed)
+        {
+            return "the node is still a member: its watchdog did not reset it";
+        }
+
+        if (wasMember)
+        {
+            return "the node is still a member, and did not confirm the order: it runs an earlier release";
+        }
+
+        if (hasQuorum)
+        {
+            return "";
+        }
+
+        return "this partition has no quorum, so the node may still feed its watchdog";
     }
 }

@@ -25,7 +25,11 @@ internal sealed class ImpairmentPublisher
     public ImpairmentPublisher(
         ClusterController controller, AddressNode node, Action<ControllerEvent> feed, Action<string> log, Action check)
     {
-        (_controller, _node, _feed, _log, _check) = (controller, node, feed, log, check);
+        _controller = controller;
+        _node = node;
+        _feed = feed;
+        _log = log;
+        _check = check;
         node.Health.Changed += Publish;
         node.Health.IsActive = (balancer, member) => Returns!.IsActive(balancer, member);
         node.Clock.After(PollMs, Poll);
@@ -172,7 +176,8 @@ internal sealed class ImpairmentPublisher
 
         var changed = wanted.Keys.Union(_sent.Keys.OrderBy(static name => name[0] == '#'))
             .Where(name => wanted.GetValueOrDefault(name) != _sent.GetValueOrDefault(name)).ToList();
-        (_sent, _reasons) = (wanted, reasons);
+        _sent = wanted;
+        _reasons = reasons;
         changed.ForEach(name => _feed(Update(name, wanted.GetValueOrDefault(name))));
     }
 }

@@ -31,6 +31,13 @@ internal static class EndedMonitors
             _ => false,
         };
 
-    private static long? CallOf(XElement entry) =>
-        long.TryParse((string?)entry.Attribute("call-id"), out long call) ? call : null;
+    private static long? CallOf(XElement entry)
+    {
+        if (!long.TryParse((string?)entry.Attribute("call-id"), out long call))
+        {
+            return null;
+        }
+
+        return call;
+    }
 }

@@ -57,8 +57,15 @@ internal sealed class InFlightOperations(ControllerContext context, ViewState st
     public IEnumerable<InFlight> Own =>
         All.Where(f => f.Node == context.NodeName && (f.Action.IntervalMs == 0 || StartDelayMs(f.Action) == 0));
 
-    private static long StartDelayMs(GraphAction action) =>
-        long.TryParse(action.Attributes.GetValueOrDefault("CRM_meta_start_delay"), out long ms) ? Math.Max(0, ms) : 0;
+    private static long StartDelayMs(GraphAction action)
+    {
+        if (!long.TryParse(action.Attributes.GetValueOrDefault("CRM_meta_start_delay"), out long ms))
+        {
+            return 0;
+        }
+
+        return Math.Max(0, ms);
+    }
 
     public void DropStaleDeadlines()
     {

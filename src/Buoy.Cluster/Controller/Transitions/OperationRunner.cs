@@ -108,12 +108,20 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
     private static bool IsRejected(AgentResult r) => r.Rc is 2 or 5 or 6;
 
     /// <summary>After a reload, a monitor with the previous parameters could report a false failure.</summary>
-    private bool EndsMonitors(GraphAction a) =>
-        a.Task == "reload-agent" ? _running.IsOutdated(a) : a.Task is not ("monitor" or "start" or "notify");
+    private bool EndsMonitors(GraphAction a)
+    {
+        if (a.Task == "reload-agent")
+        {
+            return _running.IsOutdated(a);
+        }
+
+        return a.Task is not ("monitor" or "start" or "notify");
+    }
 
     private void Begin(Call call)
     {
-        var (a, r) = (call.Action, call.Action.Resource!);
+        var a = call.Action;
+        var r = call.Action.Resource!;
         long id = NextCall();
         _executing[id] = call;
         _running.OnCall(a);
@@ -177,7 +185,8 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
 
     private void Report(ActionMessage order, OperationEnded e)
     {
-        var (a, r) = (order.Action, e.Result);
+        var a = order.Action;
+        var r = e.Result;
         var definition = r.Definition ?? AgentDefinition.Unknown;
         string task = a.Task == "reload-agent" ? TaskOfReload(a.Resource!.Id, r) : a.Task;
         var restart = a.IntervalMs == 0 && task is "start" or "monitor" or "migrate_from" or "promote"
@@ -234,10 +243,21 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
     /// Pacemaker records that of a promoted one too, and may then promote a second one; here it keeps its role. A
     /// reload without a result is a failed probe, which does not ban the node.
     /// </summary>
-    private string TaskOfReload(string resource, AgentResult result) =>
-        result.Status != OperationStatus.Done ? "monitor"
-        : result.Rc == 0 && StatusWriter.FindNodeByName(context.Cib.Status, context.NodeName) is { } node
-            && StatusWriter.IsPromoted(node, resource) ? "promote" : "start";
+    private string TaskOfReload(string resource, AgentResult result)
+    {
+        if (result.Status != OperationStatus.Done)
+        {
+            return "monitor";
+        }
+
+        if (result.Rc == 0 && StatusWriter.FindNodeByName(context.Cib.Status, context.NodeName) is { } node
+            && StatusWriter.IsPromoted(node, resource))
+        {
+            return "promote";
+        }
+
+        return "start";
+    }
 
     /// <summary>Names between blanks, as the history has them.</summary>
     private static string Listed(IReadOnlyList<string> names) => $"  {string.Join(' ', names)}  ";
@@ -247,6 +267,17 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
     private sealed record Call(
         ActionMessage Order, GraphAction Action, List<GraphAction> Later, List<AgentResult> Results)
     {
-        public Call? Next => Later.Count == 0 ? null : this with { Action = Later[0], Later = Later[1..] };
+        public Call? Next
+        {
+            get
+            {
+                if (Later.Count == 0)
+                {
+                    return null;
+                }
+
+                return this with { Action = Later[0], Later = Later[1..] };
+            }
+        }
     }
 }

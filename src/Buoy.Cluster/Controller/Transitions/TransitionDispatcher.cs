@@ -124,10 +124,17 @@ internal sealed class TransitionDispatcher(
     }
 
     /// <summary>The id of the action with this key, if this node's transition waits for it.</summary>
-    private int? Awaited(string key) =>
-        state.WasChosenDc && _run is { } run && key.Split(':', 4) is [var action, var number, _, var uuid]
-        && uuid == context.Options.TransitionUuid && number == run.Number.ToString(CultureInfo.InvariantCulture)
-        && int.TryParse(action, out int id) && run.Waiting.ContainsKey(id) ? id : null;
+    private int? Awaited(string key)
+    {
+        if (state.WasChosenDc && _run is { } run && key.Split(':', 4) is [var action, var number, _, var uuid]
+            && uuid == context.Options.TransitionUuid && number == run.Number.ToString(CultureInfo.InvariantCulture)
+            && int.TryParse(action, out int id) && run.Waiting.ContainsKey(id))
+        {
+            return id;
+        }
+
+        return null;
+    }
 
     private void Fire()
     {
@@ -174,24 +181,37 @@ internal sealed class TransitionDispatcher(
     }
 
     /// <summary>Operations at once on a node: node-action-limit, or what the node said of itself.</summary>
-    private int ActionLimit(string node) =>
-        int.TryParse(
+    private int ActionLimit(string node)
+    {
+        if (int.TryParse(
             context.Cib.Option("node-action-limit"), NumberStyles.None, CultureInfo.InvariantCulture, out int n)
-            && n > 0
-            ? n : state.ActionLimits.GetValueOrDefault(node);
+            && n > 0)
+        {
+            return n;
+        }
+
+        return state.ActionLimits.GetValueOrDefault(node);
+    }
 
     private string KeyOf(GraphAction a) => $"{a.Id}:{_run!.Number}:{a.TargetRc}:{context.Options.TransitionUuid}";
 
     /// <summary>
     /// Tells the agents of a moving address where it goes: what they do until it is there is their matter.
     /// </summary>
-    private GraphAction WithSuccessor(GraphAction action) =>
-        (_run!.SuccessorOf(action) ?? (AwaitsQuorum(action) || OnlyDrains(action) ? action.Node : null)) is not { } to
-        || HealthScores.LeavesSickService(context.Cib.Root, action.Resource!.Id, action.Node, to)
-        ? action : action with
+    private GraphAction WithSuccessor(GraphAction action)
+    {
+        if ((_run!.SuccessorOf(action)
+            ?? (AwaitsQuorum(action) || OnlyDrains(action) ? action.Node : null)) is not { } to
+            || HealthScores.LeavesSickService(context.Cib.Root, action.Resource!.Id, action.Node, to))
+        {
+            return action;
+        }
+
+        return action with
         {
             Attributes = new Dictionary<string, string>(action.Attributes) { [AddressMove.Successor] = to },
         };
+    }
 
     /// <summary>
     /// A balancer is stopped on a node that its floating IPs have left earlier, as when an impaired node of a clone is

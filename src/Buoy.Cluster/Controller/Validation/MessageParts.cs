@@ -34,6 +34,11 @@ internal sealed class MessageParts
         }
 
         parts.Add(part[HeaderBytes..].ToArray());
-        return parts.Count < part[2] && _begun.TryAdd(sender, parts) ? null : [.. parts.SelectMany(static p => p)];
+        if (parts.Count < part[2] && _begun.TryAdd(sender, parts))
+        {
+            return null;
+        }
+
+        return [.. parts.SelectMany(static p => p)];
     }
 }

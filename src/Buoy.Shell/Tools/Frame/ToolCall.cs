@@ -91,7 +91,12 @@ internal sealed class ToolCall
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             io.Error.Write($"{tool}: {e.Message}\n");
-            return file is null && o.Value("output-to") is not null ? ExitCode.CannotCreate : ExitCode.NoInput;
+            if (file is null && o.Value("output-to") is not null)
+            {
+                return ExitCode.CannotCreate;
+            }
+
+            return ExitCode.NoInput;
         }
         finally
         {

@@ -207,8 +207,20 @@ internal sealed partial class CrmResource
         return ExitCode.Ok;
     }
 
-    private static string Kind(ToolCall c) => c.Options.Has("meta") ? "meta"
-        : c.Options.Has("utilization") ? "utilization" : "param";
+    private static string Kind(ToolCall c)
+    {
+        if (c.Options.Has("meta"))
+        {
+            return "meta";
+        }
+
+        if (c.Options.Has("utilization"))
+        {
+            return "utilization";
+        }
+
+        return "param";
+    }
 
     private static int Digests(ToolCall c, XElement element, string? node)
     {

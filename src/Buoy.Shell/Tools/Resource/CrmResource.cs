@@ -161,8 +161,15 @@ internal sealed partial class CrmResource(ShellServices services)
         };
     }
 
-    private static string? Seconds(ToolCall c) => CibTime.Milliseconds(c.Options.Value("timeout")) is { } ms
-        ? (ms / 1000).ToString(System.Globalization.CultureInfo.InvariantCulture) : null;
+    private static string? Seconds(ToolCall c)
+    {
+        if (CibTime.Milliseconds(c.Options.Value("timeout")) is not { } ms)
+        {
+            return null;
+        }
+
+        return (ms / 1000).ToString(System.Globalization.CultureInfo.InvariantCulture);
+    }
 
     private static int Fail(ToolCall c)
     {

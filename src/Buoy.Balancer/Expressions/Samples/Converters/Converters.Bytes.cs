@@ -20,8 +20,12 @@ internal static unsafe class ByteConverters
         SampleArguments[] each = [.. new[] { arguments[0], arguments[1] }.OfType<SampleArgument>()
             .Select(static one => new SampleArguments([one]))];
         arguments.Data = each;
-        return arguments[0] is not { Length: > 0 } ? "expects an offset"
-            : each.Select(one => ValueOrVariable.CheckInteger(one, context)).FirstOrDefault(static e => e is not null);
+        if (arguments[0] is not { Length: > 0 })
+        {
+            return "expects an offset";
+        }
+
+        return each.Select(one => ValueOrVariable.CheckInteger(one, context)).FirstOrDefault(static e => e is not null);
     }
 
     private static bool Bytes(SampleScope scope, SampleArguments arguments, ref Sample sample)
@@ -71,7 +75,12 @@ internal static unsafe class ByteConverters
             _ => long.TryParse(text, out long n) ? n : -1,
         };
         arguments.Data = mask;
-        return mask is >= 0 and <= All ? null : $"expects 'any', 'http' or a number of 33 bits, got '{text}'";
+        if (mask is >= 0 and <= All)
+        {
+            return null;
+        }
+
+        return $"expects 'any', 'http' or a number of 33 bits, got '{text}'";
     }
 
     private static bool HasControl(SampleScope scope, SampleArguments arguments, ref Sample sample)

@@ -30,8 +30,15 @@ internal static unsafe class CryptoConverters
     /// <summary>Text of the configuration, or a variable.</summary>
     private sealed record Source(byte[]? Text, VariableName Variable)
     {
-        public static Source Of(string text) => VariableName.Parse(text, out _) is { } name
-            ? new Source(null, name) : new Source(ByteText.Bytes(text), default);
+        public static Source Of(string text)
+        {
+            if (VariableName.Parse(text, out _) is { } name)
+            {
+                return new Source(null, name);
+            }
+
+            return new Source(ByteText.Bytes(text), default);
+        }
 
         public bool Read(SampleScope scope, SampleType type, out ReadOnlySpan<byte> value)
         {

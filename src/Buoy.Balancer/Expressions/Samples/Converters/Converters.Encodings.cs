@@ -102,14 +102,23 @@ internal static unsafe class EncodingConverters
     private static string? CheckDecimalChunks(SampleArguments arguments, SampleContext context)
     {
         long size = arguments.Integer(1, 0);
-        return size is < 1 or > 8 ? $"chunk_size out of [1..8] range ({size})" : CheckTruncate(arguments, isHex: false);
+        if (size is < 1 or > 8)
+        {
+            return $"chunk_size out of [1..8] range ({size})";
+        }
+
+        return CheckTruncate(arguments, isHex: false);
     }
 
     private static string? CheckTruncate(SampleArguments arguments, bool isHex)
     {
         arguments.Data = isHex;
-        return arguments.Integer(2, 0) is not (0 or 1) ? $"Unsupported truncate value ({arguments.Integer(2, 0)})"
-            : null;
+        if (arguments.Integer(2, 0) is not (0 or 1))
+        {
+            return $"Unsupported truncate value ({arguments.Integer(2, 0)})";
+        }
+
+        return null;
     }
 
     /// <summary>be2hex and be2dec: chunks of bytes with a separator between.</summary>
@@ -211,9 +220,15 @@ internal static unsafe class EncodingConverters
 
     private static int Digit(byte b) => b <= '9' ? b - '0' : (b | 0x20) - 'a' + 10;
 
-    private static string? CheckUrlEncode(SampleArguments arguments, SampleContext context) =>
-        arguments[0] is { Text.Length: > 0 } a && a.Text != "query"
-            ? "Unexpected encode type. Allowed value is 'query'" : null;
+    private static string? CheckUrlEncode(SampleArguments arguments, SampleContext context)
+    {
+        if (arguments[0] is { Text.Length: > 0 } a && a.Text != "query")
+        {
+            return "Unexpected encode type. Allowed value is 'query'";
+        }
+
+        return null;
+    }
 
     private static bool UrlEncode(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {

@@ -117,7 +117,12 @@ internal static class HashConverters
     {
         Span<byte> into = stackalloc byte[SHA512.HashSizeInBytes];
         int n = ((Digest)arguments.Data!)(sample.Bytes, into);
-        return n > 0 ? sample.SetCopy(scope, into[..n], SampleType.Bin) : scope.Fail("OpenSSL made no digest");
+        if (n > 0)
+        {
+            return sample.SetCopy(scope, into[..n], SampleType.Bin);
+        }
+
+        return scope.Fail("OpenSSL made no digest");
     }
 
     /// <summary>An algorithm, and a key or the variable that has it in base64.</summary>

@@ -17,8 +17,15 @@ internal static unsafe class JsonConverters
             (SampleScope c, SampleArguments a, ref Sample s) => Token(c, a, ref s, 1), (a, _) => CheckType(a)),
     ];
 
-    private static string? CheckType(SampleArguments arguments) =>
-        arguments[1] is { Length: > 0 } a && a.Text != "int" ? "output_type only supports \"int\" as argument" : null;
+    private static string? CheckType(SampleArguments arguments)
+    {
+        if (arguments[1] is { Length: > 0 } a && a.Text != "int")
+        {
+            return "output_type only supports \"int\" as argument";
+        }
+
+        return null;
+    }
 
     private static bool Query(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
@@ -35,9 +42,13 @@ internal static unsafe class JsonConverters
                 return n >= 0;
             case JsonKind.Number when value[0] is (byte)'-' or (>= (byte)'0' and <= (byte)'9'):
                 _ = sample.Bytes.Overlaps(value, out int at);
-                return integer ? Whole(sample.Bytes[at..], ref sample)
-                    : Utf8Parser.TryParse(value, out double number, out _)
-                        && sample.SetCopy(scope, Encoding.ASCII.GetBytes(ShortNumber(number)));
+                if (integer)
+                {
+                    return Whole(sample.Bytes[at..], ref sample);
+                }
+
+                return Utf8Parser.TryParse(value, out double number, out _)
+                    && sample.SetCopy(scope, Encoding.ASCII.GetBytes(ShortNumber(number)));
             case JsonKind.True or JsonKind.False:
                 sample.SetBool(kind == JsonKind.True);
                 return true;
@@ -104,7 +115,11 @@ internal static unsafe class JsonConverters
         }
 
         // A token with too few or too many parts must not get past a rule on its claims.
-        rest = part == 0 ? rest : rest[(first + 1)..];
+        if (part != 0)
+        {
+            rest = rest[(first + 1)..];
+        }
+
         var encoded = rest.IndexOf((byte)'.') is >= 0 and var end ? rest[..end] : rest;
         byte* p = scope.Temporary.Take(encoded.Length);
         int n = p == null ? -1 : Base64Text.Decode(encoded, new Span<byte>(p, encoded.Length), url: true);

@@ -89,8 +89,12 @@ internal static unsafe class MapConverters
                 sample.SetAddress(value.Address);
                 return true;
             default:
-                return map.Replace && entry is not null ? Replaced(scope, entry, value, ref sample)
-                    : sample.SetCopy(scope, value.Text);
+                if (map.Replace && entry is not null)
+                {
+                    return Replaced(scope, entry, value, ref sample);
+                }
+
+                return sample.SetCopy(scope, value.Text);
         }
     }
 

@@ -30,7 +30,11 @@ internal static class NumberConverters
         (SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         {
             bool good = ValueOrVariable.Integer(scope, arguments, out long value);
-            sample.Integer = good ? operation(sample.Integer, value) : sample.Integer;
+            if (good)
+            {
+                sample.Integer = operation(sample.Integer, value);
+            }
+
             return good;
         },
         ValueOrVariable.CheckInteger);
@@ -38,19 +42,49 @@ internal static class NumberConverters
     private static long Add(long a, long b)
     {
         long sum = unchecked(a + b);
-        return ((a ^ sum) & (b ^ sum)) < 0 ? (a < 0 ? long.MinValue : long.MaxValue) : sum;
+        if (((a ^ sum) & (b ^ sum)) >= 0)
+        {
+            return sum;
+        }
+
+        if (a < 0)
+        {
+            return long.MinValue;
+        }
+
+        return long.MaxValue;
     }
 
     private static long Sub(long a, long b)
     {
         long difference = unchecked(a - b);
-        return ((a ^ b) & (a ^ difference)) < 0 ? (a < 0 ? long.MinValue : long.MaxValue) : difference;
+        if (((a ^ b) & (a ^ difference)) >= 0)
+        {
+            return difference;
+        }
+
+        if (a < 0)
+        {
+            return long.MinValue;
+        }
+
+        return long.MaxValue;
     }
 
     private static long Mul(long a, long b)
     {
         long high = Math.BigMul(a, b, out long low);
-        return high == low >> 63 ? low : (a < 0) ^ (b < 0) ? long.MinValue : long.MaxValue;
+        if (high == low >> 63)
+        {
+            return low;
+        }
+
+        if ((a < 0) ^ (b < 0))
+        {
+            return long.MinValue;
+        }
+
+        return long.MaxValue;
     }
 
     private static bool Negate(SampleScope scope, SampleArguments arguments, ref Sample sample)

@@ -28,9 +28,20 @@ internal static unsafe class TextConverters
             (SampleScope c, SampleArguments a, ref Sample s) => Capture(c.Captures?.Response, a, ref s)),
     ];
 
-    private static string? CheckPart(SampleArguments arguments, SampleContext context) =>
-        arguments[0]!.Integer == 0 ? "Unexpected value 0 for index"
-        : arguments[1]!.Length == 0 ? "Empty separators list" : null;
+    private static string? CheckPart(SampleArguments arguments, SampleContext context)
+    {
+        if (arguments[0]!.Integer == 0)
+        {
+            return "Unexpected value 0 for index";
+        }
+
+        if (arguments[1]!.Length == 0)
+        {
+            return "Empty separators list";
+        }
+
+        return null;
+    }
 
     /// <summary>field and word: parts between delimiters, from the start or, where the index is negative, from the
     /// end.</summary>
@@ -147,7 +158,11 @@ internal static unsafe class TextConverters
     private static bool CutLine(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         int end = sample.Bytes.IndexOfAny((byte)'\r', (byte)'\n');
-        sample.Length = end < 0 ? sample.Length : end;
+        if (end >= 0)
+        {
+            sample.Length = end;
+        }
+
         return true;
     }
 
@@ -167,16 +182,27 @@ internal static unsafe class TextConverters
         return null;
     }
 
-    private static string? CheckAddItem(SampleArguments arguments, SampleContext context) =>
-        arguments[1]?.Length > 0 || arguments[2]?.Length > 0 ? CheckConcat(arguments, context)
-            : "one of the optional arguments has to be nonempty";
+    private static string? CheckAddItem(SampleArguments arguments, SampleContext context)
+    {
+        if (arguments[1]?.Length > 0 || arguments[2]?.Length > 0)
+        {
+            return CheckConcat(arguments, context);
+        }
+
+        return "one of the optional arguments has to be nonempty";
+    }
 
     /// <summary>The variable of concat and add_item as text; empty where there is none.</summary>
     private static ReadOnlySpan<byte> Variable(SampleScope scope, SampleArguments arguments)
     {
         var value = default(Sample);
-        return arguments.Data is VariableName name && scope.TryGetVariable(name, ref value)
-            && SampleCasts.Apply(scope, ref value, SampleType.Str) ? value.Bytes : default;
+        if (arguments.Data is VariableName name && scope.TryGetVariable(name, ref value)
+            && SampleCasts.Apply(scope, ref value, SampleType.Str))
+        {
+            return value.Bytes;
+        }
+
+        return default;
     }
 
     private static bool Concat(SampleScope scope, SampleArguments arguments, ref Sample sample)

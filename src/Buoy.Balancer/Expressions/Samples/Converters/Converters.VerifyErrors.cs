@@ -45,6 +45,18 @@ internal static class VerifyErrorConverters
     /// <summary>The number for a name such as <c>X509_V_ERR_CERT_HAS_EXPIRED</c>; 0 = it is none.</summary>
     public static int NumberOf(string name) => Array.FindIndex(Names, n => name == "X509_V_ERR_" + n) + 1;
 
-    private static string Name(long error) =>
-        error == 0 ? "X509_V_OK" : error > 0 && error <= Names.Length ? "X509_V_ERR_" + Names[error - 1] : $"{error}";
+    private static string Name(long error)
+    {
+        if (error == 0)
+        {
+            return "X509_V_OK";
+        }
+
+        if (error > 0 && error <= Names.Length)
+        {
+            return "X509_V_ERR_" + Names[error - 1];
+        }
+
+        return $"{error}";
+    }
 }

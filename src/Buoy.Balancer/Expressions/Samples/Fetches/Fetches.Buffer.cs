@@ -59,9 +59,20 @@ internal static unsafe class BufferFetches
         return true;
     }
 
-    private static string? Check(SampleArguments arguments, SampleContext context) =>
-        arguments.Integer(0, 0) < 0 ? "payload offset can't be negative"
-            : arguments.Integer(1, 0) < 0 ? "payload length can't be negative" : null;
+    private static string? Check(SampleArguments arguments, SampleContext context)
+    {
+        if (arguments.Integer(0, 0) < 0)
+        {
+            return "payload offset can't be negative";
+        }
+
+        if (arguments.Integer(1, 0) < 0)
+        {
+            return "payload length can't be negative";
+        }
+
+        return null;
+    }
 
     private static string? CheckField(SampleArguments arguments, SampleContext context)
     {
@@ -99,8 +110,15 @@ internal static unsafe class BufferFetches
     private static bool ResponsePayload(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         Payload(scope, scope.ResponseBytes, scope.ResponseLength, arguments, ref sample);
 
-    private static bool EitherPayload(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        scope.IsResponse ? ResponsePayload(scope, arguments, ref sample) : RequestPayload(scope, arguments, ref sample);
+    private static bool EitherPayload(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        if (scope.IsResponse)
+        {
+            return ResponsePayload(scope, arguments, ref sample);
+        }
+
+        return RequestPayload(scope, arguments, ref sample);
+    }
 
     private static bool Payload(
         SampleScope scope, byte* data, int length, SampleArguments arguments, ref Sample sample)
@@ -129,8 +147,15 @@ internal static unsafe class BufferFetches
     private static bool ResponseField(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         Field(scope, scope.ResponseBytes, scope.ResponseLength, arguments, ref sample);
 
-    private static bool EitherField(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        scope.IsResponse ? ResponseField(scope, arguments, ref sample) : RequestField(scope, arguments, ref sample);
+    private static bool EitherField(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        if (scope.IsResponse)
+        {
+            return ResponseField(scope, arguments, ref sample);
+        }
+
+        return RequestField(scope, arguments, ref sample);
+    }
 
     private static bool Field(SampleScope scope, byte* data, int length, SampleArguments arguments, ref Sample sample)
     {

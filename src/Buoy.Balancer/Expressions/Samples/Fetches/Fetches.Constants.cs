@@ -74,7 +74,12 @@ internal static unsafe class ConstantFetches
         string hex = arguments[0]!.Text;
         if (hex.Length % 2 != 0 || !hex.All(char.IsAsciiHexDigit))
         {
-            return hex.Length % 2 != 0 ? $"an even number of hexadecimal digits is expected" : "Invalid hex value";
+            if (hex.Length % 2 != 0)
+            {
+                return $"an even number of hexadecimal digits is expected";
+            }
+
+            return "Invalid hex value";
         }
 
         arguments.Data = new SampleArgument(

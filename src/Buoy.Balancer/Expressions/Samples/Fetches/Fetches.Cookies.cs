@@ -96,7 +96,11 @@ internal static unsafe class CookieFetches
             NameLength = name.Length;
             var rest = pair[(equals + 1)..];
             int lead = rest.IndexOfAnyExcept(" \t"u8);
-            lead = lead < 0 ? rest.Length : lead;
+            if (lead < 0)
+            {
+                lead = rest.Length;
+            }
+
             var value = rest[lead..].TrimEnd(" \t"u8);
             Value = data + start + equals + 1 + lead;
             ValueLength = value.Length;
@@ -170,7 +174,10 @@ internal static unsafe class CookieFetches
         long count = 0;
         for (var pairs = new Pairs(m, response, 0); pairs.MoveNext();)
         {
-            count += Is(pairs, name) ? 1 : 0;
+            if (Is(pairs, name))
+            {
+                count++;
+            }
         }
 
         sample.SetInteger(count);

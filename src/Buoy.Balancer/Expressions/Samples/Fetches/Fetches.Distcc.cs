@@ -24,8 +24,15 @@ internal static unsafe class DistccFetches
             (SampleScope c, SampleArguments a, ref Sample s) => Find(c, a, body: true, ref s), Check),
     ];
 
-    private static string? Check(SampleArguments arguments, SampleContext context) =>
-        arguments[0]?.Length == TokenSize ? null : "token name must be exactly 4 characters";
+    private static string? Check(SampleArguments arguments, SampleContext context)
+    {
+        if (arguments[0]?.Length == TokenSize)
+        {
+            return null;
+        }
+
+        return "token name must be exactly 4 characters";
+    }
 
     private static bool Find(SampleScope scope, SampleArguments arguments, bool body, ref Sample sample)
     {

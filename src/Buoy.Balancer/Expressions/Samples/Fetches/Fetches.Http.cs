@@ -58,8 +58,15 @@ internal static unsafe class HttpFetches
     }
 
     /// <summary>Only <c>hdr</c> itself may mean either message.</summary>
-    private static SampleSource Own(SampleSource source) =>
-        source == SampleSource.EitherHeaders ? SampleSource.RequestHeaders : source;
+    private static SampleSource Own(SampleSource source)
+    {
+        if (source == SampleSource.EitherHeaders)
+        {
+            return SampleSource.RequestHeaders;
+        }
+
+        return source;
+    }
 
     // The start line.
 
@@ -349,7 +356,11 @@ internal static unsafe class HttpFetches
     {
         long occurrence = arguments.Integer(1, 0);
         var name = Name(arguments);
-        occurrence = occurrence == 0 && !scope.Iterate ? -1 : occurrence;
+        if (occurrence == 0 && !scope.Iterate)
+        {
+            occurrence = -1;
+        }
+
         if (occurrence == 0)
         {
             int at = FindLine(m, name, (int)sample.Cursor);
@@ -395,8 +406,20 @@ internal static unsafe class HttpFetches
         sample.SetText(m.Lines[line].Value + Math.Max(start, 0), start < 0 ? 0 : end - start);
     }
 
-    private static int FindLine(HttpMessage m, ReadOnlySpan<byte> name, int from) =>
-        name.IsEmpty ? (from < m.Count ? from : -1) : m.Find(name, from);
+    private static int FindLine(HttpMessage m, ReadOnlySpan<byte> name, int from)
+    {
+        if (!name.IsEmpty)
+        {
+            return m.Find(name, from);
+        }
+
+        if (from < m.Count)
+        {
+            return from;
+        }
+
+        return -1;
+    }
 
     private static bool FullCount(SampleScope scope, HttpMessage m, SampleArguments arguments, ref Sample sample)
     {
@@ -417,8 +440,15 @@ internal static unsafe class HttpFetches
 
     // Query parameters.
 
-    private static string? CheckParameter(SampleArguments arguments, SampleContext context) =>
-        arguments[1] is { } delimiter && delimiter.Length > 1 ? "delimiter must be a single character" : null;
+    private static string? CheckParameter(SampleArguments arguments, SampleContext context)
+    {
+        if (arguments[1] is { } delimiter && delimiter.Length > 1)
+        {
+            return "delimiter must be a single character";
+        }
+
+        return null;
+    }
 
     private static bool UrlParameter(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {

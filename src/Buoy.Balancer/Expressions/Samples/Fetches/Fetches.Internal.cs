@@ -62,7 +62,12 @@ internal static class InternalFetches
     {
         string name = arguments[0]?.Text ?? "";
         string? value = Linux.ReferencedFiles.Variable(name, Environment.GetEnvironmentVariable(name));
-        return value is null ? null : Keep(arguments, Language.ByteText.FromSystem(value));
+        if (value is null)
+        {
+            return null;
+        }
+
+        return Keep(arguments, Language.ByteText.FromSystem(value));
     }
 
     private static unsafe bool Kept(SampleScope scope, SampleArguments arguments, ref Sample sample)
@@ -97,9 +102,15 @@ internal static class InternalFetches
         return true;
     }
 
-    private static string? CheckUuid(SampleArguments arguments, SampleContext context) =>
-        arguments.Integer(0, UuidVersion) is UuidVersion or 7 ? null
-            : $"Unsupported UUID version: '{arguments[0]!.Text}'";
+    private static string? CheckUuid(SampleArguments arguments, SampleContext context)
+    {
+        if (arguments.Integer(0, UuidVersion) is UuidVersion or 7)
+        {
+            return null;
+        }
+
+        return $"Unsupported UUID version: '{arguments[0]!.Text}'";
+    }
 
     private static bool Uuid(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {

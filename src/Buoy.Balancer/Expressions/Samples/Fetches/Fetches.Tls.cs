@@ -138,9 +138,15 @@ internal static class TlsFetches
         : c is ',' or '+' or '"' or '\\' or '<' or '>' or ';' || (i == 0 && c is '#' or ' ')
             || (i == value.Length - 1 && c == ' ') ? $"\\{c}" : $"{c}"));
 
-    private static string? CheckName(SampleArguments arguments, SampleContext context) =>
-        arguments[2]?.Text is null or "" or "rfc2253"
-            ? null : "only rfc2253 or a blank value are currently supported as the format argument.";
+    private static string? CheckName(SampleArguments arguments, SampleContext context)
+    {
+        if (arguments[2]?.Text is null or "" or "rfc2253")
+        {
+            return null;
+        }
+
+        return "only rfc2253 or a blank value are currently supported as the format argument.";
+    }
 
     private static FetchEntry Text(string name, SampleSource source, Func<TlsConnection, string?> read) =>
         Entry(name, "", SampleType.Str, source,
@@ -173,11 +179,25 @@ internal static class TlsFetches
             check);
 
     /// <summary>The original takes the server's certificate for something of the client's.</summary>
-    private static SampleSource PlaceOf(string name, SampleSource source) =>
-        name.StartsWith("s_", StringComparison.Ordinal) ? SampleSource.ClientConnection : source;
+    private static SampleSource PlaceOf(string name, SampleSource source)
+    {
+        if (name.StartsWith("s_", StringComparison.Ordinal))
+        {
+            return SampleSource.ClientConnection;
+        }
 
-    private static TlsConnection? Of(SampleScope scope, SampleSource source) =>
-        source == SampleSource.ClientConnection ? scope.ClientTls : scope.ServerTls;
+        return source;
+    }
+
+    private static TlsConnection? Of(SampleScope scope, SampleSource source)
+    {
+        if (source == SampleSource.ClientConnection)
+        {
+            return scope.ClientTls;
+        }
+
+        return scope.ServerTls;
+    }
 
     private static bool Bool(bool value, ref Sample sample)
     {

@@ -96,8 +96,15 @@ internal static unsafe class UrlFetches
     }
 
     /// <summary>Host and port of an absolute target.</summary>
-    private static ReadOnlySpan<byte> Authority(HttpMessage m) =>
-        new TargetParts(m.UriBytes) is { IsAbsolute: true } parts ? parts.HostAndPort : default;
+    private static ReadOnlySpan<byte> Authority(HttpMessage m)
+    {
+        if (new TargetParts(m.UriBytes) is not { IsAbsolute: true } parts)
+        {
+            return default;
+        }
+
+        return parts.HostAndPort;
+    }
 
     private static bool UrlAddress(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
