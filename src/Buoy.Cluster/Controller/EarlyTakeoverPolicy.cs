@@ -8,15 +8,19 @@ using static Buoy.Service.Placing.EarlyTakeoverRules;
 
 namespace Buoy.Cluster.Controller;
 
-/// <summary>An address with early_takeover, as one node sees it.</summary>
-/// <param name="Address">Its resource.</param>
-/// <param name="Balancer">The balancer's resource; empty: there is none, or there are several.</param>
-/// <param name="Denied">Why this node may not answer before the cluster has decided; null: it may.</param>
+/// <summary>A floating IP with early_takeover, as one node sees it.</summary>
+/// <param name="Address">The id of its resource.</param>
+/// <param name="Balancer">The id of its balancer, or empty if it has none.</param>
+/// <param name="Denied">Why this node may not take it over early, or null if it may.</param>
 public readonly record struct EarlyTakeoverChoice(string Address, string Balancer, string? Denied);
 
 /// <summary>
-/// Which addresses may be answered for early, and by whom. The configuration says whether. The scheduler alone says
-/// who: the node on which it would start address and balancer if their present one were lost.
+/// Decides which floating IPs this node may take over before the cluster has noticed that their owner is lost.
+/// 1. The configuration must allow it: the parameter is on, and <see cref="EarlyTakeoverRules"/> has no objection.
+/// 2. The floating IP must run on another node.
+/// 3. The scheduler must plan to start it on this node if that owner were lost.
+/// 4. Each stateless service that is tied to it must run on this node already.
+/// 5. Its balancer must run on this node already, or be started by the same plan.
 /// </summary>
 public static class EarlyTakeoverPolicy
 {
@@ -61,7 +65,7 @@ public static class EarlyTakeoverPolicy
         return plans;
     }
 
-    /// <summary>The silence before an early takeover of a floating IP.</summary>
+    /// <summary>How long the owner of a floating IP must be silent before an early takeover.</summary>
     public static int WaitMs(CibPrimitive? address, bool hasWitness) => TakeoverWatch.WaitMs(
         hasWitness, AnnounceKinds.Parse(address?.Value(AnnounceKinds.Parameter))?.LeastWaitMs() ?? 0);
 
@@ -109,18 +113,21 @@ public static class EarlyTakeoverPolicy
         return found;
     }
 
-    /// <summary>Whether an address may move to a node for its fitness: no standby, ban or failure keeps it away.
+    /// <summary>
+    /// Whether a floating IP may move to a healthier node: no standby, ban or failure keeps it away from there.
     /// </summary>
     public static bool MayMoveTo(
         XElement cib, string address, string node, IClusterScheduler scheduler, DateTimeOffset now) =>
         StartsWithout(cib, n => n.NodeName != node, node, scheduler, now, quorate: true)
             ?.Contains(address) == true;
 
-    /// <summary>All addresses that could ask for it.</summary>
+    /// <summary>Returns the ids of all floating IPs that the built-in agent runs.</summary>
     public static IEnumerable<string> Addresses(XElement cib) =>
         new CibResources(cib).Primitives.Where(static p => p.IsBuiltInFloatingIp).Select(static p => p.Id);
 
-    /// <summary>What the cluster would start on a node if another were lost; null: nobody knows.</summary>
+    /// <summary>
+    /// Returns what the cluster would start on a node if the given nodes were lost, or null if the scheduler fails.
+    /// </summary>
     private static HashSet<string>? StartsWithout(
         XElement cib, Func<XElement, bool> isLost, string node, IClusterScheduler scheduler, DateTimeOffset now,
         bool quorate)

@@ -2,9 +2,10 @@ using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
 
-// A cloned address with announce=route: every node is active, and the router spreads the packets. All with a lease
-// have one epoch, and so one metric. Nothing is released or taken over. A node joins the circle before it announces the
-// address, and drains after it has withdrawn it.
+// A cloned address with announce=route is shared: every node is active, and the router spreads the packets. All nodes
+// with a lease have the same epoch, and so the same route metric. Nothing is released or taken over. A node joins the
+// circle of nodes that forward packets to each other before it announces the address, and drains after it has withdrawn
+// it.
 public sealed partial class AddressMachine
 {
     /// <summary>The other nodes must have put this one into their circle before a connection begins here.</summary>
@@ -12,7 +13,7 @@ public sealed partial class AddressMachine
 
     private SharedRoutes _routes = new();
 
-    /// <summary>When the cluster last had it started on any node.</summary>
+    /// <summary>When the resource was last seen started on any node.</summary>
     private long _startedAt = PeerContact.Never;
 
     /// <summary>
@@ -22,8 +23,9 @@ public sealed partial class AddressMachine
     public bool Leads => Role == AddressRole.Active && (!IsShared || !SharedRoutes.HasActiveBelow(node, peers, _now));
 
     /// <summary>
-    /// Nodes that are stopped at the same moment each drain for the others. But when the last active node makes way for
-    /// a withdrawn one, no node is started for a moment either.
+    /// Whether no node has had the shared address started for a whole lease. Nodes that are stopped at the same moment
+    /// would otherwise each drain for the others. The wait is needed because no node is started for a moment either
+    /// when the last active node makes way for a withdrawn one.
     /// </summary>
     private bool IsAbandoned => IsShared && _now - _startedAt >= AddressTimes.LeaseMs;
 
@@ -91,7 +93,7 @@ public sealed partial class AddressMachine
         }
     }
 
-    /// <summary>True: the other nodes go on serving, so this one drains.</summary>
+    /// <summary>Begins a drain if other nodes go on serving the shared address. Returns whether it did.</summary>
     private bool Leaves(StopRequested stop)
     {
         bool goesOn = stop is { Moves: true, IsInPlace: false } || new PeerSummary(peers, _now).AnyInCharge;

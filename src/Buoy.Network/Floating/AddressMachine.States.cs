@@ -5,10 +5,9 @@ using static Buoy.Network.Floating.AddressState;
 
 namespace Buoy.Network.Floating;
 
-// Only these methods set the state. Each asserts where the machine may come from, and what must hold then.
-//
-// An epoch is earned. A node that hears nobody may be the last one alive, so it serves. But its port may only be
-// blocked, and the other node have all the clients. So it serves with epoch 0, and yields to any other node.
+// Only these methods set the state. Each asserts from which states it may be called, and what must hold then.
+// An epoch must be earned. A node that reaches nobody may be the last one alive, so it serves. But its switch port may
+// only be blocked while the other node has all the clients. So it serves with epoch 0, and yields to any other node.
 public sealed partial class AddressMachine
 {
     /// <summary>Two of the guard's probes would have found another owner by then.</summary>
@@ -18,11 +17,14 @@ public sealed partial class AddressMachine
     private long _aloneAt;
     private bool _isUnproven, _wasCutOff;
 
-    /// <summary>Set in tests. A daemon that ended for an assertion would cause the outage that it is to prevent.
+    /// <summary>
+    /// Only tests set it. A daemon that exited for an assertion would cause the outage that it is to prevent.
     /// </summary>
     private static readonly bool AssertionsThrow = AppContext.TryGetSwitch("Buoy.AssertionsThrow", out bool on) && on;
 
-    /// <summary>Each is logged once: the host repeats a step for as long as that has effects.</summary>
+    /// <summary>
+    /// Each failed assertion is logged once, because the host repeats a step for as long as that has effects.
+    /// </summary>
     private readonly HashSet<string> _failedAssertions = [];
 
     public AddressState State { get; private set; }
@@ -41,14 +43,19 @@ public sealed partial class AddressMachine
     /// <inheritdoc cref="Offering"/>
     public bool IsOffering => State == Offering;
 
-    /// <summary>A successor that sees this node leave before it has read the release would have to probe.</summary>
+    /// <summary>
+    /// Whether a successor is still taking the address. If it saw this node leave the cluster before it has read the
+    /// release, it would have to probe.
+    /// </summary>
     public bool AwaitsSuccessor => Drains && peers.Any(static p => p is { IsInView: true, IsLegacy: false }
         && p.Status is { IsStarted: true, Role: AddressRole.Requesting or AddressRole.Taking });
 
-    /// <summary>It has or takes the address with epoch 0.</summary>
+    /// <summary>Whether this node has or is taking the address with epoch 0.</summary>
     public bool IsUnproven => _isUnproven && Role is AddressRole.Taking or AddressRole.Active;
 
-    /// <summary>Also, its neighbours used to respond. So it leaves the protected connections alone.</summary>
+    /// <summary>
+    /// Whether it has epoch 0 although its neighbours used to respond. It then leaves the protected connections alone.
+    /// </summary>
     public bool SeemsCutOff => IsUnproven && _wasCutOff;
 
     /// <summary>
@@ -61,7 +68,7 @@ public sealed partial class AddressMachine
 
     private bool HasMembers => _facts.Members.Values.Any(static m => m.InView);
 
-    /// <summary>From any state: nothing is served any more.</summary>
+    /// <summary>Stops serving the address, from any state.</summary>
     private void EnterPassive(bool closes = true)
     {
         State = Passive;
@@ -71,7 +78,7 @@ public sealed partial class AddressMachine
         _effects.Add(new EndService(closes));
     }
 
-    /// <summary>Gives up a request or a take. A drain goes on.</summary>
+    /// <summary>Gives up requesting or taking the address. A drain goes on.</summary>
     private void StepBack()
     {
         Assert(Role != AddressRole.Active || (IsShared && !_facts.GuardWants));
@@ -121,7 +128,7 @@ public sealed partial class AddressMachine
         State = Provisional;
     }
 
-    /// <summary>After a stop, or when a draining node has taken the address back.</summary>
+    /// <summary>Called after a stop, or when a draining node has taken the address back.</summary>
     private void EnterOffering()
     {
         Assert((State == Active || (State == Taking && Drains)) && !IsStarted);
@@ -153,7 +160,7 @@ public sealed partial class AddressMachine
         }
     }
 
-    /// <summary>What holds between two events.</summary>
+    /// <summary>Asserts what must hold between two events.</summary>
     private void AssertInvariants()
     {
         Assert(State is not (Requesting or Active) || IsStarted);

@@ -16,7 +16,7 @@ namespace Buoy.Network.Floating;
 ///   Active, Provisional, Offering --a node with a later epoch serves--> Draining
 /// </code>
 /// </summary>
-/// <param name="address">For the log.</param>
+/// <param name="address">The address as the log shows it.</param>
 /// <param name="isShared">All nodes are active (AddressMachine.Shared.cs).</param>
 public sealed partial class AddressMachine(
     uint node, string address, IReadOnlyList<AddressPeer> peers, bool isShared = false)
@@ -56,28 +56,34 @@ public sealed partial class AddressMachine(
     /// <summary>The cluster has started the resource here.</summary>
     public bool IsStarted { get; private set; }
 
-    /// <summary>Connections from before another node took over are served here.</summary>
+    /// <summary>This node still serves the connections that it had before another node took over.</summary>
     public bool Drains { get; private set; }
 
-    /// <summary>It is on the interface and silent, so that services can bind it.</summary>
+    /// <summary>The address is on the interface so that services can bind it, but does not answer ARP.</summary>
     public bool IsPrepared { get; private set; }
 
-    /// <summary>When what is served here without being started ends.</summary>
+    /// <summary>When this node stops serving or draining an address whose resource is not started here.</summary>
     public long Until { get; private set; }
 
     /// <summary>From when on a drain closes idle connections.</summary>
     public long IdleFrom { get; private set; }
 
-    /// <summary>It has just come here, and the cluster may not have started its balancer yet.</summary>
+    /// <summary>The address has just come here, and the cluster may not have started its balancer yet.</summary>
     public bool HasJustArrived => Role == AddressRole.Active && _now - _activeAt < DecideMs;
 
-    /// <summary>It was stopped for want of quorum. It is silent, and its connections go on if that returns.</summary>
+    /// <summary>
+    /// The resource was stopped because quorum was lost. The address is muted, and its connections go on if quorum
+    /// returns.
+    /// </summary>
     public bool AwaitsQuorum => IsOffering && _isInPlace && !_facts.MayRenew;
 
-    /// <summary>When another node last had to take over from this living one, and not for the first time.</summary>
+    /// <summary>When another node last had to take over because this one stalled repeatedly.</summary>
     public long StalledAgainAt { get; private set; } = PeerContact.Never;
 
-    /// <summary>It does not request the address back, so that the cluster can start it where it is served.</summary>
+    /// <summary>
+    /// After repeated stalls this node does not request the address back, so that the cluster can start it where it is
+    /// served.
+    /// </summary>
     public bool LeavesItThere =>
         IsStarted && _hasServed && Role == AddressRole.Passive && _now - StalledAgainAt < DecideMs / 2;
 
@@ -96,7 +102,9 @@ public sealed partial class AddressMachine(
         ReachesActive = peers.Count > 1 && _watch.ReachesOwner(_now),
     };
 
-    /// <summary>Handles one event. The effects are to be carried out in order, and then it is to look again.</summary>
+    /// <summary>
+    /// Handles one event. The host carries the effects out in order, and then calls again with fresh facts.
+    /// </summary>
     public IReadOnlyList<AddressEffect> Handle(AddressEvent e, in AddressFacts facts, long now)
     {
         _effects.Clear();
@@ -131,7 +139,7 @@ public sealed partial class AddressMachine(
                 IdleFrom = left.IdleFrom;
                 EnterDraining(isInherited: true);
 
-                // The host must first take the rules over, or an end at once would leave them behind.
+                // The host must first take the rules over. If the drain ended at once, they would be left behind.
                 return _effects.ToArray();
             case ConnectionsCounted counted:
                 // Once is not enough: the last one may have been spliced, and its record be on its way.
@@ -189,7 +197,10 @@ public sealed partial class AddressMachine(
         }
     }
 
-    /// <summary>A successor that is stopped before it has served tells no epoch: its start may have failed.</summary>
+    /// <summary>
+    /// Whether the resource was stopped and not moved. A successor that is stopped before it has served reports no
+    /// epoch, because its start may have failed.
+    /// </summary>
     private bool IsStoppedForGood(in PeerSummary seen) => seen.StoppedEpoch >= _epoch || _facts.IsDisabled;
 
     private bool MayReturnEarly => Drains && _facts.AllowsEarly;
@@ -201,8 +212,9 @@ public sealed partial class AddressMachine(
     private bool AwaitsOtherStops => IsOffering && _isInPlace && _now - _stoppedAt < StopsMs;
 
     /// <summary>
-    /// Two nodes that do not hear each other's probes can take the same epoch. The guard's order then applies here too,
-    /// because no probe may follow. With an earlier release a planned move keeps the epoch.
+    /// Whether the rival has precedence. Two nodes that do not receive each other's probes can take the same epoch. The
+    /// guard's order then applies here too, because no probe may follow. With an earlier release a planned move keeps
+    /// the epoch.
     /// </summary>
     private bool GoesFirst(AddressPeer rival)
     {
@@ -312,7 +324,7 @@ public sealed partial class AddressMachine(
         }
         else if (seen.Server is { Status.IsStarted: true } rival)
         {
-            // In one view the cluster sees both, and stops one.
+            // If both nodes are in one membership view, the cluster sees two owners and stops one.
             StepBack();
             if (_startWaits || !rival.IsInView)
             {
@@ -344,14 +356,16 @@ public sealed partial class AddressMachine(
             StepBack();
         }
 
-        // A node that is heard serves, whether it hears this one or not.
+        // An owner whose heartbeats arrive is serving, whether it receives those of this node or not.
         if (IsStarted && Role != AddressRole.Taking && _watch.Owner?.HasHeartbeat(_now) == false)
         {
             TakeEarly(seen);
         }
     }
 
-    /// <summary>The start ends as soon as services can bind the address: they may be ordered after it.</summary>
+    /// <summary>
+    /// Completes the start as soon as services can bind the address, because they may be ordered after it.
+    /// </summary>
     private void Prepare()
     {
         if (_facts.CanBeMuted && !IsPrepared)
@@ -368,7 +382,8 @@ public sealed partial class AddressMachine(
 
     private void Request(AddressPeer giver, in PeerSummary seen)
     {
-        // The other node serves well. One that has stalled for a lease first runs for as long.
+        // The other node serves well. A node that has stalled for a lease must run for as long before it requests the
+        // address back.
         if (LeavesItThere || (_hasServed && Role == AddressRole.Passive && _now - _wokeAt < LeaseMs))
         {
             return;
@@ -428,7 +443,10 @@ public sealed partial class AddressMachine(
         }
     }
 
-    /// <summary>A draining node lets the standby go first, and draining nodes with lower ids: ms to wait.</summary>
+    /// <summary>
+    /// Returns how many milliseconds a draining node waits, so that the standby and draining nodes with lower ids go
+    /// first.
+    /// </summary>
     private int Deference()
     {
         if (_facts.MayTakeEarly || IsStarted)
@@ -440,7 +458,9 @@ public sealed partial class AddressMachine(
             * peers.Count(p => p != _watch.Owner && p.IsInView && (!p.Status.Drains || p.Node < node));
     }
 
-    /// <summary>The node that this one released the address for cannot take it without probing any more.</summary>
+    /// <summary>
+    /// Whether the node to which this one released the address can no longer take it without probing.
+    /// </summary>
     private bool IsTicketOver(in PeerSummary seen) =>
         _released.Request == 0 || _now - _releasedAt >= TicketMs || seen.HasUsed(_released, _epoch);
 
@@ -534,7 +554,7 @@ public sealed partial class AddressMachine(
         }
         else if (Drains && (wasStarted || stop.Moves))
         {
-            // Its start came to nothing. What was served before is still served.
+            // The start has not succeeded, so the earlier drain goes on.
             StepBack();
             IsPrepared = false;
             KeepDraining();

@@ -1,11 +1,11 @@
 namespace Buoy.Network.Guard;
 
-/// <summary>Held and muted: rules 2, 7 and 8.</summary>
+/// <summary>The states Held and Muted: rules 2, 7 and 8.</summary>
 public sealed partial class AddressGuard
 {
     /// <summary>
-    /// A holder still looks around so long after a member is back: the cluster stops a second owner only when the
-    /// operations that run have ended.
+    /// How long an owner keeps probing after a missing member is back. The cluster stops a second owner only when the
+    /// running operations have ended.
     /// </summary>
     private const int KeepProbingMs = 60_000;
 
@@ -23,16 +23,16 @@ public sealed partial class AddressGuard
     {
         State = GuardState.Held;
         _servesUntil = null;
-        // Counted from before the call: the kernel's lease never ends before this node thinks it does by more than
-        // the call took, and never is thought to last longer than it does.
+        // The lease counts from before the call to the kernel, so this node never believes it to last longer than it
+        // does.
         _leaseUntil = Math.Min(since + parameters.LeaseMs, _permissionGiven);
         _nextRenewal = RenewalAfter(since);
         Do(new BeginAnnouncing());
     }
 
     /// <summary>
-    /// Never later than an interval from now, and on multiples of it: whatever else is done that often on the node is
-    /// done in the same turn of the loop, so that an idle one wakes once.
+    /// Returns the time of the next renewal, at most one interval from now. It is a multiple of the interval, so that
+    /// an idle loop wakes only once for all work that has this period.
     /// </summary>
     private long RenewalAfter(long now)
     {
@@ -40,7 +40,7 @@ public sealed partial class AddressGuard
         long every = Math.Clamp((PermittedUntil - now) / renewals, min, parameters.RenewMs);
         long next = ((now / every) + 1) * every;
 
-        // Nobody tells when the ring has made a right longer: there is one more look just before it ends.
+        // No event reports that the ring has extended the permission, so check once more just before it ends.
         if (PermittedUntil - last > now)
         {
             return Math.Min(next, PermittedUntil - last);
@@ -160,10 +160,10 @@ public sealed partial class AddressGuard
         }
     }
 
-    /// <summary>7. Somebody else speaks as the owner of what this node holds.</summary>
+    /// <summary>Rule 7: another host claims the address that this node holds.</summary>
     private void OnClaimWhileHolding(AddressPacket s, long now)
     {
-        // Only nodes announce an epoch. This one may be a missing node whose MAC address has not been told yet.
+        // Only nodes announce an epoch. The sender may be a missing node whose MAC address is not known here yet.
         bool mayBeNode = s.Term > 0 && (_members.Count == 0 || _members.Values.Any(static m => !m.InView));
         if (!_members.ContainsKey(s.Mac) && !mayBeNode)
         {

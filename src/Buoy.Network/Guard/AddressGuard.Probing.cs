@@ -14,8 +14,9 @@ namespace Buoy.Network.Guard;
 /// </remarks>
 public sealed partial class AddressGuard
 {
-    /// <summary>How long probes go on after the ring is whole again: the start that it was for comes only
-    /// then.</summary>
+    /// <summary>
+    /// How long probes go on after the ring works again, because the start that they prepare for comes only then.
+    /// </summary>
     private const int LingerMs = 2000;
 
     private const int StarvedAfter = 5;
@@ -42,15 +43,15 @@ public sealed partial class AddressGuard
     private int _queries;
     private bool _disowned;
 
-    /// <summary>All probes of this window said that this node is taking the address.</summary>
+    /// <summary>All probes of this window were marked as those of a node that is taking the address.</summary>
     private bool _hasClaimed;
 
-    /// <summary>The segment had no reason against this take, but the node had no right then.</summary>
+    /// <summary>The probes found no other owner, but this node had no permission to serve at that time.</summary>
     private bool _waitedForPermission;
     private long _decidedAt;
     private int _decideWithin;
 
-    /// <summary>Windows in a row that came to nothing because this daemon was late.</summary>
+    /// <summary>The number of consecutive probe windows that were discarded because this daemon was late.</summary>
     private int _lates;
 
     /// <summary><see cref="PermittedUntil"/> when the address was activated.</summary>
@@ -58,10 +59,10 @@ public sealed partial class AddressGuard
 
     private enum Purpose
     {
-        /// <summary>To be ready: the ring is silent.</summary>
+        /// <summary>The ring is silent, so this node probes ahead of a possible start.</summary>
         Watch,
 
-        /// <summary>A start waits for the answer.</summary>
+        /// <summary>A start waits for the result.</summary>
         Take,
 
         /// <summary>The lease was lost while the address was held.</summary>
@@ -77,8 +78,8 @@ public sealed partial class AddressGuard
     }
 
     /// <summary>
-    /// How late this daemon may be beyond the usual. A starved machine would never be in time: it takes the small risk
-    /// of a second owner, which the next announcement settles, over serving nobody.
+    /// How many milliseconds this daemon may be late beyond the usual. A starved machine would never be in time. It
+    /// takes the small risk of a second owner, which the next announcement settles, rather than serve nobody.
     /// </summary>
     private int Slack
     {
@@ -151,12 +152,15 @@ public sealed partial class AddressGuard
         _phase = Phase.Deciding;
         _decidedAt = now;
         _decideWithin = watched ? parameters.ActivateWithinMs : parameters.ReleasedWithinMs;
-        // Not to ask, but to tell: a member of another view that asks just now must hear that it has a rival.
+        // This probe only informs: a member of another view that is probing just now must learn that it has a rival.
         Do(new SendProbe(Claiming: true));
         Do(new PlaceTicket(_decideWithin, Confirm: true));
     }
 
-    /// <summary>The ticket was placed before the holder was asked, so the kernel refuses what comes too late.</summary>
+    /// <summary>
+    /// The ticket was placed before the address was requested from its owner, so the kernel refuses an activation that
+    /// comes too late.
+    /// </summary>
     private void OnHandedOver(HandedOver h, long now)
     {
         _term = h.Term;
@@ -172,7 +176,7 @@ public sealed partial class AddressGuard
         _purpose = Purpose.Take;
         _phase = Phase.Deciding;
         _decidedAt = now;
-        // Not to ask, but to tell: a member of another view that asks just now must hear that it has a rival.
+        // This probe only informs: a member of another view that is probing just now must learn that it has a rival.
         Do(new SendProbe(Claiming: true));
         BeginActivation(now);
     }
@@ -221,7 +225,7 @@ public sealed partial class AddressGuard
     {
         if (_purpose == Purpose.Watch && _sent > 0 && now - _lastProbe > 2 * parameters.ProbeIntervalMs)
         {
-            // This node was late: what it has not listened to does not count.
+            // This node was late and may have missed a response, so the window begins again.
             _sent = 0;
             _windowStart = now;
         }
@@ -229,7 +233,8 @@ public sealed partial class AddressGuard
         _sent++;
         _lastProbe = now;
 
-        // A node without a right claims nothing: if it also receives nothing, it would hold up the other for ever.
+        // A node without permission does not claim the address. If it also receives nothing, it would hold up the other
+        // node for ever.
         _hasClaimed = (_sent == 1 || _hasClaimed) && _purpose != Purpose.Watch && PermittedUntil > now;
         Do(new SendProbe(_hasClaimed));
         bool last = _purpose != Purpose.Watch && _sent == parameters.Probes;
@@ -269,7 +274,8 @@ public sealed partial class AddressGuard
             case Phase.Asking when _sent < parameters.Probes:
                 if (now - _next > parameters.ProbeIntervalMs + Slack)
                 {
-                    // This node slept in the window: its probes were not spread as they must be to survive losses.
+                    // This node stalled during the window, so its probes were not spread as they must be to survive
+                    // losses.
                     ReportLate(now - _next);
                     BeginWindow(now);
                     break;
@@ -283,7 +289,9 @@ public sealed partial class AddressGuard
         }
     }
 
-    /// <summary>6. Nobody was heard: take it now, or ask again.</summary>
+    /// <summary>
+    /// Rule 6: nobody has responded. The node takes the address now, or probes again if the result is too old.
+    /// </summary>
     private void OnWindowOver(long now)
     {
         if (now > _next + parameters.ActivateWithinMs + Slack)
@@ -305,7 +313,7 @@ public sealed partial class AddressGuard
         BeginActivation(now);
     }
 
-    /// <summary>The segment is no reason against it; perhaps the cluster has one.</summary>
+    /// <summary>The probes have found no other owner. Activates the address unless the cluster forbids it.</summary>
     private void BeginActivation(long now)
     {
         if (IsAnothers && _purpose == Purpose.Retake)
@@ -330,7 +338,7 @@ public sealed partial class AddressGuard
 
         if (_waitedForPermission && IsAnothers)
         {
-            // The right has come with the other node, which went on meanwhile.
+            // The permission came back with the other node, which has served the address meanwhile.
             Refuse(GuardNotice.Refused, $"the cluster has {address} on another node by now");
             return;
         }
@@ -432,7 +440,9 @@ public sealed partial class AddressGuard
         }
     }
 
-    /// <summary>5. A member asks as well: the one that goes before starts over, the other waits.</summary>
+    /// <summary>
+    /// Rule 5: another member probes too. The node with precedence begins its window again, and the other one waits.
+    /// </summary>
     private void OnRival(AddressPacket s, long now)
     {
         _rivalAt = now;
@@ -456,7 +466,7 @@ public sealed partial class AddressGuard
         Pause(now, Math.Max(parameters.BackOffMs, parameters.WindowMs + parameters.ProbeIntervalMs));
     }
 
-    /// <summary>4. Somebody has it.</summary>
+    /// <summary>Rule 4: another host has the address.</summary>
     private void OnResponse(AddressPacket s, bool member, long now)
     {
         if (_purpose == Purpose.Watch)

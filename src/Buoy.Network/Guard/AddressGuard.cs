@@ -31,35 +31,39 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     private string? _denied;
     private ulong _term;
 
-    /// <summary>Until then old connections are served here, whoever holds the address.</summary>
+    /// <summary>Until then draining connections are served here, whichever node owns the address.</summary>
     private long? _servesUntil;
     private long _now;
 
-    /// <summary>Who handed the address over, while it is held since.</summary>
+    /// <summary>The node that handed the address over to this one, if that is how it came here.</summary>
     private MacAddress? _former;
 
     /// <summary>
-    /// Until when this node may speak for the address, whatever becomes of its daemon; the host says so before each
+    /// Until when this node may answer ARP for the address, even if its daemon stalls. The host sets it before each
     /// event.
     /// </summary>
     public long PermittedUntil { get; set; } = long.MaxValue;
 
     /// <summary>
-    /// The cluster has it on another member: what this node has lost it does not take back. The host says so before
-    /// each event while the guard is probing.
+    /// The cluster has the address on another member, so this node does not take it back after a loss. The host sets it
+    /// before each event while the guard is probing.
     /// </summary>
     public bool IsAnothers { get; set; }
 
-    /// <summary>Any other node that answers has precedence. The host says so before each event.</summary>
+    /// <summary>Any other node that answers has precedence. The host sets it before each event.</summary>
     public bool Yields { get; set; }
 
-    /// <summary>Between probes that can wait. It grows with the node's addresses, which share one segment.</summary>
+    /// <summary>
+    /// The minimum time between probes that are not urgent. It grows with the number of the node's addresses, which
+    /// share one segment.
+    /// </summary>
     public int SpacingMs { get; set; }
 
-    /// <summary>Where it stands.</summary>
     public GuardState State { get; private set; }
 
-    /// <summary>When a <see cref="GuardTick"/> is wanted, in the clock of <c>now</c>; null: not at all.</summary>
+    /// <summary>
+    /// When the next <see cref="GuardTick"/> is due, in the clock of <c>now</c>, or null if none is needed.
+    /// </summary>
     public long? NextAt => State switch
     {
         GuardState.Probing => NextProbing,
@@ -69,7 +73,7 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
 
     public void Use(GuardParameters changed) => parameters = changed;
 
-    /// <summary>This node may speak for the address now.</summary>
+    /// <summary>Whether this node may answer ARP for the address now.</summary>
     public bool IsOwner(long now) => State == GuardState.Held && now < _leaseUntil;
 
     /// <summary>
@@ -90,7 +94,7 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
         _now = now;
         if (State == GuardState.Held && now >= _leaseUntil && e is not ReleaseRequested)
         {
-            // 8. Slept, or not allowed to renew: whatever the event is, it does not meet a holder.
+            // Rule 8: the daemon has stalled or was not allowed to renew. No event may find it still as the owner.
             OnLeaseOver(now);
         }
 
@@ -199,7 +203,7 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     }
 
     /// <summary>
-    /// Whether another station's right goes before this node's: the term decides, then the link address.
+    /// Whether the sender has precedence over this node. The higher epoch wins, and then the higher MAC address.
     /// </summary>
     private bool GoesBefore(AddressPacket other) =>
         other.Term != _term ? other.Term > _term : other.Mac.CompareTo(own) > 0;
@@ -226,7 +230,7 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
         Do(new RemoveAddress());
     }
 
-    /// <summary>Nothing is under way here, but perhaps old connections are.</summary>
+    /// <summary>Leaves the state Probing without the address. A drain goes on.</summary>
     private void EnterRest() => State = _servesUntil is null ? GuardState.Free : GuardState.Draining;
 
     private void Silence() => Do(new DropLease(_servesUntil is { } until ? Math.Max(1, until - _now) : 0));

@@ -5,15 +5,27 @@ using Buoy.Service.Guessing;
 namespace Buoy.Service.Placing;
 
 /// <summary>
-/// Scores that move a floating IP from a node that serves nobody to one that serves some. Where all nodes lack the
-/// same, the address stays. design/fitness.md has the rules.
+/// Gives the scheduler scores that move a floating IP from a node that serves nobody to one that serves some clients.
+/// design/fitness.md has the reasons.
+/// 1. Floating IPs that move together are scored as one, because the sum of many scores would reach INFINITY.
+/// 2. In a cold start, and while no node is impaired, there are no scores: the constraints alone decide.
+/// 3. The owner gets <see cref="HealthyScore"/>, so the address stays if all nodes have the same impairment.
+/// 4. A node that cannot serve gets nothing.
+/// 5. A node gets <see cref="HealthierScore"/> if the owner yields to it, or if there is no owner and no better node.
+/// 6. Any other node without an impairment gets <see cref="HealthyScore"/>, also on top of rule 5.
+/// 7. A node is banned if a better node has passed the checks that it fails.
 /// </summary>
 public static class HealthScores
 {
-    /// <summary>Their gaps exceed any usual stickiness. Their sum is below INFINITY, so bans win.</summary>
+    /// <summary>
+    /// The gaps between these scores exceed any usual stickiness. Their sum is below INFINITY, so bans win.
+    /// </summary>
     private const int HealthierScore = 450_000, HealthyScore = 250_000;
 
-    /// <summary>It outweighs a forgotten move, so it may apply only if the floating IP then runs elsewhere.</summary>
+    /// <summary>
+    /// This score outweighs the constraint of a forgotten <c>crm resource move</c>. So it may apply only if the
+    /// floating IP then runs elsewhere.
+    /// </summary>
     public const int Ban = -1_000_000;
 
     public const string Parameter = "move_to_fittest";
