@@ -24,28 +24,20 @@ public readonly record struct EarlyTakeoverChoice(string Address, string Balance
 /// </summary>
 public static class EarlyTakeoverPolicy
 {
-    /// <summary>What the configuration says of each address. Who is next in line is left open.</summary>
+    private const string NotTheSuccessor =
+        $"{Control.TakeoverReport.NoTarget} (standby, a ban, or another node is preferred)";
+
+    /// <summary>Returns what the configuration allows for each floating IP. It does not choose a successor.</summary>
     public static Dictionary<string, AddressPlan> Plans(XElement cib, int tokenMs, bool hasWitness)
     {
         var plans = new Dictionary<string, AddressPlan>();
         var resources = new CibResources(cib);
-        var ties = new ResourceDependencies(cib);
-        foreach (var together in resources.Primitives.Where(static p => p.IsBuiltInFloatingIp)
-            .GroupBy(p => ties.Of(p.Id)))
+        var dependencies = new ResourceDependencies(cib);
+        var groups = resources.Primitives.Where(static p => p.IsBuiltInFloatingIp).GroupBy(p => dependencies.Of(p.Id));
+        foreach (var addresses in groups)
         {
-            var tied = together.Key.Select(resources.Find).ToList();
-            var balancers = tied.FindAll(static p => p is { IsBalancer: true });
-            bool isAlone = tied.TrueForAll(static p => p is { IsBuiltInFloatingIp: true } or { IsCloudAgent: true });
-            string? mayWrite = Refusal(cib, resources, together.Key, out _);
-            var common = new AddressPlan(
-                balancers is [{ } one] && IsBuiltInBalancer(one) ? one.Id : null,
-                balancers.Count > 0 || (tied.Exists(IsStateless) && mayWrite is null)
-                    || (isAlone && resources.Primitives.Any(static p => p.IsBalancer)),
-                mayWrite, null)
-            {
-                HasCloudAgent = tied.Exists(static p => p is { IsCloudAgent: true }),
-            };
-            foreach (var address in together)
+            var common = CommonPlan(cib, resources, addresses.Key);
+            foreach (var address in addresses)
             {
                 string? refusal = IsWanted(address) ? common.NoEarly : $"its parameter {Parameter} is false";
                 bool isRingFaster = refusal is null && WaitMs(address, hasWitness) >= tokenMs;
@@ -65,27 +57,46 @@ public static class EarlyTakeoverPolicy
         return plans;
     }
 
+    /// <summary>The part of the plan that is the same for all floating IPs among the tied resources.</summary>
+    private static AddressPlan CommonPlan(XElement cib, CibResources resources, IReadOnlySet<string> tiedIds)
+    {
+        var tied = tiedIds.Select(resources.Find).ToList();
+        var balancers = tied.FindAll(static p => p is { IsBalancer: true });
+        bool isAlone = tied.TrueForAll(static p => p is { IsBuiltInFloatingIp: true } or { IsCloudAgent: true });
+        string? refusal = Refusal(cib, resources, tiedIds, out _);
+        string? builtInBalancer = balancers is [{ } one] && IsBuiltInBalancer(one) ? one.Id : null;
+        bool mayDrain = balancers.Count > 0
+            || (tied.Exists(IsStateless) && refusal is null)
+            || (isAlone && resources.Primitives.Any(static p => p.IsBalancer));
+        return new AddressPlan(builtInBalancer, mayDrain, refusal, null)
+        {
+            HasCloudAgent = tied.Exists(static p => p is { IsCloudAgent: true }),
+        };
+    }
+
     /// <summary>How long the owner of a floating IP must be silent before an early takeover.</summary>
     public static int WaitMs(CibPrimitive? address, bool hasWitness) => TakeoverWatch.WaitMs(
         hasWitness, AnnounceKinds.Parse(address?.Value(AnnounceKinds.Parameter))?.LeastWaitMs() ?? 0);
 
-    /// <summary>The floating IPs for which neither their parameter nor the configuration forbids it.</summary>
+    /// <summary>Applies the rules for one node. A floating IP that fails rule 1 is left out.</summary>
     /// <param name="quorateWithout">Whether the others have quorum when the node of that id is lost.</param>
     public static IReadOnlyList<EarlyTakeoverChoice> Of(
         XElement cib, string node, IClusterScheduler scheduler, DateTimeOffset now, Func<string, bool> quorateWithout)
     {
-        var found = new List<EarlyTakeoverChoice>();
-        var starts = new Dictionary<XElement, HashSet<string>?>();
+        var choices = new List<EarlyTakeoverChoice>();
+        var startsAfterLossOf = new Dictionary<XElement, HashSet<string>?>();
         var resources = new CibResources(cib);
-        var ties = new ResourceDependencies(cib);
-        var allowed = new Dictionary<IReadOnlySet<string>, string?>();
-        foreach (string address in resources.Primitives.Where(static p => IsWanted(p) && !p.IsSharedFloatingIp)
-            .Select(static p => p.Id))
+        var dependencies = new ResourceDependencies(cib);
+        var balancerOf = new Dictionary<IReadOnlySet<string>, string?>();
+        var wanted = resources.Primitives.Where(static p => IsWanted(p) && !p.IsSharedFloatingIp);
+        foreach (string address in wanted.Select(static p => p.Id))
         {
-            var tied = ties.Of(address);
-            if (!allowed.TryGetValue(tied, out string? balancer))
+            // Rule 1.
+            var tied = dependencies.Of(address);
+            if (!balancerOf.TryGetValue(tied, out string? balancer))
             {
-                allowed[tied] = balancer = Refusal(cib, resources, tied, out string one) is null ? one : null;
+                balancer = BalancerIfAllowed(cib, resources, tied);
+                balancerOf[tied] = balancer;
             }
 
             if (balancer is null)
@@ -93,24 +104,71 @@ public static class EarlyTakeoverPolicy
                 continue;
             }
 
+            // Rule 2.
             var owner = LrmHistory.OwnersOf(cib, address).FirstOrDefault();
-            if (owner is not null && owner.NodeName != node && !starts.ContainsKey(owner))
+            if (owner is null)
             {
-                starts[owner] = StartsWithout(cib, n => n == owner, node, scheduler, now,
-                    quorateWithout(owner.Id ?? ""));
+                choices.Add(new(address, balancer, "it runs nowhere"));
+                continue;
             }
 
-            found.Add(new EarlyTakeoverChoice(address, balancer, owner is null ? "it runs nowhere"
-                : !starts.TryGetValue(owner, out var here) ? "it runs here"
-                : here is null ? "the scheduler failed to plan the failover"
-                : here.Contains(address) && tied.FirstOrDefault(id => IsStateless(resources.Find(id))
-                    && !Runs(cib, node, id)) is { } missing ? $"{missing} does not run on this node"
-                : here.Contains(address)
-                    && (balancer.Length == 0 || here.Contains(balancer) || Runs(cib, node, balancer)) ? null
-                : $"{Control.TakeoverReport.NoTarget} (standby, a ban, or another node is preferred)"));
+            if (owner.NodeName == node)
+            {
+                choices.Add(new(address, balancer, "it runs here"));
+                continue;
+            }
+
+            // The scheduler runs once for each owner, however many floating IPs that has.
+            if (!startsAfterLossOf.TryGetValue(owner, out var starts))
+            {
+                starts = StartsWithout(cib, n => n == owner, node, scheduler, now, quorateWithout(owner.Id ?? ""));
+                startsAfterLossOf[owner] = starts;
+            }
+
+            choices.Add(new(address, balancer, Denial(cib, resources, node, address, balancer, tied, starts)));
         }
 
-        return found;
+        return choices;
+    }
+
+    /// <summary>Returns the balancer's id, empty if there is none, or null if the configuration forbids it.</summary>
+    private static string? BalancerIfAllowed(XElement cib, CibResources resources, IReadOnlySet<string> tied)
+    {
+        if (Refusal(cib, resources, tied, out string balancer) is not null)
+        {
+            return null;
+        }
+
+        return balancer;
+    }
+
+    /// <summary>Returns why this node is not the successor, or null if it is.</summary>
+    /// <param name="starts">What the scheduler would start on this node after the loss of the owner.</param>
+    private static string? Denial(
+        XElement cib, CibResources resources, string node, string address, string balancer,
+        IReadOnlySet<string> tied, HashSet<string>? starts)
+    {
+        // Rule 3.
+        if (starts is null)
+        {
+            return "the scheduler failed to plan the failover";
+        }
+
+        if (!starts.Contains(address))
+        {
+            return NotTheSuccessor;
+        }
+
+        // Rule 4.
+        string? missing = tied.FirstOrDefault(id => IsStateless(resources.Find(id)) && !Runs(cib, node, id));
+        if (missing is not null)
+        {
+            return $"{missing} does not run on this node";
+        }
+
+        // Rule 5.
+        bool hasBalancer = balancer.Length == 0 || starts.Contains(balancer) || Runs(cib, node, balancer);
+        return hasBalancer ? null : NotTheSuccessor;
     }
 
     /// <summary>

@@ -35,7 +35,8 @@ public sealed partial class AddressMachine
         bool isAtRest = State is AddressState.Passive or AddressState.Active or AddressState.Draining;
         if (isAtRest && _facts.IsShared is { } isWanted && isWanted != IsShared)
         {
-            (IsShared, _routes) = (isWanted, new());
+            IsShared = isWanted;
+            _routes = new();
             _effects.Add(new SharingChanged());
         }
     }
@@ -84,7 +85,12 @@ public sealed partial class AddressMachine
     {
         foreach (var peer in peers)
         {
-            peer.Misses = peer.Status.Drains || peer.IsSuspect(_now) ? peer.Misses : 0;
+            bool keepsMisses = peer.Status.Drains || peer.IsSuspect(_now);
+            if (!keepsMisses)
+            {
+                peer.Misses = 0;
+            }
+
             if (_routes.Check(peer, _epoch, _now) is { } why)
             {
                 _epoch = peer.Status.Epoch + 1;

@@ -58,13 +58,28 @@ public sealed partial class AddressMachine
     /// </summary>
     public bool SeemsCutOff => IsUnproven && _wasCutOff;
 
-    /// <summary>
-    /// Without probes no other owner would be found, and a router goes by the epoch alone. A standby whose neighbours
-    /// have never responded could earn no epoch, and would never reset the lost node's clients.
-    /// </summary>
-    private bool IsOutOfContact => _facts is { IsUnprobed: false, HasLegacyMembers: false, Members.Count: > 0 }
-        && !_facts.ReachesNeighbours && !peers.Any(p => p.IsInContact(_now)) && !HasMembers
-        && (_watch.Owner is null || _watch.IsCutOff(_facts));
+    /// <summary>Whether this node reaches neither a neighbour nor another node, and so must earn its epoch.</summary>
+    private bool IsOutOfContact
+    {
+        get
+        {
+            // Without probes no other owner would be found, and a router goes by the epoch alone.
+            if (_facts is not { IsUnprobed: false, HasLegacyMembers: false, Members.Count: > 0 })
+            {
+                return false;
+            }
+
+            bool reachesSomebody = _facts.ReachesNeighbours || peers.Any(p => p.IsInContact(_now)) || HasMembers;
+            if (reachesSomebody)
+            {
+                return false;
+            }
+
+            // A standby whose neighbours have never responded could earn no epoch, and would never reset the lost
+            // node's clients.
+            return _watch.Owner is null || _watch.IsCutOff(_facts);
+        }
+    }
 
     private bool HasMembers => _facts.Members.Values.Any(static m => m.InView);
 
@@ -137,14 +152,27 @@ public sealed partial class AddressMachine
 
     private void RaiseEpoch(in PeerSummary seen)
     {
-        // An earlier release compares ring numbers, and would yield to a late announcement with a higher one.
-        _epoch = _facts.HasLegacyMembers ? _facts.Ring
-            : Math.Max(Math.Max(Math.Max(_epoch, _highestEpoch), seen.Epoch) + 1, _facts.Ring);
+        if (_facts.HasLegacyMembers)
+        {
+            // An earlier release compares ring numbers, and would yield to a late announcement with a higher one.
+            _epoch = _facts.Ring;
+        }
+        else
+        {
+            ulong highest = Math.Max(Math.Max(_epoch, _highestEpoch), seen.Epoch);
+            _epoch = Math.Max(highest + 1, _facts.Ring);
+        }
+
         _isUnproven = false;
     }
 
-    private void EnterUnproven() =>
-        (_highestEpoch, _epoch, _isUnproven, _wasCutOff) = (_epoch - 1, 0, true, _watch.IsCutOff(_facts));
+    private void EnterUnproven()
+    {
+        _wasCutOff = _watch.IsCutOff(_facts);
+        _highestEpoch = _epoch - 1;
+        _epoch = 0;
+        _isUnproven = true;
+    }
 
     private void EarnEpoch(in PeerSummary seen)
     {

@@ -4,9 +4,17 @@ using static Buoy.Network.Floating.AddressTimes;
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// One floating IP on one node: planned move, crash, early takeover and return. Pure: facts and the time go in, effects
-/// and a status come out. The cluster says where the address should be. The node that serves it releases it when that
-/// node asks.
+/// The state machine of one floating IP on one node. It is pure: facts and the time go in, and effects and a status
+/// come out. The cluster decides where the address should be, and the machine brings it there:
+/// 1. A shared address is active wherever it is started, and needs no handover (<see cref="DecideShared"/>).
+/// 2. An active node releases the address when a node with a later epoch serves it. Once it is stopped, it also
+///    releases it to a node that requests it, and gives it up at its limit (<see cref="WhileActive"/>).
+/// 3. A node cancels its take when the reason is gone, or another owner appears (<see cref="WhileTaking"/>).
+/// 4. A started node requests the address from its owner, or takes it if there is none (<see cref="WhileStarted"/>).
+/// 5. Any other node takes it back if it still drains and its successor is lost, or takes it early if the owner is
+///    out of contact (<see cref="WhilePassive"/>).
+/// 6. A drain ends with its last connection, at drain_limit, or when the resource is stopped everywhere
+///    (<see cref="EndDrainIfDone"/>).
 /// <code>
 ///   Passive, Draining --started and ready, another node serves--> Requesting --released--> Taking
 ///   Passive, Draining --started and nobody serves; or the active node is out of contact--> Taking
@@ -96,9 +104,15 @@ public sealed partial class AddressMachine(
 
     public AddressStatus Status(MacAddress mac, bool answersArp) => new()
     {
-        Role = Role, AnswersArp = answersArp && Role == AddressRole.Active, IsStarted = IsStarted,
+        Role = Role,
+        AnswersArp = answersArp && Role == AddressRole.Active,
+        IsStarted = IsStarted,
         IsStopped = _isStopped,
-        Drains = Drains, Epoch = _epoch, Mac = mac, Request = _request, Released = _released,
+        Drains = Drains,
+        Epoch = _epoch,
+        Mac = mac,
+        Request = _request,
+        Released = _released,
         ReachesActive = peers.Count > 1 && _watch.ReachesOwner(_now),
     };
 
@@ -118,7 +132,13 @@ public sealed partial class AddressMachine(
             }
         }
 
-        (_facts, _now, _deniedAt) = (facts, now, facts.MayRenew ? _deniedAt : now);
+        _facts = facts;
+        _now = now;
+        if (!facts.MayRenew)
+        {
+            _deniedAt = now;
+        }
+
         FollowSharing();
         switch (e)
         {
@@ -142,9 +162,10 @@ public sealed partial class AddressMachine(
                 // The host must first take the rules over. If the drain ended at once, they would be left behind.
                 return _effects.ToArray();
             case ConnectionsCounted counted:
-                // Once is not enough: the last one may have been spliced, and its record be on its way.
-                _emptyCounts = counted.Connections == 0 && now - _releasedAt >= LearnMs && !facts.ExpectsClients
-                    ? _emptyCounts + 1 : 0;
+                // One empty count is not enough: the last connection may have been spliced, and its record be on its
+                // way.
+                bool isEmpty = counted.Connections == 0 && now - _releasedAt >= LearnMs && !facts.ExpectsClients;
+                _emptyCounts = isEmpty ? _emptyCounts + 1 : 0;
                 break;
             case LimitChanged limit when !IsProvisional:
                 // A successor that is about to be ready shall find no gap.
@@ -166,35 +187,56 @@ public sealed partial class AddressMachine(
         Giver = Role == AddressRole.Active ? null : seen.Giver;
         _isStopped &= !seen.AnyStarted;
         _mayTakeBack |= Drains && seen.AnyInCharge;
-        _watch.Poll(seen, Role == AddressRole.Active || IsShared, _facts.MayTakeEarly || IsStarted || MayReturnEarly,
-            _facts, _now);
+        bool mayTakeOver = _facts.MayTakeEarly || IsStarted || MayReturnEarly;
+        _watch.Poll(seen, Role == AddressRole.Active || IsShared, mayTakeOver, _facts, _now);
         bool isStoppedElsewhere = !IsStarted && !seen.AnyStarted && (IsStoppedForGood(seen) || IsAbandoned);
-        switch (Role)
+        if (IsShared)
         {
-            case var _ when IsShared:
-                DecideShared(seen);
-                break;
-            case AddressRole.Active:
-                WhileActive(seen, isStoppedElsewhere);
-                break;
-            case AddressRole.Taking:
-                WhileTaking(seen);
-                break;
-            case var _ when IsStarted:
-                WhileStarted(seen);
-                break;
-            default:
-                WhilePassive(seen);
-                break;
+            DecideShared(seen);
+        }
+        else if (Role == AddressRole.Active)
+        {
+            WhileActive(seen, isStoppedElsewhere);
+        }
+        else if (Role == AddressRole.Taking)
+        {
+            WhileTaking(seen);
+        }
+        else if (IsStarted)
+        {
+            WhileStarted(seen);
+        }
+        else
+        {
+            WhilePassive(seen);
         }
 
-        if (State == AddressState.Draining && (isStoppedElsewhere || _now >= Until || _emptyCounts >= 2))
+        if (State == AddressState.Draining)
         {
-            Note(AddressNotice.DrainEnded, isStoppedElsewhere ? "it was stopped: draining connections are closed"
-                : _now >= Until ? "drain_limit is reached: draining connections are closed"
-                : "the last draining connection has ended");
-            EnterPassive();
+            EndDrainIfDone(isStoppedElsewhere);
         }
+    }
+
+    private void EndDrainIfDone(bool isStoppedElsewhere)
+    {
+        if (isStoppedElsewhere)
+        {
+            EndDrain("it was stopped: draining connections are closed");
+        }
+        else if (_now >= Until)
+        {
+            EndDrain("drain_limit is reached: draining connections are closed");
+        }
+        else if (_emptyCounts >= 2)
+        {
+            EndDrain("the last draining connection has ended");
+        }
+    }
+
+    private void EndDrain(string why)
+    {
+        Note(AddressNotice.DrainEnded, why);
+        EnterPassive();
     }
 
     /// <summary>
@@ -256,48 +298,66 @@ public sealed partial class AddressMachine(
 
         if (!_facts.GuardWants || (seen.Server is { } rival && GoesFirst(rival)))
         {
-            Note(AddressNotice.Displaced, $"{address} is released: another node has taken over");
-            if (IsStarted && _facts.MovesToHealthiest && seen.Server is not { Status.IsStarted: true })
-            {
-                // Without a stall of its own, it may be the other node's link that flaps.
-                bool isAgain = _now - _replacedAt < RememberMs && _now - _wokeAt < DecideMs;
-                if (isAgain)
-                {
-                    StalledAgainAt = _now;
-                }
-
-                _replacedAt = _now;
-            }
-
-            Release(default);
-            if (IsStarted && seen.Server is null && _facts.RunsElsewhere)
-            {
-                Fail($"the cluster has {address} on another node by now");
-            }
+            OnDisplaced(seen);
         }
         else if (!IsStarted && seen.Taker is { } taker && !AwaitsOtherStops && !_facts.IsPreparingDrain)
         {
-            if (IsProvisional || (_purpose == Purpose.Early && _stoppedAt < _activeAt))
-            {
-                Note(AddressNotice.GivenBack, $"{address} is given back to the node on which the cluster has it");
-            }
-
-            // After a lapse of the lease somebody else may have it, so the taker must probe. So must a third node
-            // while the lost one's lease may last: it may hear what this node does not.
-            bool isSure = _facts.AnswersArp && taker.Status.Role == AddressRole.Requesting
-                && (peers.Count < 2 || _purpose == Purpose.Start || _now - _activeAt >= LeaseMs);
-            Release((taker.Node, isSure ? taker.Status.Request : 0));
+            HandOverTo(taker);
         }
-        else if (!IsStarted && (isStoppedElsewhere || _now >= Until))
+        else if (!IsStarted && isStoppedElsewhere)
         {
-            Note(AddressNotice.GivenUp, $"{address} is given up: " + (isStoppedElsewhere ? "the cluster has stopped it"
-                : IsProvisional ? "the cluster did not start it here" : "no successor was ready in time"));
-            EnterPassive();
+            GiveUp("the cluster has stopped it");
+        }
+        else if (!IsStarted && _now >= Until)
+        {
+            GiveUp(IsProvisional ? "the cluster did not start it here" : "no successor was ready in time");
         }
         else if (IsUnproven)
         {
             EarnEpoch(seen);
         }
+    }
+
+    private void OnDisplaced(in PeerSummary seen)
+    {
+        Note(AddressNotice.Displaced, $"{address} is released: another node has taken over");
+        if (IsStarted && _facts.MovesToHealthiest && seen.Server is not { Status.IsStarted: true })
+        {
+            // Without a stall of its own, it may be the other node's link that flaps.
+            bool isAgain = _now - _replacedAt < RememberMs && _now - _wokeAt < DecideMs;
+            if (isAgain)
+            {
+                StalledAgainAt = _now;
+            }
+
+            _replacedAt = _now;
+        }
+
+        Release(default);
+        if (IsStarted && seen.Server is null && _facts.RunsElsewhere)
+        {
+            Fail($"the cluster has {address} on another node by now");
+        }
+    }
+
+    private void HandOverTo(AddressPeer taker)
+    {
+        if (IsProvisional || (_purpose == Purpose.Early && _stoppedAt < _activeAt))
+        {
+            Note(AddressNotice.GivenBack, $"{address} is given back to the node on which the cluster has it");
+        }
+
+        // After a lapse of the lease another node may have the address, so the taker must probe. So must a third node
+        // while the lost node's lease may last: it may reach that node although this one does not.
+        bool isOnlyLease = peers.Count < 2 || _purpose == Purpose.Start || _now - _activeAt >= LeaseMs;
+        bool maySkipProbes = _facts.AnswersArp && taker.Status.Role == AddressRole.Requesting && isOnlyLease;
+        Release((taker.Node, maySkipProbes ? taker.Status.Request : 0));
+    }
+
+    private void GiveUp(string why)
+    {
+        Note(AddressNotice.GivenUp, $"{address} is given up: {why}");
+        EnterPassive();
     }
 
     private void WhileTaking(in PeerSummary seen)
@@ -419,8 +479,7 @@ public sealed partial class AddressMachine(
     private void WhilePassive(in PeerSummary seen)
     {
         StepBack();
-        if (Drains && _mayTakeBack && !seen.AnyInCharge && !IsStoppedForGood(seen) && _facts.MayRenew
-            && _now >= _facts.TakeFrom && !_facts.HasNewMember && IsTicketOver(seen) && !_watch.IsCutOff(_facts))
+        if (ShouldTakeBack(seen))
         {
             _mayTakeBack = false;
             BeginTake(Purpose.Return, null, seen);
@@ -432,15 +491,36 @@ public sealed partial class AddressMachine(
         }
     }
 
+    /// <summary>Whether this draining node has lost its successor, and nothing speaks against its return.</summary>
+    private bool ShouldTakeBack(in PeerSummary seen)
+    {
+        bool hasLostSuccessor = Drains && _mayTakeBack && !seen.AnyInCharge && !IsStoppedForGood(seen);
+        if (!hasLostSuccessor)
+        {
+            return false;
+        }
+
+        bool isPermitted = _facts.MayRenew && _now >= _facts.TakeFrom && !_facts.HasNewMember;
+        return isPermitted && IsTicketOver(seen) && !_watch.IsCutOff(_facts);
+    }
+
     private void TakeEarly(in PeerSummary seen)
     {
-        if (_watch.Suspects && _watch.IsDue(_facts, _now - Deference()) && _now >= _retryAt && IsTicketOver(seen)
-            && (seen.Server is null || seen.Server == _watch.Owner) && seen.AgreeOnLossOf(_watch.Owner!, _now))
+        bool isDue = _watch.Suspects && _watch.IsDue(_facts, _now - Deference()) && _now >= _retryAt;
+        if (!isDue || !IsTicketOver(seen))
         {
-            BeginTake(Purpose.Early, _watch.Owner, seen);
-            _effects.Add(new PreserveClients(_watch.Owner!, _watch.Owner!.Contact.ContactAt));
-            NotifyGuard(new AcquireRequested(_epoch, Released: false));
+            return;
         }
+
+        bool anotherServes = seen.Server is not null && seen.Server != _watch.Owner;
+        if (anotherServes || !seen.AgreeOnLossOf(_watch.Owner!, _now))
+        {
+            return;
+        }
+
+        BeginTake(Purpose.Early, _watch.Owner, seen);
+        _effects.Add(new PreserveClients(_watch.Owner!, _watch.Owner!.Contact.ContactAt));
+        NotifyGuard(new AcquireRequested(_epoch, Released: false));
     }
 
     /// <summary>
@@ -524,7 +604,8 @@ public sealed partial class AddressMachine(
         // Without quorum it is only stopped here. The majority may start it on a node that drains.
         if (wasStarted && _hasServed && !stop.Moves && _facts.MayRenew)
         {
-            (_isStopped, _epoch) = (true, Math.Max(_epoch, new PeerSummary(peers, _now).Epoch));
+            _epoch = Math.Max(_epoch, new PeerSummary(peers, _now).Epoch);
+            _isStopped = true;
         }
 
         IsStarted = false;

@@ -81,10 +81,10 @@ public sealed partial class AddressGuard
 
         if (now >= _nextCheck && now < _checksUntil)
         {
-            // Where the segment was cut too, who is missing took the address as well, and nobody would say so.
+            // If the segment was cut too, the missing node has taken the address as well, and only a probe shows that.
             // Most cuts heal soon. A node that is away for days must not cost its segment so many broadcasts.
-            long every =
-                (long)parameters.OwnerProbeMs * (Yields || now - _checksSince < KeepProbingMs ? 1 : SeldomFactor);
+            bool probesOften = Yields || now - _checksSince < KeepProbingMs;
+            long every = (long)parameters.OwnerProbeMs * (probesOften ? 1 : SeldomFactor);
             _nextCheck = SpacingMs > every ? now + SpacingMs : ((now / every) + 1) * every;
             Do(new SendProbe(Claiming: false));
         }
@@ -134,14 +134,14 @@ public sealed partial class AddressGuard
 
     private void OnPermissionChanged(string? denied, long now)
     {
-        bool back = _denied is not null && denied is null;
+        bool isPermittedAgain = _denied is not null && denied is null;
         _denied = denied;
-        if (!back)
+        if (!isPermittedAgain)
         {
-            if (State == GuardState.Held && denied is null && (PermittedUntil < _leaseUntil
-                || (PermittedUntil > _leaseUntil && _leaseUntil - now < parameters.LeaseMs / 10)))
+            bool endsBeforeLease = PermittedUntil < _leaseUntil;
+            bool isExtendedLate = PermittedUntil > _leaseUntil && _leaseUntil - now < parameters.LeaseMs / 10;
+            if (State == GuardState.Held && denied is null && (endsBeforeLease || isExtendedLate))
             {
-                // The right now ends before the kernel's lease; or it was about to end, and has been given anew.
                 _nextRenewal = now;
                 OnHoldingTick(now);
             }

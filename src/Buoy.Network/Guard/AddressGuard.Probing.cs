@@ -1,15 +1,15 @@
 namespace Buoy.Network.Guard;
 
-/// <summary>Probing: rules 3 to 6.</summary>
+/// <summary>The state Probing: rules 3 to 6.</summary>
 /// <remarks>
 /// <code>
 ///            window over: PlaceTicket was sent with the last probe            ok
 ///   Asking ------------------------------------------------------> Deciding ------> (Held)
-///    |  ^  \------- a member that goes before: Yielded --> Pausing    |
+///    |  ^  \------- a member with precedence probes too --> Pausing   |
 ///    |  |                                                    |        +--- ticket over: Asking again
 ///    |  +----------------------------------------------------+
-///    +-- a member answers --> Confirming -- answers alone too --> Pausing (holder known: its daemon is asked)
-///                                 \------- does not, in 3 windows: a cache, not heeded again
+///    +-- a member answers --> Confirming -- it answers a unicast probe too --> Pausing, and its daemon is queried
+///                                 \------- it does not, in 3 windows: a cache has answered, and is ignored
 /// </code>
 /// </remarks>
 public sealed partial class AddressGuard
@@ -182,13 +182,16 @@ public sealed partial class AddressGuard
     }
 
     /// <summary>
-    /// The probes of a watch that never paused are a whole window, and no member outside this node's view, which might
-    /// be told to take it as well, was heard asking.
+    /// Whether the probes that were sent ahead of the start can count for it. They must fill a whole window without a
+    /// pause, and no member outside this node's view, which might get a start as well, may have probed lately.
     /// </summary>
-    private bool Watched(long now) =>
-        _sent >= parameters.Probes && now - _windowStart >= parameters.WindowMs
-        && now - _lastProbe <= parameters.ProbeIntervalMs + parameters.ActivateWithinMs
-        && (_rivalAt is null || now - _rivalAt > 2 * parameters.WindowMs);
+    private bool Watched(long now)
+    {
+        bool isWindowFull = _sent >= parameters.Probes && now - _windowStart >= parameters.WindowMs;
+        bool isFresh = now - _lastProbe <= parameters.ProbeIntervalMs + parameters.ActivateWithinMs;
+        bool hasNoRival = _rivalAt is null || now - _rivalAt > 2 * parameters.WindowMs;
+        return isWindowFull && isFresh && hasNoRival;
+    }
 
     private void BeginTake(Purpose purpose, long now)
     {
@@ -200,17 +203,23 @@ public sealed partial class AddressGuard
 
     private void ForgetResponses()
     {
-        _cache = _owner = _former = null;
+        _former = null;
+        _owner = null;
+        _cache = null;
         _nextQuery = null;
-        _unconfirmedWindows = _lates = 0;
-        _yielded = _disowned = _waitedForPermission = false;
+        _lates = 0;
+        _unconfirmedWindows = 0;
+        _waitedForPermission = false;
+        _disowned = false;
+        _yielded = false;
         _rivalAt = null;
     }
 
     private void BeginWindow(long now)
     {
         _phase = Phase.Asking;
-        _windowStart = _next = now;
+        _next = now;
+        _windowStart = now;
         _sent = 0;
         Ask(now);
     }
@@ -522,8 +531,8 @@ public sealed partial class AddressGuard
         if (_unicastSent < parameters.UnicastTries)
         {
             _unicastSent++;
-            _next = now + (_unicastSent == parameters.UnicastTries ? parameters.ProbeWaitMs
-                : parameters.ProbeIntervalMs);
+            bool isLast = _unicastSent == parameters.UnicastTries;
+            _next = now + (isLast ? parameters.ProbeWaitMs : parameters.ProbeIntervalMs);
             Do(new SendProbe(Claiming: true, _confirming));
             return;
         }
@@ -547,10 +556,16 @@ public sealed partial class AddressGuard
             return;
         }
 
-        Refuse(GuardNotice.Refused, _disowned
-            ? $"{NameOf(_owner!.Value)} answers for {address}, though its daemon does not hold it"
-            : $"{NameOf(_owner!.Value)} answers for {address} without a lease that ends, and its daemon does not "
-                + "answer on UDP port 5415");
+        string owner = NameOf(_owner!.Value);
+        if (_disowned)
+        {
+            Refuse(GuardNotice.Refused, $"{owner} answers for {address}, though its daemon does not hold it");
+            return;
+        }
+
+        Refuse(GuardNotice.Refused,
+            $"{owner} answers for {address} without a lease that ends, and its daemon does not "
+            + "answer on UDP port 5415");
     }
 
     private void QueryOwnerAgain(long now)

@@ -1,28 +1,33 @@
 namespace Buoy.Network.Guard;
 
 /// <summary>
-/// The guard of one address on one node: (event, now) in, effects out. It asks the segment before the node takes the
-/// address, and keeps a lease in the kernel while the node has it, so that a daemon that hangs loses it by itself.
+/// Keeps two nodes from answering ARP for one address. It is pure: (event, now) goes in, and effects come out.
+/// 1. The guard knows the MAC addresses of the cluster's nodes (<see cref="MembersChanged"/>).
+/// 2. The address answers ARP only while a lease in the kernel lasts, so a daemon that hangs loses it by itself.
+/// 3. Before a node takes the address, it sends a window of probes to the segment.
+/// 4. If a foreign host responds, the take is refused. If a node responds, its daemon is queried: a valid lease
+///    refuses the take, and without a response the guard waits for the lease to end.
+/// 5. If two nodes probe at once, the higher epoch has precedence, and then the higher MAC address.
+/// 6. If nobody responds, the address is activated, but only while that result is fresh.
+/// 7. An owner gives the address up when a node with precedence announces it, and otherwise announces it again.
+/// 8. An owner whose lease has ended is muted, and probes before it answers again.
+/// 9. Probes prove nothing about nodes that cannot reach each other's segment. That is left to quorum and fencing.
+/// Rules 3 to 6 are in AddressGuard.Probing.cs, and 2, 7 and 8 in AddressGuard.Holding.cs. design/address.md has more.
 /// <code>
-///            AcquireRequested, suspicion                window over, nobody heard
+///            AcquireRequested, suspicion                window over, no response
 ///   Free -------------------------> Probing -----------------------------------> Held
 ///    ^                               |   ^                                        |
-///    |  refused, suspicion over      |   |  slept longer than the lease,          |  contested by a higher right,
-///    +-------------------------------+   |  or the right to renew is back         |  or the lease ran out
+///    |  refused, suspicion over      |   |  stalled longer than the lease,        |  a rival has precedence,
+///    +-------------------------------+   |  or the permission is back             |  or the lease ran out
 ///                                        +--------------- Muted &lt;---------------+
 ///   any --ReleaseRequested--> Gone --AcquireRequested, suspicion--> Probing
-///   Held --DrainRequested--> Draining --AcquireRequested, suspicion--> Probing, and back to Draining where it is
-/// refused
+///   Held --DrainRequested--> Draining --AcquireRequested, suspicion--> Probing --refused--> Draining
 /// </code>
-/// The rules, with what carries them here: <see cref="MembersChanged"/> (1); the lease (2) and what it is worth after a
-/// sleep (8) in AddressGuard.Holding.cs; probes (3), answers (4), rivals (5) and activation (6) in
-/// AddressGuard.Probing.cs; announcements of others (7) in Holding. That nothing is proven about a segment which both
-/// cannot reach (9) is for quorum and fencing. design/address.md has the whole.
 /// </summary>
 /// <remarks>
-/// The core's own clock checks cannot see a freeze between a check and the call that follows it. Both calls that make
-/// an address live are therefore conditions in the kernel: a lease is only granted while the ticket lasts that
-/// was placed with the last probe, and only renewed while it is not over.
+/// The guard's own clock checks cannot see a stall between a check and the call that follows it. Both calls that make
+/// an address live therefore have a condition in the kernel. A lease is only granted while the ticket lasts, which is a
+/// short-lived entry that was placed with the last probe. And it is only renewed while it has not ended.
 /// </remarks>
 public sealed partial class AddressGuard(GuardParameters parameters, string address, MacAddress own)
 {
@@ -77,15 +82,18 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     public bool IsOwner(long now) => State == GuardState.Held && now < _leaseUntil;
 
     /// <summary>
-    /// The address is this node's, though it may be silent for a moment: the daemon came too late to renew its lease,
-    /// and asks for it again.
+    /// The address is this node's, though it may be muted for a moment: the daemon came too late to renew its lease,
+    /// and probes to get it again.
     /// </summary>
-    public bool IsOwn => State == GuardState.Held || (_denied is null
-        && ((State == GuardState.Muted && _retakeable) || (State == GuardState.Probing && _purpose == Purpose.Retake)));
+    public bool IsOwn => State == GuardState.Held || (_denied is null && (MayRetake || IsRetaking));
 
-    /// <summary>It is to be here: it is, or is asked for, or is silent for a while.</summary>
-    public bool IsWanted => State == GuardState.Held || (State == GuardState.Muted && _retakeable)
+    /// <summary>The address should be here: it is held, is being taken, or is only muted for a while.</summary>
+    public bool IsWanted => State == GuardState.Held || MayRetake
         || (State == GuardState.Probing && _purpose != Purpose.Watch);
+
+    private bool MayRetake => State == GuardState.Muted && _retakeable;
+
+    private bool IsRetaking => State == GuardState.Probing && _purpose == Purpose.Retake;
 
     /// <summary>Handles one event; the effects are to be carried out in order.</summary>
     public IReadOnlyList<GuardEffect> Handle(GuardEvent e, long now)
@@ -180,10 +188,10 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
 
     private void OnPacket(AddressPacket s, long now)
     {
-        if (s.Kind == AddressPacketKind.Claim && s.Mac == _former && s.Term <= _term
-            && (State == GuardState.Held || _phase == Phase.Deciding))
+        bool isOldClaim = s.Kind == AddressPacketKind.Claim && s.Mac == _former && s.Term <= _term;
+        if (isOldClaim && (State == GuardState.Held || _phase == Phase.Deciding))
         {
-            // Said before it handed the address over, read after that. Neighbours may have believed it.
+            // The previous owner sent it before the handover, and it is read only now. Neighbours may have believed it.
             if (State == GuardState.Held)
             {
                 Do(new BeginAnnouncing());

@@ -30,7 +30,7 @@ public static class HealthScores
 
     public const string Parameter = "move_to_fittest";
 
-    /// <param name="serverOf">The id of the member that serves a resource's address.</param>
+    /// <param name="serverOf">Returns the id of the member that serves a resource's address.</param>
     internal static IEnumerable<AddedScore> Scores(XElement cib, CibResources resources, Func<string, uint?> serverOf)
     {
         var impairments = NodeImpairment.Certain(cib).Where(static l => l.Kind != NodeImpairment.Tunnel).ToList();
@@ -45,84 +45,91 @@ public static class HealthScores
             yield break;
         }
 
-        var ties = new ResourceDependencies(cib);
+        var finder = new CandidateFinder(cib, resources, impairments, states, hasNever);
         var colocations = new ResourceDependencies(cib, onOneNode: true);
-        var bars = new BannedNodes(cib);
-        var delayed = Preemption.Of(cib, resources).Select(static p => p.Address).ToList();
 
-        // One score for all addresses that move together: the sum of many would reach INFINITY.
-        foreach (var addresses in resources.Primitives
+        // Rule 1.
+        var groups = resources.Primitives
             .Where(static p => p is { IsBuiltInFloatingIp: true, IsSharedFloatingIp: false })
-            .GroupBy(p => colocations.Of(p.Id)))
+            .GroupBy(p => colocations.Of(p.Id));
+        foreach (var addresses in groups)
         {
             string first = addresses.First().Id;
-            var active = LrmHistory.OwnersOf(cib, first).ToList() is [var one] ? one
-                : states.Keys.FirstOrDefault(s => s.Id == $"{serverOf(first)}");
-            var nodes = Candidates([.. addresses], active);
-            var owner = nodes.Find(n => n.State == active);
+            var ownerState = OwnerState(cib, first, states.Keys, serverOf);
+            var nodes = finder.For([.. addresses], ownerState);
+            var owner = nodes.Find(n => n.State == ownerState);
 
-            // In a cold start the constraints alone decide.
+            // Rule 2.
             bool isColdStart = owner is null && impairments.Count == 0
                 && nodes.TrueForAll(static n => n.IsRecovering || !n.IsOnline);
-            bool needsScores = !isColdStart && nodes.Exists(static n => n.IsImpaired);
-            foreach (var score in needsScores ? nodes.SelectMany(node => ScoresOf(first, node, owner, nodes)) : [])
+            if (isColdStart || !nodes.Exists(static n => n.IsImpaired))
+            {
+                continue;
+            }
+
+            foreach (var score in nodes.SelectMany(node => ScoresOf(first, node, owner, nodes)))
             {
                 yield return score;
             }
         }
+    }
 
-        List<Candidate> Candidates(List<CibPrimitive> addresses, XElement? active)
+    /// <summary>
+    /// Returns the node_state of the one node on which the CIB has the address. If it has none or several, the node
+    /// that really serves the address counts.
+    /// </summary>
+    private static XElement? OwnerState(
+        XElement cib, string address, IEnumerable<XElement> states, Func<string, uint?> serverOf)
+    {
+        var owners = LrmHistory.OwnersOf(cib, address).ToList();
+        if (owners.Count == 1)
         {
-            string first = addresses[0].Id;
-            bool mayMove = addresses.TrueForAll(static p => EarlyTakeoverRules.IsOn(p, Parameter));
-            bool isOn = EarlyTakeoverRules.Refusal(cib, resources, ties.Of(first), out string balancer) is null
-                && mayMove && addresses.TrueForAll(EarlyTakeoverRules.IsWanted);
-
-            // A check's mark declares that the service has no data, whatever else is tied to the floating IP.
-            bool Counts(NodeImpairment l) =>
-                isOn || l.Kind == NodeImpairment.Start || (mayMove && l.Kind == NodeImpairment.Service);
-            HashSet<string> concerned = [.. addresses.Select(p => p.Id), .. isOn ? ["", balancer] : (string[])[]];
-            var awaited = concerned.Where(r => isOn || delayed.Contains(r)).ToList();
-            var barred = bars.Of(first);
-            List<string> exempt = active is null ? [] : [.. Preemption.Exempt(cib, resources, addresses, active)];
-            bool NeverPreempts(XElement state) => hasNever && active is not null && state != active
-                && addresses.Exists(p => Preemption.IsNever(p, state.NodeName ?? ""));
-            var withoutService = Preemption.WithoutService(cib, resources, addresses, active);
-            bool LacksService(XElement state) => withoutService.Contains(state.NodeName ?? "");
-            bool IsRecovering(XElement state) =>
-                (NodeImpairment.Waits(states[state]).Any(awaited.Contains) || NeverPreempts(state)
-                    || LacksService(state))
-                && !barred.Contains(state.NodeName ?? "")
-                && !exempt.Contains(state.Id ?? "");
-            return [.. states.Keys.Select(state => new Candidate(state, balancer,
-                impairments.FindAll(l => l.Node == state.NodeName && Counts(l)
-                    && concerned.Contains(ResourceIds.WithoutInstance(l.Resource))),
-                IsRecovering(state)))];
+            return owners[0];
         }
+
+        return states.FirstOrDefault(s => s.Id == $"{serverOf(address)}");
     }
 
     private static IEnumerable<AddedScore> ScoresOf(
         string address, Candidate node, Candidate? owner, List<Candidate> nodes)
     {
         var better = nodes.FindAll(other => other is { IsOnline: true, CanServe: true } && other.ServesMoreThan(node));
-        var (score, reason) = node switch
-        {
-            _ when node == owner => (HealthyScore, ScoreReason.Active),
-            { CanServe: false } => default,
-            _ when owner?.YieldsTo(node) ?? better.Count == 0 =>
-                (HealthierScore + (node.IsImpaired ? 0 : HealthyScore), ScoreReason.Healthier),
-            { IsImpaired: false } => (HealthyScore, ScoreReason.Healthy),
-            _ => default,
-        };
+        var (score, reason) = Preference(node, owner, hasBetter: better.Count > 0);
         if (score > 0)
         {
             yield return new(address, node.State, score, reason);
         }
 
+        // Rule 7.
         if (node.IsChecked && better.Exists(node.HasProofOf))
         {
             yield return new(address, node.State, Ban, ScoreReason.ServesNobody);
         }
+    }
+
+    private static (int Score, ScoreReason Reason) Preference(Candidate node, Candidate? owner, bool hasBetter)
+    {
+        // Rule 3.
+        if (node == owner)
+        {
+            return (HealthyScore, ScoreReason.Active);
+        }
+
+        // Rule 4.
+        if (!node.CanServe)
+        {
+            return default;
+        }
+
+        // Rules 5 and 6.
+        int ownScore = node.IsImpaired ? 0 : HealthyScore;
+        bool isHealthier = owner is null ? !hasBetter : owner.YieldsTo(node);
+        if (isHealthier)
+        {
+            return (HealthierScore + ownScore, ScoreReason.Healthier);
+        }
+
+        return (ownScore, ScoreReason.Healthy);
     }
 
     /// <summary>
