@@ -4,9 +4,17 @@ using static Buoy.Network.Floating.AddressTimes;
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// One floating IP on one node: planned move, crash, early takeover and return. Pure: facts and the time go in, effects
-/// and a status come out. The cluster says where the address should be. The node that serves it releases it when that
-/// node asks.
+/// The state machine of one floating IP on one node. It is pure: facts and the time go in, and effects and a status
+/// come out. The cluster decides where the address should be, and the machine brings it there:
+/// 1. A shared address is active wherever it is started, and needs no handover (<see cref="DecideShared"/>).
+/// 2. An active node releases the address when a node with a later epoch serves it. Once it is stopped, it also
+///    releases it to a node that requests it, and gives it up at its limit (<see cref="WhileActive"/>).
+/// 3. A node cancels its take when the reason is gone, or another owner appears (<see cref="WhileTaking"/>).
+/// 4. A started node requests the address from its owner, or takes it if there is none (<see cref="WhileStarted"/>).
+/// 5. Any other node takes it back if it still drains and its successor is lost, or takes it early if the owner is
+///    out of contact (<see cref="WhilePassive"/>).
+/// 6. A drain ends with its last connection, at drain_limit, or when the resource is stopped everywhere
+///    (<see cref="EndDrainIfDone"/>).
 /// <code>
 ///   Passive, Draining --started and ready, another node serves--> Requesting --released--> Taking
 ///   Passive, Draining --started and nobody serves; or the active node is out of contact--> Taking
@@ -16,7 +24,7 @@ namespace Buoy.Network.Floating;
 ///   Active, Provisional, Offering --a node with a later epoch serves--> Draining
 /// </code>
 /// </summary>
-/// <param name="address">For the log.</param>
+/// <param name="address">The address as the log shows it.</param>
 /// <param name="isShared">All nodes are active (AddressMachine.Shared.cs).</param>
 public sealed partial class AddressMachine(
     uint node, string address, IReadOnlyList<AddressPeer> peers, bool isShared = false)
@@ -56,28 +64,34 @@ public sealed partial class AddressMachine(
     /// <summary>The cluster has started the resource here.</summary>
     public bool IsStarted { get; private set; }
 
-    /// <summary>Connections from before another node took over are served here.</summary>
+    /// <summary>This node still serves the connections that it had before another node took over.</summary>
     public bool Drains { get; private set; }
 
-    /// <summary>It is on the interface and silent, so that services can bind it.</summary>
+    /// <summary>The address is on the interface so that services can bind it, but does not answer ARP.</summary>
     public bool IsPrepared { get; private set; }
 
-    /// <summary>When what is served here without being started ends.</summary>
+    /// <summary>When this node stops serving or draining an address whose resource is not started here.</summary>
     public long Until { get; private set; }
 
     /// <summary>From when on a drain closes idle connections.</summary>
     public long IdleFrom { get; private set; }
 
-    /// <summary>It has just come here, and the cluster may not have started its balancer yet.</summary>
+    /// <summary>The address has just come here, and the cluster may not have started its balancer yet.</summary>
     public bool HasJustArrived => Role == AddressRole.Active && _now - _activeAt < DecideMs;
 
-    /// <summary>It was stopped for want of quorum. It is silent, and its connections go on if that returns.</summary>
+    /// <summary>
+    /// The resource was stopped because quorum was lost. The address is muted, and its connections go on if quorum
+    /// returns.
+    /// </summary>
     public bool AwaitsQuorum => IsOffering && _isInPlace && !_facts.MayRenew;
 
-    /// <summary>When another node last had to take over from this living one, and not for the first time.</summary>
+    /// <summary>When another node last had to take over because this one stalled repeatedly.</summary>
     public long StalledAgainAt { get; private set; } = PeerContact.Never;
 
-    /// <summary>It does not request the address back, so that the cluster can start it where it is served.</summary>
+    /// <summary>
+    /// After repeated stalls this node does not request the address back, so that the cluster can start it where it is
+    /// served.
+    /// </summary>
     public bool LeavesItThere =>
         IsStarted && _hasServed && Role == AddressRole.Passive && _now - StalledAgainAt < DecideMs / 2;
 
@@ -90,13 +104,21 @@ public sealed partial class AddressMachine(
 
     public AddressStatus Status(MacAddress mac, bool answersArp) => new()
     {
-        Role = Role, AnswersArp = answersArp && Role == AddressRole.Active, IsStarted = IsStarted,
+        Role = Role,
+        AnswersArp = answersArp && Role == AddressRole.Active,
+        IsStarted = IsStarted,
         IsStopped = _isStopped,
-        Drains = Drains, Epoch = _epoch, Mac = mac, Request = _request, Released = _released,
+        Drains = Drains,
+        Epoch = _epoch,
+        Mac = mac,
+        Request = _request,
+        Released = _released,
         ReachesActive = peers.Count > 1 && _watch.ReachesOwner(_now),
     };
 
-    /// <summary>Handles one event. The effects are to be carried out in order, and then it is to look again.</summary>
+    /// <summary>
+    /// Handles one event. The host carries the effects out in order, and then calls again with fresh facts.
+    /// </summary>
     public IReadOnlyList<AddressEffect> Handle(AddressEvent e, in AddressFacts facts, long now)
     {
         _effects.Clear();
@@ -110,7 +132,13 @@ public sealed partial class AddressMachine(
             }
         }
 
-        (_facts, _now, _deniedAt) = (facts, now, facts.MayRenew ? _deniedAt : now);
+        _facts = facts;
+        _now = now;
+        if (!facts.MayRenew)
+        {
+            _deniedAt = now;
+        }
+
         FollowSharing();
         switch (e)
         {
@@ -131,12 +159,13 @@ public sealed partial class AddressMachine(
                 IdleFrom = left.IdleFrom;
                 EnterDraining(isInherited: true);
 
-                // The host must first take the rules over, or an end at once would leave them behind.
+                // The host must first take the rules over. If the drain ended at once, they would be left behind.
                 return _effects.ToArray();
             case ConnectionsCounted counted:
-                // Once is not enough: the last one may have been spliced, and its record be on its way.
-                _emptyCounts = counted.Connections == 0 && now - _releasedAt >= LearnMs && !facts.ExpectsClients
-                    ? _emptyCounts + 1 : 0;
+                // One empty count is not enough: the last connection may have been spliced, and its record be on its
+                // way.
+                bool isEmpty = counted.Connections == 0 && now - _releasedAt >= LearnMs && !facts.ExpectsClients;
+                _emptyCounts = isEmpty ? _emptyCounts + 1 : 0;
                 break;
             case LimitChanged limit when !IsProvisional:
                 // A successor that is about to be ready shall find no gap.
@@ -158,38 +187,62 @@ public sealed partial class AddressMachine(
         Giver = Role == AddressRole.Active ? null : seen.Giver;
         _isStopped &= !seen.AnyStarted;
         _mayTakeBack |= Drains && seen.AnyInCharge;
-        _watch.Poll(seen, Role == AddressRole.Active || IsShared, _facts.MayTakeEarly || IsStarted || MayReturnEarly,
-            _facts, _now);
+        bool mayTakeOver = _facts.MayTakeEarly || IsStarted || MayReturnEarly;
+        _watch.Poll(seen, Role == AddressRole.Active || IsShared, mayTakeOver, _facts, _now);
         bool isStoppedElsewhere = !IsStarted && !seen.AnyStarted && (IsStoppedForGood(seen) || IsAbandoned);
-        switch (Role)
+        if (IsShared)
         {
-            case var _ when IsShared:
-                DecideShared(seen);
-                break;
-            case AddressRole.Active:
-                WhileActive(seen, isStoppedElsewhere);
-                break;
-            case AddressRole.Taking:
-                WhileTaking(seen);
-                break;
-            case var _ when IsStarted:
-                WhileStarted(seen);
-                break;
-            default:
-                WhilePassive(seen);
-                break;
+            DecideShared(seen);
+        }
+        else if (Role == AddressRole.Active)
+        {
+            WhileActive(seen, isStoppedElsewhere);
+        }
+        else if (Role == AddressRole.Taking)
+        {
+            WhileTaking(seen);
+        }
+        else if (IsStarted)
+        {
+            WhileStarted(seen);
+        }
+        else
+        {
+            WhilePassive(seen);
         }
 
-        if (State == AddressState.Draining && (isStoppedElsewhere || _now >= Until || _emptyCounts >= 2))
+        if (State == AddressState.Draining)
         {
-            Note(AddressNotice.DrainEnded, isStoppedElsewhere ? "it was stopped: draining connections are closed"
-                : _now >= Until ? "drain_limit is reached: draining connections are closed"
-                : "the last draining connection has ended");
-            EnterPassive();
+            EndDrainIfDone(isStoppedElsewhere);
         }
     }
 
-    /// <summary>A successor that is stopped before it has served tells no epoch: its start may have failed.</summary>
+    private void EndDrainIfDone(bool isStoppedElsewhere)
+    {
+        if (isStoppedElsewhere)
+        {
+            EndDrain("it was stopped: draining connections are closed");
+        }
+        else if (_now >= Until)
+        {
+            EndDrain("drain_limit is reached: draining connections are closed");
+        }
+        else if (_emptyCounts >= 2)
+        {
+            EndDrain("the last draining connection has ended");
+        }
+    }
+
+    private void EndDrain(string why)
+    {
+        Note(AddressNotice.DrainEnded, why);
+        EnterPassive();
+    }
+
+    /// <summary>
+    /// Whether the resource was stopped and not moved. A successor that is stopped before it has served reports no
+    /// epoch, because its start may have failed.
+    /// </summary>
     private bool IsStoppedForGood(in PeerSummary seen) => seen.StoppedEpoch >= _epoch || _facts.IsDisabled;
 
     private bool MayReturnEarly => Drains && _facts.AllowsEarly;
@@ -201,8 +254,9 @@ public sealed partial class AddressMachine(
     private bool AwaitsOtherStops => IsOffering && _isInPlace && _now - _stoppedAt < StopsMs;
 
     /// <summary>
-    /// Two nodes that do not hear each other's probes can take the same epoch. The guard's order then applies here too,
-    /// because no probe may follow. With an earlier release a planned move keeps the epoch.
+    /// Whether the rival has precedence. Two nodes that do not receive each other's probes can take the same epoch. The
+    /// guard's order then applies here too, because no probe may follow. With an earlier release a planned move keeps
+    /// the epoch.
     /// </summary>
     private bool GoesFirst(AddressPeer rival)
     {
@@ -244,48 +298,66 @@ public sealed partial class AddressMachine(
 
         if (!_facts.GuardWants || (seen.Server is { } rival && GoesFirst(rival)))
         {
-            Note(AddressNotice.Displaced, $"{address} is released: another node has taken over");
-            if (IsStarted && _facts.MovesToHealthiest && seen.Server is not { Status.IsStarted: true })
-            {
-                // Without a stall of its own, it may be the other node's link that flaps.
-                bool isAgain = _now - _replacedAt < RememberMs && _now - _wokeAt < DecideMs;
-                if (isAgain)
-                {
-                    StalledAgainAt = _now;
-                }
-
-                _replacedAt = _now;
-            }
-
-            Release(default);
-            if (IsStarted && seen.Server is null && _facts.RunsElsewhere)
-            {
-                Fail($"the cluster has {address} on another node by now");
-            }
+            OnDisplaced(seen);
         }
         else if (!IsStarted && seen.Taker is { } taker && !AwaitsOtherStops && !_facts.IsPreparingDrain)
         {
-            if (IsProvisional || (_purpose == Purpose.Early && _stoppedAt < _activeAt))
-            {
-                Note(AddressNotice.GivenBack, $"{address} is given back to the node on which the cluster has it");
-            }
-
-            // After a lapse of the lease somebody else may have it, so the taker must probe. So must a third node
-            // while the lost one's lease may last: it may hear what this node does not.
-            bool isSure = _facts.AnswersArp && taker.Status.Role == AddressRole.Requesting
-                && (peers.Count < 2 || _purpose == Purpose.Start || _now - _activeAt >= LeaseMs);
-            Release((taker.Node, isSure ? taker.Status.Request : 0));
+            HandOverTo(taker);
         }
-        else if (!IsStarted && (isStoppedElsewhere || _now >= Until))
+        else if (!IsStarted && isStoppedElsewhere)
         {
-            Note(AddressNotice.GivenUp, $"{address} is given up: " + (isStoppedElsewhere ? "the cluster has stopped it"
-                : IsProvisional ? "the cluster did not start it here" : "no successor was ready in time"));
-            EnterPassive();
+            GiveUp("the cluster has stopped it");
+        }
+        else if (!IsStarted && _now >= Until)
+        {
+            GiveUp(IsProvisional ? "the cluster did not start it here" : "no successor was ready in time");
         }
         else if (IsUnproven)
         {
             EarnEpoch(seen);
         }
+    }
+
+    private void OnDisplaced(in PeerSummary seen)
+    {
+        Note(AddressNotice.Displaced, $"{address} is released: another node has taken over");
+        if (IsStarted && _facts.MovesToHealthiest && seen.Server is not { Status.IsStarted: true })
+        {
+            // Without a stall of its own, it may be the other node's link that flaps.
+            bool isAgain = _now - _replacedAt < RememberMs && _now - _wokeAt < DecideMs;
+            if (isAgain)
+            {
+                StalledAgainAt = _now;
+            }
+
+            _replacedAt = _now;
+        }
+
+        Release(default);
+        if (IsStarted && seen.Server is null && _facts.RunsElsewhere)
+        {
+            Fail($"the cluster has {address} on another node by now");
+        }
+    }
+
+    private void HandOverTo(AddressPeer taker)
+    {
+        if (IsProvisional || (_purpose == Purpose.Early && _stoppedAt < _activeAt))
+        {
+            Note(AddressNotice.GivenBack, $"{address} is given back to the node on which the cluster has it");
+        }
+
+        // After a lapse of the lease another node may have the address, so the taker must probe. So must a third node
+        // while the lost node's lease may last: it may reach that node although this one does not.
+        bool isOnlyLease = peers.Count < 2 || _purpose == Purpose.Start || _now - _activeAt >= LeaseMs;
+        bool maySkipProbes = _facts.AnswersArp && taker.Status.Role == AddressRole.Requesting && isOnlyLease;
+        Release((taker.Node, maySkipProbes ? taker.Status.Request : 0));
+    }
+
+    private void GiveUp(string why)
+    {
+        Note(AddressNotice.GivenUp, $"{address} is given up: {why}");
+        EnterPassive();
     }
 
     private void WhileTaking(in PeerSummary seen)
@@ -312,7 +384,7 @@ public sealed partial class AddressMachine(
         }
         else if (seen.Server is { Status.IsStarted: true } rival)
         {
-            // In one view the cluster sees both, and stops one.
+            // If both nodes are in one membership view, the cluster sees two owners and stops one.
             StepBack();
             if (_startWaits || !rival.IsInView)
             {
@@ -344,14 +416,16 @@ public sealed partial class AddressMachine(
             StepBack();
         }
 
-        // A node that is heard serves, whether it hears this one or not.
+        // An owner whose heartbeats arrive is serving, whether it receives those of this node or not.
         if (IsStarted && Role != AddressRole.Taking && _watch.Owner?.HasHeartbeat(_now) == false)
         {
             TakeEarly(seen);
         }
     }
 
-    /// <summary>The start ends as soon as services can bind the address: they may be ordered after it.</summary>
+    /// <summary>
+    /// Completes the start as soon as services can bind the address, because they may be ordered after it.
+    /// </summary>
     private void Prepare()
     {
         if (_facts.CanBeMuted && !IsPrepared)
@@ -368,7 +442,8 @@ public sealed partial class AddressMachine(
 
     private void Request(AddressPeer giver, in PeerSummary seen)
     {
-        // The other node serves well. One that has stalled for a lease first runs for as long.
+        // The other node serves well. A node that has stalled for a lease must run for as long before it requests the
+        // address back.
         if (LeavesItThere || (_hasServed && Role == AddressRole.Passive && _now - _wokeAt < LeaseMs))
         {
             return;
@@ -404,8 +479,7 @@ public sealed partial class AddressMachine(
     private void WhilePassive(in PeerSummary seen)
     {
         StepBack();
-        if (Drains && _mayTakeBack && !seen.AnyInCharge && !IsStoppedForGood(seen) && _facts.MayRenew
-            && _now >= _facts.TakeFrom && !_facts.HasNewMember && IsTicketOver(seen) && !_watch.IsCutOff(_facts))
+        if (ShouldTakeBack(seen))
         {
             _mayTakeBack = false;
             BeginTake(Purpose.Return, null, seen);
@@ -417,18 +491,42 @@ public sealed partial class AddressMachine(
         }
     }
 
-    private void TakeEarly(in PeerSummary seen)
+    /// <summary>Whether this draining node has lost its successor, and nothing speaks against its return.</summary>
+    private bool ShouldTakeBack(in PeerSummary seen)
     {
-        if (_watch.Suspects && _watch.IsDue(_facts, _now - Deference()) && _now >= _retryAt && IsTicketOver(seen)
-            && (seen.Server is null || seen.Server == _watch.Owner) && seen.AgreeOnLossOf(_watch.Owner!, _now))
+        bool hasLostSuccessor = Drains && _mayTakeBack && !seen.AnyInCharge && !IsStoppedForGood(seen);
+        if (!hasLostSuccessor)
         {
-            BeginTake(Purpose.Early, _watch.Owner, seen);
-            _effects.Add(new PreserveClients(_watch.Owner!, _watch.Owner!.Contact.ContactAt));
-            NotifyGuard(new AcquireRequested(_epoch, Released: false));
+            return false;
         }
+
+        bool isPermitted = _facts.MayRenew && _now >= _facts.TakeFrom && !_facts.HasNewMember;
+        return isPermitted && IsTicketOver(seen) && !_watch.IsCutOff(_facts);
     }
 
-    /// <summary>A draining node lets the standby go first, and draining nodes with lower ids: ms to wait.</summary>
+    private void TakeEarly(in PeerSummary seen)
+    {
+        bool isDue = _watch.Suspects && _watch.IsDue(_facts, _now - Deference()) && _now >= _retryAt;
+        if (!isDue || !IsTicketOver(seen))
+        {
+            return;
+        }
+
+        bool anotherServes = seen.Server is not null && seen.Server != _watch.Owner;
+        if (anotherServes || !seen.AgreeOnLossOf(_watch.Owner!, _now))
+        {
+            return;
+        }
+
+        BeginTake(Purpose.Early, _watch.Owner, seen);
+        _effects.Add(new PreserveClients(_watch.Owner!, _watch.Owner!.Contact.ContactAt));
+        NotifyGuard(new AcquireRequested(_epoch, Released: false));
+    }
+
+    /// <summary>
+    /// Returns how many milliseconds a draining node waits, so that the standby and draining nodes with lower ids go
+    /// first.
+    /// </summary>
     private int Deference()
     {
         if (_facts.MayTakeEarly || IsStarted)
@@ -440,7 +538,9 @@ public sealed partial class AddressMachine(
             * peers.Count(p => p != _watch.Owner && p.IsInView && (!p.Status.Drains || p.Node < node));
     }
 
-    /// <summary>The node that this one released the address for cannot take it without probing any more.</summary>
+    /// <summary>
+    /// Whether the node to which this one released the address can no longer take it without probing.
+    /// </summary>
     private bool IsTicketOver(in PeerSummary seen) =>
         _released.Request == 0 || _now - _releasedAt >= TicketMs || seen.HasUsed(_released, _epoch);
 
@@ -504,7 +604,8 @@ public sealed partial class AddressMachine(
         // Without quorum it is only stopped here. The majority may start it on a node that drains.
         if (wasStarted && _hasServed && !stop.Moves && _facts.MayRenew)
         {
-            (_isStopped, _epoch) = (true, Math.Max(_epoch, new PeerSummary(peers, _now).Epoch));
+            _epoch = Math.Max(_epoch, new PeerSummary(peers, _now).Epoch);
+            _isStopped = true;
         }
 
         IsStarted = false;
@@ -534,7 +635,7 @@ public sealed partial class AddressMachine(
         }
         else if (Drains && (wasStarted || stop.Moves))
         {
-            // Its start came to nothing. What was served before is still served.
+            // The start has not succeeded, so the earlier drain goes on.
             StepBack();
             IsPrepared = false;
             KeepDraining();

@@ -1,21 +1,22 @@
 namespace Buoy.Network.Guard;
 
-/// <summary>Probing: rules 3 to 6.</summary>
+/// <summary>The state Probing: rules 3 to 6.</summary>
 /// <remarks>
 /// <code>
 ///            window over: PlaceTicket was sent with the last probe            ok
 ///   Asking ------------------------------------------------------> Deciding ------> (Held)
-///    |  ^  \------- a member that goes before: Yielded --> Pausing    |
+///    |  ^  \------- a member with precedence probes too --> Pausing   |
 ///    |  |                                                    |        +--- ticket over: Asking again
 ///    |  +----------------------------------------------------+
-///    +-- a member answers --> Confirming -- answers alone too --> Pausing (holder known: its daemon is asked)
-///                                 \------- does not, in 3 windows: a cache, not heeded again
+///    +-- a member answers --> Confirming -- it answers a unicast probe too --> Pausing, and its daemon is queried
+///                                 \------- it does not, in 3 windows: a cache has answered, and is ignored
 /// </code>
 /// </remarks>
 public sealed partial class AddressGuard
 {
-    /// <summary>How long probes go on after the ring is whole again: the start that it was for comes only
-    /// then.</summary>
+    /// <summary>
+    /// How long probes go on after the ring works again, because the start that they prepare for comes only then.
+    /// </summary>
     private const int LingerMs = 2000;
 
     private const int StarvedAfter = 5;
@@ -42,15 +43,15 @@ public sealed partial class AddressGuard
     private int _queries;
     private bool _disowned;
 
-    /// <summary>All probes of this window said that this node is taking the address.</summary>
+    /// <summary>All probes of this window were marked as those of a node that is taking the address.</summary>
     private bool _hasClaimed;
 
-    /// <summary>The segment had no reason against this take, but the node had no right then.</summary>
+    /// <summary>The probes found no other owner, but this node had no permission to serve at that time.</summary>
     private bool _waitedForPermission;
     private long _decidedAt;
     private int _decideWithin;
 
-    /// <summary>Windows in a row that came to nothing because this daemon was late.</summary>
+    /// <summary>The number of consecutive probe windows that were discarded because this daemon was late.</summary>
     private int _lates;
 
     /// <summary><see cref="PermittedUntil"/> when the address was activated.</summary>
@@ -58,10 +59,10 @@ public sealed partial class AddressGuard
 
     private enum Purpose
     {
-        /// <summary>To be ready: the ring is silent.</summary>
+        /// <summary>The ring is silent, so this node probes ahead of a possible start.</summary>
         Watch,
 
-        /// <summary>A start waits for the answer.</summary>
+        /// <summary>A start waits for the result.</summary>
         Take,
 
         /// <summary>The lease was lost while the address was held.</summary>
@@ -77,8 +78,8 @@ public sealed partial class AddressGuard
     }
 
     /// <summary>
-    /// How late this daemon may be beyond the usual. A starved machine would never be in time: it takes the small risk
-    /// of a second owner, which the next announcement settles, over serving nobody.
+    /// How many milliseconds this daemon may be late beyond the usual. A starved machine would never be in time. It
+    /// takes the small risk of a second owner, which the next announcement settles, rather than serve nobody.
     /// </summary>
     private int Slack
     {
@@ -151,12 +152,15 @@ public sealed partial class AddressGuard
         _phase = Phase.Deciding;
         _decidedAt = now;
         _decideWithin = watched ? parameters.ActivateWithinMs : parameters.ReleasedWithinMs;
-        // Not to ask, but to tell: a member of another view that asks just now must hear that it has a rival.
+        // This probe only informs: a member of another view that is probing just now must learn that it has a rival.
         Do(new SendProbe(Claiming: true));
         Do(new PlaceTicket(_decideWithin, Confirm: true));
     }
 
-    /// <summary>The ticket was placed before the holder was asked, so the kernel refuses what comes too late.</summary>
+    /// <summary>
+    /// The ticket was placed before the address was requested from its owner, so the kernel refuses an activation that
+    /// comes too late.
+    /// </summary>
     private void OnHandedOver(HandedOver h, long now)
     {
         _term = h.Term;
@@ -172,19 +176,22 @@ public sealed partial class AddressGuard
         _purpose = Purpose.Take;
         _phase = Phase.Deciding;
         _decidedAt = now;
-        // Not to ask, but to tell: a member of another view that asks just now must hear that it has a rival.
+        // This probe only informs: a member of another view that is probing just now must learn that it has a rival.
         Do(new SendProbe(Claiming: true));
         BeginActivation(now);
     }
 
     /// <summary>
-    /// The probes of a watch that never paused are a whole window, and no member outside this node's view, which might
-    /// be told to take it as well, was heard asking.
+    /// Whether the probes that were sent ahead of the start can count for it. They must fill a whole window without a
+    /// pause, and no member outside this node's view, which might get a start as well, may have probed lately.
     /// </summary>
-    private bool Watched(long now) =>
-        _sent >= parameters.Probes && now - _windowStart >= parameters.WindowMs
-        && now - _lastProbe <= parameters.ProbeIntervalMs + parameters.ActivateWithinMs
-        && (_rivalAt is null || now - _rivalAt > 2 * parameters.WindowMs);
+    private bool Watched(long now)
+    {
+        bool isWindowFull = _sent >= parameters.Probes && now - _windowStart >= parameters.WindowMs;
+        bool isFresh = now - _lastProbe <= parameters.ProbeIntervalMs + parameters.ActivateWithinMs;
+        bool hasNoRival = _rivalAt is null || now - _rivalAt > 2 * parameters.WindowMs;
+        return isWindowFull && isFresh && hasNoRival;
+    }
 
     private void BeginTake(Purpose purpose, long now)
     {
@@ -196,17 +203,23 @@ public sealed partial class AddressGuard
 
     private void ForgetResponses()
     {
-        _cache = _owner = _former = null;
+        _former = null;
+        _owner = null;
+        _cache = null;
         _nextQuery = null;
-        _unconfirmedWindows = _lates = 0;
-        _yielded = _disowned = _waitedForPermission = false;
+        _lates = 0;
+        _unconfirmedWindows = 0;
+        _waitedForPermission = false;
+        _disowned = false;
+        _yielded = false;
         _rivalAt = null;
     }
 
     private void BeginWindow(long now)
     {
         _phase = Phase.Asking;
-        _windowStart = _next = now;
+        _next = now;
+        _windowStart = now;
         _sent = 0;
         Ask(now);
     }
@@ -221,7 +234,7 @@ public sealed partial class AddressGuard
     {
         if (_purpose == Purpose.Watch && _sent > 0 && now - _lastProbe > 2 * parameters.ProbeIntervalMs)
         {
-            // This node was late: what it has not listened to does not count.
+            // This node was late and may have missed a response, so the window begins again.
             _sent = 0;
             _windowStart = now;
         }
@@ -229,7 +242,8 @@ public sealed partial class AddressGuard
         _sent++;
         _lastProbe = now;
 
-        // A node without a right claims nothing: if it also receives nothing, it would hold up the other for ever.
+        // A node without permission does not claim the address. If it also receives nothing, it would hold up the other
+        // node for ever.
         _hasClaimed = (_sent == 1 || _hasClaimed) && _purpose != Purpose.Watch && PermittedUntil > now;
         Do(new SendProbe(_hasClaimed));
         bool last = _purpose != Purpose.Watch && _sent == parameters.Probes;
@@ -269,7 +283,8 @@ public sealed partial class AddressGuard
             case Phase.Asking when _sent < parameters.Probes:
                 if (now - _next > parameters.ProbeIntervalMs + Slack)
                 {
-                    // This node slept in the window: its probes were not spread as they must be to survive losses.
+                    // This node stalled during the window, so its probes were not spread as they must be to survive
+                    // losses.
                     ReportLate(now - _next);
                     BeginWindow(now);
                     break;
@@ -283,7 +298,9 @@ public sealed partial class AddressGuard
         }
     }
 
-    /// <summary>6. Nobody was heard: take it now, or ask again.</summary>
+    /// <summary>
+    /// Rule 6: nobody has responded. The node takes the address now, or probes again if the result is too old.
+    /// </summary>
     private void OnWindowOver(long now)
     {
         if (now > _next + parameters.ActivateWithinMs + Slack)
@@ -305,7 +322,7 @@ public sealed partial class AddressGuard
         BeginActivation(now);
     }
 
-    /// <summary>The segment is no reason against it; perhaps the cluster has one.</summary>
+    /// <summary>The probes have found no other owner. Activates the address unless the cluster forbids it.</summary>
     private void BeginActivation(long now)
     {
         if (IsAnothers && _purpose == Purpose.Retake)
@@ -330,7 +347,7 @@ public sealed partial class AddressGuard
 
         if (_waitedForPermission && IsAnothers)
         {
-            // The right has come with the other node, which went on meanwhile.
+            // The permission came back with the other node, which has served the address meanwhile.
             Refuse(GuardNotice.Refused, $"the cluster has {address} on another node by now");
             return;
         }
@@ -432,7 +449,9 @@ public sealed partial class AddressGuard
         }
     }
 
-    /// <summary>5. A member asks as well: the one that goes before starts over, the other waits.</summary>
+    /// <summary>
+    /// Rule 5: another member probes too. The node with precedence begins its window again, and the other one waits.
+    /// </summary>
     private void OnRival(AddressPacket s, long now)
     {
         _rivalAt = now;
@@ -456,7 +475,7 @@ public sealed partial class AddressGuard
         Pause(now, Math.Max(parameters.BackOffMs, parameters.WindowMs + parameters.ProbeIntervalMs));
     }
 
-    /// <summary>4. Somebody has it.</summary>
+    /// <summary>Rule 4: another host has the address.</summary>
     private void OnResponse(AddressPacket s, bool member, long now)
     {
         if (_purpose == Purpose.Watch)
@@ -512,8 +531,8 @@ public sealed partial class AddressGuard
         if (_unicastSent < parameters.UnicastTries)
         {
             _unicastSent++;
-            _next = now + (_unicastSent == parameters.UnicastTries ? parameters.ProbeWaitMs
-                : parameters.ProbeIntervalMs);
+            bool isLast = _unicastSent == parameters.UnicastTries;
+            _next = now + (isLast ? parameters.ProbeWaitMs : parameters.ProbeIntervalMs);
             Do(new SendProbe(Claiming: true, _confirming));
             return;
         }
@@ -537,10 +556,16 @@ public sealed partial class AddressGuard
             return;
         }
 
-        Refuse(GuardNotice.Refused, _disowned
-            ? $"{NameOf(_owner!.Value)} answers for {address}, though its daemon does not hold it"
-            : $"{NameOf(_owner!.Value)} answers for {address} without a lease that ends, and its daemon does not "
-                + "answer on UDP port 5415");
+        string owner = NameOf(_owner!.Value);
+        if (_disowned)
+        {
+            Refuse(GuardNotice.Refused, $"{owner} answers for {address}, though its daemon does not hold it");
+            return;
+        }
+
+        Refuse(GuardNotice.Refused,
+            $"{owner} answers for {address} without a lease that ends, and its daemon does not "
+            + "answer on UDP port 5415");
     }
 
     private void QueryOwnerAgain(long now)
