@@ -7,8 +7,10 @@ using Buoy.Setup;
 
 namespace Buoy.Backups;
 
-/// <summary>The content of an archive. Its methods throw <see cref="FormatException"/> for what is damaged.</summary>
-/// <param name="packages">By path, the packages whose files it relies on.</param>
+/// <summary>
+/// The content of a backup archive. Its methods throw <see cref="FormatException"/> if it is damaged.
+/// </summary>
+/// <param name="packages">Maps the path of each file that the backup relies on to the package that provides it.</param>
 internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDictionary<string, string> packages)
 {
     private readonly ILookup<string, BackupItem> _byPath = items.ToLookup(static i => i.Path);
@@ -17,17 +19,20 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
 
     public IReadOnlyDictionary<string, string> Packages => packages;
 
-    /// <summary>Null: a release up to 0.8.0 has made it.</summary>
+    /// <summary>The node that made the backup, or null if a release up to 0.8.0 made it.</summary>
     public BackupOrigin? Origin { get; init; }
 
     public NodeLocalFiles Own => field ??= new(this, Cib());
 
-    /// <summary>An operator may keep an export with the same name elsewhere.</summary>
+    /// <summary>
+    /// The daemon's CIB file. Its usual path is tried first, because an operator may keep an export with the same name
+    /// elsewhere.
+    /// </summary>
     public BackupItem CibFile => Find($"{Composition.ClusterCommand.StateDirectory}/cib/{CibStore.FileName}")
         ?? items.LastOrDefault(static i => Path.GetFileName(i.Path) == CibStore.FileName)
         ?? throw MissingFile(CibStore.FileName);
 
-    /// <summary>Follows the archive's links.</summary>
+    /// <summary>Finds the entry for a path, following the symbolic links inside the archive.</summary>
     public BackupItem? Find(string path) =>
         _byPath[LinkPath.Steps(path, at => _byPath[at].LastOrDefault()?.Link).LastOrDefault("/")].LastOrDefault();
 
@@ -60,7 +65,7 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
         return Membership.Host.Authkey.Read(ring, null);
     }
 
-    /// <summary>As the daemon would load it. That passes over a file whose digest is wrong.</summary>
+    /// <summary>Parses the CIB. Throws if its digest is wrong, because the daemon would not load such a file.</summary>
     public XElement Cib()
     {
         string? stored = Path.GetDirectoryName(CibFile.Path);

@@ -5,16 +5,16 @@ using Buoy.Linux;
 
 namespace Buoy.Backups;
 
-/// <param name="Content">Null: it is a directory or a link.</param>
+/// <param name="Content">The file's bytes, or null for a directory or a link.</param>
 internal sealed record BackupItem(string Path, FilePermissions Permissions, byte[]? Content, string? Link = null)
 {
     public bool IsDirectory => Content is null && Link is null;
 }
 
 /// <summary>
-/// A tar.gz of absolute paths. Format 1 begins with an entry that has its number, the count of the others, a line
-/// "node NAME ADDRESS", and lines "package NAME PATH". Without that entry it is an archive that the manual of 0.6.0
-/// made with tar.
+/// Reads and writes a backup as a tar.gz of absolute paths. Format 1 begins with a manifest that holds the format
+/// number, the number of other entries, a line "node NAME ADDRESS", and lines "package NAME PATH". An archive without a
+/// manifest was made with tar, as the manual of 0.6.0 describes.
 /// </summary>
 internal static class BackupArchive
 {
@@ -50,7 +50,7 @@ internal static class BackupArchive
         }
     }
 
-    /// <summary>Reads all of it, so that damage shows before anything is written.</summary>
+    /// <summary>Reads the whole archive, so that damage is found before anything is written.</summary>
     /// <exception cref="FormatException">It says what is wrong.</exception>
     public static Backup Read(Stream file)
     {
@@ -95,7 +95,10 @@ internal static class BackupArchive
         };
     }
 
-    /// <summary>By its content. One that is cut off counts too, so that the next backup can replace it.</summary>
+    /// <summary>
+    /// Decides by its content whether a file is a backup. A truncated backup counts too, so that the next backup can
+    /// replace it.
+    /// </summary>
     public static bool IsBackup(string path)
     {
         if (!FileIdentity.IsRegular(path) || FileIdentity.SizeOf(path) == 0)

@@ -80,7 +80,10 @@ internal static class BackupCommand
         task.Finish(settles: false);
     }
 
-    /// <summary>A passive node loads an edit at once, so only the comparison shows that it has not served.</summary>
+    /// <summary>
+    /// Warns of files that differ between the nodes. A passive node loads an edit at once, so only this comparison
+    /// reveals an edit that has never served traffic.
+    /// </summary>
     private static IEnumerable<string> DifferingFiles(DailyTask task) =>
         from difference in task.Daemon.Membership().Sharing?.Differences ?? []
         select $"{difference.File} differs between the nodes, and the backup has this node's. buoy diff shows how";
@@ -97,7 +100,7 @@ internal static class BackupCommand
             throw Refusal("standard output is a terminal, expected a file or a pipe");
         }
 
-        // mktemp leaves an empty file.
+        // An empty file may be overwritten, because mktemp creates one.
         bool isEmpty = FileIdentity.IsRegular(path) && new FileInfo(path) is { LinkTarget: null, Length: 0 };
         if (path != StandardStream && Path.Exists(path) && !isEmpty && !BackupArchive.IsBackup(path))
         {

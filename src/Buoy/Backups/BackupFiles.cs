@@ -7,10 +7,12 @@ internal sealed class BackupFiles
 {
     private const string Alternatives = "/etc/alternatives";
 
-    /// <summary>A boot makes these.</summary>
+    /// <summary>The content of these directories is created at each boot.</summary>
     private static readonly string[] Volatile = ["/dev", "/proc", "/sys", "/run"];
 
-    /// <summary>No package ships these, but each machine makes its own, and another's would harm it.</summary>
+    /// <summary>
+    /// Files that no package ships and each machine creates for itself. A copy from another machine would do harm.
+    /// </summary>
     private static readonly string[] OfTheMachine =
     [
         "/etc/resolv.conf", "/etc/hosts", "/etc/hostname", "/etc/machine-id", "/etc/fstab", "/etc/passwd", "/etc/group",
@@ -24,10 +26,10 @@ internal sealed class BackupFiles
     /// <summary>Each directory comes before its content.</summary>
     public IReadOnlyCollection<BackupItem> Items => _items.Values;
 
-    /// <summary>By path, the packages whose files were left out.</summary>
+    /// <summary>Maps each path that was left out because a package provides it to that package.</summary>
     public Dictionary<string, string> Packages { get; } = [];
 
-    /// <summary>By path, why other files were left out.</summary>
+    /// <summary>Maps each other path that was left out to the reason.</summary>
     public SortedDictionary<string, string> LeftOut { get; } = new(StringComparer.Ordinal);
 
     public static string[] Matching(string directory, string pattern)
@@ -40,7 +42,10 @@ internal sealed class BackupFiles
         return Directory.GetFileSystemEntries(directory, pattern);
     }
 
-    /// <summary>A file or directory that outlasts a boot. Buoy's own program comes with its installation.</summary>
+    /// <summary>
+    /// Returns true for a file or directory that survives a reboot. Buoy's own executable does not count, because the
+    /// installation provides it.
+    /// </summary>
     public static bool IsLasting(string path)
     {
         if (!Path.IsPathRooted(path) || !Path.Exists(path))
@@ -53,12 +58,18 @@ internal sealed class BackupFiles
             && !IsAmong(path, Volatile) && !IsAmong(real, Volatile);
     }
 
-    /// <summary>The class library does not open a file that is locked, as the daemon's empty lock file is.</summary>
+    /// <summary>
+    /// Reads a file. An empty one is not opened, because .NET refuses to open a locked file such as the daemon's empty
+    /// lock file.
+    /// </summary>
     public static byte[] ContentOf(string path) => FileIdentity.SizeOf(path) == 0 ? [] : File.ReadAllBytes(path);
 
     public bool Has(string path) => _items.ContainsKey(LinkPath.Resolve(path));
 
-    /// <summary>With all their content. Only what a link leads to outside them can be left to a package.</summary>
+    /// <summary>
+    /// Adds the paths with all their content. A file is left out in favour of its package only if it lies outside these
+    /// paths and is reached through a link.
+    /// </summary>
     public void AddWhole(IReadOnlyList<string> tops)
     {
         var paths = tops.ToList();
@@ -72,7 +83,9 @@ internal sealed class BackupFiles
         Add(paths, BackupArchive.MaxBytes, tops);
     }
 
-    /// <summary>With the directories and links on their way. A directory comes without its content.</summary>
+    /// <summary>
+    /// Adds the paths, and the directories and links that lead to them. A directory is added without its content.
+    /// </summary>
     public void Add(IEnumerable<string> paths, long maxBytes, IReadOnlyList<string>? wholeDirectories = null)
     {
         bool IsInWhole(string path) => IsAmong(path, wholeDirectories ?? []);
@@ -89,7 +102,7 @@ internal sealed class BackupFiles
                 continue;
             }
 
-            // The operator's own link to such a file is still needed.
+            // The file itself is left out, but a link to it that the operator made is still needed.
             int link = way.FindLastIndex(step => !owners.ContainsKey(step) && IsOwnLink(step)
                 && (!Directory.Exists(step) || IsInWhole(step)));
             taken.AddRange(way[..(link + 1)].Where(IsKept));
@@ -99,7 +112,10 @@ internal sealed class BackupFiles
         taken.ForEach(Take);
     }
 
-    /// <summary>It goes by the sizes, because the files are read into memory.</summary>
+    /// <summary>
+    /// Throws if the backup would be too large. The sizes are checked beforehand, because the files are read into
+    /// memory.
+    /// </summary>
     private void RequireSizeLimit(List<string> paths)
     {
         var files = paths.Distinct().Where(path => !_items.ContainsKey(path) && FileIdentity.IsRegular(path))
@@ -137,7 +153,9 @@ internal sealed class BackupFiles
         }
     }
 
-    /// <summary>Notes the reason if it does not.</summary>
+    /// <summary>
+    /// Returns whether the file belongs in the backup. If not, records the reason or the package that provides it.
+    /// </summary>
     private bool Accepts(string path, PackageFile? owner, long maxBytes)
     {
         if (Directory.Exists(path) || _items.ContainsKey(path))

@@ -5,7 +5,8 @@ using Buoy.Setup;
 namespace Buoy.Backups;
 
 /// <summary>The node that made a backup.</summary>
-/// <param name="Address">Its address in the node list, because machines can share a host name. Empty: it has none.
+/// <param name="Address">
+/// The node's address in the node list, or empty if it has none. It is needed because machines can share a host name.
 /// </param>
 internal sealed record BackupOrigin(string Name, string Address)
 {

@@ -10,12 +10,15 @@ internal sealed class BackupSurvey
 {
     private const string Certbot = "/etc/letsencrypt";
 
-    /// <summary>A resource may name a database or a disk image.</summary>
+    /// <summary>
+    /// The size limit for a file that the configuration names. A resource may name a database or a disk image.
+    /// </summary>
     private const long MaxNamedFile = 128 << 20;
 
     private readonly List<string> _whole;
 
-    /// <summary>Those of the programs that scripts seem to run. That is not certain, so no restore demands them.
+    /// <summary>
+    /// The packages of the programs that scripts appear to run. This is a guess, so a restore does not require them.
     /// </summary>
     private readonly SortedSet<string> _likelyPackages = new(StringComparer.Ordinal);
 
@@ -104,7 +107,9 @@ internal sealed class BackupSurvey
 
     private bool IsInWhole(string path) => _whole.Exists(top => LinkPath.IsWithin(path, top));
 
-    /// <summary>Returns the paths that its loader has not read.</summary>
+    /// <summary>
+    /// Adds the files that a balancer loads, and returns the other paths that its configuration names.
+    /// </summary>
     private List<string> AddBalancer(List<string> files)
     {
         var (read, words, isValid) = NamedPaths.OfBalancer(files);
@@ -117,7 +122,10 @@ internal sealed class BackupSurvey
         return [.. words.Except(read.Paths)];
     }
 
-    /// <summary>A hook usually copies the certificate, so its content shows where it is from.</summary>
+    /// <summary>
+    /// Adds certbot's directory if the backup has a certificate from it. A hook usually copies the certificate, so it
+    /// is recognized by its content.
+    /// </summary>
     /// <returns>The paths in certbot's settings, such as hooks and credentials.</returns>
     private List<string> AddCertbot()
     {
@@ -138,7 +146,10 @@ internal sealed class BackupSurvey
         return named;
     }
 
-    /// <summary>Takes the scripts that scripts run. Their other files may be logs, or one node's flags.</summary>
+    /// <summary>
+    /// Adds the scripts that other scripts run. Other files that scripts name are only reported, because they may be
+    /// logs or one node's flag files.
+    /// </summary>
     private void AddScripts(List<string> named)
     {
         var lines = named.Distinct().Where(path => IsLasting(path) && File.Exists(path) && Files.Has(path))
@@ -154,7 +165,9 @@ internal sealed class BackupSurvey
         _likelyPackages.UnionWith(owners.Values.Select(static owner => owner.Package));
     }
 
-    /// <summary>Names files that may be one node's own, or their packages, without taking them.</summary>
+    /// <summary>
+    /// Reports files, or their packages, without adding them to the backup. They may be specific to one node.
+    /// </summary>
     private void NameOnly(IEnumerable<(string User, string Path)> uses)
     {
         var used = (from use in uses

@@ -7,8 +7,12 @@ internal static class LinkPath
 
     public static string Resolve(string path) => Steps(path).LastOrDefault("/");
 
-    /// <summary>Each directory and link on the way, and last where it leads.</summary>
-    /// <param name="targetOf">Gives null for what is no link. By default it asks the disk.</param>
+    /// <summary>
+    /// Yields each directory and link that is passed while resolving the path, and last the resolved path.
+    /// </summary>
+    /// <param name="targetOf">
+    /// Returns a link's target, or null if the path is not a link. By default it reads the disk.
+    /// </param>
     public static IEnumerable<string> Steps(string path, Func<string, string?>? targetOf = null)
     {
         targetOf ??= static at => new FileInfo(at).LinkTarget;

@@ -11,18 +11,22 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Backups;
 
-/// <summary>The paths that stand in the configuration. Many are no files, such as those of URLs.</summary>
+/// <summary>
+/// Finds the paths that appear in the configuration. Many of them are not files, for example the paths of URLs.
+/// </summary>
 internal static partial class NamedPaths
 {
     private static readonly string[] ProgramDirectories =
         ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
-    /// <summary>What stands behind <c>-f</c> for each balancer, also where systemd runs HAProxy.</summary>
+    /// <summary>Returns the <c>-f</c> arguments of each balancer, including an HAProxy that systemd runs.</summary>
     public static IEnumerable<List<string>> Balancers(XElement cib) => new CibResources(cib).Primitives
         .Where(static r => r.IsBalancer).Select(ServiceModel.FilesOf)
         .DefaultIfEmpty(Migrate.InstalledStack.BalancerFiles());
 
-    /// <returns>What the loader has read, and the paths of Lua's modules and among the words that it has seen.
+    /// <returns>
+    /// The files that the loader read, the paths of Lua modules and those among the configuration's arguments, and
+    /// whether the configuration is valid.
     /// </returns>
     public static (FileList Read, List<string> Words, bool IsValid) OfBalancer(List<string> files)
     {
@@ -41,7 +45,7 @@ internal static partial class NamedPaths
         {
             switch (words)
             {
-                // Patterns are no files, and what the balancer writes would be stale after a restore.
+                // ACL patterns are not files, and files that the balancer writes would be stale after a restore.
                 case ["acl", ..]:
                     return;
                 case [var keyword, ..] when IsWritten(keyword):
@@ -66,7 +70,10 @@ internal static partial class NamedPaths
         }
     }
 
-    /// <summary>Of a file with comment lines, such as corosync.conf or a script. The daemon's log is none.</summary>
+    /// <summary>
+    /// Returns the paths in the lines of a file such as corosync.conf or a script. Comment lines and the daemon's log
+    /// file are skipped.
+    /// </summary>
     public static IEnumerable<string> InLines(IEnumerable<string> lines) => lines.Select(static line => line.Trim())
         .Where(static line => !line.StartsWith('#') && !line.StartsWith("logfile:", StringComparison.Ordinal))
         .SelectMany(InText);
@@ -98,7 +105,9 @@ internal static partial class NamedPaths
         .Where(static resource => resource.Class is "systemd" or "service" or "lsb")
         .Select(static resource => resource.Type).Union(ExternalService.Units);
 
-    /// <summary>A unit's program, which is often in another package than the unit, and its variables' files.</summary>
+    /// <summary>
+    /// Returns a unit's program, which is often in another package than the unit, and its environment files.
+    /// </summary>
     public static IEnumerable<string> UsedByUnit(string unit)
     {
         if (!MachineSetup.HasSystemd)
@@ -109,11 +118,11 @@ internal static partial class NamedPaths
         return InUnit(LabProcess.Run(["systemctl", "show", "-p", "ExecStart,EnvironmentFiles", "--", unit]).Output);
     }
 
-    /// <param name="properties">As <c>systemctl show</c> prints them.</param>
+    /// <param name="properties">The unit's properties, as <c>systemctl show</c> prints them.</param>
     public static IEnumerable<string> InUnit(string properties) =>
         UnitPaths().Matches(properties).Select(static match => match.Groups[1].Value);
 
-    /// <summary>The programs with which the commands of a shell's line begin, where they have no path.</summary>
+    /// <summary>Finds the programs that a shell command line runs by name only, and returns their full paths.</summary>
     public static IEnumerable<string> ProgramsWithoutPath(string line) =>
         CommandNames().Matches(line).SelectMany(static match => Program(match.Groups[1].Value));
 
@@ -135,7 +144,10 @@ internal static partial class NamedPaths
             .Output.Split();
     }
 
-    /// <summary>This node's loader skips a block that is meant for another node, and one backup restores all.</summary>
+    /// <summary>
+    /// Returns the lines inside <c>.if</c> blocks. This node's loader skips a block that is meant for another node, but
+    /// one backup must restore all nodes.
+    /// </summary>
     private static IEnumerable<string> ConditionalLines(string file)
     {
         int depth = 0;
@@ -166,11 +178,11 @@ internal static partial class NamedPaths
 
     private static bool IsExecutable(string path) => File.GetUnixFileMode(path).HasFlag(UnixFileMode.UserExecute);
 
-    /// <summary>A value may be one path with blanks, or a command line.</summary>
+    /// <summary>Returns the paths in a value, which may be a single path with spaces or a command line.</summary>
     private static IEnumerable<string> InText(string text) =>
         text.Split('"', '\'').Concat(Paths().Matches(text).Select(static m => m.Value)).Where(Path.IsPathRooted);
 
-    /// <summary>What a resource needs without having its path.</summary>
+    /// <summary>Returns the files that a resource needs although its definition does not give their paths.</summary>
     private static IEnumerable<string> Implied(CibPrimitive resource) => resource switch
     {
         { IsBuiltInFloatingIp: true } => resource.Value("announce") == "route" ? [BirdFile.Path, BirdFile.Program] : [],
@@ -182,7 +194,10 @@ internal static partial class NamedPaths
         _ => [$"/etc/init.d/{resource.Type}", .. OfUnit(resource.Type)],
     };
 
-    /// <summary>A later word may be only an argument, as in "pidof nginx", so no package is needed for it.</summary>
+    /// <summary>
+    /// Returns the programs that a command may run. A word after the first may be a mere argument, as in "pidof nginx",
+    /// so it counts only if no package owns that program.
+    /// </summary>
     private static IEnumerable<string> Programs(string command)
     {
         string[] words = command.Split(" \t;&|()\"'".ToCharArray(), StringSplitOptions.RemoveEmptyEntries);

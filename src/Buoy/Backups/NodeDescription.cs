@@ -13,7 +13,8 @@ using Buoy.Service;
 namespace Buoy.Backups;
 
 /// <summary>
-/// Lines "DIGEST PART" of what all nodes must have alike: the CIB, the node list and the built-in balancer's files.
+/// Describes what must be equal on all nodes, in lines of the form "DIGEST PART": the CIB, the node list and the
+/// built-in balancer's files.
 /// </summary>
 internal static class NodeDescription
 {
@@ -33,7 +34,7 @@ internal static class NodeDescription
         return null;
     }
 
-    /// <summary>What the newest process of each built-in balancer has loaded here.</summary>
+    /// <summary>Returns the files that the newest process of each built-in balancer has loaded on this node.</summary>
     public static IEnumerable<(string Resource, FileList Files)> LoadedLists() =>
         from path in BackupFiles.Matching(ControlPaths.RunDirectory, "balancer-*.loaded")
         let files = FileList.Read(path)
@@ -67,7 +68,7 @@ internal static class NodeDescription
             CibPart => digest == Digest(backup.Cib()),
             NodesPart => digest == Digest(backup.Ring()),
 
-            // A file that the backup lacks is a package's or the machine's, or has been added since.
+            // A file that is not in the backup belongs to a package or to the machine, or was added later.
             ['/', ..] => backup.Find(part)?.Content is { } content ? digest == Digest(content) : File.Exists(part),
             _ => true,
         };

@@ -13,7 +13,9 @@ internal sealed class NodeLocalFiles
     private readonly Backup _backup;
     private readonly List<LocalFiles> _local;
 
-    /// <summary>A check or a notify script can run a file that has no "#!".</summary>
+    /// <summary>
+    /// The files that checks and notify scripts name. Such a file can be a script although it has no "#!".
+    /// </summary>
     private readonly HashSet<string> _ofCommands;
 
     public NodeLocalFiles(Backup backup, XElement cib)
@@ -28,10 +30,12 @@ internal sealed class NodeLocalFiles
 
     public IReadOnlyList<BackupItem> Items { get; }
 
-    /// <summary>Also of a path that the backup lacks.</summary>
+    /// <summary>Returns whether <c>local-files</c> matches the path, which need not be in the backup.</summary>
     public bool IsLocal(string path) => _local.Exists(patterns => patterns.Contains(path));
 
-    /// <summary>Those of which this machine has a version of its own. A package's unchanged file is none.</summary>
+    /// <summary>
+    /// Returns the items of which this machine has a different version. A package's unmodified file does not count.
+    /// </summary>
     public List<BackupItem> DifferingHere()
     {
         var differing = Items.Where(static item => Path.Exists(item.Path) && !RestorePlan.IsThere(item)).ToList();
@@ -41,7 +45,10 @@ internal sealed class NodeLocalFiles
 
     private bool IsOwn(BackupItem item) => !item.IsDirectory && (IsLocal(item.Path) || IsScript(item));
 
-    /// <summary>A link to a script counts too. Lua belongs to the balancer's files, which must be equal.</summary>
+    /// <summary>
+    /// A link to a script counts as a script. Lua files do not: they belong to the balancer's files, which must be
+    /// equal on all nodes.
+    /// </summary>
     private bool IsScript(BackupItem item)
     {
         if (_backup.Find(item.Path) is not { Content: { } content } file || Path.GetExtension(file.Path) == ".lua")

@@ -4,8 +4,10 @@ using Buoy.Lab;
 
 namespace Buoy.Backups;
 
-/// <param name="Digest">Of the file as it was shipped, in hex. Empty: there is none, as for a link.</param>
-/// <param name="IsConfiguration">The package leaves it to the operator.</param>
+/// <param name="Digest">The digest of the file as shipped, in hex. It is empty if there is none, as for a link.</param>
+/// <param name="IsConfiguration">
+/// Whether the package marks it as a configuration file, which the operator may edit.
+/// </param>
 internal sealed record PackageFile(string Package, string Digest, bool IsConfiguration)
 {
     public bool IsUnchanged(string path)
@@ -16,12 +18,12 @@ internal sealed record PackageFile(string Package, string Digest, bool IsConfigu
     }
 }
 
-/// <summary>Asks dpkg and rpm who owns files. On a machine with neither, nobody does.</summary>
+/// <summary>Asks dpkg and rpm which packages own files. On a machine with neither tool, no file has an owner.</summary>
 internal static class PackageDatabase
 {
     private const int PathsPerCall = 200;
 
-    /// <summary>Those of the paths that a package owns.</summary>
+    /// <summary>Returns the package of each given path that belongs to one.</summary>
     public static Dictionary<string, PackageFile> Find(IEnumerable<string> paths)
     {
         var spellings = (from path in paths from spelling in Spellings(path) select (spelling, path))

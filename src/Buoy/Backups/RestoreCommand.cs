@@ -60,7 +60,7 @@ internal static class RestoreCommand
         var cib = backup.Cib();
         var guards = new RestoreGuards(backup, path, task.Daemon);
 
-        // The key and corosync.conf come last, so a machine that has both has all, and a second run can tell.
+        // The key and corosync.conf are written last, so a second run knows that a machine with both has all files.
         var last = new[] { NodeFiles.Key, NodeFiles.Corosync }.Select(backup.Find).OfType<BackupItem>().ToList();
         var kept = KeptFiles(backup, force);
         var plan = new RestorePlan(backup.Items.Except(last).Except(kept).Concat(last)
@@ -107,8 +107,8 @@ internal static class RestoreCommand
     }
 
     /// <summary>
-    /// Why the service fails on this node. A node that waits for quorum has started nothing, and servers that do not
-    /// respond may still be under repair themselves, so neither counts.
+    /// Returns why the service fails on this node, or null. Two cases do not count: a node that waits for quorum has
+    /// started nothing, and servers that do not respond may still be under repair themselves.
     /// </summary>
     internal static string? ServiceFailure(ClusterOverview o)
     {
@@ -137,7 +137,10 @@ internal static class RestoreCommand
         return $"the files are restored, but the service fails on {node}: {reason}. buoy status says what to do";
     }
 
-    /// <summary>An earlier release's backup does not name its node, so there <c>--force</c> decides.</summary>
+    /// <summary>
+    /// Returns the node-local files that stay as this machine has them, because another node made the backup. A backup
+    /// from an earlier release does not name its node, so <c>--force</c> decides in that case.
+    /// </summary>
     private static List<BackupItem> KeptFiles(Backup backup, bool force)
     {
         bool isOwnBackup = backup.Origin?.IsThisMachine() ?? force;
@@ -160,7 +163,10 @@ internal static class RestoreCommand
         ];
     }
 
-    /// <summary>They hold what differs between the nodes, such as a node's own address.</summary>
+    /// <summary>
+    /// Returns whether this machine sets balancer variables. They hold values that differ between the nodes, such as a
+    /// node's own address.
+    /// </summary>
     private static bool HasOwnVariables() => UnitVariables.Read([NodeFiles.BalancerVariables]).Count > 0;
 
     /// <summary>State and logs change as soon as the node runs, and BIRD's file is made for each node.</summary>
@@ -199,7 +205,10 @@ internal static class RestoreCommand
         }
     }
 
-    /// <summary>Those in a directory of /etc/haproxy that the balancer reads whole.</summary>
+    /// <summary>
+    /// Returns the files that are not in the backup but would be loaded, because they are in a directory under
+    /// /etc/haproxy that the balancer reads completely.
+    /// </summary>
     private static List<string> LaterFiles(Backup backup, XElement cib)
     {
         var read = NamedPaths.Balancers(cib).SelectMany(static f => NamedPaths.OfBalancer(f).Read.Paths).ToHashSet();

@@ -10,7 +10,7 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Backups;
 
-/// <summary>Why a restore would not bring its backup into effect. Nothing here changes the machine.</summary>
+/// <summary>Finds reasons why a restored backup would not take effect. Nothing here changes the machine.</summary>
 internal sealed class RestoreGuards(Backup backup, string path, ControlConnection daemon)
 {
     private const int MaxNamed = 3;
@@ -20,7 +20,7 @@ internal sealed class RestoreGuards(Backup backup, string path, ControlConnectio
     public static string Few(IReadOnlyList<string> parts) => string.Join(", ", parts.Take(MaxNamed))
         + (parts.Count > MaxNamed ? $" and {parts.Count - MaxNamed} more" : "");
 
-    /// <summary>What <c>--force</c> overrides.</summary>
+    /// <summary>Returns a reason to refuse that <c>--force</c> overrides, or null.</summary>
     public string? Doubt()
     {
         bool hasOtherKey = File.Exists(NodeFiles.Key)
@@ -46,7 +46,7 @@ internal sealed class RestoreGuards(Backup backup, string path, ControlConnectio
         return null;
     }
 
-    /// <summary>What no option overrides.</summary>
+    /// <summary>Returns a reason to refuse that no option overrides, or null.</summary>
     public string? Obstacle()
     {
         var members = Members();

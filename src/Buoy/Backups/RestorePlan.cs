@@ -4,17 +4,19 @@ using Buoy.Setup;
 namespace Buoy.Backups;
 
 /// <summary>
-/// Puts an archive's entries on this machine. The constructor changes nothing, and throws <see cref="IOException"/> if
-/// one of them could not be put.
+/// Writes an archive's entries to this machine. The constructor changes nothing, and throws <see cref="IOException"/>
+/// if an entry could not be written to its path.
 /// </summary>
 internal sealed class RestorePlan
 {
     private readonly List<BackupItem> _items;
 
-    /// <summary>The packages' files in whose place the backup has something else.</summary>
+    /// <summary>Maps each file that belongs to a package and differs from the backup to that package.</summary>
     private readonly Dictionary<string, string> _ofPackages;
 
-    /// <summary>They kept other users from their files, and do not on this machine.</summary>
+    /// <summary>
+    /// The directories that other users cannot enter according to the backup, but can enter on this machine.
+    /// </summary>
     private readonly List<string> _opened;
 
     public RestorePlan(IEnumerable<BackupItem> items)
@@ -29,7 +31,7 @@ internal sealed class RestorePlan
                       select item.Path];
     }
 
-    /// <summary>The paths that it would make or replace.</summary>
+    /// <summary>The paths that the restore would create or replace.</summary>
     public IEnumerable<string> Changes =>
         _items.Where(static i => !IsThere(i)).Select(static i => i.Path).Except(_ofPackages.Keys);
 
@@ -41,7 +43,7 @@ internal sealed class RestorePlan
         _ => Directory.Exists(item.Path),
     };
 
-    /// <param name="aside">The directory that gets the files which are replaced.</param>
+    /// <param name="aside">The directory in which the replaced files are saved.</param>
     public void Run(string aside, Action<string> warn)
     {
         foreach (var item in _items)

@@ -5,13 +5,15 @@ internal static class UndoAdvice
 {
     private const string BalancerDirectory = "/etc/haproxy";
 
-    /// <param name="differences">The paths among them that an apply does not carry get a line of their own.</param>
+    /// <param name="differences">
+    /// The parts that differ from the backup. Files that <c>buoy apply</c> does not copy get a separate command.
+    /// </param>
     public static string For(Backup backup, string path, IEnumerable<string> differences)
     {
         var local = backup.Items.Select(static item => item.Path).Where(backup.Own.IsLocal)
             .Union(backup.Own.Items.Select(static item => item.Path)).ToList();
 
-        // The ring's files need a restart, and so the whole backup.
+        // Corosync's files are left out: they need a restart, and therefore a restore of the whole backup.
         var outside = differences.Where(Path.IsPathRooted).Except(local).Select(backup.Find)
             .Where(static item => item?.Content is not null).Select(static item => item!.Path)
             .Where(static file => !LinkPath.IsWithin(file, BalancerDirectory))

@@ -2,7 +2,9 @@ using Buoy.Balancer.Configuration;
 
 namespace Buoy.Check;
 
-/// <summary>Chained frontends lock up if the outer ones' clients can take all places of the global maxconn.</summary>
+/// <summary>
+/// Warns of chained frontends, which deadlock if the clients of the outer ones can use up the global maxconn.
+/// </summary>
 internal static class ChainWarnings
 {
     public static IEnumerable<ConfigWarning> Of(BalancerConfig config)

@@ -13,12 +13,14 @@ using Buoy.Shell.Cluster;
 namespace Buoy.Check;
 
 /// <summary>
-/// <c>buoy check</c>: reads the user's three files as the programs would, says how long each failure will be noticed
-/// with them, and warns of risky settings, before anything fails.
+/// <c>buoy check</c>: reads haproxy.cfg, corosync.conf and the resources as the daemons would, predicts how long each
+/// kind of failure would affect clients, and warns of risky settings.
 /// </summary>
 internal static class CheckCommand
 {
-    /// <summary>0: nothing that fails; 1: a file is wrong, or a node cannot run a resource.</summary>
+    /// <summary>
+    /// The command exits with 1 if a file is invalid or a node cannot run a resource, and otherwise with 0.
+    /// </summary>
     public static Command Create()
     {
         var directory = new Option<string?>("--files", "-d")
@@ -63,7 +65,8 @@ internal static class CheckCommand
         var ring = Ring(In("corosync.conf", CorosyncConfig.DefaultPath), error);
         var cib = directory is null ? LiveCib(error) : CibOf(Path.Combine(directory, "cluster.crm"), error);
 
-        // A pair may only move an address for another service, as many that come from keepalived do.
+        // A pair may have no balancer and only move an address for another service, as many former keepalived setups
+        // do.
         var resources = cib is null ? null : new CibResources(cib.Root).Primitives;
         var files = directory is null && resources?.FirstOrDefault(static p => p.IsBalancer) is { } configured
             ? ServiceModel.FilesOf(configured) : [In("haproxy.cfg", Setup.NodeFiles.Balancer)];
@@ -226,7 +229,9 @@ internal static class CheckCommand
         return CibDocument.Parse(client.Call(ControlCommand.CibQuery).Output);
     }
 
-    /// <summary>The lines as the shell understands them, on a CIB of their own.</summary>
+    /// <summary>
+    /// Builds a CIB by running the file's crm commands on an empty temporary CIB. Returns null after an error.
+    /// </summary>
     private static CibDocument? CibOf(string path, TextWriter error)
     {
         if (!Path.Exists(path))
@@ -263,11 +268,11 @@ internal static class CheckCommand
     }
 }
 
-/// <summary>The three files as far as they could be read.</summary>
+/// <summary>The balancer's configuration, corosync.conf and the CIB. Each is null if it could not be read.</summary>
 internal sealed record CheckedFiles(BalancerConfig? Balancer, CorosyncConfig? Ring, CibDocument? Cib)
 {
     public CibResources? Resources { get; } = Cib is null ? null : new CibResources(Cib.Root);
 
-    /// <summary>Known only on a node itself.</summary>
+    /// <summary>The ports that NAT rules forward. They are known only when the check runs on a node.</summary>
     public IReadOnlyList<PublishedPort> Published { get; init; } = [];
 }

@@ -3,10 +3,10 @@ namespace Buoy.Check;
 /// <summary>The JSON of <c>buoy check</c>.</summary>
 internal sealed class CheckReport
 {
-    /// <summary>The exit status is 0.</summary>
+    /// <summary>Whether the exit status is 0.</summary>
     public bool Passed { get; set; }
 
-    /// <summary>What is otherwise printed to standard error.</summary>
+    /// <summary>The lines that would go to standard error without <c>--json</c>.</summary>
     public List<string> Messages { get; } = [];
 
     public List<Prediction> Outages { get; } = [];

@@ -8,14 +8,14 @@ namespace Buoy.Check;
 
 /// <summary>A warning about a risky setting.</summary>
 /// <param name="Place">File and line, or the resource.</param>
-/// <param name="Text">What it does.</param>
-/// <param name="Advice">What helps.</param>
+/// <param name="Text">The effect of the setting.</param>
+/// <param name="Advice">How to fix it.</param>
 internal sealed record ConfigWarning(string Place, string Text, string Advice);
 
-/// <summary>Known traps: lines that are right for the programs and wrong for the job.</summary>
+/// <summary>Finds known pitfalls: settings that are valid, but unsuitable for a highly available service.</summary>
 internal static class ConfigWarnings
 {
-    /// <summary>Long-lived streams (watch, logs, exec) are silent for longer than this.</summary>
+    /// <summary>Long-lived streams (watch, logs, exec) can be idle for longer than this.</summary>
     private const int ShortSilenceMs = 10 * 60_000;
 
     public static IEnumerable<ConfigWarning> Of(CheckedFiles f) =>
@@ -65,7 +65,7 @@ internal static class ConfigWarnings
 
     private static bool IsWildcard(System.Net.IPEndPoint end) => end.Address.GetAddressBytes().All(static b => b == 0);
 
-    /// <summary>What the settings of a backend do when one of its servers fails, or is only silent.</summary>
+    /// <summary>Warns of backend settings that do harm when a server fails or a connection is merely idle.</summary>
     private static IEnumerable<ConfigWarning> OfServers(BalancerConfig c, ProxyConfig p)
     {
         var clients = c.Proxies.Where(f => f.HasFrontend
@@ -163,7 +163,8 @@ internal static class ConfigWarnings
             }
         }
 
-        // Not by serve-alone, which ends with the first resource that could be damaged.
+        // Only an explicit "ignore" counts. serve-alone does not, because it stops applying once a resource could be
+        // damaged.
         bool ignores = Cib.ClusterProperties.Find(f.Cib.Root, "no-quorum-policy")?.Value == "ignore";
         if (!Cib.ClusterProperties.Fences(f.Cib.Root) && ignores)
         {

@@ -8,16 +8,20 @@ using Buoy.Service.Placing;
 
 namespace Buoy.Check;
 
-/// <summary>How long what fails stays unnoticed, as it follows from the files.</summary>
+/// <summary>Computes from the configuration how long each kind of failure goes undetected.</summary>
 internal static class DetectionTimes
 {
-    /// <summary>From the last datagram of a lost node to the first answer of the other, beside the token.</summary>
+    /// <summary>
+    /// The time from a lost node's last datagram to the other node's first response, in addition to the token timeout.
+    /// </summary>
     private const int TakeoverMs = 80;
 
     /// <summary>With a witness the wait counts from the last consent, which may come after the fault.</summary>
     private const int WitnessMs = AddressTimes.SuspectMs;
 
-    /// <summary>The kernel's lease of an address, and the questions about it.</summary>
+    /// <summary>
+    /// The lifetime of a floating IP in the kernel, and the time for asking whether the address is still in use.
+    /// </summary>
     private const int LeaseMs = AddressTimes.LeaseMs, AskMs = 200;
 
     public static IEnumerable<(string What, string Text)> Of(CheckedFiles f)
@@ -79,7 +83,9 @@ internal static class DetectionTimes
         }
     }
 
-    /// <summary>What a node's death costs where the standby takes over before the token, by the daemon's own rules.
+    /// <summary>
+    /// Predicts the outage after a node's death if the standby takes over before the token timeout. It uses the
+    /// daemon's own rules.
     /// </summary>
     private static IEnumerable<(string What, string Text)> Early(CheckedFiles f, int token)
     {
@@ -119,7 +125,7 @@ internal static class DetectionTimes
         }
     }
 
-    /// <summary>The longest that fencing waits on purpose; null: there is no fencing.</summary>
+    /// <summary>Returns the longest configured delay of fencing, or null if fencing is off.</summary>
     private static int? FenceDelayMs(CheckedFiles f)
     {
         if (f.Cib is null || !ClusterProperties.Fences(f.Cib.Root))

@@ -3,10 +3,10 @@ using Buoy.Kubernetes;
 
 namespace Buoy.Check;
 
-/// <summary>The listener that releases up to 0.3.0 wrote into users' files.</summary>
+/// <summary>Warns of the outdated Kubernetes API listener that releases up to 0.3.0 wrote into haproxy.cfg.</summary>
 internal static class KubernetesWarnings
 {
-    /// <summary>The advice is today's text, with the file's binds and servers.</summary>
+    /// <summary>The advice contains this release's listener, filled in with the file's binds and servers.</summary>
     public static IEnumerable<ConfigWarning> Of(BalancerConfig config) =>
         from p in config.Proxies
         where p is { Name: ApiListener.Name, Disabled: false, HasFrontend: true, Mode: ProxyMode.Tcp }

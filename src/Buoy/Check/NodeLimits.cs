@@ -7,15 +7,17 @@ using Buoy.Service;
 
 namespace Buoy.Check;
 
-/// <summary>What a haproxy.cfg means once several nodes run it side by side.</summary>
-/// <param name="SumsCounters">Stick tables add up what all nodes count.</param>
+/// <summary>
+/// Finds the limits and settings of a haproxy.cfg that behave differently when several nodes are active.
+/// </summary>
+/// <param name="SumsCounters">Whether stick tables add up the counters of all nodes.</param>
 internal sealed record NodeLimits(BalancerConfig Config, bool SumsCounters)
 {
     public const string Variable = "BUOY_COUNTERS", SumLine = $"setenv {Variable} cluster";
 
     private IEnumerable<ProxyConfig> Proxies => Config.Proxies.Where(static p => !p.Disabled);
 
-    /// <summary>Null: the files are missing or wrong, which others report.</summary>
+    /// <summary>Returns null if the files are missing or invalid. That error is reported elsewhere.</summary>
     public static NodeLimits? Load(IReadOnlyList<string> files)
     {
         var options = LoadOptions.OfThisNode();
@@ -47,7 +49,9 @@ internal sealed record NodeLimits(BalancerConfig Config, bool SumsCounters)
         }
     }
 
-    /// <summary>The section that connects from one of these addresses, which only one node can do.</summary>
+    /// <summary>
+    /// Returns a section that uses one of these floating IPs as its source address, which only one node can do.
+    /// </summary>
     public ProxyConfig? ConnectingFrom(IEnumerable<CibPrimitive> floating) => Proxies.FirstOrDefault(p =>
         p.Servers.Select(static s => s.Source?.Address).Append(p.Source?.Address).Intersect(Parse(floating)).Any());
 
@@ -74,7 +78,7 @@ internal sealed record NodeLimits(BalancerConfig Config, bool SumsCounters)
                 "use a cookie, or 'balance source' with 'hash-type consistent'");
         }
 
-        // Return addresses have no clients.
+        // With a shared floating IP, the single ones are only return addresses, to which no client connects.
         List<IPAddress> fronts = layout.Shared.Count > 0 ? [] : [.. Parse(layout.Single)];
         var named = Proxies.SelectMany(static p => p.Binds).Where(b => fronts.Contains(b.EndPoint?.Address!)).ToList();
         var portsOf = named.ToLookup(static b => b.EndPoint!.Address, static b => b.EndPoint!.Port);

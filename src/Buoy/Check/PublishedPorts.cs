@@ -4,15 +4,18 @@ using Buoy.Lab;
 
 namespace Buoy.Check;
 
-/// <summary>A TCP port that a NAT rule of this node leads to another host, such as a container.</summary>
+/// <summary>A TCP port that a NAT rule of this node forwards to another host, such as a container.</summary>
 internal sealed record PublishedPort(string Port, IPAddress To);
 
 /// <summary>
-/// Finds such ports in the node's firewall. Their connections have no socket on the node, so they do not drain.
+/// Finds the ports that the node's firewall forwards. Their connections have no socket on the node, so they cannot be
+/// drained.
 /// </summary>
 internal static partial class PublishedPorts
 {
-    /// <summary>Each lists only the rules that it can read.</summary>
+    /// <summary>
+    /// The commands that list firewall rules. All are run, because each lists only the rules that it can read.
+    /// </summary>
     private static readonly string[][] Listings =
     [
         ["/usr/sbin/nft", "--numeric-protocol", "--terse", "list", "ruleset"],
@@ -27,8 +30,8 @@ internal static partial class PublishedPorts
         [.. (f.Resources?.Primitives ?? []).SelectMany(static p => p.Addresses).Select(Parse).OfType<IPAddress>()],
         [.. Linux.UdpInterfaces.List().Select(static i => Parse($"{i.Address}")).OfType<IPAddress>()]);
 
-    /// <param name="rules">As nft or iptables-save prints them.</param>
-    /// <param name="own">A rule that leads to one of these only changes the port.</param>
+    /// <param name="rules">The rules, as nft or iptables-save prints them.</param>
+    /// <param name="own">This node's addresses. A rule that forwards to one of them only changes the port.</param>
     public static List<PublishedPort> In(string rules, IPAddress[] floating, IPAddress[] own) =>
     [
         .. (from rule in rules.Split('\n')

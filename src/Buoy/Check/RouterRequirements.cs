@@ -2,7 +2,9 @@ using Buoy.Cib;
 
 namespace Buoy.Check;
 
-/// <summary>Settings of a BGP router that no node can see. They are named always, and so are no warning.</summary>
+/// <summary>
+/// Settings of a BGP router that no node can see. They are always printed, so they do not count as warnings.
+/// </summary>
 internal static class RouterRequirements
 {
     public const string Text = """

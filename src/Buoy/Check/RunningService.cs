@@ -4,12 +4,12 @@ namespace Buoy.Check;
 
 /// <summary>How a running process of any release was started.</summary>
 /// <param name="Program">The path of its program, which may have been replaced since.</param>
-/// <param name="Arguments">Without the program's name.</param>
-/// <param name="Directory">Where its relative paths begin.</param>
+/// <param name="Arguments">The arguments after the program's name.</param>
+/// <param name="Directory">Its working directory.</param>
 internal sealed record RunningService(
     string Program, string[] Arguments, string Directory, IReadOnlyDictionary<string, string> Variables)
 {
-    /// <summary>Null: there is no such process.</summary>
+    /// <summary>Returns null if there is no such process.</summary>
     public static RunningService? Of(string pidText)
     {
         if (!int.TryParse(pidText, out int pid) || ProcessArguments.Of(pid) is not [_, .. var arguments])

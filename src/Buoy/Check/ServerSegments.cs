@@ -5,7 +5,9 @@ using Buoy.Network;
 
 namespace Buoy.Check;
 
-/// <summary>Servers behind an interface without a floating IP. Their responses may not find the floating IP.</summary>
+/// <summary>
+/// Advises on servers behind an interface without a floating IP, whose responses may not be routed to the floating IP.
+/// </summary>
 internal static class ServerSegments
 {
     /// <summary>What the servers need once their segment has the floating IP <paramref name="gateway"/>.</summary>
@@ -13,8 +15,8 @@ internal static class ServerSegments
         $"on the servers, or their router: ip route add {floating} via {gateway}";
 
     /// <summary>
-    /// Why a server may not respond to the floating IP, and what helps, by this machine's routes. Null: its interface
-    /// has a floating IP.
+    /// Uses this machine's routes to explain why a server may not respond to the floating IP, and how to fix that.
+    /// Returns null if the server's interface has a floating IP.
     /// </summary>
     public static (string Text, string Advice)? Remedy(
         CheckedFiles f, List<ProtectionSetting> settings, BackendReport silent)

@@ -8,29 +8,38 @@ using static Buoy.Check.DetectionTimes;
 
 namespace Buoy.Check;
 
-/// <summary>The lines of the <see cref="DetectionTimes"/> that depend on who runs the service behind the floating IPs.
+/// <summary>
+/// The lines of the <see cref="DetectionTimes"/> that depend on how the service behind the floating IPs is run.
 /// </summary>
 internal sealed class ServiceDetectionTimes(CheckedFiles f)
 {
-    /// <summary>A stop and a start of HAProxy as a system service; the promise matrix measures 0.6 to 1.2 s.</summary>
+    /// <summary>
+    /// The time to stop and start HAProxy as a system service. The promise matrix (a test suite) measures 0.6 to 1.2 s.
+    /// </summary>
     private const int UnitMs = 1500;
 
     /// <summary>From a check's result until the other node serves.</summary>
     private const int MoveMs = 500;
 
-    /// <summary>What a silent balancer gets beyond its hang_timeout while the machine holds it up.</summary>
+    /// <summary>
+    /// The time that an unresponsive balancer gets beyond its hang_timeout while the machine is short of CPU time.
+    /// </summary>
     private const int HeldUpMs = 9000;
 
     private const string NoLoss = "nothing: open connections continue, new ones are never refused";
     private readonly IReadOnlyList<CibPrimitive> _all = f.Resources?.Primitives ?? [];
 
-    /// <summary>What a failover waits for the start of HAProxy's unit. A clone runs already.</summary>
+    /// <summary>
+    /// How long a failover waits for HAProxy's unit to start. It is 0 for a clone, which is already running.
+    /// </summary>
     public int StartMs => Unit is { } unit && !IsCloned(unit) ? UnitMs : 0;
 
     private CibPrimitive? Unit => _all.FirstOrDefault(static p =>
         p is { Class: "systemd" or "service" or "lsb", Type: "haproxy" or "haproxy.service" });
 
-    /// <summary>The resources that go with a floating IP, and cannot serve on after their stop.</summary>
+    /// <summary>
+    /// The resources that move with a floating IP, and cannot keep serving connections once they are stopped.
+    /// </summary>
     private List<CibPrimitive> Tied => field ??= f.Cib is { } cib && new ResourceDependencies(cib.Root) is var ties
         ? [.. Addresses.SelectMany(ip => ties.Of(ip.Id)).Distinct().Select(f.Resources!.Find).OfType<CibPrimitive>()
             .Where(static p => !p.IsFloatingIp && !p.IsBalancer && !p.IsCloudAgent && p.Provider != "buoy")] : [];

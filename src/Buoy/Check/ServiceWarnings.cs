@@ -4,7 +4,9 @@ using Buoy.Service.Guessing;
 
 namespace Buoy.Check;
 
-/// <summary>Checks of your own service that do less than they could.</summary>
+/// <summary>
+/// Warns of checks that are not marked as the check of the operator's service, and so protect it less well.
+/// </summary>
 internal static class ServiceWarnings
 {
     public static IEnumerable<ConfigWarning> Of(CheckedFiles f)

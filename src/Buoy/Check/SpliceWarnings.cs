@@ -6,10 +6,13 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Check;
 
-/// <summary>Connections that could outlive their node and do not.</summary>
+/// <summary>Warns of connections that could be protected against the death of their node, but are not.</summary>
 internal static class SpliceWarnings
 {
-    /// <param name="daemon">Knows the cluster's default and what nodes lack; null: a new cluster.</param>
+    /// <param name="daemon">
+    /// The daemon's report, with the cluster's default and the requirements that nodes fail. If it is null, a new
+    /// cluster is assumed.
+    /// </param>
     public static IEnumerable<ConfigWarning> Of(CheckedFiles f, MembershipReport? daemon)
     {
         if (f.Cib is not { } cib)
@@ -26,7 +29,8 @@ internal static class SpliceWarnings
             : $"open connections through {backends} end when their node or its balancer dies";
         var others = plain.FindAll(p => !SourceSensitivity.IsKubernetes(f.Balancer!, p));
 
-        // The file is only asked where no balancer has reported: with --files, or before the resources have started.
+        // The configuration file is examined only if no balancer has reported: with --files, or before the resources
+        // have started.
         bool isWanted = settings.Exists(static s => s.Mode != ProtectionMode.Off);
         var found = daemon?.ProtectionDetails?.Backends ?? (isWanted ? [.. sections.SelectMany(Keywords)] : []);
         return
@@ -37,7 +41,7 @@ internal static class SpliceWarnings
         ];
     }
 
-    /// <summary>Null: no daemon answers.</summary>
+    /// <summary>Returns null if no daemon responds.</summary>
     public static MembershipReport? AskDaemon()
     {
         using var client = ControlClient.TryConnect();
@@ -56,7 +60,7 @@ internal static class SpliceWarnings
         null => ProtectionMode.Kubernetes,
         { ProtectionDetails: { } details } => ProtectionSetting.Parse(details.Default) ?? ProtectionMode.Off,
 
-        // A daemon of an earlier release, until its restart.
+        // A daemon of an earlier release reports no details until it is restarted.
         _ => daemon.Protection is null ? ProtectionMode.Off : ProtectionMode.On,
     };
 
@@ -136,7 +140,7 @@ internal static class SpliceWarnings
         };
     }
 
-    /// <summary>What shows only on a real connection.</summary>
+    /// <summary>Warns of obstacles that can only be seen on live connections.</summary>
     private static IEnumerable<ConfigWarning> OfConnections(MembershipReport? daemon) =>
         from report in daemon?.ProtectionDetails?.Reasons ?? []
         where report.Reason is "tcp_options" or "segment_size" or "unseen" or "interface" or "full" or "marked"

@@ -3,7 +3,10 @@ using Buoy.Shell.Configure;
 
 namespace Buoy.Check;
 
-/// <summary>Parameters that a built-in agent lacks. <c>crm resource param</c> and the tools store any name.</summary>
+/// <summary>
+/// Warns of parameters that a built-in agent does not know. <c>crm resource param</c> and the other tools store any
+/// name.
+/// </summary>
 internal static class UnknownParameters
 {
     public static IEnumerable<ConfigWarning> Of(CheckedFiles files) =>
@@ -13,7 +16,9 @@ internal static class UnknownParameters
         where advice is not null
         select new ConfigWarning(resource.Id, $"parameter \"{name}\" is not known, and has no effect", advice);
 
-    /// <summary>A parameter that it inherits from its group may be meant for another member.</summary>
+    /// <summary>
+    /// Leaves out the parameters inherited from a group, because they may be meant for another member.
+    /// </summary>
     private static IEnumerable<string> OwnNames(Cib.CibPrimitive resource) => resource.Element
         .Elements("instance_attributes").Elements("nvpair").Attributes("name").Select(static a => a.Value).Distinct();
 }

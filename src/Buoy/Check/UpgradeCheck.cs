@@ -16,7 +16,9 @@ internal static class UpgradeCheck
 {
     private const string Unit = BalancerUnit.Name;
 
-    /// <summary>0: all are accepted, or nothing runs. 1: the reasons are written.</summary>
+    /// <summary>
+    /// Returns 0 if all files are accepted or nothing runs. Otherwise it prints the reasons and returns 1.
+    /// </summary>
     public static int Run(TextWriter error)
     {
         try
@@ -47,13 +49,13 @@ internal static class UpgradeCheck
             yield break;
         }
 
-        // With --engine corosync the file is Corosync's, and the daemon starts whatever it says.
+        // With --engine corosync, corosync.conf belongs to Corosync, and the daemon starts regardless of its content.
         if (!daemon.Arguments.Any(static a => a is "corosync" or "--engine=corosync"))
         {
             yield return Check("the cluster daemon", As(daemon, [.. daemon.Arguments, "--test"]));
         }
 
-        // Also resources that run elsewhere: the next node's upgrade moves them here.
+        // Resources that run elsewhere are checked too, because the next node's upgrade moves them here.
         foreach (var resource in Resources(daemon))
         {
             foreach (string file in resource.IsBalancer ? Files(resource, daemon) : [])
@@ -70,7 +72,7 @@ internal static class UpgradeCheck
         }
     }
 
-    /// <summary>From the disk, as the next daemon reads them.</summary>
+    /// <summary>Reads the resources from the disk, as the upgraded daemon will.</summary>
     private static IReadOnlyList<CibPrimitive> Resources(RunningService daemon)
     {
         string state = daemon.Variables.GetValueOrDefault("BUOY_STATE") is { Length: > 0 } s ? s : "/var/lib/buoy";
@@ -83,7 +85,10 @@ internal static class UpgradeCheck
         return new CibResources(CibDocument.Parse(File.ReadAllText(cib)).Root).Primitives;
     }
 
-    /// <summary>None if HAProxy runs them. A node without the file cannot run the resource today either.</summary>
+    /// <summary>
+    /// Returns the resource's configuration files, or none if HAProxy runs it. Missing files are skipped, because the
+    /// node cannot run the resource before the upgrade either.
+    /// </summary>
     private static IEnumerable<string> Files(CibPrimitive resource, RunningService daemon)
     {
         bool isOurs = Values(resource, "binpath").Any(path => path is null
@@ -97,7 +102,9 @@ internal static class UpgradeCheck
         return Values(resource, "conffile").Select(static f => f ?? Setup.NodeFiles.Balancer).Where(Path.Exists);
     }
 
-    /// <summary>The values that rules choose from; one null if the parameter is not set.</summary>
+    /// <summary>
+    /// Returns each value that the parameter can have under its rules, or a single null if it is not set.
+    /// </summary>
     private static IEnumerable<string?> Values(CibPrimitive resource, string name)
     {
         var all = resource.Values(name).ToList();
@@ -112,7 +119,7 @@ internal static class UpgradeCheck
         var start = new ProcessStartInfo(CurrentProgram.Path, arguments) { WorkingDirectory = service.Directory };
         start.Environment.Clear();
 
-        // These name the service's own descriptors and sockets.
+        // These variables are left out, because they name the service's own descriptors and sockets.
         foreach (var variable in service.Variables
             .Where(static v => v.Key != "NOTIFY_SOCKET" && !v.Key.StartsWith("BUOY_", StringComparison.Ordinal)))
         {
@@ -133,7 +140,7 @@ internal static class UpgradeCheck
         CurrentProgram.Path, "balancer", "-c", "-f", "$CONFIG", "$EXTRAOPTS",
     ]);
 
-    /// <summary>Empty without systemd.</summary>
+    /// <summary>Returns a property of a systemd unit, or an empty string on a machine without systemd.</summary>
     private static string Property(string unit, string name)
     {
         if (!Directory.Exists("/run/systemd/system"))

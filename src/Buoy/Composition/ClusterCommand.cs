@@ -17,20 +17,25 @@ namespace Buoy.Composition;
 internal static class ClusterCommand
 {
     /// <summary>
-    /// The environment's folder for all durable state, in place of /var/lib/corosync and /var/lib/buoy.
+    /// The directory for all durable state, if the environment sets one in place of /var/lib/corosync and
+    /// /var/lib/buoy.
     /// </summary>
     private static readonly string? State = Environment.GetEnvironmentVariable("BUOY_STATE") is { Length: > 0 } s ? s
         : null;
 
-    /// <summary>More folders of fence agents, parted by colons, before /usr/sbin.</summary>
+    /// <summary>Directories that are searched for fence agents before /usr/sbin, separated by colons.</summary>
     private static readonly string FenceDirectories = Environment.GetEnvironmentVariable("BUOY_FENCE_AGENTS") ?? "";
 
-    /// <summary>Where <c>buoy apply</c> may write besides haproxy.cfg's directory, parted by colons.</summary>
+    /// <summary>
+    /// Directories where <c>buoy apply</c> may write besides that of haproxy.cfg, separated by colons.
+    /// </summary>
     private static readonly string ApplyDirectories = Environment.GetEnvironmentVariable("BUOY_APPLY_DIRS") ?? "";
 
     public static string StateDirectory => State ?? "/var/lib/buoy";
 
-    /// <summary>Runs the daemon; 0 after an orderly stop, 1 where it cannot start.</summary>
+    /// <summary>
+    /// The command runs the daemon. It exits with 0 after an orderly stop, and with 1 if it cannot start.
+    /// </summary>
     public static Command Create()
     {
         var config = new Option<string>("--config", "-c") { Description = "path of corosync.conf",
@@ -195,7 +200,10 @@ internal static class ClusterCommand
         }
     }
 
-    /// <summary>Derived, so that a balancer, which faces the clients, does not hold the ring's key.</summary>
+    /// <summary>
+    /// Derives the QUIC key from the cluster's key, so that a balancer, which faces the clients, does not hold the
+    /// cluster's key.
+    /// </summary>
     private static string? QuicKey(CorosyncConfig config, string? authkey)
     {
         try
@@ -227,7 +235,7 @@ internal static class ClusterCommand
         loop.ScheduleAligned(RepeatLimiter.PeriodMs, () => CountRepeats(loop, logger));
     }
 
-    /// <summary>Null: not set. A wrong value counts as off.</summary>
+    /// <summary>Reads BUOY_SPLICE. Returns null if it is not set. An invalid value counts as off.</summary>
     private static bool? SpliceVariable(ILogger logger)
     {
         string value = Environment.GetEnvironmentVariable("BUOY_SPLICE") ?? "";
@@ -240,8 +248,8 @@ internal static class ClusterCommand
     }
 
     /// <summary>
-    /// The watchdog that the environment names, as for sbd: SBD_WATCHDOG_DEV, and SBD_WATCHDOG_TIMEOUT in seconds.
-    /// Null: none.
+    /// Returns the watchdog that the environment names, or null. The variables are those of sbd: SBD_WATCHDOG_DEV, and
+    /// SBD_WATCHDOG_TIMEOUT in seconds.
     /// </summary>
     private static Watchdog? NamedWatchdog()
     {
@@ -263,7 +271,7 @@ internal static class ClusterCommand
         });
     }
 
-    /// <summary>cmap's keys of the file as it is now, and of what is in effect.</summary>
+    /// <summary>Returns the cmap keys of the file's current content and of the settings that are in effect.</summary>
     private static IEnumerable<KeyValuePair<string, MapValue>> KeysOf(string path, CorosyncConfig config)
     {
         string text = "";
@@ -273,7 +281,7 @@ internal static class ClusterCommand
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // What is in effect remains.
+            // The settings that are in effect can still be listed.
         }
 
         var keys = ConfigurationKeys.OfFile(text);

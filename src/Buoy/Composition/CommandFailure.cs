@@ -6,15 +6,17 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Composition;
 
-/// <summary>Tells what the input or the machine has caused from a bug, where a command has not caught it.</summary>
+/// <summary>
+/// Classifies an exception that a command did not catch: either the input or the machine caused it, or it is a bug.
+/// </summary>
 internal static class CommandFailure
 {
-    /// <summary>One line for the operator. Null: it is a bug.</summary>
+    /// <summary>Returns a one-line message for the operator, or null if the exception is a bug.</summary>
     public static string? Describe(Exception failure, string[] args) => failure switch
     {
         ArgumentException when args.Contains("") => "an argument is empty, expected a name or a path",
 
-        // The daemons handle what they expect themselves.
+        // The daemons catch the errors that they expect, so any other is a bug.
         _ when args is ["cluster", ..] or ["kubernetes", "run", ..] => null,
         CibException e => ControlConnection.Explain(e),
         Win32Exception when Control.ControlPaths.IsPod => $"{failure.Message}. Run this on a machine, outside the pod",

@@ -10,13 +10,16 @@ using Buoy.Shell.Language;
 namespace Buoy.Composition;
 
 /// <summary>One of Buoy's commands.</summary>
-/// <param name="Create">Null: it has the syntax of HAProxy or crmsh, and parses its arguments itself.</param>
+/// <param name="Create">
+/// Creates the command's parser. It is null for a command that has the syntax of HAProxy or crmsh and parses its
+/// arguments itself.
+/// </param>
 /// <param name="UsageStatus">The exit status for a wrong command line.</param>
 internal sealed record CommandEntry(string Usage, string Summary, Func<Command>? Create, int UsageStatus = 1)
 {
     public string Name => Usage.Split(' ')[0];
 
-    /// <summary>Of the group that begins with this command.</summary>
+    /// <summary>The heading in <c>buoy help</c>, if this command is the first of a group.</summary>
     public string? Heading { get; init; }
 }
 
@@ -170,7 +173,10 @@ internal static class CommandTree
         return $"unknown command '{word}'; {NameSuggestions.DidYouMean(word, known) ?? $"expected {string.Join(", ", known)}"}";
     }
 
-    /// <summary>The library takes an unknown option for an argument, if the command has room for one.</summary>
+    /// <summary>
+    /// Returns the first unknown option, or null. System.CommandLine would take it for an argument if the command
+    /// accepts one more.
+    /// </summary>
     private static string? UnknownOption(ParseResult parsed) => parsed.CommandResult.Children.OfType<ArgumentResult>()
         .SelectMany(static a => a.Tokens).Select(static t => t.Value).Concat(parsed.UnmatchedTokens)
         .Intersect(parsed.Tokens.TakeWhile(static t => t.Type != TokenType.DoubleDash).Select(static t => t.Value))

@@ -15,7 +15,9 @@ namespace Buoy.Composition;
 /// </summary>
 internal static class Commands
 {
-    /// <summary>Runs what the arguments, or the program's own name, ask for; the exit status.</summary>
+    /// <summary>
+    /// Runs the command that the arguments or the program's own name select, and returns its exit status.
+    /// </summary>
     public static int Run(string[] args)
     {
         string first = FirstArgument(), name = Path.GetFileName(first);
@@ -32,8 +34,9 @@ internal static class Commands
         };
     }
 
-    /// <summary>argv[0] as it was started with: a link's name, also where the runtime names its own file
-    /// instead.</summary>
+    /// <summary>
+    /// Returns the original argv[0], such as the name of a link. The .NET runtime may report its own file instead.
+    /// </summary>
     private static string FirstArgument()
     {
         try
@@ -46,11 +49,13 @@ internal static class Commands
         }
     }
 
-    /// <summary>Names of programs that it acts as, for the links of <c>buoy install</c>.</summary>
+    /// <summary>
+    /// The names of the programs that Buoy can act as, for the links that <c>buoy install</c> creates.
+    /// </summary>
     public static IReadOnlyList<string> Names { get; } = ["haproxy", .. Tools().Keys.Order(StringComparer.Ordinal)];
 
-    /// <summary>Runs one of the program's words or a tool with its arguments.</summary>
-    /// <param name="prefix">The words that started it, for a program that starts itself again.</param>
+    /// <summary>Runs a subcommand or a tool with its arguments.</summary>
+    /// <param name="prefix">The arguments that selected it, for a program that starts itself again.</param>
     public static int RunNamed(string name, string[] args, string[] prefix)
     {
         switch (name)
@@ -141,12 +146,11 @@ internal static class Commands
         return CrmSimulate.Run(args, DateTimeOffset.Now, PosixRegex.Match, OpenCib, File.WriteAllText, output.Write);
     }
 
-    /// <summary>
-    /// A command that lives for a moment and keeps most of what it makes need not collect garbage first.
-    /// </summary>
+    /// <summary>Postpones garbage collection, for a short-lived command that keeps most of what it allocates.</summary>
     public static void CollectLate()
     {
-        // Only what is used counts. A cluster of 10 000 resources fits, where the machine has that much to spare.
+        // Only the memory that is really used costs anything. The budget is enough for 10 000 resources, if the machine
+        // has that much to spare.
         long room = Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4, 200 << 20, 512 << 20);
         if (System.Runtime.GCSettings.LatencyMode != System.Runtime.GCLatencyMode.NoGCRegion
             && GC.TryStartNoGCRegion(room))

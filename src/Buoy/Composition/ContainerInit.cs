@@ -4,17 +4,23 @@ using Buoy.Control;
 
 namespace Buoy.Composition;
 
-/// <summary>A container ends with its first process. So there the daemon cannot leave its drains behind.</summary>
+/// <summary>
+/// For a daemon that is a container's first process. The container stops when that process exits, so the daemon must
+/// wait for draining connections itself.
+/// </summary>
 internal static class ContainerInit
 {
     private const string Variable = "BUOY_STOP_SECONDS";
 
-    /// <summary>With the move before it and the cleaning up after it, within Kubernetes' usual 30 s.</summary>
+    /// <summary>
+    /// Leaves time for the move before the drain and the cleanup after it, within Kubernetes' usual grace period of 30
+    /// s.
+    /// </summary>
     private const int DefaultSeconds = 20;
 
     public static bool IsThis => Environment.ProcessId == 1;
 
-    /// <summary>Returns when the connections have ended, and route and rules are removed.</summary>
+    /// <summary>Returns when the draining connections are closed, and their routes and rules are removed.</summary>
     public static void AwaitDrains(Action<string> log)
     {
         if (!IsThis)

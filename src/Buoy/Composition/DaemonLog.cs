@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Buoy.Composition;
 
 /// <summary>
-/// Where the cluster daemon's lines go: what the logging section of corosync.conf says (file, standard error, syslog).
-/// A target that fails gets one line on standard error; it never stops the daemon.
+/// Writes the cluster daemon's log to the targets in the logging section of corosync.conf: file, standard error and
+/// syslog. A failing target is reported once on standard error, and never stops the daemon.
 /// </summary>
 internal sealed class DaemonLog : IDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class DaemonLog : IDisposable
         "clock", "local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7",
     ];
 
-    /// <summary>By severity, syslog(3).</summary>
+    /// <summary>The priority names, indexed by their severity in syslog(3).</summary>
     private static readonly string[] Priorities =
         ["emerg", "alert", "crit", "err", "warning", "notice", "info", "debug"];
 
@@ -25,7 +25,7 @@ internal sealed class DaemonLog : IDisposable
     private readonly int _facility;
     private readonly SystemLog? _syslog;
 
-    /// <summary>Opened now, because that takes a descriptor.</summary>
+    /// <summary>Opened in advance, because opening it needs a free file descriptor.</summary>
     private readonly TextWriter _error = Console.Error;
     private LogFile? _file;
     private readonly DiskQueue? _disk;
@@ -41,7 +41,9 @@ internal sealed class DaemonLog : IDisposable
         Open();
     }
 
-    /// <summary>Opens the file anew, also one that could not be written (SIGHUP, corosync-cfgtool -L).</summary>
+    /// <summary>
+    /// Opens the log file again, even if it could not be written before. Called on SIGHUP and corosync-cfgtool -L.
+    /// </summary>
     public void Open() => _ = _disk?.Run(OpenFile, OnFileFailed, DiskQueue.ShortMs);
 
     private void OpenFile()
@@ -69,7 +71,7 @@ internal sealed class DaemonLog : IDisposable
     {
         string lines = prefix + string.Join('\n' + prefix, texts);
 
-        // A container's log file ends with it, and it has no syslog.
+        // A container's log file is lost when it stops, and it has no syslog.
         if (_settings.ToStderr || ContainerInit.IsThis)
         {
             WriteError(lines);
@@ -90,7 +92,7 @@ internal sealed class DaemonLog : IDisposable
 
         if (_syslog is not null && Passes(severity, _settings.SyslogPriority))
         {
-            // The system's log has its own time before each line.
+            // Syslog adds its own timestamp to each line.
             string untimed = prefix[Math.Max(0, prefix.IndexOf("buoy cluster [", StringComparison.Ordinal))..];
             _ = _syslog.WriteEach((_facility * 8) + severity, untimed, texts);
         }
@@ -106,7 +108,10 @@ internal sealed class DaemonLog : IDisposable
         }
     }
 
-    /// <summary>A full disk must not take the address down. The next line tries again.</summary>
+    /// <summary>
+    /// Only reports the failure, because a full disk must not take the floating IP down. The next log line tries the
+    /// file again.
+    /// </summary>
     private void OnFileFailed(string why)
     {
         if (!_fileFails)
@@ -128,7 +133,10 @@ internal sealed class DaemonLog : IDisposable
         }
     }
 
-    /// <summary>logfile_priority and syslog_priority: nothing less than that; with debug on, everything.</summary>
+    /// <summary>
+    /// Returns whether a line is at least as severe as logfile_priority or syslog_priority. With debug on, every line
+    /// passes.
+    /// </summary>
     private bool Passes(int severity, string priority) => _settings.Debug
         || severity <= (priority == "error" ? 3 : Array.IndexOf(Priorities, priority));
 

@@ -6,7 +6,9 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Composition;
 
-/// <summary><c>buoy disconnect</c>: the part of a ban that a firewall rule cannot do.</summary>
+/// <summary>
+/// <c>buoy disconnect</c>: closes a client's open connections, which a firewall rule that bans the client cannot do.
+/// </summary>
 internal static class DisconnectCommand
 {
     public static Command Create()
@@ -23,10 +25,10 @@ internal static class DisconnectCommand
         return root;
     }
 
-    /// <summary>Null: it is neither an address nor a network.</summary>
+    /// <summary>Parses an address or a network. Returns null if the text is neither.</summary>
     internal static IPNetwork? Read(string text)
     {
-        // The library also takes 10.1 for an address, and ignores a port behind brackets.
+        // IPAddress.TryParse is too lenient: it accepts 10.1 as an address, and ignores a port after brackets.
         string host = text.Split('/')[0];
         if (!IPAddress.TryParse(host, out var address) || (host.Contains(':') ? host[0] == '[' : host != $"{address}"))
         {

@@ -9,11 +9,11 @@ using Buoy.Shell.Status;
 namespace Buoy.Composition;
 
 /// <summary>
-/// <c>buoy drain</c>: addresses that were moved and still have connections where they were; ends them.
+/// <c>buoy drain</c>: lists or closes the connections that remain on a floating IP's previous owner after a move.
 /// </summary>
 internal static class DrainCommand
 {
-    /// <summary>The word under which a daemon that ends leaves <see cref="DrainKeeper"/> behind.</summary>
+    /// <summary>The subcommand with which an exiting daemon starts the <see cref="DrainKeeper"/> process.</summary>
     public const string KeeperSubcommand = "drain-keeper";
 
     public static Command Create()
@@ -62,7 +62,7 @@ internal static class DrainCommand
             var known = connection.IsUp ? DrainingSection.Read(connection.Call(ControlCommand.Drain)) : [];
             if (seconds is not null || idle)
             {
-                // The daemon refuses where it has nothing to end.
+                // The daemon returns an error if it has no drain to shorten.
                 if (kept.Count == 0 || known.Exists(d => d.Node == node && Meant(d.Resource)))
                 {
                     known = Shorten(connection, resource, seconds, idle);

@@ -12,12 +12,13 @@ using Buoy.Web;
 namespace Buoy.Composition;
 
 /// <summary>
-/// <c>buoy metrics</c>: the cluster's metrics in Prometheus' text format, once or for whoever asks over HTTP. It is a
-/// process of its own: neither scrapes nor its garbage hold the daemon up, and it can say that the daemon is down.
+/// <c>buoy metrics</c>: prints the cluster's metrics in Prometheus' text format, or serves them over HTTP. It is a
+/// separate process, so that scrapes and their garbage collection do not delay the daemon, and it can report that the
+/// daemon is down.
 /// </summary>
 internal static class MetricsCommand
 {
-    /// <summary>A daemon that answers no sooner counts as down.</summary>
+    /// <summary>A daemon that does not respond within this time counts as down.</summary>
     private static readonly TimeSpan DaemonTimeout = TimeSpan.FromSeconds(5);
 
     public static Command Create()
@@ -73,10 +74,13 @@ internal static class MetricsCommand
         return status;
     }
 
-    /// <summary>The present values. Throws <see cref="CibException"/> where a daemon runs and refuses.</summary>
+    /// <summary>
+    /// Returns the current metrics. Throws <see cref="CibException"/> if a daemon runs but refuses the request.
+    /// </summary>
     private static string Text()
     {
-        // The service may only read. Members of haclient, and daemons up to 0.3.0, have the other socket.
+        // The metrics service may use only the read-only socket. Members of haclient use the control socket, which is
+        // also the only one of daemons up to 0.3.0.
         using var daemon = new ControlConnection(
             ControlClient.Absence(ControlPaths.ReadSocket) is null ? ControlPaths.ReadSocket : null, DaemonTimeout);
         try
@@ -88,7 +92,8 @@ internal static class MetricsCommand
         }
         catch (CibException e) when (e.Status == ControlStatus.NotConnected)
         {
-            // A daemon that was killed leaves its sockets, and one of them refuses each user.
+            // A killed daemon leaves its sockets behind, and every user is denied access to one of them. So only a
+            // denial on both means a missing permission.
             if ((!File.Exists(ControlPaths.ReadSocket) || IsDenied(ControlClient.Absence(ControlPaths.ReadSocket)))
                 && ControlClient.Absence() is { } why && IsDenied(why))
             {

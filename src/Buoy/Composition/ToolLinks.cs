@@ -5,12 +5,15 @@ using Microsoft.Extensions.Logging;
 namespace Buoy.Composition;
 
 /// <summary>
-/// Links under the tools' names, for agents: an agent that calls crm_attribute must reach this cluster, whatever else
-/// is installed.
+/// Creates links with the cluster tools' names for resource agents. An agent that calls crm_attribute must reach this
+/// cluster, whatever else is installed.
 /// </summary>
 internal static class ToolLinks
 {
-    /// <summary>Lays them in the run folder; null, with a line in the log, where that cannot be written.</summary>
+    /// <summary>
+    /// Creates the links under the run directory, and returns their directory. If it cannot be written, logs that and
+    /// returns null.
+    /// </summary>
     public static string? Install(ILogger logger)
     {
         string directory = Path.Combine(ControlPaths.RunDirectory, "tools");

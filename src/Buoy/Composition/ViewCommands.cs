@@ -36,7 +36,7 @@ internal static class ViewCommands
 
     private static int PrintHistory(string[] view, bool isJson)
     {
-        // The shell would report a missing daemon in crmsh's words, as a failure of cibadmin.
+        // The shell would report a missing daemon as crmsh does, as a failure of cibadmin.
         bool needsDaemon = isJson || view is [] or ["latest" or "info", ..];
         using var daemon = ControlClient.TryConnect();
         if (needsDaemon && daemon is null)

@@ -38,7 +38,7 @@ internal static class AddressCommand
     public static IEnumerable<string> Completions(CompletionContext _) =>
         Offer(static task => All(task.ReadOverview()).Select(static ip => ip.Address));
 
-    /// <param name="name">An address or a resource. Null: the first.</param>
+    /// <param name="name">An address or a resource, or null for the first floating IP.</param>
     public static FloatingIpSummary? Find(ClusterOverview o, string? name) => All(o).FirstOrDefault(ip =>
         name is null || name == ip.Resource
         || (InitCommand.AddressOf(name) is { } address && address == InitCommand.AddressOf(ip.Address)));
@@ -49,7 +49,7 @@ internal static class AddressCommand
     public static void PrintPlace(FloatingIpSummary ip) =>
         Console.WriteLine($"{ip.Address} is on {string.Join(" and ", ip.Nodes.DefaultIfEmpty("no node"))}");
 
-    /// <summary>Also those that are stopped.</summary>
+    /// <summary>Returns all floating IPs, including stopped ones.</summary>
     private static IEnumerable<FloatingIpSummary> All(ClusterOverview o) =>
         from ip in o.Model.FloatingIps.Values
         let nodes = o.Resources.Where(r => r.Name == ip.Id).SelectMany(static r => r.On, static (_, at) => at.Node)
@@ -201,7 +201,9 @@ internal static class AddressCommand
         return "run buoy apply";
     }
 
-    /// <summary>Of this node's files, also where systemd runs HAProxy.</summary>
+    /// <summary>
+    /// Returns the bind addresses in this node's configuration files, including those of an HAProxy that systemd runs.
+    /// </summary>
     private static List<(string Place, IPEndPoint At)> Binds(ClusterOverview o) =>
     [
         .. from files in o.Model.Resources.Primitives.Where(static r => r.IsBalancer).Select(ServiceModel.FilesOf)

@@ -6,18 +6,23 @@ using static Buoy.Daily.DailyTask;
 
 namespace Buoy.Daily;
 
-/// <summary>Adds a floating IP beside those of one active node, or removes one. It edits the CIB. Pure.</summary>
+/// <summary>
+/// Edits a CIB in memory to add or remove a floating IP, in a cluster with one active node. It does no I/O.
+/// </summary>
 internal sealed class AddressPlan(XElement cib)
 {
     private const string ByHand = "Make this change with crm configure edit";
 
-    /// <summary>They hold only for an address of the same subnet.</summary>
+    /// <summary>The parameters that can be copied only to an address in the same subnet.</summary>
     private static readonly string[] OfSubnet = ["nic", "cidr_netmask", "broadcast"];
 
     private readonly ServiceModel _model = new(cib, static _ => null);
     private readonly XElement _constraints = cib.Element("configuration")!.Element("constraints")!;
 
-    /// <summary>The floating IP whose parameters a new one gets, and whether they include the interface.</summary>
+    /// <summary>
+    /// Returns the floating IP whose parameters a new address copies, and whether it is in the same subnet, so that the
+    /// interface is copied too.
+    /// </summary>
     public (FloatingIp Ip, bool SharesSubnet) ModelFor(IPAddress address)
     {
         var all = _model.FloatingIps.Values.ToList();
@@ -68,7 +73,7 @@ internal sealed class AddressPlan(XElement cib)
         Tie(id, model);
     }
 
-    /// <summary>Removes its constraints, so that its stop stops nothing else.</summary>
+    /// <summary>Removes a floating IP's constraints, so that stopping it stops nothing else.</summary>
     public void Release(string id)
     {
         var element = _model.Resources.Find(id)!.Element;

@@ -37,7 +37,7 @@ internal sealed class CibDraft(ClusterOverview present) : ICibSource
         Apply(CibChanges.Between(_cib, next).Operations);
     }
 
-    /// <summary>What the daemon would make of it.</summary>
+    /// <summary>Computes where the daemon would place the resources after this change.</summary>
     public Placement Place(AssumedEvent? assumed = null) =>
         Placement.Of(present.PlacementFacts with { Cib = _cib.Root }, assumed);
 

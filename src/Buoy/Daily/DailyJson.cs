@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Buoy.Daily;
 
-/// <summary>Scripts read these, so no property is ever renamed.</summary>
+/// <summary>The JSON output of the commands. Scripts read it, so no property may be renamed.</summary>
 [JsonSourceGenerationOptions(WriteIndented = true, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
 [JsonSerializable(typeof(List<ListedNode>))]
 [JsonSerializable(typeof(List<ListedServer>))]

@@ -27,7 +27,7 @@ internal sealed class DailyTask : IDisposable
 
     public ControlConnection Daemon { get; } = new(null, TimeSpan.FromSeconds(100));
 
-    /// <summary>A failure from now on leaves the task half done.</summary>
+    /// <summary>Whether the task has begun to change things, so that a failure leaves it half done.</summary>
     public bool HasBegun { get; set; }
 
     public static Option<bool> Force(string what) => new("--force") { Description = what };
@@ -78,7 +78,10 @@ internal sealed class DailyTask : IDisposable
         }
     }
 
-    /// <summary>For a shell's completion, which must print no error.</summary>
+    /// <summary>
+    /// Returns names for a shell's completion, or none if the request to the daemon fails. A completion must not print
+    /// errors.
+    /// </summary>
     public static IEnumerable<string> Offer(Func<DailyTask, IEnumerable<string>> names)
     {
         using var task = new DailyTask();
@@ -106,7 +109,9 @@ internal sealed class DailyTask : IDisposable
             Console.WriteLine(string.Join("  ", line.Select((cell, i) => cell.PadRight(widths[i]))).TrimEnd()));
     }
 
-    /// <param name="pending">What is still missing, to follow "waiting for". Null: nothing.</param>
+    /// <param name="pending">
+    /// Returns what is still missing, as a text that follows "waiting for", or null when the wait is over.
+    /// </param>
     public static void Await(Func<string?> pending, int seconds = DefaultSeconds)
     {
         var clock = Stopwatch.StartNew();
@@ -137,7 +142,10 @@ internal sealed class DailyTask : IDisposable
         return overview;
     }
 
-    /// <summary>The state in which a change is planned. A transition under way would falsify the plan.</summary>
+    /// <summary>
+    /// Waits until the cluster is idle, and returns its state for planning a change. A transition in progress would
+    /// make the plan wrong.
+    /// </summary>
     public ClusterOverview ReadWhenIdle()
     {
         AwaitIdle();
@@ -176,7 +184,10 @@ internal sealed class DailyTask : IDisposable
         }
     });
 
-    /// <summary>The cluster is idle once the successor has started, and that may still wait for its ports.</summary>
+    /// <summary>
+    /// Waits until the floating IP is handed over. The cluster is already idle once the successor has started, but that
+    /// may still be waiting for its ports.
+    /// </summary>
     public void AwaitHandover(FloatingIpSummary ip) => Await(() =>
         ReadOverview().Handover(ip.Resource) is { } successor ? $"{successor} to take {ip.Address} over" : null);
 
@@ -184,8 +195,10 @@ internal sealed class DailyTask : IDisposable
         .ForEach(static d => Console.WriteLine(Shell.Status.DrainingSection.Line(d)));
 
     /// <summary>Prints the status's first line.</summary>
-    /// <param name="settles">The task should leave no new problem, so one gets some seconds to pass.</param>
-    /// <param name="mustServe">The task has failed if the status has become CRITICAL.</param>
+    /// <param name="settles">
+    /// Whether to wait some seconds for new problems to clear, because the task should leave none.
+    /// </param>
+    /// <param name="mustServe">Whether the task fails if the status has become CRITICAL.</param>
     public void Finish(bool settles, bool mustServe = false)
     {
         bool HasNothingNew(ServiceSummary s) => s.Problems.All(p => _earlierProblems?.Contains(p.Text) == true);

@@ -6,13 +6,13 @@ using Buoy.Shell.Top;
 
 namespace Buoy.Daily;
 
-/// <param name="Connections">Those that carry a request or a TCP stream.</param>
+/// <param name="Connections">The number of connections that carry a request or a TCP stream.</param>
 internal sealed record ListedServer(string Name, string Address, string State, int Connections, string Check)
 {
     /// <inheritdoc cref="ServerRow.Tracked"/>
     internal string Tracked { get; init; } = "";
 
-    /// <summary>It is one of several lines among which DNS deals out the addresses of a name.</summary>
+    /// <summary>Whether it is one of several server lines that are filled with the addresses of one DNS name.</summary>
     internal bool IsDnsSlot { get; init; }
 
     internal string Backend => Name.Split('/')[0];
@@ -34,8 +34,8 @@ internal static class LocalServers
 {
     private const int LimitMs = 5000;
 
-    /// <summary>One line for each.</summary>
-    /// <param name="names">Each is BACKEND/SERVER or SERVER. None: all.</param>
+    /// <summary>Returns one line for each server.</summary>
+    /// <param name="names">The servers, each as BACKEND/SERVER or SERVER. An empty array means all.</param>
     public static string List(string[] names) => string.Concat(
         from socket in Sockets()
         let older = OlderConnections(socket)
@@ -45,7 +45,10 @@ internal static class LocalServers
         let server = new ListedServer($"{row.Proxy}/{row.Name}", row.Address, row.State, connections, row.Check)
         select string.Join('\t', server.Cells()) + $"\t{row.Tracked}\t{slots.Contains(server.Name)}\n");
 
-    /// <summary>Throws <see cref="IOException"/>, or returns no text.</summary>
+    /// <summary>
+    /// Sets the servers' state and returns an empty string. Throws <see cref="IOException"/> if a balancer refuses or
+    /// does not respond.
+    /// </summary>
     public static string SetState(string[] names, string state)
     {
         var commands = from socket in Sockets()
@@ -84,7 +87,9 @@ internal static class LocalServers
         return [.. slots];
     }
 
-    /// <summary>By address. The processes from before a reload keep connections that no statistics show.</summary>
+    /// <summary>
+    /// Counts, by server address, the connections of the processes from before a reload. No statistics show these.
+    /// </summary>
     private static Dictionary<string, int> OlderConnections(string socket)
     {
         string list = Path.ChangeExtension(socket, "workers");

@@ -5,7 +5,9 @@ using static Buoy.Daily.DailyTask;
 
 namespace Buoy.Daily;
 
-/// <summary><c>buoy move</c>. It uses the constraint of a drill, which goes however the command ends.</summary>
+/// <summary>
+/// <c>buoy move</c>. It uses the same temporary constraint as a drill, which is removed however the command exits.
+/// </summary>
 internal static class MoveCommand
 {
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(3);
@@ -77,7 +79,10 @@ internal static class MoveCommand
             ?? throw Refusal(string.Join("; ", tried.Select(static t => t.Why).DefaultIfEmpty("there is one node")));
     }
 
-    /// <summary>Null: the daemon would move the floating IP there, and leave it there.</summary>
+    /// <summary>
+    /// Returns why the floating IP should not move to the node, or null if the daemon would move it there and leave it
+    /// there.
+    /// </summary>
     private static string? Objection(ClusterOverview o, FloatingIpSummary ip, string node, bool force)
     {
         var draft = new CibDraft(o);

@@ -91,7 +91,10 @@ internal static class NodeCommand
         task.Finish(settles: false);
     }
 
-    /// <summary>A standby usually comes before a reboot, and the node's vote counts until then.</summary>
+    /// <summary>
+    /// Warns if shutting the node down would cost the quorum. A standby usually precedes a reboot, and the node's vote
+    /// counts only until then.
+    /// </summary>
     private static void WarnOfQuorum(ClusterOverview o, string name)
     {
         if (o.Facts.Membership.Member(name) is not { Present: true } || o.Owners.Count == 0)

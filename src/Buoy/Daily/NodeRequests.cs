@@ -6,13 +6,16 @@ using Buoy.Status;
 
 namespace Buoy.Daily;
 
-/// <summary>What a tool asks of another node's daemon. It travels like the probes of a drill.</summary>
+/// <summary>
+/// The requests that a command sends to another node's daemon. They use the same control command as the probes of a
+/// drill.
+/// </summary>
 internal static class NodeRequests
 {
     public const string Servers = "servers", SetState = "set-state", Disable = "disable", Describe = "describe";
     private const string Leave = "leave";
 
-    /// <summary>Begins a good response. Any other is the message of an exception.</summary>
+    /// <summary>The prefix of a successful response. Any other response is the message of an exception.</summary>
     private const string Done = "done\n";
 
     public static string Ask(ControlConnection daemon, MemberReport node, string request)
@@ -35,11 +38,13 @@ internal static class NodeRequests
         }
     }
 
-    /// <summary>It expects no response, because the daemon can have left before it would send one.</summary>
+    /// <summary>
+    /// Asks a node's daemon to stop. It waits for no response, because the daemon may exit before sending one.
+    /// </summary>
     public static void Stop(ControlConnection daemon, MemberReport node) =>
         daemon.Call(ControlCommand.Probe, Leave, ("node", $"{node.NodeId}"), ("wait", "false"));
 
-    /// <summary>In the daemon, on a thread of its own.</summary>
+    /// <summary>Handles a request. Called in the daemon, on a separate thread.</summary>
     public static string Serve(string request) => request.Split(' ') switch
     {
         [Servers, var names] => Done + LocalServers.List(names.Split(',', StringSplitOptions.RemoveEmptyEntries)),

@@ -64,7 +64,7 @@ internal static class ServerCommand
         var stored = task.Daemon.Membership().Sharing?.HeldServers;
         string[] held = [.. stored?.Keys ?? []];
 
-        // A server may have left haproxy.cfg while it was out.
+        // A server may have been removed from haproxy.cfg while it was taken out.
         List<string> known = [.. all.Select(static s => s.Name).Union(order.IsReady ? held : [])];
         if (Array.Find(order.Names, name => !known.Exists(line => ServerLines.IsNamed(line, name))) is { } unknown)
         {
@@ -81,11 +81,13 @@ internal static class ServerCommand
         bool isInMaintenance = named.Exists(s => s.State == "MAINT" || stored?.GetValueOrDefault(s.Name) == "maint");
         bool Changes(ListedServer line)
         {
-            // A line that was not named keeps a maintenance of its own, from haproxy.cfg, the socket or a person.
+            // A line that was not named stays in a maintenance that was set separately: in haproxy.cfg, on the socket
+            // or by an operator.
             bool mayBeOurs = held.Contains(line.Name) || line.IsDnsSlot;
             bool hasOwnMaintenance = line.State == "MAINT" && !(mayBeOurs && isInMaintenance);
 
-            // With a state of its own, a tracking line would stay out when the socket makes its server ready.
+            // A tracking line gets no state of its own. Otherwise it would stay out when the tracked server is made
+            // ready through the socket.
             bool follows = !order.IsReady && lines.Exists(other => other.Name == line.Tracked);
             return order.Has(line.Name) || (!follows && !hasOwnMaintenance && (mayBeOurs || !order.IsReady));
         }
@@ -118,14 +120,17 @@ internal static class ServerCommand
 
     private static void Warn(string text) => Console.Error.WriteLine($"WARNING: {text}");
 
-    /// <summary>The backends that have a server up, and none without these lines.</summary>
+    /// <summary>Returns the backends that have a server up, but would have none without these lines.</summary>
     private static List<string> EmptiedBackends(IEnumerable<string> lines, List<ListedServer> all)
     {
         var up = all.Where(IsUp).ToLookup(s => lines.Contains(s.Name), static s => s.Backend);
         return [.. up[true].Except(up[false])];
     }
 
-    /// <summary>It refuses to empty a named line's backend. Another backend keeps its last server.</summary>
+    /// <summary>
+    /// Leaves out the lines that are the last server of their backend. Throws if the operator named a line of such a
+    /// backend.
+    /// </summary>
     private static List<ListedServer> WithoutLastServers(
         List<ListedServer> lines, List<ListedServer> named, List<ListedServer> all)
     {
@@ -145,7 +150,9 @@ internal static class ServerCommand
         return [.. lines.Except(kept)];
     }
 
-    /// <param name="slots">After a reload DNS may give them other servers, so their state must not outlast it.</param>
+    /// <param name="slots">
+    /// The lines that DNS fills. After a reload they may get other servers, so their state must not survive it.
+    /// </param>
     private static void Hold(DailyTask task, ServerStateRequest order, string[] lines, string[] slots)
     {
         var ring = task.Daemon.Membership();
@@ -170,7 +177,8 @@ internal static class ServerCommand
 
     private static void SetEverywhere(DailyTask task, string[] lines, string state)
     {
-        // Each node gets it, because a server on loopback, or one without shared state, is each node's own.
+        // The request goes to every node, because the state of a server on loopback, or of one whose state is not
+        // shared, is local to each node.
         foreach (var node in task.Daemon.Membership().Members.Where(static m => m.Present))
         {
             _ = NodeRequests.Ask(task.Daemon, node, $"{NodeRequests.SetState} {string.Join(',', lines)} {state}");
@@ -224,7 +232,9 @@ internal static class ServerCommand
         }
     }
 
-    /// <summary>With the state that an active node sees.</summary>
+    /// <summary>
+    /// Lists the servers with the state that an active node sees, and with the connections of all nodes added up.
+    /// </summary>
     private static List<ListedServer> Ask(DailyTask task, string[] names)
     {
         var ring = task.Daemon.Membership();

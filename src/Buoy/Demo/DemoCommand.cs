@@ -5,7 +5,7 @@ namespace Buoy.Demo;
 /// <summary><c>buoy demo</c>: the command line.</summary>
 internal static class DemoCommand
 {
-    /// <summary>Parses and runs; 0 = every event ended well.</summary>
+    /// <summary>The command exits with 0 if the service recovered from every event.</summary>
     public static Command Create()
     {
         var keep = new Option<bool>(

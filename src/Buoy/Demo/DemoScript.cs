@@ -13,7 +13,10 @@ internal sealed class DemoScript : IDisposable
 {
     private const int Width = 100;
 
-    /// <summary>What takes a second on an idle machine may take a minute on one that builds something beside.</summary>
+    /// <summary>
+    /// Generous, because a step that takes a second on an idle machine may take a minute on one that is running a
+    /// build.
+    /// </summary>
     private const int TimeoutMs = 120_000;
 
     /// <summary>Real clients wait long enough to repeat a lost SYN: after 1, 3 and 7 s.</summary>
@@ -39,13 +42,15 @@ internal sealed class DemoScript : IDisposable
 
     private LabWorld World => _world ?? throw new LabException("the lab is not up");
 
-    /// <summary>Root of a user namespace may not. Only the machine's own namespace maps all 2^32 - 1 users.</summary>
+    /// <summary>
+    /// Root in a user namespace may not load BPF programs. Only the initial namespace maps all 2^32 - 1 users.
+    /// </summary>
     private static bool ProcessMayLoadBpf => Environment.IsPrivilegedProcess
         && Linux.ProcSelf.Read("uid_map")?.Contains($"{uint.MaxValue}", StringComparison.Ordinal) != false;
 
     private LabObserver Client => _client ?? throw new LabException("the client does not run");
 
-    /// <summary>Runs the scenario; 0 = the service recovered from every event.</summary>
+    /// <summary>Runs the scenario. Returns 0 if the service recovered from every event.</summary>
     public int Run()
     {
         Console.CancelKeyPress += (_, e) =>
@@ -187,12 +192,12 @@ internal sealed class DemoScript : IDisposable
         return World.Buoy(node, null, "crm_mon", "-1").Status == 0;
     }
 
-    /// <summary>Nobody restarts a daemon that has exited, so there is nothing to wait for.</summary>
+    /// <summary>Throws if the node's daemon has exited. Nothing restarts it, so waiting would be useless.</summary>
     private void RequireDaemon(string node)
     {
         if (!World.DaemonRuns(node))
         {
-            // Ctrl-C ends the command that looked for it, too.
+            // Ctrl-C also kills the command that checks for the daemon.
             _cancel.Token.ThrowIfCancellationRequested();
             throw new LabException($"the cluster daemon of {node} has exited:\n"
                 + World.InNode(node, ["tail", "-n", "5", "/var/log/buoy.out"]).Output.TrimEnd());
@@ -267,7 +272,7 @@ internal sealed class DemoScript : IDisposable
         }
     }
 
-    /// <summary>Two seconds in which whatever an event left behind shows itself to the client.</summary>
+    /// <summary>Waits two seconds, so that the client sees any late effects of an event.</summary>
     private void Settle() => _cancel.Token.WaitHandle.WaitOne(2000);
 
     private void Idle()
@@ -340,10 +345,14 @@ internal sealed class DemoScript : IDisposable
         World.Buoy(node, null, "crm", "node", what, node).Require($"crm node {what}");
     }
 
-    /// <summary>The client cannot tell: where all goes well it notices nothing.</summary>
+    /// <summary>
+    /// Waits for a new balancer process. The client cannot detect that, because it notices nothing if all goes well.
+    /// </summary>
     private bool Replaced() => Until(() => BalancerPid() is { } pid && pid != _killed);
 
-    /// <summary>The other node answers long before the cluster has decided that the crashed one is gone.</summary>
+    /// <summary>
+    /// Waits until the cluster shows the crashed node as offline. The other node serves clients long before that.
+    /// </summary>
     private bool TakenOver() => Until(() => World.Buoy(
         World.Nodes.First(World.IsUp), null, "crm_mon", "-1").Output
         .Contains($"OFFLINE: [ {_acted} ]", StringComparison.Ordinal));
@@ -473,7 +482,7 @@ internal sealed class DemoScript : IDisposable
         Print($"stats page: [bold]http://{local}/[/] (admin, admin)");
         foreach (string node in World.Nodes.Where(World.IsUp))
         {
-            // Not through the console, which would fold a command that is meant to be copied.
+            // This bypasses the console's line wrapping, because the command is meant to be copied.
             _console.Profile.Out.Writer.WriteLine(
                 $"{node}:\n  {string.Join(' ', World.NodePrefix(node))} \\\n    {_program} status");
         }
@@ -492,7 +501,7 @@ internal sealed class DemoScript : IDisposable
         }
         catch (SocketException)
         {
-            // Taken, by a real balancer perhaps: any other will do, and it is printed.
+            // The port is in use, perhaps by a real balancer. Any other will do, since it is printed.
             probe.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         }
 

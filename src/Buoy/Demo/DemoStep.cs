@@ -2,14 +2,14 @@ using Buoy.Lab;
 
 namespace Buoy.Demo;
 
-/// <summary>One event of the demo: what happens, and how its end is seen.</summary>
-/// <param name="Name">For the table.</param>
+/// <summary>One event of the demo: how it is caused, and how the recovery is detected.</summary>
+/// <param name="Name">Its name in the summary table.</param>
 /// <param name="What">A sentence for the person who watches.</param>
-/// <param name="Act">Makes it happen.</param>
-/// <param name="Until">Returns when the world is well again; false = it did not become so.</param>
+/// <param name="Act">Causes the event.</param>
+/// <param name="Until">Waits for the recovery, and returns false if there is none.</param>
 internal sealed record DemoStep(string Name, string What, Action Act, Func<bool> Until)
 {
-    /// <summary>An API server dies, so that no balancer could keep its streams.</summary>
+    /// <summary>Whether an API server dies in this step, so that no balancer could keep its streams open.</summary>
     public bool EndsServer { get; init; }
 }
 

@@ -25,7 +25,7 @@ internal static class DemoSummary
         return new Rows(table, new Text(string.Join('\n', notes)));
     }
 
-    /// <summary>What clients noticed: of the API servers' deaths, and apart from that of the balancers'.</summary>
+    /// <summary>Summarizes what clients noticed, separately for failures of API servers and for failovers.</summary>
     public static string Sentences(IReadOnlyList<DemoOutcome> outcomes)
     {
         if (outcomes.FirstOrDefault(static o => !o.Recovered) is { } broken)

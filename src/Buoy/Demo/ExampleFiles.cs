@@ -5,7 +5,7 @@ namespace Buoy.Demo;
 /// <summary>The example files (examples/seed), carried in the program so that the demo runs from anywhere.</summary>
 internal static class ExampleFiles
 {
-    /// <summary>haproxy.cfg, corosync.conf and cluster.crm of the seed.</summary>
+    /// <summary>Returns the example's haproxy.cfg, corosync.conf and cluster.crm.</summary>
     public static LabFiles Load(string corosync = "corosync.conf") =>
         new(Text("haproxy.cfg"), Text(corosync), Text("cluster.crm"));
 

@@ -8,12 +8,15 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Drill;
 
-/// <summary><c>buoy drill</c>: its command line, its question and its report.</summary>
+/// <summary><c>buoy drill</c>: its command line, its confirmation prompt and its report.</summary>
 internal static class DrillCommand
 {
     public const int NotPassed = 1, NotStarted = 2;
 
-    /// <summary>A notify script that promotes a database after the move back would leave two primaries.</summary>
+    /// <summary>
+    /// The default stay on the other node if a resource changes its role. A notify script that promotes a database only
+    /// after the move back would leave two primaries.
+    /// </summary>
     private const int ScriptSeconds = 30;
 
     private static readonly PosixSignal[] Interruptions =
@@ -63,7 +66,10 @@ internal static class DrillCommand
         return root;
     }
 
-    /// <summary>The daemon would refuse that only after the floating IP has moved.</summary>
+    /// <summary>
+    /// Checks the permission to send probes in advance. The daemon would refuse them only after the floating IP has
+    /// moved.
+    /// </summary>
     private static void RequireProbePermission()
     {
         if (Environment.UserName != "hacluster")
@@ -133,7 +139,7 @@ internal static class DrillCommand
             var probes = Prepare(plan, ports, skipped);
             Confirm(isConfirmed);
 
-            // The question may have been open for long.
+            // The prompt may have waited for a long time, so the plan is checked again.
             var present = DrillPlan.Make(LocalFacts.Ask(daemon), plan.Ip.Resource);
             if ((present.From, present.To) != (plan.From, plan.To) || !present.Stopped.SequenceEqual(plan.Stopped)
                 || !present.Promoted.SequenceEqual(plan.Promoted))

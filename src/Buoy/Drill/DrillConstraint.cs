@@ -18,7 +18,7 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
     private static readonly CibOperation Delete = new(CibOperationKind.Delete, "constraints", Xml: Reference);
     private Process? _helper;
 
-    /// <summary>Who has changed the configuration, for the history.</summary>
+    /// <summary>The client name under which the history records the change.</summary>
     public string Client { get; init; } = Control.ControlClient.Drill;
 
     /// <summary>Whether another drill's constraint is in force.</summary>
@@ -40,7 +40,10 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
         return [Delete, new(CibOperationKind.Create, "constraints", Xml: CibText.Compact(location))];
     }
 
-    /// <summary>The second process. A line on its standard input says that the constraint is gone already.</summary>
+    /// <summary>
+    /// Runs the helper process, which deletes the constraint when its standard input closes. A line on that input means
+    /// that the constraint is already deleted.
+    /// </summary>
     public static int Clean()
     {
         Array.ForEach([ProcessControl.SigInt, ProcessControl.SigQuit, ProcessControl.SigHup, ProcessControl.SigTerm],
@@ -54,7 +57,9 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
             "cibadmin", ["--delete", "--scope", "constraints", "--xml-text", Reference], []);
     }
 
-    /// <param name="expected">Fails if the configuration is no longer this one, so two drills cannot begin.</param>
+    /// <param name="expected">
+    /// The version that the configuration must still have, so that two drills cannot begin at once.
+    /// </param>
     public void Prefer(string node, CibVersion? expected = null) =>
         Apply(Preferring(resource, node, lifetime), expected);
 

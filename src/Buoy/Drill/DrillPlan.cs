@@ -23,7 +23,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
     /// <exception cref="CibException">A drill would be unsafe or would prove nothing.</exception>
     public static DrillPlan Make(ClusterFacts facts, string? resource)
     {
-        // A drill is the way to try a node again from which a move was taken back.
+        // Ignore the marks that a reverted move left on nodes, because a drill is the way to try such a node again.
         facts.Cib.Root.Elements("status").Descendants("nvpair").Where(static p => p.NameAttribute?
             .StartsWith(NodeImpairment.NameOf("", NodeImpairment.Clients), StringComparison.Ordinal) == true).Remove();
         var overview = new ClusterOverview(facts, DateTimeOffset.Now);
@@ -54,7 +54,8 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
         var facts = overview.Facts;
         var summary = ServiceSummary.Of(overview, []);
 
-        // A drill is how to get the evidence for a failover, but it must not lead clients to a failing check.
+        // An unproven failover is no obstacle, since a drill is what proves it. But a drill must not send clients to a
+        // node whose check fails.
         bool mayMove = summary.FailoverReady != false && overview.Takeover.All(static t => t.Health <= Health.Good);
         if (summary.Served != true || !mayMove || overview.Files?.Health == Health.Warning
             || overview.Model.ForeignListeners.Count > 0)
@@ -96,7 +97,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                 : found.Exists(static f => f.Name != "haproxy");
             if (isAnotherService)
             {
-                // A haproxy.cfg on this node is not that service's.
+                // A haproxy.cfg on this node does not describe that service.
                 return found;
             }
         }

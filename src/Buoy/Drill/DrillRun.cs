@@ -8,17 +8,19 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Drill;
 
-/// <summary>The two moves of a drill, while the probes run. The way back is taken whatever happens.</summary>
-/// <param name="limit">For each move.</param>
+/// <summary>
+/// Performs the two moves of a drill while the probes run. The move back happens even if the first move fails.
+/// </summary>
+/// <param name="limit">The time limit for each move.</param>
 internal sealed class DrillRun(
     ControlConnection daemon, DrillPlan plan, List<ProbeSeries> probes, TimeSpan limit, Action<string> report)
 {
     private const int PollMs = 100, CountedMs = 2500, ProbesAtRest = 15, FailedInARow = 2;
 
-    /// <summary>The least time on the other node, unless the probes fail there.</summary>
+    /// <summary>The minimum time on the other node, unless the probes fail there.</summary>
     public TimeSpan Stay { get; init; }
 
-    /// <summary>What went wrong on the two ways.</summary>
+    /// <summary>Moves the floating IP there and back, and returns what went wrong.</summary>
     public List<string> Run(CancellationToken interrupted)
     {
         using var constraint = new DrillConstraint(daemon, plan.Ip.Resource, limit + Stay + TimeSpan.FromMinutes(1));
@@ -28,7 +30,9 @@ internal sealed class DrillRun(
         return [.. new[] { there, Arrive(plan.From, TimeSpan.Zero, CancellationToken.None) }.OfType<string>()];
     }
 
-    /// <summary>Null: the node has the floating IP, and every frontend responds.</summary>
+    /// <summary>
+    /// Waits until the node has the floating IP and every frontend responds. Returns what went wrong, or null.
+    /// </summary>
     private string? Arrive(string node, TimeSpan stay, CancellationToken interrupted)
     {
         var clock = Stopwatch.StartNew();
@@ -87,7 +91,10 @@ internal sealed class DrillRun(
         return null;
     }
 
-    /// <summary>The probes of the node with the floating IP use loopback, so the other node confirms them.</summary>
+    /// <summary>
+    /// Has the frontends probed from the node without the floating IP, because the active node's own probes only use
+    /// loopback. Returns the failures, or an empty string.
+    /// </summary>
     private string ConfirmOverTheWire(string node)
     {
         var check = new RemoteFrontendCheck(node, plan.AddressOf(node)?.ToString(), IsReturn: node == plan.From,
@@ -129,8 +136,9 @@ internal sealed class DrillRun(
     }
 
     /// <summary>
-    /// A TCP connection also stays open while the balancer tries in vain to reach a server, and real clients may fail
-    /// where the nodes do not. The node's counters show both.
+    /// Returns a failure that the node's traffic counters show, or null. They reveal two things that probes miss: a TCP
+    /// connection stays open while the balancer tries in vain to reach a server, and real clients may fail where the
+    /// nodes do not.
     /// </summary>
     private string? ByCounters(string node, bool isFinal) => (
         from at in daemon.Membership().Traffic ?? []

@@ -9,7 +9,7 @@ using Buoy.Network;
 
 namespace Buoy.Drill;
 
-/// <summary>How far a probe got, the worst first.</summary>
+/// <summary>How far a probe got, ordered from worst to best.</summary>
 internal enum ProbeProgress
 {
     Nothing,
@@ -22,23 +22,26 @@ internal enum ProbeProgress
 internal sealed record Frontend(
     string Name, IPEndPoint At, bool IsHttp = false, bool IsTls = false, bool NeedsProxyLine = false)
 {
-    /// <summary>Enough for one repeated SYN.</summary>
+    /// <summary>The time limit of a probe. It allows for one retransmitted SYN.</summary>
     public const int TimeoutMs = 2500;
 
-    /// <summary>A TCP proxy without a server closes at once, so a connection that stays open so long has one.</summary>
+    /// <summary>
+    /// A TCP proxy without a server closes at once, so a connection that stays open for this long has a server.
+    /// </summary>
     private const int OpenMs = 50;
 
     private const int LoopbackMs = 300;
 
-    /// <summary>Its rules or its TLS settings can turn a probe away although clients are served.</summary>
+    /// <summary>Whether its rules or TLS settings can reject a probe although clients are served.</summary>
     public bool MayRefuse { get; init; }
 
-    /// <summary>Its only backend; null: rules choose one.</summary>
+    /// <summary>Its only backend, or null if rules choose the backend.</summary>
     public string? Backend { get; init; }
 
     /// <summary>
-    /// Whether this node has both ends of a connection. A draining node does, unless its kernel passes its own
-    /// programs on to the active node (address.md, "Programs on the nodes").
+    /// Returns whether a connection from this node to the frontend is accepted by this node itself. That is so on a
+    /// draining node, unless its kernel forwards the connections of local programs to the active node (address.md,
+    /// "Programs on the nodes").
     /// </summary>
     public async Task<bool> IsServedLocally()
     {
@@ -65,7 +68,7 @@ internal sealed record Frontend(
             && c.RemoteEndPoint.Address.MapToIPv6().Equals(client.Address.MapToIPv6()));
     }
 
-    /// <summary>This node has the address, or a local route while it drains.</summary>
+    /// <summary>Returns whether this node has the address, or has a local route for it while it drains.</summary>
     public bool IsLocal()
     {
         const byte LocalRoute = 2;
@@ -74,7 +77,7 @@ internal sealed record Frontend(
     }
 
     /// <summary>One request on a new connection.</summary>
-    /// <param name="source">Null: the kernel chooses.</param>
+    /// <param name="source">The source address, or null to let the kernel choose.</param>
     public async Task<(ProbeProgress ProbeProgress, string Text)> Probe(IPAddress? source)
     {
         using var limit = new CancellationTokenSource(TimeoutMs);
@@ -98,7 +101,8 @@ internal sealed record Frontend(
             await using Stream stream = IsTls ? new SslStream(plain) : plain;
             if (stream is SslStream tls)
             {
-                // It sends nothing secret, and knows no name that the certificate should have.
+                // The certificate is not verified: the probe sends nothing secret, and does not know which name to
+                // expect.
                 await tls.AuthenticateAsClientAsync(ProbeTls.Unverified(""), limit.Token);
             }
 

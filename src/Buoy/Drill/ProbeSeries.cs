@@ -18,7 +18,7 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
 
     public int Failed => Volatile.Read(ref _failed);
 
-    /// <summary>Successes in a row; negative: failures in a row.</summary>
+    /// <summary>The number of consecutive successes, or, if negative, of consecutive failures.</summary>
     public int Streak => Volatile.Read(ref _streak);
 
     /// <summary>The longest time from a request to the next good response.</summary>
@@ -75,8 +75,9 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
     }
 
     /// <summary>
-    /// Null: the address came to this node or left it meanwhile. That can cut the node's own connection to it, which no
-    /// other client would notice. The wait goes on with the next probe.
+    /// Sends a probe. Returns null if the floating IP came to this node or left it meanwhile, because that can break
+    /// the node's own connection without affecting any other client. The measured wait then continues with the next
+    /// probe.
     /// </summary>
     private async Task<(ProbeProgress Reach, string Text)?> ProbeUndisturbed()
     {
@@ -99,6 +100,9 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
         return result;
     }
 
-    /// <summary>The kernel would choose the floating IP as the source, and that is about to go.</summary>
+    /// <summary>
+    /// Probes from the node's own address while the floating IP is local. The kernel would choose the floating IP as
+    /// the source, which is about to be removed.
+    /// </summary>
     private Task<(ProbeProgress Reach, string Text)> Probe() => frontend.Probe(frontend.IsLocal() ? own : null);
 }

@@ -10,23 +10,29 @@ internal sealed record RemoteCheckTarget(
     string Name, string At, bool IsHttp, bool IsTls, bool NeedsProxyLine, ProbeProgress Before);
 
 /// <summary>Confirms the frontends of the active node from a node without the floating IP.</summary>
-/// <param name="Address">The active node's own.</param>
-/// <param name="IsReturn">The node has served before the drill, so only a probe that fails counts against it.</param>
+/// <param name="Address">The active node's own address.</param>
+/// <param name="IsReturn">
+/// Whether this is the move back. That node served before the drill, so only a failed probe counts against it, not one
+/// that could not be confirmed.
+/// </param>
 internal sealed record RemoteFrontendCheck(
     string Node, string? Address, bool IsReturn, IReadOnlyList<RemoteCheckTarget> Targets)
 {
     private const int PollMs = 100, DrainMs = 4000;
 
-    /// <summary>The daemon's part, for a drill on the active node.</summary>
+    /// <summary>Runs the check in the daemon, on behalf of a drill that was started on the active node.</summary>
     public static string Serve(string json) =>
         JsonSerializer.Deserialize(json, RemoteCheckJson.Default.RemoteFrontendCheck)!.Run();
 
     public string ToJson() => JsonSerializer.Serialize(this, RemoteCheckJson.Default.RemoteFrontendCheck);
 
-    /// <summary>Returns what has failed; empty: nothing.</summary>
+    /// <summary>Returns the failures, or an empty string if there are none.</summary>
     public string Run() => string.Join("; ", Task.WhenAll(Targets.Select(Confirm)).Result.OfType<string>());
 
-    /// <summary>A node that drains may answer its own probes. It then asks at the other node's own address.</summary>
+    /// <summary>
+    /// Probes one frontend. If this node still drains and would answer the probe itself, the probe goes to the active
+    /// node's own address.
+    /// </summary>
     private async Task<string?> Confirm(RemoteCheckTarget t)
     {
         await Task.Yield();

@@ -6,12 +6,15 @@ using Buoy.Shell.Cluster;
 namespace Buoy.Drill;
 
 /// <summary>
-/// The drill of a floating IP that all nodes have: this node withdraws its route, and announces it again. A node's own
-/// probes would never pass the router, so the counters of real clients are the judge.
+/// The drill of a floating IP that all nodes share: this node withdraws its route, and announces it again. A node's own
+/// probes would never pass the router, so the result is taken from the counters of real clients.
 /// </summary>
 internal sealed class RouteDrill(ClusterFacts facts, FloatingIpSummary ip)
 {
-    /// <summary>The other nodes send their counters every 5 s, and need 3 s to call a port failing.</summary>
+    /// <summary>
+    /// The default time without the route. The other nodes send their counters every 5 s, and need 3 s to find that a
+    /// port fails.
+    /// </summary>
     public const int StaySeconds = 10;
     private const int PollMs = 200;
 
@@ -19,7 +22,7 @@ internal sealed class RouteDrill(ClusterFacts facts, FloatingIpSummary ip)
 
     public string Node => facts.Membership.NodeName;
 
-    /// <summary>Null: the drill is one of a floating IP that moves.</summary>
+    /// <summary>Returns null if the drill should move a floating IP instead.</summary>
     /// <exception cref="Cib.CibException">A drill would be unsafe or would prove nothing.</exception>
     public static RouteDrill? Plan(ClusterFacts facts, string? resource)
     {
@@ -48,7 +51,7 @@ internal sealed class RouteDrill(ClusterFacts facts, FloatingIpSummary ip)
             + "nodes have it. This node and another one must have served some in the last 10 s");
     }
 
-    /// <summary>What went wrong; null: nothing. The route returns whatever happens.</summary>
+    /// <summary>Returns what went wrong, or null. The route is announced again in any case.</summary>
     public string? Run(ControlConnection daemon, TimeSpan limit, TimeSpan stay, Action<string> report,
         CancellationToken interrupted)
     {

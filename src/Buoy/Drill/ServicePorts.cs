@@ -29,7 +29,10 @@ internal static class ServicePorts
             FrontendsAt(floating, [.. processes.FindAll(isService).Select(p => (p.Name, sockets.ListenersOf(p.Pid)))]);
     }
 
-    /// <summary>Beside a process that has the floating IP, one that binds other addresses is only its server.</summary>
+    /// <summary>
+    /// Returns the frontends that the processes have at the floating IP. If one process listens there, another that
+    /// binds only other addresses is taken for its server and left out.
+    /// </summary>
     public static List<Frontend> FrontendsAt(
         IPAddress floating, List<(string Name, IReadOnlyList<ListeningAt> Listeners)> processes)
     {
@@ -39,7 +42,7 @@ internal static class ServicePorts
             .DistinctBy(static f => f.At).OrderBy(static f => f.At.Port)];
     }
 
-    /// <summary>A check or a unit says which service it is, and none of them names HAProxy.</summary>
+    /// <summary>Returns true if a check or a unit identifies the service, and none of them names HAProxy.</summary>
     public static bool IsAnotherThanHaproxy(IReadOnlyList<CibPrimitive> resources)
     {
         var names = Names(resources);

@@ -8,13 +8,19 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Install;
 
-/// <summary>What the commands of <see cref="BalancerUnit"/> do where the cluster runs the balancer.</summary>
+/// <summary>
+/// Implements the commands of <see cref="BalancerUnit"/>. If the cluster runs the balancer, the unit starts no second
+/// one and only reloads the cluster's.
+/// </summary>
 internal static class BalancerHandle
 {
-    /// <summary>Set by the unit, so that it also reaches an ExecStart of the administrator's own.</summary>
+    /// <summary>
+    /// An environment variable that the unit sets. Unlike an argument, it also reaches an ExecStart that the
+    /// administrator has overridden.
+    /// </summary>
     public const string Variable = "BUOY_BALANCER_UNIT";
 
-    /// <summary>The daemon has asked for this start, and nobody for a reload.</summary>
+    /// <summary>Exists while the daemon starts the unit. Such a start must not cause a reload.</summary>
     private const string ActivationFile = "/run/buoy-balancer.activate";
 
     private const string StoredCib = "/var/lib/buoy/cib/cib.xml";
@@ -99,14 +105,20 @@ internal static class BalancerHandle
         return Fail($"cannot signal process {pid}");
     }
 
-    /// <summary>A cluster that has the unit itself as a resource needs a real balancer in it.</summary>
+    /// <summary>
+    /// Returns whether the cluster runs a built-in balancer with these files. It is false if the unit itself is a
+    /// resource, because the unit must then run a real balancer.
+    /// </summary>
     private static bool ClusterRuns(List<string> files) => Resources() is var resources
         && !resources.Any(static r => r.IsBalancerService)
         && resources.Where(static r => r.IsBalancer)
             .SelectMany(static r => r.Values("conffile").Select(static v => v.Value).DefaultIfEmpty(NodeFiles.Balancer))
             .Any(file => files.Exists(f => f == file || f.TrimEnd('/') == Path.GetDirectoryName(file)));
 
-    /// <summary>At a boot this unit can come before the daemon, so the stored CIB counts too.</summary>
+    /// <summary>
+    /// Returns the cluster's resources. At boot this unit can start before the daemon, so the stored CIB is the
+    /// fallback.
+    /// </summary>
     private static IReadOnlyList<CibPrimitive> Resources()
     {
         using var daemon = new ControlConnection(null, WaitTimeout);

@@ -10,7 +10,7 @@ namespace Buoy.Install;
 /// </summary>
 internal static class CompleteCommand
 {
-    /// <summary>Answers the completion functions of the shells; always 0.</summary>
+    /// <summary>Prints the candidates for a shell's completion function. Always returns 0.</summary>
     public static int Run(string[] args)
     {
         string line = string.Join(' ', args).TrimStart();

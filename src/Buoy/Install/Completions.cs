@@ -44,7 +44,7 @@ internal static class Completions
 
         """;
 
-    /// <summary>The files; a shell looks for one under the command's own name.</summary>
+    /// <summary>Returns the completion files. A shell looks for one under each command's name.</summary>
     public static IEnumerable<InstallItem> All(string prefix, InstallPart part)
     {
         string bash = $"{prefix}/share/bash-completion/completions", fish = $"{prefix}/share/fish/vendor_completions.d",

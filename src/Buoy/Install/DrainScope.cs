@@ -5,9 +5,9 @@ using Buoy.Control;
 namespace Buoy.Install;
 
 /// <summary>
-/// The last step of stopping buoy.service. Processes that stay on purpose, for old connections or in maintenance mode,
-/// move to a scope of their own (systemd.scope(5)). At the next start systemd would otherwise report them as left over
-/// from an unclean termination.
+/// The last step of stopping buoy.service. Processes that stay on purpose, for draining connections or in maintenance
+/// mode, move to a scope of their own (systemd.scope(5)). At the next start systemd would otherwise report them as left
+/// over from an unclean termination.
 /// </summary>
 internal static class DrainScope
 {
@@ -15,12 +15,12 @@ internal static class DrainScope
 
     private const int Attempts = 3, TimeoutMs = 1000;
 
-    /// <summary>At a shutdown, requests that are under way get so long.</summary>
+    /// <summary>The time that requests in progress get when the machine shuts down.</summary>
     private const int ShutdownMs = 1500;
 
     public static int Run()
     {
-        // After a crash systemd's report is right.
+        // After a crash the processes stay where they are, because systemd is then right to report them.
         if (Environment.GetEnvironmentVariable("SERVICE_RESULT") != "success" || MembersFile() is null)
         {
             return 0;
@@ -43,7 +43,7 @@ internal static class DrainScope
             return 0;
         }
 
-        // systemd refuses the whole list if one of its processes has just ended.
+        // systemd refuses the whole list if one of its processes has just exited, hence the retries.
         string refusal = "";
         for (int attempt = 0; attempt < Attempts && Others(file) is [_, ..] pids; attempt++)
         {
@@ -66,7 +66,10 @@ internal static class DrainScope
         return call.StandardOutput.ReadToEnd().Trim() == "stopping";
     }
 
-    /// <summary>This unit stops before the network does: the last moment at which clients can be told.</summary>
+    /// <summary>
+    /// Closes the draining connections. This unit stops before the network does, so this is the last moment at which
+    /// the clients can be notified.
+    /// </summary>
     private static void EndDrains()
     {
         var drains = DetachedDrain.All(ControlPaths.RunDirectory).ToList();
@@ -75,7 +78,7 @@ internal static class DrainScope
         drains.ForEach(static d => d.End());
     }
 
-    /// <summary>The list of the service's processes; null without cgroup2.</summary>
+    /// <summary>Returns the path of the file that lists the service's processes, or null without cgroup2.</summary>
     private static string? MembersFile() => File.ReadLines("/proc/self/cgroup")
         .Where(static l => l.StartsWith("0::", StringComparison.Ordinal))
         .SelectMany(static l => (string[])[$"/sys/fs/cgroup{l[3..]}", $"/sys/fs/cgroup/unified{l[3..]}"])
@@ -84,7 +87,7 @@ internal static class DrainScope
 
     private static string[] Others(string file) => [.. File.ReadLines(file).Except([$"{Environment.ProcessId}"])];
 
-    /// <summary>Empty, or why systemd refused.</summary>
+    /// <summary>Moves the processes to a new scope. Returns why systemd refused, or an empty string.</summary>
     private static string Move(string scope, string[] pids)
     {
         string[][] properties =

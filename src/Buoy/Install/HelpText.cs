@@ -3,16 +3,16 @@ using Buoy.Composition;
 
 namespace Buoy.Install;
 
-/// <summary>What a command prints when it is asked for help, taken for its manual page and for completion.</summary>
+/// <summary>Captures a command's help output, for its manual page and for completion.</summary>
 internal static class HelpText
 {
-    /// <summary>The text of one of the program's own words or of a tool; empty where it has none.</summary>
+    /// <summary>Returns the help of a subcommand or a tool, or an empty string if it has none.</summary>
     public static string Of(string command)
     {
         using var text = new StringWriter();
         if (command is "haproxy" or "balancer")
         {
-            // Without a name to take: this process keeps its own.
+            // The prefix is empty, so that this process keeps its own name.
             _ = BalancerProgram.Run(["-h"], new BalancerParts(), [], text, text);
             return text.ToString().TrimEnd() + "\n";
         }

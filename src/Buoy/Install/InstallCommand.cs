@@ -10,10 +10,10 @@ namespace Buoy.Install;
 /// </summary>
 internal static class InstallCommand
 {
-    /// <summary>Ends the name of a file that --force has replaced. <c>buoy uninstall</c> puts it back.</summary>
+    /// <summary>The suffix for a file that --force has replaced. <c>buoy uninstall</c> puts the file back.</summary>
     public const string Replaced = ".before-buoy";
 
-    /// <summary>Runs it; 0 = installed, 1 = something could not be.</summary>
+    /// <summary>The command exits with 0 if everything was installed, and otherwise with 1.</summary>
     public static Command Create()
     {
         var prefix = new Option<string>(
@@ -132,7 +132,7 @@ internal static class InstallCommand
             return;
         }
 
-        // A running binary cannot be written over, but its name can be given to another file.
+        // A running binary cannot be overwritten, but a new file can be renamed over it.
         using var source = File.OpenRead(self);
         AtomicFile.Write(program, file =>
         {
@@ -171,7 +171,7 @@ internal static class InstallCommand
         return true;
     }
 
-    /// <summary>False: the file says that already.</summary>
+    /// <summary>Writes the file. Returns false if it already had that content.</summary>
     private static bool Write(string path, string text)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(text);

@@ -17,12 +17,12 @@ internal enum ItemKind
     /// </summary>
     Configuration,
 
-    /// <summary>A folder that users' files, logs or state go into.</summary>
+    /// <summary>A directory for users' files, logs or state.</summary>
     Folder,
 }
 
 /// <summary>One entry of the list of installed files (<see cref="InstallList"/>).</summary>
-/// <param name="Path">Where it lies on the machine that runs it, never in a staging folder.</param>
+/// <param name="Path">Its path on the target machine, without any staging directory.</param>
 /// <param name="Kind">What it is.</param>
 /// <param name="Text">The file's text, or the link's target.</param>
 internal sealed record InstallItem(string Path, ItemKind Kind, string Text = "");

@@ -4,18 +4,18 @@ using Buoy.Lab;
 namespace Buoy.Install;
 
 /// <summary>
-/// Every file, link and folder of an installation. <c>buoy install</c>, <c>buoy uninstall</c> and the packages are made
-/// from this one list.
+/// Every file, link and directory of an installation. <c>buoy install</c>, <c>buoy uninstall</c> and the packages all
+/// use this list.
 /// </summary>
 internal static class InstallList
 {
-    /// <summary>The target of the links in sbin: right wherever the prefix is mounted.</summary>
+    /// <summary>The target of the links in sbin. It is relative, so it works wherever the prefix is mounted.</summary>
     public const string LinkTarget = "../bin/buoy";
 
     /// <summary>The list for one prefix.</summary>
     /// <param name="prefix">Where the program will run from.</param>
-    /// <param name="part">Programs that it stands in for.</param>
-    /// <param name="onCorosync">For the unit: the daemon stands on the corosync that runs on the node.</param>
+    /// <param name="part">The programs that Buoy replaces.</param>
+    /// <param name="onCorosync">Whether the daemon's unit uses the corosync that runs on the node.</param>
     /// <param name="rivals">Units of the replaced programs that stay on the machine.</param>
     public static IReadOnlyList<InstallItem> All(
         string prefix, InstallPart part, bool onCorosync, IReadOnlyList<string> rivals) =>
@@ -46,7 +46,7 @@ internal static class InstallList
             .Select(f => new InstallItem(f.Path, ItemKind.Folder)),
     ];
 
-    /// <summary>Names of the originals' programs that a part acts as.</summary>
+    /// <summary>The names of the programs of HAProxy, Corosync, Pacemaker and crmsh that a part acts as.</summary>
     public static IEnumerable<string> Names(InstallPart part) => Commands.Names.Where(n =>
         part.HasFlag(n == "haproxy" ? InstallPart.Balancer : InstallPart.Cluster));
 

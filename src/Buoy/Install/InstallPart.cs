@@ -1,6 +1,6 @@
 namespace Buoy.Install;
 
-/// <summary>Which of the originals an installation stands in for; the others may run beside it.</summary>
+/// <summary>The programs that an installation replaces. The others may run beside it.</summary>
 [Flags]
 internal enum InstallPart
 {

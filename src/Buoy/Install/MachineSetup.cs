@@ -2,10 +2,15 @@ using Buoy.Lab;
 
 namespace Buoy.Install;
 
-/// <summary>What an installation does besides writing files: accounts, and systemd's knowledge of the units.</summary>
+/// <summary>
+/// The steps of an installation besides writing files: creating accounts, and having systemd reload its units.
+/// </summary>
 internal static class MachineSetup
 {
-    /// <summary>Units of HAProxy, Corosync and Pacemaker that are installed. Our aliases are links.</summary>
+    /// <summary>
+    /// Returns the installed units of HAProxy, Corosync and Pacemaker. Buoy's aliases of the same names are links, and
+    /// do not count.
+    /// </summary>
     public static IReadOnlyList<string> ForeignUnits() =>
     [
         .. ServiceUnits.Aliases.Select(static a => a.Name).Where(static name =>
@@ -14,15 +19,15 @@ internal static class MachineSetup
     ];
 
     /// <summary>
-    /// systemd can take a running unit that gets a further name for the inactive unit of that name. It then crashes
-    /// when the unit's process ends.
+    /// Returns whether the link would add an alias to a running unit. systemd can confuse such a unit with the inactive
+    /// unit of that name, and then crashes when the unit's process exits.
     /// </summary>
     public static bool WouldRenameRunningUnit(string link, string target) =>
         target.EndsWith(".service", StringComparison.Ordinal) && new FileInfo(link).LinkTarget != target && HasSystemd
         && LabProcess.Run(["systemctl", "--quiet", "is-active", target], null, 60_000).Status == 0;
 
-    /// <summary>Sets up what is missing and says what; false: something could not be done.</summary>
-    /// <param name="unitsChanged">systemd must read its units anew.</param>
+    /// <summary>Sets up what is missing, and prints each step. Returns false if a step failed.</summary>
+    /// <param name="unitsChanged">Whether systemd must reload its units.</param>
     public static bool Run(bool unitsChanged)
     {
         bool good = true;
@@ -51,11 +56,11 @@ internal static class MachineSetup
     /// <summary>Whether systemd runs this machine.</summary>
     public static bool HasSystemd => Directory.Exists("/run/systemd/system");
 
-    /// <summary>Has systemd read its units anew, where it runs.</summary>
+    /// <summary>Makes systemd reload its units, if it runs. Returns false if that fails.</summary>
     public static bool ReloadUnits(string word) => !HasSystemd
         || Do(word, "systemctl daemon-reload", ["systemctl", "daemon-reload"]);
 
-    /// <summary>Runs a command and says what was done, or why not.</summary>
+    /// <summary>Runs a command, and prints what was done or why it failed. Returns whether it succeeded.</summary>
     public static bool Do(string word, string what, string[] command)
     {
         string problem;
@@ -79,7 +84,7 @@ internal static class MachineSetup
         return false;
     }
 
-    /// <summary>Buoy is installed without its balancer, as by the package buoy-cluster.</summary>
+    /// <summary>Whether Buoy is installed without its balancer, as by the package buoy-cluster.</summary>
     public static bool HasOnlyCluster => HasUnit("buoy.service") && !HasUnit("buoy-balancer.service");
 
     private static bool HasUnit(string name) => Array.Exists(

@@ -102,7 +102,8 @@ internal static class ManPages
     }
 
     /// <summary>
-    /// A line that man(1) prints as it is: no escapes, no request at its beginning, real minus signs.
+    /// Escapes a line so that man(1) prints it literally: backslashes, minus signs, and a first character that would
+    /// begin a roff request.
     /// </summary>
     private static string Escape(string line)
     {

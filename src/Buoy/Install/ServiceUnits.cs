@@ -5,10 +5,14 @@ namespace Buoy.Install;
 /// <summary>Units for systemd (systemd.service(5)).</summary>
 internal static class ServiceUnits
 {
-    /// <summary>Arguments for one start of the balancer: the HAProxy whose place it takes.</summary>
+    /// <summary>
+    /// A file with arguments for the next start of the balancer only. They name the running HAProxy that it replaces.
+    /// </summary>
     public const string TakeoverFile = "/run/buoy-takeover";
 
-    /// <summary>For the services that only need sockets. The daemon has none of it, because agents need root.</summary>
+    /// <summary>
+    /// Hardening for the services that only need sockets. The cluster daemon gets none of it, because agents need root.
+    /// </summary>
     private const string Sandbox = """
         CapabilityBoundingSet=
         NoNewPrivileges=yes
@@ -40,10 +44,10 @@ internal static class ServiceUnits
     ];
 
     /// <summary>File names and texts, for a program that is installed under a prefix.</summary>
-    /// <param name="prefix">Where the program will run from: never a folder in which a package is only put
-    /// together.</param>
-    /// <param name="onCorosync">The daemon stands on the Corosync that runs on the node; else it is in its
-    /// place.</param>
+    /// <param name="prefix">The directory that the program will run from, never a package's staging directory.</param>
+    /// <param name="onCorosync">
+    /// Whether the daemon uses the Corosync that runs on the node instead of replacing it.
+    /// </param>
     /// <param name="rivals">Units of the replaced programs that stay on the machine, and so are no aliases.</param>
     public static IReadOnlyList<(string Name, InstallPart Part, string Text)> All(
         string prefix, bool onCorosync, IReadOnlyList<string> rivals) =>
@@ -194,7 +198,10 @@ internal static class ServiceUnits
             """),
     ];
 
-    /// <summary>As a unit's command line needs it: a blank would end the path, and % begins a specifier.</summary>
+    /// <summary>
+    /// Returns the program's path, escaped for a unit's command line, where a space would end the path and % begins a
+    /// specifier.
+    /// </summary>
     private static string ProgramIn(string prefix)
     {
         string path = $"{prefix.Replace("%", "%%", StringComparison.Ordinal)}/bin/buoy";

@@ -3,8 +3,8 @@ using System.Text;
 namespace Buoy.Install;
 
 /// <summary>
-/// Accounts and folders that the originals' packages bring besides their programs, and that configurations written for
-/// them expect: as data, and as the files in which systemd reads them.
+/// The accounts and directories that the packages of HAProxy, Corosync and Pacemaker create, and that configurations
+/// written for them expect. They are available as data and as systemd's configuration files.
 /// </summary>
 internal static class SystemPrerequisites
 {
@@ -13,10 +13,10 @@ internal static class SystemPrerequisites
     /// <summary>A system user or group; a user has a group of its own name.</summary>
     public sealed record Account(bool IsUser, string Name, string Description, string Home);
 
-    /// <summary>A folder with its mode and owner (both user and group), and the part that needs it.</summary>
+    /// <summary>A directory with its mode and owner (both user and group), and the part that needs it.</summary>
     public sealed record RequiredDirectory(string Path, string Mode, string Owner, InstallPart Part);
 
-    /// <summary>haclient: who may use the cluster's tools. haproxy: whom the balancer runs as.</summary>
+    /// <summary>The members of haclient may use the cluster's tools. The balancer runs as the user haproxy.</summary>
     public static IReadOnlyList<Account> Accounts { get; } =
     [
         new(false, "haclient", "", ""),
@@ -35,11 +35,11 @@ internal static class SystemPrerequisites
         new("/run/haproxy", "2775", "haproxy", InstallPart.Balancer),
     ];
 
-    /// <summary>Folders that a part needs.</summary>
+    /// <summary>The directories that a part needs.</summary>
     public static IEnumerable<RequiredDirectory> Directories(InstallPart part) =>
         AllDirectories.Where(f => (f.Part & part) != 0);
 
-    /// <summary>sysusers.d(5)</summary>
+    /// <summary>The accounts in the format of sysusers.d(5).</summary>
     public static string SysusersText
     {
         get
@@ -56,11 +56,14 @@ internal static class SystemPrerequisites
         }
     }
 
-    /// <summary>tmpfiles.d(5): /run is empty after each boot, and on some machines /var is too.</summary>
+    /// <summary>
+    /// The directories in the format of tmpfiles.d(5). It is needed because /run is empty after each boot, and on some
+    /// machines /var is too.
+    /// </summary>
     public static string TmpfilesText(InstallPart part) => string.Concat(
         Directories(part).Select(f => $"d {f.Path} {f.Mode} {f.Owner} {f.Owner} -\n"));
 
-    /// <summary>logrotate(8): the daemon opens its log anew.</summary>
+    /// <summary>The configuration for logrotate(8), which makes the daemon reopen its log.</summary>
     public static string LogrotateText(string prefix) => $$"""
         /var/log/corosync/*.log {
             weekly

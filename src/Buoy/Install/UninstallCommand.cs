@@ -9,7 +9,7 @@ namespace Buoy.Install;
 /// </summary>
 internal static class UninstallCommand
 {
-    /// <summary>Runs it; 0 = removed.</summary>
+    /// <summary>The command exits with 0 if the installation was removed.</summary>
     public static Command Create()
     {
         var prefix = new Option<string>("--prefix")

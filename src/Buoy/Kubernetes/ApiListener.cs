@@ -4,8 +4,8 @@ namespace Buoy.Kubernetes;
 
 /// <summary>The section of haproxy.cfg for Kubernetes API servers. Every command that writes one uses this.</summary>
 /// <param name="Addresses">The floating IPs.</param>
-/// <param name="Port">That clients use.</param>
-/// <param name="SharesPort">An API server on the node has that port on all addresses.</param>
+/// <param name="Port">The port that clients use.</param>
+/// <param name="SharesPort">Whether an API server on the node already listens on that port on all addresses.</param>
 internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port, bool SharesPort)
 {
     public const int DefaultPort = 6443;
@@ -28,7 +28,10 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
 
         """;
 
-    /// <summary>k3s has 6444, k0s 7443, Talos 7445 and MicroK8s 16443.</summary>
+    /// <summary>
+    /// The port that the balancer binds. If the clients' port is taken, it is one that no distribution uses: k3s has
+    /// 6444, k0s 7443, Talos 7445 and MicroK8s 16443.
+    /// </summary>
     private int ListenerPort
     {
         get
@@ -50,7 +53,7 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
     /// <summary>RKE2's port for joining nodes, which its servers have on all addresses.</summary>
     public int? JoinPort { get; init; }
 
-    /// <summary>What the floating IPs need, with a blank before it.</summary>
+    /// <summary>The parameters that the floating IPs' resources need, with a leading space.</summary>
     public string Parameters => PortMaps.Length > 0 ? $" port_map={string.Join(',', PortMaps)}" : "";
 
     /// <summary>The ports that clients use or that the balancer listens on.</summary>
@@ -71,8 +74,10 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
         + (JoinPort is not { } join ? "" : JoinSection(Binds(join - 1, isTransparent: true),
             servers.Select(s => (s.Name, $"{s.Endpoint[..s.Endpoint.LastIndexOf(':')]}:{join}"))));
 
-    /// <summary>New connections go to the best class of servers that has one.</summary>
-    /// <param name="binds">Whole lines.</param>
+    /// <summary>
+    /// Returns sections that rank the servers by health, and send new connections to the best rank that has a server.
+    /// </summary>
+    /// <param name="binds">The complete bind lines.</param>
     public static string Sections(string binds, IReadOnlyList<(string Name, string Endpoint)> servers) =>
         $"listen {Name}\n" + binds + Common + $"""
           # A server whose machine has just died costs a new connection one short wait.
@@ -117,8 +122,10 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
         $"\nlisten {Name}-join\n{binds}{Common}  timeout connect 250ms\n  {Checked}\n{Servers(servers)}";
 
     /// <summary>The balancer and its floating IPs, for <c>crm configure</c>.</summary>
-    /// <param name="more">Further parameters of an address, each with a blank before it.</param>
-    /// <param name="isRouted">No probe finds a second owner. Otherwise one node is enough: kubeadm begins with one.
+    /// <param name="more">Returns further parameters of an address, each with a leading space.</param>
+    /// <param name="isRouted">
+    /// Whether the addresses are routed, so that no ARP probe can detect a second owner. If they are not, a single node
+    /// may always serve, because kubeadm begins with one.
     /// </param>
     public string Resources(Func<IPAddress, string> more, bool isRouted = false) =>
         $"property stonith-enabled=no serve-alone={(isRouted ? "true" : "always")}\n"

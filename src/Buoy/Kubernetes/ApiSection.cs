@@ -7,7 +7,7 @@ using Buoy.Setup;
 namespace Buoy.Kubernetes;
 
 /// <summary>What <c>buoy init --kubernetes</c> adds to haproxy.cfg and to the floating IP.</summary>
-/// <param name="IsRunning">The cluster has a balancer already, which must load the section.</param>
+/// <param name="IsRunning">Whether the cluster already has a balancer, which must load the section.</param>
 internal sealed record ApiSection(string Text, string Parameters, bool IsRunning)
 {
     private static string Target
@@ -23,7 +23,10 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
         }
     }
 
-    /// <summary>Changes nothing yet. Null: <paramref name="refuse"/> has got the reason.</summary>
+    /// <summary>
+    /// Plans the section without changing anything. On an error, passes the reason to <paramref name="refuse"/> and
+    /// returns null.
+    /// </summary>
     /// <param name="further">More floating IPs that clients use.</param>
     public static ApiSection? Plan(string[] words, UdpAddress? floating, IEnumerable<IPAddress> further,
         ExistingCluster existing, Action<string> refuse)
@@ -65,7 +68,10 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
         }
     }
 
-    /// <summary>False: the cluster has refused the file.</summary>
+    /// <summary>
+    /// Appends the section to the file, and applies it if a balancer runs. Returns false if the cluster refuses the
+    /// file.
+    /// </summary>
     public bool Add()
     {
         if (Text.Length == 0)

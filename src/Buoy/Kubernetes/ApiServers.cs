@@ -3,7 +3,7 @@ using System.Net;
 
 namespace Buoy.Kubernetes;
 
-/// <summary>The servers of <c>buoy init --kubernetes</c>, and their section of haproxy.cfg. Pure.</summary>
+/// <summary>The servers of <c>buoy init --kubernetes</c>, and their section of haproxy.cfg. It does no I/O.</summary>
 internal sealed class ApiServers
 {
     private const string Option = "--kubernetes";
@@ -11,7 +11,7 @@ internal sealed class ApiServers
     private readonly List<(string Name, IPEndPoint At)> _servers;
 
     /// <param name="words">Each is [NAME=]IP[:PORT].</param>
-    /// <param name="isOwn">Whether this machine has an address.</param>
+    /// <param name="isOwn">Returns whether an address belongs to this machine.</param>
     /// <param name="further">More floating IPs that clients use.</param>
     /// <exception cref="FormatException">It names the option that is wrong.</exception>
     public ApiServers(IEnumerable<string> words, IPAddress? floating, Func<IPAddress, bool> isOwn,
@@ -35,7 +35,9 @@ internal sealed class ApiServers
 
     public ApiListener Listener { get; }
 
-    /// <summary>What a haproxy.cfg lacks; nothing if it has the section.</summary>
+    /// <summary>
+    /// Returns the text to append to a haproxy.cfg, or an empty string if it has the section already.
+    /// </summary>
     /// <exception cref="FormatException">Its section has other servers.</exception>
     public string MissingIn(string config)
     {

@@ -7,7 +7,10 @@ using System.Text;
 
 namespace Buoy.Kubernetes;
 
-/// <summary>The options that a manifest gives its pod, and the three files that follow from them. Pure.</summary>
+/// <summary>
+/// The options that a manifest gives its pod, and the corosync.conf, haproxy.cfg and crm commands that follow from
+/// them. It does no I/O.
+/// </summary>
 internal sealed class ControlPlane
 {
     /// <summary>The first line of the files, by which a later start knows that it may replace them.</summary>
@@ -80,7 +83,9 @@ internal sealed class ControlPlane
     public bool Uses(int port) =>
         port == _serverPort || _listener.ApiPorts.Contains(port) || _listener.JoinPort - port is 0 or 1;
 
-    /// <summary>Null: not the usual form of a unicast address that other hosts can reach.</summary>
+    /// <summary>
+    /// Returns null unless the text is a unicast address that other hosts can reach, in its usual notation.
+    /// </summary>
     public static IPAddress? ReadAddress(string text)
     {
         if (IPAddress.TryParse(text, out var a) && !IPAddress.IsLoopback(a)
@@ -101,7 +106,10 @@ internal sealed class ControlPlane
     public static bool IsName(string text) => text is [var first, ..] && char.IsAsciiLetterOrDigit(first)
         && text.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
 
-    /// <summary>By the name, so that it stays when other nodes come, go or change places in the manifest.</summary>
+    /// <summary>
+    /// Derives a node id from the name, so that it stays the same when other nodes are added, removed or reordered in
+    /// the manifest.
+    /// </summary>
     private static uint IdOf(string name) =>
         (BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.ASCII.GetBytes(name))) % 999_999) + 1;
 

@@ -3,7 +3,10 @@ using System.Text.Json;
 
 namespace Buoy.Kubernetes;
 
-/// <summary>The static pod or DaemonSet. It holds no secret: whoever may list pods can read it. Pure.</summary>
+/// <summary>
+/// Generates the manifest of the static pod or DaemonSet, without any I/O. It holds no secret, because anyone who may
+/// list pods can read it.
+/// </summary>
 internal static class Manifest
 {
     /// <summary>Where the pod finds the file from which it derives the cluster's key.</summary>
@@ -34,12 +37,12 @@ internal static class Manifest
         seccompProfile: {type: Unconfined}
         """;
 
-    /// <param name="metrics">Null: off.</param>
+    /// <param name="metrics">Where to serve metrics, or null for none.</param>
     /// <exception cref="FormatException">It names the option that is wrong.</exception>
     public static string Text(
         ControlPlane plane, string distribution, string image, string? key, IPEndPoint? metrics, bool isPrivileged)
     {
-        // Each of them copies its service-account key to all control-plane nodes before a pod runs there.
+        // Each distribution copies its service-account key to all control-plane nodes before a pod runs there.
         string usual = distribution switch
         {
             "kubeadm" => "/etc/kubernetes/pki/sa.key",
@@ -57,7 +60,8 @@ internal static class Manifest
             throw ControlPlane.Wrong("--image", image, "an image's name, as in registry.example/buoy:1.0");
         }
 
-        // With the key elsewhere, the certificate may be too, and kubelet starts no pod that lacks a file.
+        // If the key is at an unusual path, the CA certificate may be too. It is then not mounted, because kubelet does
+        // not start a pod whose file is missing.
         string? authority = key is null || key == usual ? AuthorityOf(distribution) : null;
         string pod = PodSpec(metrics is null ? plane.Arguments : [.. plane.Arguments, $"--metrics={metrics}"],
             image, key ?? usual, isPrivileged ? "privileged: true" : Capabilities, authority);
@@ -78,7 +82,9 @@ internal static class Manifest
             """ : DaemonSet(distribution, pod);
     }
 
-    /// <summary>For a probe's <c>--ca</c>. Only the file is mounted, because its directory has the cluster's keys.
+    /// <summary>
+    /// Returns the path of the CA certificate, for a probe's <c>--ca</c>. Only that file is mounted, because its
+    /// directory holds the keys of the Kubernetes cluster.
     /// </summary>
     private static string AuthorityOf(string distribution)
     {

@@ -12,7 +12,9 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Kubernetes;
 
-/// <summary>The manifest's container. Its files are at the usual places, so crm and buoy check work inside.</summary>
+/// <summary>
+/// The main program of the manifest's container. Its files are at the usual paths, so crm and buoy check work inside.
+/// </summary>
 internal static class Pod
 {
     private const int RetryMs = 3000, KeyPollMs = 1000, MetricsRetryMs = 30_000;
@@ -20,11 +22,16 @@ internal static class Pod
     private static string s_differing = "";
     private static bool s_isNew;
 
-    /// <summary>The image also runs with an operator's own files.</summary>
+    /// <summary>
+    /// Whether this is a pod whose files were generated from the manifest. The image can also run with an operator's
+    /// own files.
+    /// </summary>
     private static bool IsThisContainer => ControlPaths.IsPod && File.Exists(NodeFiles.Corosync)
         && File.ReadAllText(NodeFiles.Corosync).StartsWith(ControlPlane.Notice, StringComparison.Ordinal);
 
-    /// <summary>What to do in place of a command that sets a machine up. Null: it can run here.</summary>
+    /// <summary>
+    /// Returns what to do instead of a command that sets up a machine, or null if the command can run here.
+    /// </summary>
     public static string? RefusalOf(string command) => command switch
     {
         "init" or "invite" or "join" when IsThisContainer =>
@@ -63,7 +70,8 @@ internal static class Pod
 
         return ClusterCommand.Start(NodeFiles.Corosync, null, test: false, onCorosync: false, ready: () =>
         {
-            // Nobody may be there to do it by hand: kubeadm init waits for the floating IP.
+            // The pod configures the resources itself: kubeadm init waits for the floating IP, and no operator may be
+            // present.
             Repeat("configure", RetryMs, () => Configure(plane.ClusterCrm));
             long rejected = 0;
             Repeat("key", KeyPollMs, () => FollowSecret(key, ref rejected));
@@ -78,7 +86,7 @@ internal static class Pod
         });
     }
 
-    /// <summary>On a thread of its own, until the step returns true.</summary>
+    /// <summary>Repeats a step on a separate thread until it returns true.</summary>
     private static void Repeat(string name, int pauseMs, Func<bool> step)
     {
         new Thread(() =>
@@ -105,9 +113,10 @@ internal static class Pod
     }
 
     /// <summary>
-    /// Changes the ring's key when all online nodes have derived the same new one. An absent node may lack it, and so
-    /// defers the change, unless datagrams with another key arrive: those of a new node, which never had the old key,
-    /// or those of a cluster that has changed while this node was away.
+    /// Changes the ring's key when all online nodes have derived the same new one. An absent node may not have it, and
+    /// so defers the change, unless datagrams with another key arrive: those of a new node, which never had the old
+    /// key, or those of a cluster that changed its key while this node was away. Returns true when nothing is left to
+    /// do.
     /// </summary>
     /// <param name="rejected">The count of such datagrams at the previous call.</param>
     private static bool FollowSecret(RingKey key, ref long rejected)
@@ -149,7 +158,8 @@ internal static class Pod
         string? before = File.Exists(path) ? File.ReadAllText(path) : null;
         if (before is null)
         {
-            // Also while the nodes disagree: this manifest may be the one that was loaded, and be corrected next.
+            // The file is written even while the nodes disagree, because this manifest may be the one that was loaded,
+            // and may be corrected next.
             NodeFiles.Write(path, Encoding.UTF8.GetBytes(lines));
             s_isNew = true;
         }
@@ -175,8 +185,12 @@ internal static class Pod
         return true;
     }
 
-    /// <summary>Publishes a digest as a node attribute. Returns the online nodes that have another, or none.</summary>
-    /// <param name="ring">The membership by which they are online. Another query could give another one.</param>
+    /// <summary>
+    /// Publishes a digest as a node attribute, and returns the online nodes whose digest is different or missing.
+    /// </summary>
+    /// <param name="ring">
+    /// The membership that decided which nodes are online. A second query could return a different one.
+    /// </param>
     private static List<(string Node, bool HasOther)> Dissenters(
         ControlConnection daemon, string attribute, byte[] content, out MembershipReport ring)
     {

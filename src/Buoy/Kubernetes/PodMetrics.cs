@@ -16,7 +16,7 @@ internal static class PodMetrics
 
     private const int Nobody = 65534, StandardError = 2;
 
-    /// <summary>Null: off.</summary>
+    /// <summary>Parses the value of <c>--metrics</c>. Returns null for "off".</summary>
     /// <exception cref="FormatException">It names the option.</exception>
     public static IPEndPoint? Read(string text, ControlPlane plane)
     {
@@ -42,7 +42,7 @@ internal static class PodMetrics
         _ = ProcessControl.WaitFor(child.Pid);
     }
 
-    /// <summary>The child. It faces the network, so it gives up root, and all capabilities with it.</summary>
+    /// <summary>Runs in the child process. It faces the network, so it gives up root and all capabilities.</summary>
     public static int Serve(string listen)
     {
         ProcessControl.SetGroup(ProcessAccounts.FindGroup(ControlPaths.ReaderGroup) ?? Nobody);

@@ -6,7 +6,7 @@ namespace Buoy.Kubernetes;
 /// <summary>The readiness probe. It ignores the API servers, whose faults no other pod would cure.</summary>
 internal static class PodReadiness
 {
-    /// <summary>Less than the probe's timeout, so that kubelet's event has a reason.</summary>
+    /// <summary>Shorter than the readiness probe's timeout, so that kubelet's event can show a reason.</summary>
     private static readonly TimeSpan DaemonTimeout = TimeSpan.FromSeconds(4);
 
     public static int Run(TextWriter output)

@@ -4,8 +4,9 @@ using Buoy.Setup;
 namespace Buoy.Kubernetes;
 
 /// <summary>
-/// The cluster's key, derived from a secret that all control-plane nodes have already. The key of a changed secret
-/// waits beside the one in use, so a rotation, which reaches one node at a time, does not split the cluster.
+/// The cluster's key, derived from a secret that all control-plane nodes already have. If the secret changes, the new
+/// key is stored beside the one in use, so that a rotation, which reaches one node at a time, does not split the
+/// cluster.
 /// </summary>
 internal sealed class RingKey(string stateDirectory)
 {
@@ -16,10 +17,13 @@ internal sealed class RingKey(string stateDirectory)
 
     public byte[] Current => File.ReadAllBytes(_current);
 
-    /// <summary>Null: the secret has not changed.</summary>
+    /// <summary>The key of the changed secret, or null if the secret has not changed.</summary>
     public byte[]? Next => File.Exists(_next) ? File.ReadAllBytes(_next) : null;
 
-    /// <summary>Without the secret, as in the pod's main container, the stored keys stay as they are.</summary>
+    /// <summary>
+    /// Derives the key from the secret and stores it. If the secret is missing, as in the pod's main container, the
+    /// stored keys stay as they are.
+    /// </summary>
     /// <exception cref="FormatException">No key is stored, and the secret is missing or too short.</exception>
     public void Derive(string secretPath)
     {
@@ -37,7 +41,7 @@ internal sealed class RingKey(string stateDirectory)
         }
     }
 
-    /// <summary>The ring has changed to <see cref="Next"/>.</summary>
+    /// <summary>Called when the ring has switched to <see cref="Next"/>, which becomes the current key.</summary>
     public void Advance()
     {
         NodeFiles.Write(_current, File.ReadAllBytes(_next), NodeFiles.Secret);

@@ -11,8 +11,8 @@ namespace Buoy.Lab;
 
 /// <summary>
 /// A stand-in for kube-apiserver: TLS, <c>GET /readyz</c>, and <c>GET /api/v1/watch</c>, a chunked stream with an event
-/// every 100 ms. The answers name the server and the address the connection came from, so that a client sees who
-/// carried it.
+/// every 100 ms. Each response names the server and the connection's source address, so that a client sees which node
+/// forwarded it.
 /// </summary>
 internal static class LabApiServer
 {

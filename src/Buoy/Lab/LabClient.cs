@@ -10,12 +10,13 @@ using System.Text.Json.Serialization;
 
 namespace Buoy.Lab;
 
-/// <summary>What the client saw between two marks.</summary>
-/// <param name="Mark">Name of the interval, as the mark that ended it said.</param>
+/// <summary>What the client measured in the interval between two "mark" commands.</summary>
+/// <param name="Mark">The interval's name, from the "mark" command that ended it.</param>
 /// <param name="Requests">New connections begun in it.</param>
-/// <param name="Failed">Of these, without an answer within the client's patience.</param>
+/// <param name="Failed">How many of them failed or got no response within the timeout.</param>
 /// <param name="OutageMs">
-/// Longest time from the start of a failed or delayed request to the end of the next prompt one; 0 = all were prompt.
+/// The longest time from the start of a failed or delayed request to the end of the next prompt one. It is 0 if all
+/// were prompt.
 /// </param>
 /// <param name="Errors">Failures by kind.</param>
 /// <param name="P50Ms">Median time of successful requests.</param>
@@ -23,7 +24,7 @@ namespace Buoy.Lab;
 /// <param name="Via">Addresses of the nodes that carried requests.</param>
 /// <param name="Servers">API servers that answered.</param>
 /// <param name="LongAlive">Long-lived streams still receiving.</param>
-/// <param name="LongEnded">Long-lived streams that ended in the interval (each is opened anew).</param>
+/// <param name="LongEnded">Long-lived streams that were closed in the interval. Each is opened again.</param>
 /// <param name="Delayed">Requests that succeeded late, for instance after a repeated SYN.</param>
 /// <param name="LongestMs">Time of the slowest successful request.</param>
 internal sealed record LabInterval(
@@ -48,15 +49,15 @@ internal sealed partial class LabJson : JsonSerializerContext;
 /// </summary>
 internal sealed class LabClient
 {
-    /// <summary>Time between two requests, and the longest wait for an answer, where none is given.</summary>
+    /// <summary>The default time between two requests, and the default time limit for a response.</summary>
     public const int DefaultIntervalMs = 10, DefaultTimeoutMs = 400;
 
     /// <summary>A later response counts as delayed.</summary>
     private const int PromptMs = 400;
 
     /// <summary>
-    /// Where the processors are busy with other work, requests that all want one at once would keep each other from
-    /// ever being answered: then only so many are under way.
+    /// The maximum number of requests in progress while the CPUs are busy with other work. More would compete for CPU
+    /// time until none gets a response.
     /// </summary>
     private const int MaxOnABusyMachine = 4;
     private const int PollEvery = 25;
@@ -64,7 +65,7 @@ internal sealed class LabClient
     private readonly object _gate = new();
     private readonly List<(long Start, long End, string? Error, string Via, string Server)> _done = [];
 
-    /// <summary>When each request that has not ended was begun.</summary>
+    /// <summary>The start times of the requests in progress.</summary>
     private readonly List<long> _underWay = [];
     private readonly int _streams;
     private readonly int _timeoutMs;
@@ -73,7 +74,10 @@ internal sealed class LabClient
     private int _ended;
     private bool? _up;
 
-    /// <summary>When the latest failed request began, or the owner asked. Older successes say nothing of now.</summary>
+    /// <summary>
+    /// When the latest failed request began, or the "ask" command came. A success that began earlier does not prove
+    /// that the service is up.
+    /// </summary>
     private long _doubtedAt;
 
     private LabClient(IPEndPoint target, int streams, int patienceMs, int everyMs)
@@ -84,7 +88,7 @@ internal sealed class LabClient
         _everyMs = everyMs;
     }
 
-    /// <summary><c>lab client ADDRESS:PORT STREAMS [PATIENCE [EVERY]]</c>, in ms</summary>
+    /// <summary><c>lab client ADDRESS:PORT STREAMS [TIMEOUT [INTERVAL]]</c>, with both times in ms.</summary>
     public static int Run(string[] args)
     {
         var client = new LabClient(IPEndPoint.Parse(args[0]), int.Parse(args[1], CultureInfo.InvariantCulture),
@@ -135,7 +139,8 @@ internal sealed class LabClient
 
             lock (_gate)
             {
-                // Those that wait to repeat their SYN take no CPU time, and must not hide the end of an outage.
+                // Requests that wait to retransmit their SYN do not count: they use no CPU time, and must not hide the
+                // end of an outage.
                 long start = Stopwatch.GetTimestamp();
                 if (!busy || _underWay.Count(began => Ms(start - began) <= PromptMs) < MaxOnABusyMachine)
                 {
@@ -152,7 +157,7 @@ internal sealed class LabClient
             }
             else if (Ms(now - next) > 500)
             {
-                next = now; // The machine itself stalled: no burst afterwards.
+                next = now; // The machine stalled. Do not catch up in a burst.
             }
         }
     }
@@ -241,7 +246,8 @@ internal sealed class LabClient
     {
         lock (_gate)
         {
-            // A request counts where it began. Those that fail take longest, so they are waited for.
+            // A request belongs to the interval in which it began. Failing requests take longest, so the open ones must
+            // be waited for.
             long end = Stopwatch.GetTimestamp();
             while (_underWay.Exists(start => start < end))
             {
@@ -318,7 +324,7 @@ internal sealed class LabClient
             catch (Exception e) when (e is OperationCanceledException or SocketException or IOException
                 or System.Security.Authentication.AuthenticationException)
             {
-                // How it ended is the same to a watcher: it must open a new one.
+                // However the stream failed, the client must open a new one.
                 await Task.Delay(50).ConfigureAwait(false);
             }
 

@@ -1,6 +1,8 @@
 namespace Buoy.Lab;
 
-/// <summary>The seven pages that the seed's errorfile lines name, for machines where no package brings them.</summary>
+/// <summary>
+/// The seven pages that the example's errorfile lines name, for machines where no package provides them.
+/// </summary>
 internal static class LabErrorPages
 {
     /// <summary>Status and the complete response.</summary>

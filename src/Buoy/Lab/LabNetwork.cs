@@ -2,7 +2,9 @@ using System.Net;
 
 namespace Buoy.Lab;
 
-/// <summary>Addresses of the lab's segment: the seed's, and what the seed leaves open.</summary>
+/// <summary>
+/// The addresses of the lab's network segment: those in the example files, and the others that the lab needs.
+/// </summary>
 /// <param name="Prefix">First three octets.</param>
 /// <param name="Bits">Prefix length.</param>
 /// <param name="Nic">Interface name inside each cluster node.</param>

@@ -3,7 +3,9 @@ using System.Text.Json;
 
 namespace Buoy.Lab;
 
-/// <summary>The lab's client as its owner sees it: what it says of the service, and its figures.</summary>
+/// <summary>
+/// Starts the lab's client process, and reads its reports: whether the service is up, and the figures of each interval.
+/// </summary>
 internal sealed class LabObserver : IDisposable
 {
     private readonly Process _process;
@@ -16,16 +18,16 @@ internal sealed class LabObserver : IDisposable
     private bool _ended;
 
     /// <summary>Starts the client in the world's client host.</summary>
-    /// <param name="world">Its world.</param>
+    /// <param name="world">The lab to start it in.</param>
     /// <param name="program">The program under test, which has the client.</param>
     /// <param name="streams">Long-lived streams that it holds.</param>
-    /// <param name="patience">How long it waits for an answer, ms.</param>
+    /// <param name="patience">The time limit for a response, in ms.</param>
     /// <param name="every">Time between two requests, ms.</param>
     public LabObserver(LabWorld world, string program, int streams, int patience = LabClient.DefaultTimeoutMs,
         int every = LabClient.DefaultIntervalMs)
     {
-        // With OpenSSL's defaults the key exchange is X25519, as kubectl's. Where the machine prefers P-384, a
-        // hundred handshakes a second take two processors, and the client would measure itself.
+        // With OpenSSL's defaults the key exchange is X25519, as with kubectl. If the machine prefers P-384, a hundred
+        // handshakes a second use two CPUs, and the client would measure its own slowness.
         _process = world.StartInHost("client",
             ["env", "OPENSSL_CONF=/dev/null",
                 program, "lab", "client", $"{world.Network.Vip}:{world.Network.Port}", $"{streams}",
@@ -57,7 +59,7 @@ internal sealed class LabObserver : IDisposable
     }
 
     /// <summary>
-    /// Waits until a request that begins after this call is answered. False: not within
+    /// Waits until a request that begins after this call gets a response. Returns false if that does not happen within
     /// <paramref name="milliseconds"/>.
     /// </summary>
     public bool WaitUp(int milliseconds)

@@ -3,10 +3,12 @@ using System.Globalization;
 
 namespace Buoy.Lab;
 
-/// <summary>What a command of the lab printed and how it ended.</summary>
+/// <summary>The exit status and the output of a command.</summary>
 internal sealed record LabResult(int Status, string Output, string Errors)
 {
-    /// <summary>The result, or an exception with what was printed when the status is not 0.</summary>
+    /// <summary>
+    /// Returns this result if the status is 0. Otherwise throws an exception that contains the output.
+    /// </summary>
     public LabResult Require(string what)
     {
         if (Status != 0)
@@ -24,7 +26,7 @@ internal sealed class LabException(string message) : Exception(message);
 /// <summary>Runs programs for the lab.</summary>
 internal static class LabProcess
 {
-    /// <summary>Runs to the end and returns what was printed.</summary>
+    /// <summary>Runs a command until it exits, and returns its status and output.</summary>
     public static LabResult Run(IEnumerable<string> command, string? input = null, int timeoutMs = 120_000)
     {
         using var p = Start(command, redirectInput: true);

@@ -4,14 +4,16 @@ using System.Net.Sockets;
 namespace Buoy.Lab;
 
 /// <summary>
-/// Carries connections between a Unix socket and a TCP address: the lab's stats page comes out of its namespaces
-/// through one (in the client's host: Unix socket to the floating address) and onto 127.0.0.1 through the other
-/// (outside).
+/// Relays connections between a Unix socket and a TCP address. Two relays bring the lab's stats page out of its
+/// namespaces: one in the client's host, from a Unix socket to the floating IP, and one outside, from 127.0.0.1 to that
+/// socket.
 /// </summary>
 internal static class LabRelay
 {
-    /// <summary><c>lab relay unix:PATH tcp:ADDRESS:PORT</c> or the other way round: listen on the first,
-    /// connect to the second. Says <c>ready</c> when it listens.</summary>
+    /// <summary>
+    /// <c>lab relay unix:PATH tcp:ADDRESS:PORT</c> or the other way round: listens on the first address and connects to
+    /// the second. Prints <c>ready</c> when it listens.
+    /// </summary>
     public static int Run(string[] args)
     {
         var listener = Listen(Parse(args[0]));
@@ -20,7 +22,7 @@ internal static class LabRelay
         return 0;
     }
 
-    /// <summary>From now on connections wait to be relayed.</summary>
+    /// <summary>Opens the listening socket. Connections queue up until <see cref="Serve"/> is called.</summary>
     public static Socket Listen(EndPoint from)
     {
         var listener = New(from);
@@ -79,8 +81,7 @@ internal static class LabRelay
         }
         catch (Exception e) when (e is SocketException or IOException)
         {
-            // The other side is away (a failover is being watched): the browser sees a closed connection, and asks
-            // again.
+            // The target is unreachable, as during a failover. The browser sees a closed connection and tries again.
             return;
         }
     }

@@ -3,7 +3,7 @@ namespace Buoy.Lab;
 /// <summary>The servers and clients that <c>buoy demo</c> starts inside its hosts: <c>buoy lab ROLE …</c>.</summary>
 internal static class LabRoles
 {
-    /// <summary>Runs a role; 64 for an unknown one.</summary>
+    /// <summary>Runs a role. Returns 64 if the role is unknown.</summary>
     public static int Run(string[] args) => args switch
     {
         ["apiserver", ..] => LabApiServer.Run(args[1..]),

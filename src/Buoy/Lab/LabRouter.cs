@@ -12,7 +12,10 @@ internal static class LabRouter
     private const string Host = "dns-01";
     private const uint NodeAs = 65_001, RouterAs = 65_000;
 
-    /// <summary>$1 = the node's number. Its port leaves the segment for a switch of its own.</summary>
+    /// <summary>
+    /// A script that moves a node's port from the common segment to a separate bridge with a link to the router. $1 is
+    /// the node's number.
+    /// </summary>
     private const string Cable = """
         set -e
         ip -n lan link add "br$1" type bridge mcast_snooping 0
@@ -24,7 +27,10 @@ internal static class LabRouter
         echo 1 >/proc/sys/net/ipv4/ip_forward
         """;
 
-    /// <summary>$1 = the node's number, $2 = its interface; standard input is BIRD's configuration.</summary>
+    /// <summary>
+    /// A script that sets a node's address and starts BIRD. $1 is the node's number, $2 its interface, and standard
+    /// input is BIRD's configuration.
+    /// </summary>
     private const string Boot = """
         set -e
         PATH=$PATH:/usr/sbin
@@ -48,7 +54,7 @@ internal static class LabRouter
             + "rsc_defaults resource-stickiness=100\n",
     };
 
-    /// <summary>Before a cluster daemon starts.</summary>
+    /// <summary>Sets up the router and the nodes' networks. It must be called before a cluster daemon starts.</summary>
     public static void Build(LabWorld world)
     {
         string sessions = "";
@@ -78,7 +84,7 @@ internal static class LabRouter
         world.Nodes.ToList().ForEach(world.AtBoot);
     }
 
-    /// <summary>Gives a host its default route. It loses that with its link.</summary>
+    /// <summary>Gives a host its default route. The host loses that route whenever its link goes down.</summary>
     public static void Connect(LabWorld world, string host) =>
         world.InHost(host, ["ip", "route", "add", "default", "via", Network.Dns]).Require("a route to the router");
 

@@ -7,9 +7,10 @@ namespace Buoy.Lab;
 internal static class LabScripts
 {
     /// <summary>
-    /// Opens what a host needs from the machine: $1 = the program, $2 = the lab's temporary directory, $3 = another
-    /// directory. They may lie below /etc, /var or /run, which the host covers with its own; <c>uncover</c> then binds
-    /// them to their paths again. Shifts the three away.
+    /// A script prefix that keeps three paths of the machine visible in a host: $1 is the program, $2 the lab's
+    /// temporary directory, and $3 a shared directory. They may be under /etc, /var or /run, over which the host mounts
+    /// its own. So the script opens them first, and the function <c>uncover</c> later bind-mounts them at their paths
+    /// again. It shifts the three arguments away.
     /// </summary>
     private const string Uncover = """
         set -e
@@ -31,9 +32,9 @@ internal static class LabScripts
         """;
 
     /// <summary>
-    /// Process 1 of the whole lab, in network, mount and process namespaces of its own: everything the lab makes lives
-    /// inside them and ends with them. It ends when its standard input does, and so with the program that made it,
-    /// however that ended. Its arguments are those of <see cref="Uncover"/>.
+    /// Process 1 of the whole lab, in its own network, mount and PID namespaces. Everything that the lab creates lives
+    /// inside them and disappears with them. It exits when its standard input closes, and so whenever the program that
+    /// started it exits, even by a crash. Its arguments are those of <see cref="Uncover"/>.
     /// </summary>
     public const string Init = Uncover + """
         mount --make-rprivate /
@@ -49,8 +50,9 @@ internal static class LabScripts
         """;
 
     /// <summary>
-    /// The segment: a bridge in its own namespace. $1 = name of that namespace. The first to enter what
-    /// <see cref="Init"/> made: in a chroot that leads to the root outside, where namespaces would outlive the lab.
+    /// Creates the segment: a bridge in its own namespace, whose name is $1. This is the first script to enter the
+    /// namespaces of <see cref="Init"/>, so it checks for a chroot. There, entering them leads to the outer root
+    /// directory, where new namespaces would outlive the lab.
     /// </summary>
     public const string Lan = """
         set -e
@@ -78,9 +80,9 @@ internal static class LabScripts
         """;
 
     /// <summary>
-    /// Boots a cluster node: $1 = name, $2 = LAN namespace, $3 = interface, $4 = port, $5 = broadcast, $6 =
-    /// address/prefix. Network as after a cold start (no floating address left over), link up; the caller starts
-    /// <see cref="NodeInit"/> in it.
+    /// Resets a cluster node's network as after a cold start, with the link up and no floating IP left over. The caller
+    /// then starts <see cref="NodeInit"/> in it. $1 = name, $2 = LAN namespace, $3 = interface, $4 = port, $5 =
+    /// broadcast, $6 = address/prefix.
     /// </summary>
     public const string NodeNetwork = """
         set -e

@@ -6,7 +6,7 @@ namespace Buoy.Lab;
 /// <summary>Sends one line to a Unix socket and prints what comes back: the runtime API without socat.</summary>
 internal static class LabSocketQuery
 {
-    /// <summary><c>lab ask SOCKET LINE</c>; 1 where nobody listens.</summary>
+    /// <summary><c>lab ask SOCKET LINE</c>. Returns 1 if nothing listens on the socket.</summary>
     public static int Run(string[] args)
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

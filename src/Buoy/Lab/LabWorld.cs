@@ -6,13 +6,13 @@ using Buoy.Linux;
 
 namespace Buoy.Lab;
 
-/// <summary>The three files a lab runs, as text, and how many nodes.</summary>
+/// <summary>The text of the three configuration files that a lab runs.</summary>
 /// <param name="HaproxyCfg">haproxy.cfg, unchanged.</param>
 /// <param name="CorosyncConf">corosync.conf, unchanged.</param>
 /// <param name="ClusterCrm">Lines for <c>crm configure</c>.</param>
 internal sealed record LabFiles(string HaproxyCfg, string CorosyncConf, string ClusterCrm)
 {
-    /// <summary>Reads haproxy.cfg, corosync.conf and cluster.crm of a folder.</summary>
+    /// <summary>Reads haproxy.cfg, corosync.conf and cluster.crm from a directory.</summary>
     public static LabFiles Read(string directory)
     {
         string Get(string name)
@@ -32,9 +32,9 @@ internal sealed record LabFiles(string HaproxyCfg, string CorosyncConf, string C
 }
 
 /// <summary>
-/// A small world on one machine: one segment with cluster nodes, three API servers, a DNS server and a client, all in
-/// namespaces below one process, so that ending that process ends the world. Needs root, or an unprivileged user
-/// namespace where the kernel allows one.
+/// A simulated network on one machine: one segment with cluster nodes, three API servers, a DNS server and a client.
+/// All are in namespaces below one process, and disappear when it exits. It needs root, or a kernel that allows
+/// unprivileged user namespaces.
 /// </summary>
 internal sealed class LabWorld : IDisposable
 {
@@ -69,7 +69,7 @@ internal sealed class LabWorld : IDisposable
     /// <summary>A temporary directory that all hosts see at its path. Fence agents are in its sbin.</summary>
     public string Scratch => _scratch;
 
-    /// <summary>What a node gets at each boot beside its IPv4 address.</summary>
+    /// <summary>Called with a node's name after each boot, for setup beyond its IPv4 address.</summary>
     public Action<string>? AtBoot { get; set; }
 
     /// <summary>Addresses and names.</summary>
@@ -85,8 +85,10 @@ internal sealed class LabWorld : IDisposable
     public bool IsUp(string node) => _machines.TryGetValue(node, out var m) && !m.Process.HasExited;
 
     /// <summary>Makes the segment with its hosts and boots the nodes; no cluster daemon runs yet.</summary>
-    /// <param name="network">Null: the example's.</param>
-    /// <param name="shared">A directory that all hosts see at its path, wherever it lies.</param>
+    /// <param name="network">The addresses, or null for those of the example.</param>
+    /// <param name="shared">
+    /// A directory that all hosts see at the same path, even if it is under /etc, /var or /run.
+    /// </param>
     public static LabWorld Create(
         string program, LabFiles files, int nodes = 2, LabNetwork? network = null, string? shared = null)
     {
@@ -132,7 +134,9 @@ internal sealed class LabWorld : IDisposable
         ["nsenter", .. _userNamespace ? ["-U", "--preserve-credentials"] : Array.Empty<string>(),
          "-t", pid.ToString(CultureInfo.InvariantCulture), "-m", "-u", "-i", "-n", "-p", "--"];
 
-    /// <summary>Runs a command in a node. It fails where the node is off: fencing cuts power at any moment.</summary>
+    /// <summary>
+    /// Runs a command in a node. Returns a failure if the node is off, since fencing can cut its power at any moment.
+    /// </summary>
     public LabResult InNode(string node, IEnumerable<string> command, string? input = null, int timeoutMs = 60_000)
     {
         if (_machines.TryGetValue(node, out var machine))
@@ -144,12 +148,15 @@ internal sealed class LabWorld : IDisposable
     }
 
     /// <summary>
-    /// Signals a process of a node, by its number there. By the shell's own kill: a bare machine has no other.
+    /// Signals a process by its PID inside the node. It uses the shell's built-in kill, because a minimal machine has
+    /// no other.
     /// </summary>
     public LabResult Signal(string node, string signal, string pid) =>
         InNode(node, ["sh", "-c", "kill -\"$1\" \"$2\"", "sh", signal, pid]);
 
-    /// <summary>Has a node use another program from now on, as after an upgrade; a daemon that runs goes on.</summary>
+    /// <summary>
+    /// Makes a node use another program for later commands, as after an upgrade. A running daemon is not affected.
+    /// </summary>
     public void Install(string node, string program) => _programs[node] = program;
 
     /// <summary>Runs the program under test in a node: <c>buoy WORDS</c>.</summary>
@@ -162,7 +169,9 @@ internal sealed class LabWorld : IDisposable
     public LabResult InHost(string host, IEnumerable<string> command, int timeoutMs = 60_000) =>
         LabProcess.Run(HostPrefix(host).Concat(command), null, timeoutMs);
 
-    /// <summary>Starts a long-running command in a host, with its streams open to the caller, who ends it.</summary>
+    /// <summary>
+    /// Starts a long-running command in a host. The caller gets its streams, and is responsible for stopping it.
+    /// </summary>
     public Process StartInHost(string host, IEnumerable<string> command)
     {
         var p = LabProcess.Start(HostPrefix(host).Concat(command), redirectInput: true);
@@ -210,12 +219,15 @@ internal sealed class LabWorld : IDisposable
     public bool DaemonRuns(string node) =>
         _daemonPids.TryGetValue(node, out string? pid) && Signal(node, "0", pid).Status == 0;
 
-    /// <summary>BUOY_SPLICE of the daemons that start from now on; null: not set, as on a new node.</summary>
+    /// <summary>
+    /// The value of BUOY_SPLICE for daemons that start later. Null leaves it unset, as on a new node.
+    /// </summary>
     public bool? Splices { get; set; } =
         Environment.GetEnvironmentVariable("BUOY_SPLICE") is { Length: > 0 } value ? value == "on" : null;
 
     /// <summary>
-    /// A machine that dies: first its link, so that its kernel cannot say goodbye, then every process.
+    /// Simulates a machine's death. The link is cut before the processes are killed, so that the kernel cannot send FIN
+    /// or RST.
     /// </summary>
     public void Crash(string node)
     {
@@ -239,7 +251,10 @@ internal sealed class LabWorld : IDisposable
     public void AtPort(string node, string script, string value) =>
         Script(script, LanName, $"p-n{NumberOf(node)}", value);
 
-    /// <summary>Takes the link of API server 1, 2 or 3 down or up: it says nothing more, and goodbye neither.</summary>
+    /// <summary>
+    /// Takes the link of API server 1, 2 or 3 down or up. While it is down, the server sends nothing, not even FIN or
+    /// RST.
+    /// </summary>
     public void CutServer(int number, bool down) =>
         InHost(LabNetwork.Servers[number - 1], ["ip", "link", "set", "eth0", down ? "down" : "up"])
             .Require("link of an API server");
@@ -263,7 +278,7 @@ internal sealed class LabWorld : IDisposable
         return p;
     }
 
-    /// <summary>Ends everything.</summary>
+    /// <summary>Stops all processes of the lab, and deletes its temporary directory.</summary>
     public void Dispose()
     {
         foreach (var p in _started)
@@ -295,7 +310,10 @@ internal sealed class LabWorld : IDisposable
 
     private static int NumberOf(string node) => int.Parse(node.AsSpan(node.Length - 2), CultureInfo.InvariantCulture);
 
-    /// <summary>The single child of a process; it exists already, since it printed something.</summary>
+    /// <summary>
+    /// Returns the only child of a process. Call it only after the child has printed something, so that it is known to
+    /// exist.
+    /// </summary>
     private static int ChildOf(int pid)
     {
         string children = File.ReadAllText($"/proc/{pid}/task/{pid}/children").Trim();

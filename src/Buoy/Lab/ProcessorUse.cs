@@ -3,15 +3,18 @@ using System.Globalization;
 namespace Buoy.Lab;
 
 /// <summary>
-/// How busy this machine's processors are, by /proc/stat: what a client sees on a starved one is no figure of ours.
+/// Measures how busy this machine's CPUs are, from /proc/stat. On an overloaded machine, the client's figures do not
+/// reflect Buoy.
 /// </summary>
 internal sealed class ProcessorUse
 {
-    /// <summary>From here on answers wait for a processor so long that clients notice.</summary>
+    /// <summary>The CPU usage, in percent, from which responses wait so long for a CPU that clients notice.</summary>
     public const int Starved = 90;
     private (long Idle, long All) _from = Read();
 
-    /// <summary>Percent since the last call, or since the start; 0 where it cannot be read.</summary>
+    /// <summary>
+    /// Returns the CPU usage in percent since the last call, or since the start. Returns 0 if it cannot be read.
+    /// </summary>
     public int Take()
     {
         var to = Read();

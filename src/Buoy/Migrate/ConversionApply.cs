@@ -12,8 +12,10 @@ using static Buoy.Daily.DailyTask;
 
 namespace Buoy.Migrate;
 
-/// <summary><c>buoy migrate --apply</c>. The last conversion's files tell what it has written.</summary>
-/// <param name="directory">Where those are.</param>
+/// <summary>
+/// <c>buoy migrate --apply</c>. The files of the last conversion show which parts of the configuration came from it.
+/// </summary>
+/// <param name="directory">The directory with those files.</param>
 internal sealed class ConversionApply(DailyTask task, string directory, bool isDryRun, bool force)
 {
     private string CrmPath => Path.Combine(directory, "cluster.crm");
@@ -59,7 +61,10 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         task.Finish(settles: !isIdle && !isDryRun, mustServe: true);
     }
 
-    /// <summary>The options of the first conversion show in the cluster, so nobody has to remember them.</summary>
+    /// <summary>
+    /// Converts the files again. The options of the first conversion are inferred from the cluster, so the operator
+    /// need not repeat them.
+    /// </summary>
     private static IMigrationPlan Convert(
         ClusterOverview o, List<(string Name, string Text)> files, string[] nodes, HaproxyService options)
     {
@@ -113,13 +118,16 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         }
     }
 
-    /// <summary>A changed parameter of ocf:buoy:Notify runs no command. Routes must be replaced all the same.</summary>
+    /// <summary>
+    /// Restarts each ocf:buoy:Notify whose routes must be replaced, by setting its "revision". Changing its other
+    /// parameters runs no command.
+    /// </summary>
     private static void RestartChangedRoutes(ClusterOverview o, XElement cib, CibResources converted)
     {
         var next = new CibResources(cib);
 
-        // The kernel deletes an interface's routes with its last address, also if that only restarts. In a group, a new
-        // member restarts those after it.
+        // The kernel deletes an interface's routes with its last address, even if that address only restarts. In a
+        // group, a new member restarts the members after it.
         bool LosesAddress(CibPrimitive routes)
         {
             var later = AddressesBeside(routes, next).ToList();
@@ -204,7 +212,9 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         }
     }
 
-    /// <summary>haproxy.cfg with the new virtual servers in place of the old ones. Null: they are the same.</summary>
+    /// <summary>
+    /// Returns haproxy.cfg with the new virtual servers in place of the old ones, or null if they are the same.
+    /// </summary>
     private string? ChangedBalancerFile(string next)
     {
         string earlier = EarlierCfg;

@@ -4,18 +4,20 @@ using Buoy.Cib;
 namespace Buoy.Migrate;
 
 /// <summary>
-/// Carries the difference between two conversions over to the live configuration. What neither has, and what both
-/// have alike, stays as the operator has made it. Pure.
+/// Applies the difference between two conversions to the live configuration, as a three-way merge. Whatever is in
+/// neither conversion, or is equal in both, stays as the operator has it. It does no I/O.
 /// </summary>
 internal sealed class ConversionMerge
 {
-    /// <summary>The ids of what differs from both conversions, and stays so.</summary>
+    /// <summary>The ids of the elements that the operator has changed, and that the merge leaves as they are.</summary>
     public List<string> Kept { get; } = [];
 
-    /// <summary>The new conversion also wins where it has not changed.</summary>
+    /// <summary>
+    /// Whether the new conversion also overwrites the operator's changes to values that it has not changed itself.
+    /// </summary>
     public bool Overrules { get; init; }
 
-    /// <param name="earlier">Null: the earlier conversion is unknown.</param>
+    /// <param name="earlier">The earlier conversion, or null if it is unknown.</param>
     public void Merge(XElement? earlier, XElement next, XElement live)
     {
         // A second floating IP puts the first one into a group, and the operator's values must go with it.
@@ -35,7 +37,7 @@ internal sealed class ConversionMerge
     private static XElement? Resource(XElement? configuration, XElement like) =>
         configuration?.Descendants("primitive").FirstOrDefault(other => Id(other) == Id(like));
 
-    /// <param name="earlier">Null: the earlier conversion lacks this element.</param>
+    /// <param name="earlier">The element in the earlier conversion, or null if it has none.</param>
     private void MergeElement(XElement? earlier, XElement next, XElement live)
     {
         MergeAttributes(earlier, next, live);
@@ -72,13 +74,18 @@ internal sealed class ConversionMerge
 
     private static string? Id(XElement e) => e.Id;
 
-    /// <summary>Tools give a pair different ids, so it goes by its name.</summary>
+    /// <summary>
+    /// Identifies an element by its id, but an nvpair by its name, because different tools give it different ids.
+    /// </summary>
     private static string? Key(XElement e) => e.Name == "nvpair" ? e.NameAttribute : Id(e);
 
     private static XElement? Counterpart(XElement? parent, XElement e) =>
         parent?.Elements(e.Name).FirstOrDefault(other => Key(other) == Key(e));
 
-    /// <summary>A set stays while it has pairs of the operator.</summary>
+    /// <summary>
+    /// Removes an element that the new conversion no longer has. An attribute set stays if it has pairs that the
+    /// operator added.
+    /// </summary>
     private void Drop(XElement earlier, XElement? live)
     {
         bool isContainer = Id(earlier) is null || earlier.Element("nvpair") is not null;

@@ -5,10 +5,12 @@ using Buoy.Shell;
 
 namespace Buoy.Migrate;
 
-/// <summary>Reads what <c>buoy migrate</c> has made as the cluster will, before the user gets it.</summary>
+/// <summary>
+/// Validates the output of <c>buoy migrate</c> by loading it as the cluster will, before the user gets it.
+/// </summary>
 internal static class ConversionValidator
 {
-    /// <summary>The resources.</summary>
+    /// <summary>Validates the converted text, and returns its resources as a CIB.</summary>
     /// <exception cref="FormatException">A file would be refused.</exception>
     public static CibDocument Read(IMigrationPlan plan)
     {
@@ -17,7 +19,7 @@ internal static class ConversionValidator
         {
             CorosyncConfig.Parse(plan.CorosyncConf, "corosync.conf");
 
-            // The package makes the account, and may not be installed yet.
+            // The package creates the haproxy account, and may not be installed yet.
             File.WriteAllText(file, plan.HaproxyCfg.Replace("  user haproxy\n  group haproxy\n", "\n\n",
                 StringComparison.Ordinal));
             if (plan.HaproxyCfg.Length > 0 && ConfigurationLoader.Load([file]) is { Config: null } loaded)

@@ -1,11 +1,13 @@
 namespace Buoy.Migrate;
 
-/// <summary>Lines for <c>crm configure</c>, with valid and unique ids and with users' text kept as text.</summary>
+/// <summary>
+/// Builds lines for <c>crm configure</c>, with valid and unique ids, and with the user's text quoted.
+/// </summary>
 internal sealed class CrmText
 {
     private readonly List<string> _lines = [];
 
-    /// <summary>Begins with words of the crm language that cannot name a resource.</summary>
+    /// <summary>The ids in use. It starts with the keywords of the crm language that cannot name a resource.</summary>
     private readonly HashSet<string> _ids = ["meta", "params", "op", "rule", "description", "defined", "date"];
 
     /// <summary>An id that nothing else has, as near to the name as possible.</summary>
@@ -18,7 +20,7 @@ internal sealed class CrmText
 
     public void Add(string line) => _lines.Add(line);
 
-    /// <summary>Adds to a line what is known only after it was written.</summary>
+    /// <summary>Appends text to a line that was added earlier.</summary>
     public void Extend(string line, string more) => _lines[_lines.IndexOf(line)] += more;
 
     public override string ToString() => string.Concat(_lines.Select(static line => $"{line}\n"));
@@ -26,7 +28,7 @@ internal sealed class CrmText
     public static string Plain(string name) =>
         string.Concat(name.Select(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' ? c : '-')).Trim('-');
 
-    /// <summary>A blank and NAME=VALUE; nothing where there is no value.</summary>
+    /// <summary>Returns NAME=VALUE with a leading space, or an empty string if there is no value.</summary>
     public static string Pair(string name, string? value)
     {
         if (string.IsNullOrEmpty(value))
@@ -43,7 +45,7 @@ internal sealed class CrmText
             .Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
     }
 
-    /// <summary>One word for /bin/sh.</summary>
+    /// <summary>Quotes text as one word for /bin/sh.</summary>
     public static string ShellQuote(string word)
     {
         if (word.Length > 0 && word.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or '/'))

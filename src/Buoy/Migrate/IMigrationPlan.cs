@@ -1,21 +1,23 @@
 namespace Buoy.Migrate;
 
-/// <summary>The three files of a cluster that does what another program's configuration says.</summary>
+/// <summary>
+/// The result of converting another program's configuration: corosync.conf, haproxy.cfg and cluster.crm.
+/// </summary>
 internal interface IMigrationPlan
 {
     string CorosyncConf { get; }
 
-    /// <summary>Empty: the other program balances nothing.</summary>
+    /// <summary>The balancer's configuration. It is empty if the other program does no load balancing.</summary>
     string HaproxyCfg { get; }
 
     string ClusterCrm { get; }
 
-    /// <summary>Null: nothing is announced by BGP.</summary>
+    /// <summary>BIRD's configuration, or null if nothing is announced by BGP.</summary>
     string? BirdConf => null;
 
-    /// <summary>What is not in the files, in the order of the lines; line 0 is the file as a whole.</summary>
+    /// <summary>The settings that were not converted, ordered by line. Line 0 stands for the file as a whole.</summary>
     IEnumerable<(int Line, string Text)> Left { get; }
 
-    /// <summary>What a person does before the cluster starts.</summary>
+    /// <summary>What the operator must do before the cluster starts.</summary>
     string Advice { get; }
 }

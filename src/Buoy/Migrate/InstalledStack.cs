@@ -21,14 +21,18 @@ internal static partial class InstalledStack
     private const string StartState = "PCMK_node_start_state";
     private const string DropIn = "/run/systemd/system/haproxy.service.d/buoy-takeover.conf";
 
-    /// <summary>Agents that go with the replaced packages, or need Corosync's libraries.</summary>
+    /// <summary>Agents that are removed with the replaced packages, or need Corosync's libraries.</summary>
     private static readonly string[] LostAgents =
     [
         "ocf:pacemaker:controld", "ocf:pacemaker:o2cb", "ocf:heartbeat:lvmlockd", "stonith:fence_legacy",
     ];
 
-    /// <summary>0: Buoy can run all that is here; 2: it cannot, and the reasons were printed.</summary>
-    /// <param name="keepsHaproxy">If all is well, HAProxy is made to outlive its package.</param>
+    /// <summary>
+    /// Returns 0 if Buoy can run the installed configuration. Otherwise it prints the reasons and returns 2.
+    /// </summary>
+    /// <param name="keepsHaproxy">
+    /// Whether, if the check passes, HAProxy is set up to keep running when its package is removed.
+    /// </param>
     public static int Check(bool keepsHaproxy)
     {
         var balancerFiles = BalancerFiles();

@@ -1,13 +1,14 @@
 namespace Buoy.Migrate;
 
-/// <summary>When keepalived checks a real server. The defaults are those of keepalived.conf(5).</summary>
+/// <summary>The timing of keepalived's check of a real server. The defaults are those of keepalived.conf(5).</summary>
 /// <param name="Retries">How often a failed check is repeated before the server is down.</param>
-/// <param name="RetryMs">The pause before each of those.</param>
+/// <param name="RetryMs">The pause before each retry.</param>
 internal readonly record struct KeepalivedCheckTimes(int LoopMs, int Retries, int RetryMs, int TimeoutMs)
 {
     private const int DefaultLoopMs = 60_000, DefaultHttpRetryMs = 3000, DefaultRetryMs = 1000, DefaultTimeoutMs = 5000;
 
-    /// <summary>A line of the check wins over one of its real server, and that over one of the virtual server.
+    /// <summary>
+    /// A setting in the check overrides one in its real server, and that overrides one in the virtual server.
     /// </summary>
     public static KeepalivedCheckTimes Of(
         KeepalivedStatement service, KeepalivedStatement server, KeepalivedStatement check)

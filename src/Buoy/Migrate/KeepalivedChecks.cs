@@ -5,14 +5,14 @@ using Buoy.Service;
 namespace Buoy.Migrate;
 
 /// <summary>A check as one instance tracks it.</summary>
-/// <param name="Id">The resource, and its node attribute.</param>
-/// <param name="Weight">0: a failure is a fault.</param>
+/// <param name="Id">The id of the resource, which is also the name of its node attribute.</param>
+/// <param name="Weight">The check's weight. With 0, a failure puts the instance into the FAULT state.</param>
 internal sealed record TrackedCheck(string Id, int Weight, bool IsReversed)
 {
-    /// <summary>Its command; null: it tracks a process, an interface or a file.</summary>
+    /// <summary>Its command, or null if it tracks a process, an interface or a file.</summary>
     public string? Script { get; init; }
 
-    /// <summary>The name of its process; null: it tracks something else.</summary>
+    /// <summary>The name of its process, or null if it tracks something else.</summary>
     public string? Process { get; init; }
 
     public bool IsLink { get; init; }
@@ -20,20 +20,25 @@ internal sealed record TrackedCheck(string Id, int Weight, bool IsReversed)
     /// <inheritdoc cref="KeepalivedStatement.ChecksService"/>
     public bool ChecksService { get; init; }
 
-    /// <summary>The line that tracks it; null: keepalived watches that interface unasked.</summary>
+    /// <summary>The line that tracks it, or null for an interface that keepalived tracks implicitly.</summary>
     public KeepalivedStatement? Entry { get; init; }
 }
 
 /// <summary>Makes clones of ocf:buoy:Check from tracked scripts, processes, interfaces and files.</summary>
-/// <param name="keepsHaproxy">The cluster does not run it, so a check of its process stays a check.</param>
+/// <param name="keepsHaproxy">
+/// Whether HAProxy stays outside the cluster, so that a check of its process must be converted like any other.
+/// </param>
 internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText crm, bool keepsHaproxy)
 {
     private readonly Dictionary<string, string> _ids = [];
 
-    /// <summary>The line of each check's clone.</summary>
+    /// <summary>The crm line of each check's clone, by the check's id.</summary>
     private readonly Dictionary<string, string> _clones = [];
 
-    /// <summary>A check only asked whether HAProxy runs. The cluster knows that, as it runs the balancer.</summary>
+    /// <summary>
+    /// Whether a check only tested that HAProxy runs. Such a check is dropped, because the cluster runs the balancer
+    /// and knows its state.
+    /// </summary>
     public bool TracksHaproxy => HaproxyChecks > 0;
 
     public int HaproxyChecks { get; private set; }
@@ -41,20 +46,24 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     /// <summary>The command or process of each check so far, with its name.</summary>
     public List<string> Subjects { get; } = [];
 
-    /// <summary>The file names a check. The links that keepalived watches unasked do not count.</summary>
+    /// <summary>Whether the file has a check. The interfaces that keepalived tracks implicitly do not count.</summary>
     public bool Any { get; private set; }
 
     /// <summary>The resource of each check.</summary>
     public IEnumerable<string> Ids => _clones.Keys;
 
-    /// <summary>Says what a check's failure means, and which floating IPs' service it watches.</summary>
+    /// <summary>
+    /// Adds meta attributes to a check's clone: what its failure means, and which floating IPs' service it watches.
+    /// </summary>
     public void Classify(string check, string? watched, CheckKind kind) => crm.Extend(_clones[check],
         $" meta{CrmText.Pair(ServiceChecks.MetaAttribute, watched)} {CheckKinds.Attribute}={CheckKinds.Name(kind)}");
 
-    /// <summary>A fault while the interface has no carrier.</summary>
+    /// <summary>Returns a check that causes a fault while the interface has no carrier.</summary>
     public TrackedCheck Link(string nic) => new(Link(nic, ""), 0, false);
 
-    /// <summary>Who runs a script, as keepalived chooses. One that keepalived would disable is named.</summary>
+    /// <summary>
+    /// Returns the user that keepalived would run a script as. A script that keepalived would disable is reported.
+    /// </summary>
     /// <param name="given">The script's own user, if it has one.</param>
     public string UserOf(KeepalivedStatement script, string? given)
     {
@@ -76,7 +85,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
         return user ?? "root";
     }
 
-    /// <summary>What an instance or a sync group tracks.</summary>
+    /// <summary>Converts the checks that an instance or a sync group tracks.</summary>
     public List<TrackedCheck> Of(KeepalivedStatement tracker)
     {
         var found = new List<TrackedCheck>();
@@ -114,7 +123,10 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
         return found;
     }
 
-    /// <summary>A backup preempts no sooner than two advertisements and its skew time after a priority fell.</summary>
+    /// <summary>
+    /// Returns the dampen parameter for a weighted check. In VRRP, a backup preempts no sooner than two advertisements
+    /// and its skew time after a priority fell.
+    /// </summary>
     private string Dampen(KeepalivedStatement tracker)
     {
         // A sync group has the timers of its instances.
@@ -125,7 +137,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
         return $" dampen={Time((2 * ms) + skewMs)}";
     }
 
-    /// <summary>The check succeeds while the file is missing or holds 0.</summary>
+    /// <summary>Converts a track_file into a check that succeeds while the file is missing or contains 0.</summary>
     private TrackedCheck? TrackedFile(KeepalivedStatement entry, KeepalivedStatement tracker)
     {
         const int Fault = -254;

@@ -36,14 +36,17 @@ internal sealed partial class KeepalivedDifferences(string firstCrm)
             }
             else if (ours.Key == Check)
             {
-                // The difference is named. The checks that both have must still look at their own node.
+                // The differing set of checks is reported elsewhere. The checks that both files have must still get
+                // their own node's parameters.
                 _others.AddRange(ours.Join(theirs[Check], static p => p.Key, static p => p.Key,
                     (our, their) => (our.Id, node.Name, their.Pairs)));
             }
         }
     }
 
-    /// <summary>Whether that file's node keeps its own form of a line in this block.</summary>
+    /// <summary>
+    /// Returns whether a rule preserves this file's version of a line, given by its block and keyword.
+    /// </summary>
     public bool Keeps(KeepalivedStatement file, string block, string keyword) => _kept.Contains((file, block switch
     {
         "vrrp_instance" when keyword == "interface" => Address,
@@ -61,7 +64,10 @@ internal sealed partial class KeepalivedDifferences(string firstCrm)
     private static Primitive Read(Match line) => new(line.Groups["id"].Value, line.Groups["agent"].Value,
         line.Groups["pair"].Captures.ToDictionary(static c => c.Value.Split('=')[0].Trim(), static c => c.Value));
 
-    /// <summary>The first file's values come first, for the tools that evaluate no rule, and for later nodes.</summary>
+    /// <summary>
+    /// Adds the per-node rules to a primitive's line. The first file's values come first, for tools that evaluate no
+    /// rules and for nodes that join later.
+    /// </summary>
     private string WithRules(Match line)
     {
         var (id, _, common) = Read(line);
@@ -93,10 +99,13 @@ internal sealed partial class KeepalivedDifferences(string firstCrm)
         + """(?<pair> \w+=(?:"(?:\\.|[^"\\])*"|\S+))+""", RegexOptions.Multiline)]
     private static partial Regex PrimitiveLine();
 
-    /// <param name="Pairs">By a parameter's name, its text as <see cref="CrmText.Pair"/> has written it.</param>
+    /// <param name="Pairs">Maps a parameter's name to its text, as <see cref="CrmText.Pair"/> wrote it.</param>
     private sealed record Primitive(string Id, string Agent, Dictionary<string, string> Pairs)
     {
-        /// <summary>An instance can have another name on each machine. Routes do not run in the background.</summary>
+        /// <summary>
+        /// Identifies the same resource in the conversions of all machines. Only a check goes by its id, because an
+        /// instance can have another name on each machine. "background" distinguishes notify scripts from routes.
+        /// </summary>
         public string Key
         {
             get

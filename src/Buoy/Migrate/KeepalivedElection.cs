@@ -1,13 +1,16 @@
 namespace Buoy.Migrate;
 
-/// <summary>What counts of an instance's lines for the election. keepalived 2.2 ignores some beside others.</summary>
+/// <summary>
+/// Reads the effective election settings of a VRRP instance. keepalived 2.2 ignores some settings in the presence of
+/// others.
+/// </summary>
 internal static class KeepalivedElection
 {
     public const int OwnerPriority = 255;
 
     private const int DefaultPriority = 100;
 
-    /// <summary>A state BACKUP does not take a state MASTER back, whichever comes first.</summary>
+    /// <summary>A "state MASTER" line wins over a "state BACKUP" line, whichever comes first.</summary>
     public static bool IsMaster(KeepalivedStatement instance) =>
         instance.Inner.Exists(static s => s is { Name: "state", Value: "MASTER" });
 
@@ -17,7 +20,7 @@ internal static class KeepalivedElection
     public static bool Preempts(KeepalivedStatement instance) => instance.Last("preempt", "nopreempt")?.Name
         is not "nopreempt" || IsMaster(instance) || Priority(instance) == OwnerPriority;
 
-    /// <summary>Null: there is none, or it is ignored.</summary>
+    /// <summary>Returns the preempt_delay line, or null if there is none or keepalived ignores it.</summary>
     public static KeepalivedStatement? PreemptDelay(KeepalivedStatement file, KeepalivedStatement instance)
     {
         if (IsMaster(instance) || IsStrict(file, instance))

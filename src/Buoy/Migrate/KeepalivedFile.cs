@@ -5,34 +5,37 @@ using Buoy.Linux;
 
 namespace Buoy.Migrate;
 
-/// <summary>A line of keepalived.conf(5): its words, and what stands in its braces.</summary>
+/// <summary>A line of keepalived.conf(5): its words, and the statements in its braces.</summary>
 internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line)
 {
-    /// <summary>What stands in braces behind it.</summary>
+    /// <summary>The statements in its braces.</summary>
     public List<KeepalivedStatement> Inner { get; } = [];
 
     /// <summary>Its keyword.</summary>
     public string Name => Words[0];
 
-    /// <summary>The word behind the keyword; empty: none.</summary>
+    /// <summary>The word after the keyword, or an empty string.</summary>
     public string Value => Words.Count > 1 ? Words[1] : "";
 
-    /// <summary>The file in which it has its line; null: keepalived.conf itself.</summary>
+    /// <summary>The included file that contains it, or null for keepalived.conf itself.</summary>
     public string? IncludedFile { get; set; }
 
-    /// <summary>Where it stands, for a message about keepalived.conf.</summary>
+    /// <summary>Its location, for messages.</summary>
     public string Place => IncludedFile is null ? $"line {Line}" : $"{IncludedFile}:{Line}";
 
-    /// <summary>Its effect is in the cluster's files. A statement without this mark is named to the user.</summary>
+    /// <summary>Whether it has been converted. A statement without this mark is reported to the user.</summary>
     public bool IsTaken { get; private set; }
 
-    /// <summary>Why it is not carried over; null: no reason was given.</summary>
+    /// <summary>Why it is not converted, or null if no reason was given.</summary>
     public string? Refusal { get; private set; }
 
-    /// <summary>What the user should know, although it is carried over.</summary>
+    /// <summary>A note for the user about a statement that is converted.</summary>
     public string? Remark { get; set; }
 
-    /// <summary>It is a vrrp_script that <see cref="KeepalivedLocalServers"/> has made, so its kind is known.</summary>
+    /// <summary>
+    /// Whether it is a vrrp_script that <see cref="KeepalivedLocalServers"/> generated, which is known to check the
+    /// service.
+    /// </summary>
     public bool ChecksService { get; init; }
 
     /// <summary>The statements within, at any depth.</summary>
@@ -41,7 +44,9 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
     /// <summary>The first statement within that has one of the keywords.</summary>
     public KeepalivedStatement? Find(params string[] names) => Inner.Find(s => names.Contains(s.Name));
 
-    /// <summary>The last such statement. Of most repeated lines, keepalived takes that.</summary>
+    /// <summary>
+    /// The last statement within that has one of the keywords. For most repeated lines, keepalived uses the last.
+    /// </summary>
     public KeepalivedStatement? Last(params string[] names) => Inner.FindLast(s => names.Contains(s.Name));
 
     /// <summary>Finds a statement, and marks it as carried over.</summary>
@@ -67,7 +72,7 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
     public void Refuse(string why) => Refusal =
         Refusal is null ? why : Refusal.Contains(why, StringComparison.Ordinal) ? Refusal : $"{Refusal}; {why}";
 
-    /// <summary>The word behind another one; null: there is none.</summary>
+    /// <summary>Returns the word after the given one, or null.</summary>
     public string? After(string word) => Words.SkipWhile(w => w != word).Skip(1).FirstOrDefault();
 
     /// <exception cref="FormatException">The text, by default the statement's value, is no such number.</exception>
@@ -81,7 +86,7 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
         throw Wrong(text ?? Value, $"a number from {low} to {high}");
     }
 
-    /// <summary>Its value, which is in seconds and may have a fraction.</summary>
+    /// <summary>Converts its value from seconds, which may have a fraction, to milliseconds.</summary>
     public int Milliseconds() => TryMilliseconds() ?? throw Wrong(Value, "seconds");
 
     public int? TryMilliseconds()
@@ -106,10 +111,12 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
 /// <summary>Reads keepalived.conf into statements.</summary>
 internal static class KeepalivedFile
 {
-    /// <summary>The readers of statements recurse. keepalived's own blocks have five levels.</summary>
+    /// <summary>
+    /// The nesting limit, because statements are processed recursively. keepalived's own blocks have five levels.
+    /// </summary>
     private const int MaxLevels = 32;
 
-    /// <summary>Throws <see cref="FormatException"/> with the line of a brace that has no other one.</summary>
+    /// <summary>Throws <see cref="FormatException"/> with the line number of an unmatched brace.</summary>
     public static KeepalivedStatement Parse(string text)
     {
         if (text.Length > InputFile.MaxMebibytes << 20)
@@ -173,7 +180,9 @@ internal static class KeepalivedFile
         return root;
     }
 
-    /// <summary>Null also for forms such as 10.0.0.050, which the runtime would read as octal.</summary>
+    /// <summary>
+    /// Returns null for an invalid address, and also for forms such as 10.0.0.050, which .NET would read as octal.
+    /// </summary>
     public static IPAddress? ParseAddress(string text)
     {
         if (IPAddress.TryParse(text, out var ip) && (text.Contains(':') || $"{ip}" == text))
@@ -184,9 +193,12 @@ internal static class KeepalivedFile
         return null;
     }
 
-    /// <summary>The decoder has replaced such bytes, so a converted command or path would be another one.</summary>
-    /// <param name="converted">Words that do not reach this text do no harm.</param>
-    /// <param name="prefix">Of the message.</param>
+    /// <summary>
+    /// Throws if bytes that are not UTF-8 reached the conversion. The decoder has replaced them, which would change a
+    /// command or a path.
+    /// </summary>
+    /// <param name="converted">The converted text. Invalid bytes that do not appear in it do no harm.</param>
+    /// <param name="prefix">The beginning of the error message.</param>
     public static void RequireUtf8(KeepalivedStatement file, string converted, string prefix)
     {
         var wrong = file.All().FirstOrDefault(static s => s.Words.Any(static word => word.Contains('\ufffd')));

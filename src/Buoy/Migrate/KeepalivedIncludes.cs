@@ -1,8 +1,14 @@
 namespace Buoy.Migrate;
 
-/// <summary>Replaces each include with the statements of its files. One that cannot be followed is named.</summary>
-/// <param name="home">The directory of keepalived.conf. It stands for /etc/keepalived: it may be a copy.</param>
-/// <param name="isLocal">Paths outside of that directory are this machine's too.</param>
+/// <summary>
+/// Replaces each include with the statements of its files. An include that cannot be followed is reported.
+/// </summary>
+/// <param name="home">
+/// The directory of keepalived.conf. It is used in place of /etc/keepalived, because the files may be a copy.
+/// </param>
+/// <param name="isLocal">
+/// Whether the file is this machine's, so that absolute paths outside that directory can be read too.
+/// </param>
 internal sealed class KeepalivedIncludes(string home, bool isLocal)
 {
     private const string Usual = "/etc/keepalived/";

@@ -4,29 +4,32 @@ using System.Net;
 namespace Buoy.Migrate;
 
 /// <summary>
-/// A virtual server whose only real server is the node itself balances nothing. It is there for its check, whose
-/// notify_down ends keepalived. It is rewritten as the vrrp_script that does the same, before the conversion begins.
+/// A virtual server whose only real server is the node itself balances nothing. It exists for its check, whose
+/// notify_down stops keepalived. Before the conversion begins, this class rewrites it as an equivalent vrrp_script.
 /// </summary>
 internal static class KeepalivedLocalServers
 {
-    /// <summary>Of the name of each such check.</summary>
+    /// <summary>The prefix of each such check's name.</summary>
     public const string Prefix = "port-";
 
     private const int MaxFailures = 1000;
 
-    /// <summary>Any node that passes outranks one that fails, and the floating IP stays if none passes.</summary>
+    /// <summary>
+    /// With this weight, any node that passes the check outranks one that fails, and the floating IP stays if none
+    /// passes.
+    /// </summary>
     private const int LowestWeight = -253;
 
     private static readonly string[] Checks = ["TCP_CHECK", "MISC_CHECK", "HTTP_GET", "SSL_GET"];
 
-    /// <summary>With one server, these change nothing.</summary>
+    /// <summary>The load-balancing keywords, which have no effect with a single server.</summary>
     private static readonly string[] Balancing =
         ["lb_algo", "lvs_sched", "lb_kind", "lvs_method", "persistence_timeout", "protocol", "weight", "nat_mask"];
 
-    /// <param name="directory">Of keepalived.conf, where its scripts may lie too.</param>
+    /// <param name="directory">The directory of keepalived.conf, which may hold its scripts too.</param>
     public static void ReplaceWithChecks(IReadOnlyList<KeepalivedNode> nodes, HaproxyService haproxy, string directory)
     {
-        // That server is then the built-in balancer, which the cluster watches itself.
+        // In this case the local server is the built-in balancer, which the cluster monitors itself.
         bool isBalancer = haproxy is { HasListener: true, IsKept: false, HasOwnServerCheck: false }
             && !nodes.Any(static n => HasChecks(n.File));
         if (isBalancer)
@@ -47,7 +50,10 @@ internal static class KeepalivedLocalServers
         }
     }
 
-    /// <summary>Its server has been bound to loopback for that listener, so clients reach it in no other way.</summary>
+    /// <summary>
+    /// Returns whether an earlier conversion made a listener for this virtual server. Its real server was then bound to
+    /// loopback, so clients can reach it only through that listener.
+    /// </summary>
     private static bool IsForwarded(LocalVirtualServer own, string cfg) => own.IsLoopback && cfg.Contains(
         $" bind {new IPEndPoint(own.Service.Address(own.Service.Value), Port(own.Service))}\n",
         StringComparison.Ordinal);
@@ -87,7 +93,10 @@ internal static class KeepalivedLocalServers
         .Where(static s => s.Name is "virtual_ipaddress" or "virtual_ipaddress_excluded")
         .SelectMany(static list => list.Inner).Any(entry => entry.Name.Split('/')[0] == address);
 
-    /// <summary>Null: the virtual server has another one, or forwards to another port or protocol.</summary>
+    /// <summary>
+    /// Returns the real server if it is the node itself. Returns null if the virtual server has another one, or
+    /// forwards to another port or protocol.
+    /// </summary>
     private static KeepalivedStatement? OwnServer(KeepalivedStatement service, KeepalivedNode node)
     {
         bool isTcp = service.Find("protocol")?.Value.ToUpperInvariant() is null or "TCP";
@@ -123,7 +132,7 @@ internal static class KeepalivedLocalServers
         var down = server.Find("notify_down");
         bool endsKeepalived = down is not null && KeepalivedScripts.PlaceOfKeepalived(down, directory) is not null;
 
-        // Nearly all such scripts end keepalived, so one that cannot be read is taken to do that.
+        // Nearly all such scripts stop keepalived, so one that cannot be read is assumed to do so.
         bool isFault = endsKeepalived || (down is not null && KeepalivedScripts.NamesMissingFile(down, directory));
         var script = At(service, "vrrp_script", name) with { ChecksService = true };
         script.Remark = $"{name} is made from this virtual_server, whose only real server is the node itself. "
@@ -141,7 +150,7 @@ internal static class KeepalivedLocalServers
             script.Inner.Add(At(check, "user", "root"));
         }
 
-        // What remains is named as any other line that is not carried over.
+        // The remaining lines are reported like any other line that is not converted.
         KeepalivedStatement?[] used = [server, check, endsKeepalived ? down : null];
         script.Inner.AddRange(service.Inner.Concat(server.Inner).Concat(check.Inner)
             .Where(s => !s.IsTaken && !Balancing.Contains(s.Name) && !used.Contains(s)));

@@ -4,8 +4,8 @@ using Buoy.Setup;
 namespace Buoy.Migrate;
 
 /// <summary>A machine of the cluster.</summary>
-/// <param name="Address">Null: no file names it.</param>
-/// <param name="File">Its keepalived.conf; null: it was not given.</param>
+/// <param name="Address">Its address, or null if no file names it.</param>
+/// <param name="File">Its keepalived.conf, or null if that was not given.</param>
 internal sealed record KeepalivedNode(string Name, string? Address, KeepalivedStatement? File);
 
 /// <summary>Finds the machines in keepalived.conf's unicast addresses, and writes their corosync.conf.</summary>
@@ -14,8 +14,9 @@ internal static class KeepalivedNodes
     private const int MaxLinks = 8;
 
     /// <summary>
-    /// Without <paramref name="given"/> they are sorted by address, so that each machine's file gives the same list. A
-    /// file that names no address of its own belongs to the next node that has no file.
+    /// Returns the nodes with their files. If <paramref name="given"/> is empty they are sorted by address, so that
+    /// each machine's file yields the same list. A file that names no address of its own is assigned to the next node
+    /// that has no file.
     /// </summary>
     public static List<KeepalivedNode> Find(
         IReadOnlyList<KeepalivedStatement> files, IReadOnlyList<(string Name, string Address)> given)

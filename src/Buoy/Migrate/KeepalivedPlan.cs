@@ -1,8 +1,8 @@
 namespace Buoy.Migrate;
 
 /// <summary>
-/// The three files of a cluster that does what a keepalived.conf says. Whatever they do not carry over is named with
-/// its line. The other machines' files give their addresses and priorities.
+/// Converts a keepalived.conf into corosync.conf, haproxy.cfg and cluster.crm. Every line that is not converted is
+/// reported. The other machines' files supply their addresses and priorities.
 /// </summary>
 internal sealed class KeepalivedPlan : IMigrationPlan
 {
@@ -15,9 +15,9 @@ internal sealed class KeepalivedPlan : IMigrationPlan
     private readonly List<(int Line, string Text)> _left = [];
     private readonly KeepalivedDifferences _differences;
 
-    /// <param name="files">Names and contents. The first file is carried over.</param>
+    /// <param name="files">The files' names and contents. The first file is the one that is converted.</param>
     /// <param name="given">The machines of --node.</param>
-    /// <param name="haproxy">This machine's.</param>
+    /// <param name="haproxy">How HAProxy runs on this machine.</param>
     public KeepalivedPlan(
         IReadOnlyList<(string Name, KeepalivedStatement Content)> files,
         IReadOnlyList<(string Name, string Address)> given, HaproxyService haproxy)
@@ -144,7 +144,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         return all;
     }
 
-    /// <summary>The lines that differ between the files, and that no rule can keep.</summary>
+    /// <summary>Reports the lines that differ between the files and that no per-node rule can preserve.</summary>
     private void NameDifferences(
         KeepalivedStatement first, KeepalivedStatement other, string name,
         (KeepalivedStatement First, KeepalivedStatement Other) files)

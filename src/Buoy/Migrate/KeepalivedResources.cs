@@ -13,7 +13,10 @@ namespace Buoy.Migrate;
 /// </summary>
 internal sealed class KeepalivedResources
 {
-    /// <summary>Scores for one step of priority. A stickiness of 1 then decides ties only.</summary>
+    /// <summary>
+    /// The location score for one step of VRRP priority, and the stickiness for nopreempt. With this step, a stickiness
+    /// of 1 only decides ties.
+    /// </summary>
     private const int Step = 100, NoPreemption = 100_000;
 
     private static readonly string[] AddressLists = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
@@ -26,12 +29,12 @@ internal sealed class KeepalivedResources
     private readonly bool _balances;
     private readonly string _directory;
 
-    /// <summary>The units with a check of HAProxy.</summary>
+    /// <summary>The floating IPs, or groups of them, that have a check of HAProxy.</summary>
     private readonly List<string> _tracking = [];
 
-    /// <param name="balances">The file has virtual servers that the balancer takes over.</param>
-    /// <param name="haproxy">This machine's.</param>
-    /// <param name="directory">Of keepalived.conf, where its scripts may lie too.</param>
+    /// <param name="balances">Whether the file has virtual servers that the balancer takes over.</param>
+    /// <param name="haproxy">How HAProxy runs on this machine.</param>
+    /// <param name="directory">The directory of keepalived.conf, which may hold its scripts too.</param>
     public KeepalivedResources(KeepalivedStatement file, IReadOnlyList<KeepalivedNode> nodes, bool balances,
         HaproxyService haproxy, string directory)
     {
@@ -76,16 +79,18 @@ internal sealed class KeepalivedResources
 
     public KeepalivedServiceChecks Services { get; }
 
-    /// <summary>What identifies an instance in every machine's file.</summary>
+    /// <summary>Returns the instance's first floating IP, which identifies it in every machine's file.</summary>
     public static string? FirstAddress(KeepalivedStatement instance) =>
         instance.Find(AddressLists)?.Inner.FirstOrDefault()?.Name;
 
-    /// <param name="tied">Those that need it. A gateway's address must stay when the balancer runs nowhere.</param>
+    /// <param name="tied">
+    /// The floating IPs that need the balancer. Others, such as a gateway's address, must stay when it runs nowhere.
+    /// </param>
     private void Balancer(string id, string parameters, List<string> units, List<string> tied)
     {
         _crm.Add($"primitive {id} ocf:heartbeat:haproxy{parameters} op monitor interval=20s timeout=60s");
 
-        // Floating IPs on different nodes need it everywhere, and so may a check.
+        // The balancer is cloned, because floating IPs on different nodes need it everywhere, and so may a check.
         if (units.Count > 1 || _checks.Any)
         {
             string clone = _crm.Id($"{id}-clone");
@@ -98,7 +103,7 @@ internal sealed class KeepalivedResources
         _crm.Add($"order {_crm.Id($"{units[0]}-then-haproxy")} inf: {units[0]} {id}");
     }
 
-    /// <summary>What moves together: a sync group's instances, or one instance.</summary>
+    /// <summary>Returns the units that move together: the instances of a sync group, or a single instance.</summary>
     private IEnumerable<(KeepalivedStatement? Group, List<KeepalivedStatement> Instances)> Units()
     {
         var single = _file.TakeAll("vrrp_instance");
@@ -116,7 +121,10 @@ internal sealed class KeepalivedResources
         }
     }
 
-    /// <summary>The id of the floating IP or of their group; null: there is no address.</summary>
+    /// <summary>
+    /// Adds the resources and constraints of one unit. Returns the id of its floating IP or of their group, or null if
+    /// it has no address.
+    /// </summary>
     private string? Unit(KeepalivedStatement? group, List<KeepalivedStatement> instances)
     {
         var addresses = instances
@@ -180,7 +188,10 @@ internal sealed class KeepalivedResources
         return id;
     }
 
-    /// <summary>The checks whose weight a sync group does not count. That of the service needs none.</summary>
+    /// <summary>
+    /// Adds remarks and rules for the checks whose weight keepalived ignores in a sync group. The check of the service
+    /// works without a weight.
+    /// </summary>
     private void NameIgnored(string unit, List<TrackedCheck> ignored)
     {
         const string Why = "keepalived ignores its weight in an instance of a sync group";
@@ -199,7 +210,9 @@ internal sealed class KeepalivedResources
         }
     }
 
-    /// <summary>How it is known that the service behind these checks has no data; null: it is not.</summary>
+    /// <summary>
+    /// Returns the reason for treating the service behind these checks as stateless, or null if there is none.
+    /// </summary>
     private string? WhyNoData(string unit, List<string> subjects)
     {
         string text = string.Join('\n', subjects.Select(s => ScriptFiles.Text(s, _directory)));
@@ -237,7 +250,10 @@ internal sealed class KeepalivedResources
         bool IsStatelessByAnswer() => !KnownServices.IsNamedIn(text) && _haproxy.AskStateless?.Invoke(unit) == true;
     }
 
-    /// <summary>Each node keeps its own wait. Often only the preferred node's file has a long one.</summary>
+    /// <summary>
+    /// Returns the preemption delay of each node, as the value of a meta attribute. Often only the preferred node's
+    /// file has a long one.
+    /// </summary>
     private string Waits(List<KeepalivedStatement> instances, List<int> rivals)
     {
         var twins = _nodes.Select((node, n) => (node.Name, Own: instances.ConvertAll(i => Counterparts(i)[n] ?? i)))
@@ -249,7 +265,9 @@ internal sealed class KeepalivedResources
             .Select(static w => $",{w.Name}:{(w.IsNever ? Preemption.Never : KeepalivedChecks.Time(w.Ms))}"));
     }
 
-    /// <summary>The instance in each node's file; null where that is not given.</summary>
+    /// <summary>
+    /// Returns the same instance from each node's file, with null for a node whose file is not given.
+    /// </summary>
     private List<KeepalivedStatement?> Counterparts(KeepalivedStatement instance) =>
         [.. _nodes.Select(n => n.File == _file
         ? instance : n.File?.Inner.Find(i => i.Name == instance.Name && FirstAddress(i) == FirstAddress(instance)))];
@@ -257,7 +275,9 @@ internal sealed class KeepalivedResources
     private static string? Interface(KeepalivedStatement instance, KeepalivedStatement address) =>
         address.After("dev") ?? instance.Find("interface")?.Value;
 
-    /// <summary>Those whose failure is a fault of the instance, without a track_interface.</summary>
+    /// <summary>
+    /// Returns the interfaces whose failure is a fault of the instance even without a track_interface.
+    /// </summary>
     private static IEnumerable<string> Interfaces(KeepalivedStatement instance)
     {
         string? own = instance.Take("interface")?.Value;
@@ -266,7 +286,9 @@ internal sealed class KeepalivedResources
             .Prepend(own).OfType<string>().Where(nic => tracksOwn || nic != own);
     }
 
-    /// <summary>Nothing starts on a node before its check has a result.</summary>
+    /// <summary>
+    /// Adds the location rules of a check. They also keep the floating IP off a node until its check has a result.
+    /// </summary>
     private void Rule(string unit, TrackedCheck check)
     {
         string head = $"location {_crm.Id($"{unit}-{check.Id}")} {unit} rule -inf: not_defined {check.Id}";
@@ -317,7 +339,8 @@ internal sealed class KeepalivedResources
     {
         var twins = Counterparts(instance);
 
-        // Without a machine's file: it is the backup where this one is the master, or has its highest of several.
+        // If a machine's file is missing, guess its priority: it is the backup if this instance is the master, or has
+        // the highest priority among this file's instances.
         var all = _file.Inner.FindAll(i => i.Name == instance.Name);
         bool leads = IsMaster(instance) || (!all.Exists(IsMaster) && Priority(instance) > all.Min(Priority));
         int guess = leads ? twins.OfType<KeepalivedStatement>().Min(Priority) - 1 : Priority(instance) + 1;
@@ -410,7 +433,9 @@ internal sealed class KeepalivedResources
         return text;
     }
 
-    /// <summary>One resource for each user who runs some of the scripts.</summary>
+    /// <summary>
+    /// Converts the notify scripts into one ocf:buoy:Notify resource for each user that runs some of them.
+    /// </summary>
     private void Hooks(
         string unit, KeepalivedStatement tracker, KeepalivedStatement lead, List<TrackedCheck> checks,
         List<string> nics)

@@ -5,10 +5,13 @@ namespace Buoy.Migrate;
 /// <summary>Makes commands of ip-route(8) from virtual_routes.</summary>
 internal static class KeepalivedRoutes
 {
-    /// <summary>keepalived's number. A passive node then deletes no route of its own that looks the same.</summary>
+    /// <summary>
+    /// keepalived's routing protocol number. It keeps a passive node from deleting a route of its own that looks the
+    /// same.
+    /// </summary>
     private const string Protocol = "proto 18";
 
-    /// <summary>The parameters of ocf:buoy:Notify; empty: there is no route.</summary>
+    /// <summary>Returns the parameters of ocf:buoy:Notify, or an empty string if there is no route.</summary>
     public static string Parameters(List<KeepalivedStatement> instances)
     {
         instances.SelectMany(static i => i.TakeAll("virtual_routes")).Where(static list => list.Inner.Count > 0)
@@ -17,14 +20,16 @@ internal static class KeepalivedRoutes
         List<string> routes = [.. instances.SelectMany(static i => i.TakeEntries("virtual_routes")).Select(Route)
             .OfType<string>()];
 
-        // As keepalived's, they win over a route of the node that has the same metric.
+        // With "prepend", as in keepalived, the routes win over a route of the node that has the same metric.
         string add = string.Join("; ", routes.Select(static r => $"ip route prepend {r} {Protocol}"));
         string delete = string.Join("; ",
             routes.AsEnumerable().Reverse().Select(static r => $"ip route del {r} {Protocol} 2>/dev/null || true"));
         return CrmText.Pair("on_active", add) + CrmText.Pair("on_passive", delete) + CrmText.Pair("on_stop", delete);
     }
 
-    /// <summary>Null: it is named instead.</summary>
+    /// <summary>
+    /// Returns the route's arguments for ip-route(8), or null after reporting that it cannot be converted.
+    /// </summary>
     private static string? Route(KeepalivedStatement entry)
     {
         string type = "", options = "";

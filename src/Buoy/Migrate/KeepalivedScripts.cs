@@ -4,7 +4,7 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Migrate;
 
-/// <summary>Reads the scripts of a keepalived.conf, and names those that cannot work without keepalived.</summary>
+/// <summary>Reads the scripts of a keepalived.conf, and reports those that cannot work without keepalived.</summary>
 internal static partial class KeepalivedScripts
 {
     private const string QuotedText = @"\\.|'[^']*'|""[^""]*""";
@@ -29,7 +29,10 @@ internal static partial class KeepalivedScripts
             : m.Value[0] == '"' ? CrmText.ShellQuote(m.Value[1..^1]) : m.Value);
     }
 
-    /// <summary>The user at a position of a statement; null: it names none. A group may follow.</summary>
+    /// <summary>
+    /// Returns the user name at a position of a statement, or null if there is none. A different group after it is
+    /// reported.
+    /// </summary>
     public static string? User(KeepalivedStatement? statement, int position = 1)
     {
         if (statement?.Words.Skip(position).ToList() is [var user, var group, ..] && group != user)
@@ -40,7 +43,9 @@ internal static partial class KeepalivedScripts
         return statement?.Words.ElementAtOrDefault(position);
     }
 
-    /// <param name="directory">That of keepalived.conf: a copy from another machine may have its scripts there.</param>
+    /// <param name="directory">
+    /// The directory of keepalived.conf. If that is a copy from another machine, its scripts may be there too.
+    /// </param>
     public static void Inspect(KeepalivedStatement statement, string directory)
     {
         string program = statement.Value.Trim().Split(' ')[0];
@@ -68,11 +73,16 @@ internal static partial class KeepalivedScripts
         }
     }
 
-    /// <summary>A script can also stand behind its interpreter.</summary>
+    /// <summary>
+    /// Returns whether any word of the command is a missing file, because a script can also be its interpreter's
+    /// argument.
+    /// </summary>
     public static bool NamesMissingFile(KeepalivedStatement statement, string directory) =>
         statement.Value.Split(' ').Any(word => IsMissing(word, directory));
 
-    /// <summary>Where a statement's command stops or queries keepalived; null: nowhere.</summary>
+    /// <summary>
+    /// Returns the place where a statement's command stops or queries keepalived, or null if it does not.
+    /// </summary>
     public static string? PlaceOfKeepalived(KeepalivedStatement statement, string directory) =>
         PlaceOf(statement, directory, static line => UsesKeepalived().IsMatch(Messages().Replace(line, "")));
 

@@ -6,8 +6,8 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Migrate;
 
-/// <summary>Decides each tracked check's kind, and which of them watch a service without data.</summary>
-/// <param name="directory">Of keepalived.conf, where its scripts may lie too.</param>
+/// <summary>Decides each tracked check's kind, and which of the checks watch a stateless service.</summary>
+/// <param name="directory">The directory of keepalived.conf, which may hold its scripts too.</param>
 /// <param name="corrections">The kinds that the user has given.</param>
 internal sealed partial class KeepalivedServiceChecks(string directory, Dictionary<string, CheckKind> corrections)
 {
@@ -15,14 +15,16 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
     private readonly List<string> _preferences = [];
     private readonly Dictionary<string, CheckKind> _kinds = [];
 
-    /// <summary>What was decided, in whole lines.</summary>
+    /// <summary>The decisions as text for the operator, in whole lines.</summary>
     public string Decisions => string.Concat(_watched.Select(static w =>
         $"{w.Unit}: {w.Check} is the check of its service. When it fails, the floating IP moves to a node where it "
         + "passes, whatever its weight.\n").Concat(_onlyOnActive.Select(static w =>
         $"{w.Unit}: a notify script stops the service on the standby, so only the weight of {w.Check} counts.\n"))
         .Concat(_kinds.Keys.Select(Describe)));
 
-    /// <summary>The value of <see cref="ServiceChecks.MetaAttribute"/>; null: it gets none.</summary>
+    /// <summary>
+    /// Returns the check's value of <see cref="ServiceChecks.MetaAttribute"/>, or null if it gets none.
+    /// </summary>
     public string? ServiceAttributeOf(string check)
     {
         string units = string.Join(',', _watched.Where(w => w.Check == check).Select(static w => w.Unit));
@@ -41,7 +43,7 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
         return null;
     }
 
-    /// <summary>A link that keepalived watches unasked is a preference.</summary>
+    /// <summary>Returns a check's kind. An interface that keepalived tracks implicitly is a preference.</summary>
     public CheckKind KindOf(string check)
     {
         if (_watched.Exists(w => w.Check == check))
@@ -65,7 +67,7 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
     public bool Watches(string check, string unit) => _watched.Contains((check, unit));
 
     /// <param name="unit">A floating IP, or a group of them.</param>
-    /// <param name="hasBalancer">The built-in balancer serves it, in place of a check of HAProxy.</param>
+    /// <param name="hasBalancer">Whether the built-in balancer serves it, in place of a check of HAProxy.</param>
     /// <param name="onBackup">The commands that a node runs when it becomes the standby.</param>
     public void Add(
         string unit, List<TrackedCheck> tracked, bool hasNoData, bool hasBalancer, IEnumerable<string> onBackup)
@@ -76,13 +78,14 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
         _preferences.AddRange(others.Where(static c => !ScriptHeuristics.AsksNoService(c.Script!))
             .Select(static c => c.Id));
 
-        // Such a check fails on a healthy standby. With a mark, no move by hand could go there.
+        // A check of a service that is stopped on the standby fails on a healthy standby. If it were marked as the
+        // check of the service, no manual move could go there.
         List<string> stopped = [.. onBackup.SelectMany(StoppedServices)];
         var onlyOnActive = tracked.Except(others).Where(c => c.Weight != 0 && WatchesOneOf(c, stopped)).ToList();
         _preferences.AddRange(onlyOnActive.Select(static c => c.Id));
         _onlyOnActive.AddRange(onlyOnActive.Select(c => (c.Id, unit)).Distinct());
 
-        // So does one for a database's primary, also beside a proxy.
+        // A check for a database's primary also fails on a healthy standby, even if there is a proxy beside it.
         var ofPrimary = tracked.FindAll(c => c.Weight != 0 && ScriptHeuristics.AsksForPrimary(TextOf(c)));
         _preferences.AddRange(ofPrimary.Select(static c => c.Id));
         foreach (var check in tracked)
@@ -123,7 +126,10 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
         _ => "preference, so only its location rule counts",
     } + $". To correct that: --check {check}=service|role|preference\n";
 
-    /// <summary>A request to this node that names no server is taken for one to these.</summary>
+    /// <summary>
+    /// Returns whether the check tests one of these services. A request to localhost that names no known service is
+    /// assumed to do so.
+    /// </summary>
     private bool WatchesOneOf(TrackedCheck check, List<string> servers)
     {
         string text = $"{TextOf(check)}; {check.Id}";
@@ -131,7 +137,7 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
         return servers.Exists(name => asksUnnamedServer || text.Contains(name, StringComparison.OrdinalIgnoreCase));
     }
 
-    /// <summary>A notify script stops the process or unit that the check's last word names.</summary>
+    /// <summary>Returns whether a notify script stops the process or unit that the check's last word names.</summary>
     private bool IsStopped(TrackedCheck check, IEnumerable<string> onBackup)
     {
         string name = check.Process ?? check.Script?.Split(' ')[^1] ?? "";

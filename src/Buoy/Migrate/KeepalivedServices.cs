@@ -8,7 +8,7 @@ internal static class KeepalivedServices
 {
     private const int HighestWeight = 256;
 
-    /// <summary>Empty where none can be carried over.</summary>
+    /// <summary>Returns an empty string if no virtual server can be converted.</summary>
     public static string HaproxyCfg(KeepalivedStatement file, IReadOnlyList<KeepalivedNode> nodes)
     {
         string listeners = string.Concat(file.TakeAll("virtual_server").Select(s => Listener(s, nodes)));
@@ -92,7 +92,9 @@ internal static class KeepalivedServices
         return text + "\n";
     }
 
-    /// <summary>Null: there is none. keepalived ignores a time-out of 0.</summary>
+    /// <summary>
+    /// Returns the persistence_timeout line, or null if there is none. keepalived ignores a timeout of 0.
+    /// </summary>
     public static KeepalivedStatement? Persistence(KeepalivedStatement service)
     {
         if (service.Take("persistence_timeout") is not { Value: not "0" } persistence)
@@ -120,7 +122,10 @@ internal static class KeepalivedServices
         };
     }
 
-    /// <summary>A backend has one. Without it, a check of a silent server would last as long as its interval.</summary>
+    /// <summary>
+    /// Returns the backend's "timeout check" line, which all servers share. Without it, a check of an unresponsive
+    /// server would last as long as its interval.
+    /// </summary>
     private static string SharedTimeout(KeepalivedStatement service, List<KeepalivedStatement> servers, string[] kinds)
     {
         var times = (from server in servers
@@ -133,13 +138,16 @@ internal static class KeepalivedServices
             return "";
         }
 
-        // The first line that is written wins over a default.
+        // The first explicit connect_timeout wins over any default.
         int ms = times.OrderBy(static t => t.Line is null).First().Ms;
         times.FindAll(t => t.Ms != ms).ForEach(static t => t.Line?.Refuse("a backend has one time limit for all"));
         return $"  timeout check {KeepalivedChecks.Time(ms)}\n";
     }
 
-    /// <summary>A backend has one request. Where a server's own differs, it stays unmarked.</summary>
+    /// <summary>
+    /// Returns the backend's check lines, which all servers share. A server's line that differs stays unmarked, and so
+    /// is reported.
+    /// </summary>
     private static string SharedCheck(KeepalivedStatement service, List<KeepalivedStatement> servers, string[] kinds)
     {
         var checks = servers.Select(r => r.Take(kinds)).OfType<KeepalivedStatement>().ToList();

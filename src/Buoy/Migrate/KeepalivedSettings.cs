@@ -1,9 +1,15 @@
 namespace Buoy.Migrate;
 
-/// <summary>Lines of keepalived.conf that need no counterpart, so they cause no failure status.</summary>
+/// <summary>
+/// The lines of keepalived.conf that need no conversion, and so do not make <c>buoy migrate</c> exit with a failure
+/// status.
+/// </summary>
 internal static class KeepalivedSettings
 {
-    /// <summary>Settings of VRRP itself and of keepalived's process. The ring and its key do their work.</summary>
+    /// <summary>
+    /// Settings of the VRRP protocol and of keepalived's process. The cluster's membership protocol and key replace
+    /// them.
+    /// </summary>
     private static readonly string[] Covered =
     [
         "virtual_router_id", "advert_int", "authentication", "version", "debug", "native_ipv6", "accept",
@@ -19,13 +25,15 @@ internal static class KeepalivedSettings
     private static readonly string[] Lists =
         ["static_routes", "static_ipaddress", "static_rules", "virtual_routes", "virtual_rules", "track_file"];
 
-    /// <summary>It changes nothing in this file, or the cluster does the same in its own way.</summary>
+    /// <summary>
+    /// Returns true if the statement has no effect in this file, or the cluster does the same in its own way.
+    /// </summary>
     public static bool IsHarmless(KeepalivedStatement s, KeepalivedStatement file) =>
         Covered.Contains(s.Name) || Remark(s) is not null || (Lists.Contains(s.Name) && s.Inner.Count == 0)
         || (IsMail(s.Name) && !SendsMail(file))
         || (s.Name.StartsWith("lvs_", StringComparison.Ordinal) && file.Find("virtual_server") is null);
 
-    /// <summary>A difference that costs clients nothing.</summary>
+    /// <summary>Returns a note on a difference from keepalived that does not affect clients, or null.</summary>
     public static string? Remark(KeepalivedStatement s) => s.Name switch
     {
         "garp_master_delay" or "vrrp_garp_master_delay" =>

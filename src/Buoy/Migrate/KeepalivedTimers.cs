@@ -4,8 +4,8 @@ using static Buoy.Migrate.KeepalivedChecks;
 namespace Buoy.Migrate;
 
 /// <summary>
-/// Decides how soon converted floating IPs are taken over. A backup of keepalived waits for three advertisements. Only
-/// a service without data gets a faster takeover, and no client gets its reset sooner.
+/// Decides how soon converted floating IPs are taken over. A keepalived backup waits for three advertisements. Only a
+/// stateless service gets a faster takeover, and no client's connection is reset sooner than with keepalived.
 /// </summary>
 internal sealed class KeepalivedTimers(KeepalivedStatement file)
 {
@@ -22,9 +22,11 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
     private int TokenMs => _units.Select(u => LongestWaitMs(u.Instance, u.NoData))
         .Append(DefaultTokenMs).Max();
 
-    /// <summary>Parameters of an instance's floating IPs, each with a blank before it.</summary>
-    /// <param name="noData">How it is known that its service has no data; null: it is not.</param>
-    /// <param name="hasScripts">Notify scripts or routes are tied to it, which only the cluster can move.</param>
+    /// <summary>Returns the parameters of an instance's floating IPs, each with a leading space.</summary>
+    /// <param name="noData">The reason for treating its service as stateless, or null if it may have data.</param>
+    /// <param name="hasScripts">
+    /// Whether notify scripts or routes are tied to it, which only the cluster can move.
+    /// </param>
     public string Parameters(KeepalivedStatement instance, string? noData, bool hasScripts)
     {
         _units.Add((instance, noData, hasScripts));
@@ -36,7 +38,7 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
         return " early_takeover=false";
     }
 
-    /// <summary>For how long a backup hears a lower priority before it preempts.</summary>
+    /// <summary>Returns how long a backup receives advertisements of a lower priority before it preempts.</summary>
     /// <param name="own">The file that has the instance.</param>
     public int PreemptMs(KeepalivedStatement own, KeepalivedStatement instance)
     {
@@ -49,7 +51,7 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
         return WaitMs(instance) + SkewOf(instance) + (delay?.TryMilliseconds() ?? 0);
     }
 
-    /// <summary>IPv6 has no other version.</summary>
+    /// <summary>Returns whether the instance uses VRRP version 3, as one with IPv6 always does.</summary>
     public static bool IsVersion3(KeepalivedStatement file, KeepalivedStatement instance) =>
         (instance.Find("version") ?? file.Find("global_defs")?.Find("vrrp_version"))?.Value == "3"
         || KeepalivedResources.FirstAddress(instance)?.Contains(':') == true;
@@ -67,11 +69,15 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
     public static int WaitMs(KeepalivedStatement instance) =>
         3 * (instance.Last("advert_int")?.Milliseconds() is > 0 and <= 255_000 and var ms ? ms : 1000);
 
-    /// <summary>With data, VRRP's skew time counts too.</summary>
+    /// <summary>
+    /// Returns keepalived's wait before a takeover. For a service that may have data, it includes VRRP's skew time.
+    /// </summary>
     private int LongestWaitMs(KeepalivedStatement instance, string? noData) =>
         WaitMs(instance) + (noData is null ? SkewOf(instance) : 0);
 
-    /// <summary>About 0.6 s at the usual priorities. In version 3 it is that share of advert_int (RFC 5798, 6.1).
+    /// <summary>
+    /// Returns VRRP's skew time, about 0.6 s at the usual priorities. In version 3 it is 0.6 times advert_int (RFC
+    /// 5798, 6.1).
     /// </summary>
     private int SkewOf(KeepalivedStatement instance)
     {

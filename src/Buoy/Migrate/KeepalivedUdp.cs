@@ -37,7 +37,7 @@ internal static class KeepalivedUdp
     {
         if (check.Name == "DNS_CHECK")
         {
-            // The same ID, the bit of a response, and the code NOERROR.
+            // The pattern expects the query's ID, the response bit, and the code NOERROR.
             return $"  udp-check send-binary {Query(check)}\n  udp-check expect rbinary ^B0018..0\n";
         }
 
@@ -65,7 +65,7 @@ internal static class KeepalivedUdp
         throw line.Wrong(digits, "pairs of hexadecimal digits");
     }
 
-    /// <summary>RFC 1035, 4.1, in hexadecimal digits.</summary>
+    /// <summary>Builds the DNS query (RFC 1035, 4.1) as hexadecimal digits.</summary>
     private static string Query(KeepalivedStatement check)
     {
         var type = check.Take("type");

@@ -6,10 +6,13 @@ using Buoy.Setup;
 namespace Buoy.Migrate;
 
 /// <summary>kube-vip's BGP settings as a configuration of BIRD.</summary>
-/// <param name="find">A setting that has a value; null: it has none.</param>
+/// <param name="find">Returns the setting with a name, or null if it is missing or empty.</param>
 internal sealed partial class KubeVipBgp(Func<string, KubeVipSetting?> find, Func<string, bool> isOn)
 {
-    /// <summary>The router id is the node's address, and BIRD sends keepalives at a third of the hold time.</summary>
+    /// <summary>
+    /// The settings that need no report. The router id is the node's address, and BIRD sends keepalives at a third of
+    /// the hold time.
+    /// </summary>
     public static readonly string[] Covered =
     [
         "bgp_enable", "bgp_as", "bgp_peers", "bgp_peeraddress", "bgp_peeras", "bgp_peerpass", "bgp_multihop",

@@ -5,13 +5,13 @@ using YamlDotNet.RepresentationModel;
 namespace Buoy.Migrate;
 
 /// <summary>A variable of kube-vip's environment, or an argument.</summary>
-/// <param name="Value">Null: the manifest does not have it.</param>
+/// <param name="Value">Its value, or null if that comes from outside the manifest.</param>
 internal sealed record KubeVipSetting(int Line, string Name, string? Value);
 
 /// <summary>Finds kube-vip's container in a Pod, a DaemonSet or a list of objects, in YAML or JSON.</summary>
 internal static partial class KubeVipManifest
 {
-    /// <summary>The text describes objects of Kubernetes.</summary>
+    /// <summary>Returns whether the text is a Kubernetes manifest.</summary>
     public static bool IsOne(string text) => ApiVersion().IsMatch(text);
 
     /// <exception cref="FormatException">It is no YAML, or has not exactly one such container.</exception>

@@ -7,12 +7,13 @@ using Buoy.Setup;
 namespace Buoy.Migrate;
 
 /// <summary>
-/// The three files of a cluster that keeps a control plane's address as kube-vip does. kube-vip leaves a machine whose
-/// API server has died; here the balancer passes that server over, so there always is one.
+/// Converts kube-vip's settings for a control plane's address into the cluster's files. kube-vip moves the address off
+/// a machine whose API server has died. Here the balancer skips that server instead, so the result always has a
+/// balancer.
 /// </summary>
 internal sealed class KubeVipPlan : IMigrationPlan
 {
-    /// <summary>Settings that are in the files, or whose work the ring does.</summary>
+    /// <summary>The settings that are converted, or that the cluster's membership protocol replaces.</summary>
     private static readonly HashSet<string> Covered =
     [
         "address", "vip_address", "vip_interface", "vip_cidr", "vip_subnet", "port", "cp_enable", "lb_enable",
@@ -142,7 +143,10 @@ internal sealed class KubeVipPlan : IMigrationPlan
                 ? a : throw Wrong(s, "a fixed IP address"))];
     }
 
-    /// <summary>With both families the first length is that of IPv4, the last that of IPv6.</summary>
+    /// <summary>
+    /// Returns an address's cidr_netmask parameter. If two lengths are given, the first is for IPv4 and the last for
+    /// IPv6.
+    /// </summary>
     private string Length(IPAddress address)
     {
         int bits = address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128;

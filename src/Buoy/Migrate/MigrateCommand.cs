@@ -5,12 +5,14 @@ using Buoy.Service;
 namespace Buoy.Migrate;
 
 /// <summary>
-/// <c>buoy migrate FILE…</c>: the files of a cluster that does what keepalived or kube-vip does. Without a file, or
-/// with a CIB: what of HAProxy, Corosync and Pacemaker would not work.
+/// <c>buoy migrate FILE…</c>: converts a configuration of keepalived or kube-vip into the cluster's files. Without a
+/// file, or with a CIB, it reports which parts of a setup of HAProxy, Corosync and Pacemaker would not work.
 /// </summary>
 internal static class MigrateCommand
 {
-    /// <summary>0: all that the file says is in the files; 2: something is left, and was named.</summary>
+    /// <summary>
+    /// The command exits with 0 if everything was converted, and with 2 if it has reported settings that were not.
+    /// </summary>
     public static Command Create()
     {
         var files = new Argument<string[]>("file")
@@ -151,7 +153,7 @@ internal static class MigrateCommand
         return kinds;
     }
 
-    /// <summary>Null: a file cannot be read, and a message has named it.</summary>
+    /// <summary>Reads the files. If one cannot be read, prints the reason and returns null.</summary>
     private static List<(string Name, string Text)>? Read(string[] files)
     {
         List<(string Name, string Text)> texts = [];
@@ -216,8 +218,12 @@ internal static class MigrateCommand
         return plan.Left.Any() ? 2 : 0;
     }
 
-    /// <summary>No file is lost: neither the one that is replaced nor one that an earlier run has kept.</summary>
-    /// <param name="isSecret">It may have passwords, so other users cannot read a new file.</param>
+    /// <summary>
+    /// Writes a file, and keeps a copy of the one that it replaces. Copies from earlier runs are not overwritten.
+    /// </summary>
+    /// <param name="isSecret">
+    /// Whether it may contain passwords, so that a new file must not be readable by other users.
+    /// </param>
     internal static void Write(string path, string text, bool isSecret = false)
     {
         if (File.Exists(path) && File.ReadAllText(path) != text)
@@ -267,7 +273,10 @@ internal static class MigrateCommand
         return new KubeVipPlan(KubeVipManifest.Parse(files[0].Text), given);
     }
 
-    /// <summary>Messages begin with the first file's name, so another file's must be added.</summary>
+    /// <summary>
+    /// Parses one keepalived.conf. Error messages begin with the first file's name, so the name of any other file is
+    /// added.
+    /// </summary>
     private static KeepalivedStatement Parse((string Name, string Text) file, int position, string first)
     {
         try

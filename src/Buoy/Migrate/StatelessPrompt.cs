@@ -2,7 +2,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Buoy.Migrate;
 
-/// <summary>Asks in a terminal whether a service has data. A script that runs there must still come to its end.
+/// <summary>
+/// Asks on the terminal whether a service is stateless. The prompt times out, so that an unattended script still
+/// finishes.
 /// </summary>
 internal sealed class StatelessPrompt
 {
@@ -29,7 +31,10 @@ internal sealed class StatelessPrompt
         return reply.Result?.Trim().ToLowerInvariant() is "y" or "yes";
     }
 
-    /// <summary>A read would then stop the process, as under timeout(1).</summary>
+    /// <summary>
+    /// Returns whether the process is in the background, as under timeout(1). Reading the terminal would then suspend
+    /// it.
+    /// </summary>
     private static bool IsInBackground() => File.ReadAllText("/proc/self/stat").Split(") ")[^1].Split(' ')
         is [_, _, var group, _, _, var foreground and not "-1", ..] && group != foreground;
 

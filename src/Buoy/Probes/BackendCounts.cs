@@ -8,9 +8,9 @@ using Buoy.Shell.Top;
 
 namespace Buoy.Probes;
 
-/// <summary>The servers of one backend on an active node.</summary>
-/// <param name="Pending">DNS or their checks have yet to decide.</param>
-/// <param name="Starting">Those of the pending ones that get no clients meanwhile.</param>
+/// <summary>The numbers of servers in each state, for one backend on an active node.</summary>
+/// <param name="Pending">The servers whose DNS lookup or health check has no result yet.</param>
+/// <param name="Starting">The pending servers that get no clients meanwhile.</param>
 internal sealed record BackendCounts(string Node, string Name, int Up, int Pending, int Down, int Starting)
 {
     public const string Request = "backends";
@@ -18,11 +18,16 @@ internal sealed record BackendCounts(string Node, string Name, int Up, int Pendi
 
     public bool IsUndecided => Up == 0 && Pending > 0;
 
-    /// <summary>In the daemon. It also brings the first checks forward.</summary>
+    /// <summary>
+    /// Returns the balancer's table of counts. Called in the daemon. It also makes the first health checks run sooner.
+    /// </summary>
     public static string Serve(string resource) => BalancerState.Call(
         Path.Combine(ControlPaths.RunDirectory, $"balancer-{resource}.sock"), "check backends", LimitMs) ?? "";
 
-    /// <summary>A node that does not respond, or runs an earlier release, gives none.</summary>
+    /// <summary>
+    /// Asks the nodes that run a balancer for their counts. A node that does not respond, or runs an earlier release,
+    /// is left out.
+    /// </summary>
     public static List<BackendCounts> Ask(ControlConnection daemon, ClusterOverview o, string resource)
     {
         var active = ResourceQueries.NodesOf(o.View, resource).ToList();

@@ -15,10 +15,14 @@ internal static class ProbeCommand
 {
     private const string Example = "https://www.example.com/health";
 
-    /// <summary>A node that has just joined says within a second that it runs probes.</summary>
+    /// <summary>
+    /// How long to wait for a node that has just joined. It reports within a second that it runs probes.
+    /// </summary>
     private const int JoinSeconds = 3;
 
-    /// <summary>How the paths begin that an API server offers to every user whom it knows.</summary>
+    /// <summary>
+    /// The first segments of the paths that a Kubernetes API server offers to every authenticated user.
+    /// </summary>
     private static readonly string[] KubernetesPaths = ["readyz", "livez", "healthz", "version"];
 
     public static Command Create() => new("probe", "Says what 'served' means. Every node sends each probe to the "
@@ -86,7 +90,9 @@ internal static class ProbeCommand
     private static Option<T> Option<T>(string name, string? value, string description) =>
         new(name) { Description = description, HelpName = value };
 
-    /// <summary>The parser's own message would name a type of .NET.</summary>
+    /// <summary>
+    /// Parses a number with a plain error message. That of System.CommandLine would name a .NET type.
+    /// </summary>
     private static int ParseNumber(ArgumentResult result, string option, string expected)
     {
         string word = result.Tokens[^1].Value;
@@ -151,7 +157,7 @@ internal static class ProbeCommand
             Console.WriteLine("A probe follows no redirect, so add one for the page to which this leads.");
         }
 
-        // That gives the status its first results.
+        // Run the probe once more, so that the status has its first results.
         _ = ProbeRound.Run(o, [probe], requests: 1);
         task.Finish(settles: false);
     }

@@ -11,10 +11,12 @@ internal sealed record ProbeOutcome(string Node, Probe Probe, ProbeResult Result
 /// <summary>Has all nodes run probes now, for <c>buoy probe add</c>, an apply and a drill.</summary>
 internal static class ProbeRound
 {
-    /// <summary>For the ring, beyond the probes' own time limit.</summary>
+    /// <summary>The time allowed for the messages between the nodes, beyond the probes' own time limit.</summary>
     private const int SpareSeconds = 10;
 
-    /// <param name="isOptional">By node and probe; see <see cref="ProbeRequest.Optional"/>.</param>
+    /// <param name="isOptional">
+    /// Returns whether a probe is optional on a node; see <see cref="ProbeRequest.Optional"/>.
+    /// </param>
     public static List<ProbeOutcome> Run(
         ClusterOverview o, IEnumerable<Probe> probes, int requests, Func<string, Probe, bool>? isOptional = null)
     {
@@ -29,7 +31,7 @@ internal static class ProbeRound
         return [.. asked.ToList().SelectMany(static task => task.Result)];
     }
 
-    /// <summary>Runs the stored probes, and describes those that fail. Null: none does.</summary>
+    /// <summary>Runs the stored probes. Returns a description of those that fail, or null if all pass.</summary>
     public static string? Confirm(ControlConnection daemon, Action<string> report)
     {
         var o = new ClusterOverview(LocalFacts.Ask(daemon), DateTimeOffset.Now);

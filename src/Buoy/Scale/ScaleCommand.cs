@@ -17,7 +17,9 @@ internal static class ScaleCommand
     public const string Further = "on one segment, a floating IP for each further node; behind a BGP router, a return "
         + "address for each node, which only protected connections need";
 
-    /// <summary>Automation runs the same command on all nodes at once, and only one change wins.</summary>
+    /// <summary>
+    /// How often a change is tried. Automation runs the same command on all nodes at once, and only one change wins.
+    /// </summary>
     private const int MaxTries = 3;
     private const string Older = "runs an earlier release; upgrade all nodes first";
 
@@ -35,7 +37,7 @@ internal static class ScaleCommand
             + "fails.") { outwards, inwards };
     }
 
-    /// <summary>Why these are not addresses; null: they are.</summary>
+    /// <summary>Returns an error message if one of the arguments is not an address, or null.</summary>
     public static string? Problem(string[] further)
     {
         if (Array.Find(further, static a => InitCommand.AddressOf(a) is null) is { } wrong)
@@ -57,7 +59,9 @@ internal static class ScaleCommand
         plan.Spread([.. Nodes(facts)]);
     }, Report);
 
-    /// <summary>Gives a node that has just been invited a floating IP, if one waits for it.</summary>
+    /// <summary>
+    /// Assigns a floating IP that prefers no node yet, if there is one, to a node that has just been invited.
+    /// </summary>
     public static void Welcome(string node)
     {
         if (ExistingCluster.Find().IsScaledOut)
@@ -73,7 +77,7 @@ internal static class ScaleCommand
 
     internal static string? Obstacle(ScalePlan plan, ClusterFacts facts, string[] further)
     {
-        // It would claim all protected connections.
+        // A node with an earlier release would claim all protected connections.
         if (facts.Membership.ProtectionDetails?.OlderNodes is [var standby, ..])
         {
             return $"{standby} {Older}";
@@ -106,7 +110,7 @@ internal static class ScaleCommand
             return "the cluster is in maintenance mode; end it first: crm configure property maintenance-mode=false";
         }
 
-        // It would not follow the change in place.
+        // An active node with an earlier release would not apply the change while it runs.
         if (facts.Membership.Traffic?.FirstOrDefault(static t => t.ClientRate is null) is { } active)
         {
             return $"{active.Node} {Older}";
@@ -147,7 +151,7 @@ internal static class ScaleCommand
         }
     }
 
-    /// <summary>1: a floating IP runs nowhere.</summary>
+    /// <summary>Prints where the floating IPs are. Returns 1 if one runs nowhere, and otherwise 0.</summary>
     private static int Report(ControlConnection daemon, ScalePlan plan)
     {
         daemon.Call(ControlCommand.WaitIdle, null, ("timeout", "60"));

@@ -7,12 +7,15 @@ using Buoy.Service;
 namespace Buoy.Scale;
 
 /// <summary>
-/// Changes resources and constraints between one active node and all of them. What it writes is plain configuration,
-/// which an operator may edit. No change restarts a resource. Pure.
+/// Changes resources and constraints between one active node and all of them. It writes plain configuration, which an
+/// operator may edit. No change restarts a resource. It does no I/O.
 /// </summary>
 internal sealed class ScalePlan
 {
-    /// <summary>Above any usual stickiness, and below the scores that keep an address off an impaired node.</summary>
+    /// <summary>
+    /// The score with which a floating IP prefers its home node. It is above any usual stickiness, and below the scores
+    /// that keep an address off an impaired node.
+    /// </summary>
     private const string HomeScore = "10000";
     private const string HomeEnd = "-home", ReturnPrefix = "return-";
 
@@ -53,7 +56,7 @@ internal sealed class ScalePlan
     public List<CibPrimitive> Addresses => [.. new CibResources(_cib).Primitives
         .Where(p => p.IsBuiltInFloatingIp && Between(p).Exists(static c => c.Name == "rsc_colocation"))];
 
-    /// <summary>Empty: the configuration is as wanted already.</summary>
+    /// <summary>The changes to apply. There are none if the configuration is already as wanted.</summary>
     public CibOperation[] Operations =>
     [
         .. from section in (XElement[])[_resources, _constraints]
@@ -66,7 +69,9 @@ internal sealed class ScalePlan
     /// <summary>Whether <see cref="Out"/> has tied floating IPs to nodes, so that a new node should get one.</summary>
     public static bool HasHomes(XElement cib) => cib.Descendants("rsc_location").Any(IsOwnHome);
 
-    /// <param name="further">Each is IP[/LENGTH]. Those that the cluster has already are left as they are.</param>
+    /// <param name="further">
+    /// Further floating IPs, each as IP[/LENGTH]. Those that the cluster already has are left as they are.
+    /// </param>
     public void Out(IEnumerable<string> further)
     {
         if (Locations([_balancer, .. Addresses]).Find(static l => IdOf(l).StartsWith("cli-", StringComparison.Ordinal))
@@ -76,7 +81,8 @@ internal sealed class ScalePlan
                 $"a move or a ban is in force; end it first: crm resource clear {move.ResourceRef}");
         }
 
-        // Such as a gateway of the servers, which would lead all their responses to one node.
+        // Refuse resources that follow a floating IP. A gateway of the servers, for example, would route all their
+        // responses to one node.
         if (new ResourceDependencies(_cib).Of(_balancer.Id)
             .Except([_balancer.Id, .. Addresses.Select(static p => p.Id)])
             .FirstOrDefault() is { } follower)
@@ -109,7 +115,9 @@ internal sealed class ScalePlan
         }
     }
 
-    /// <summary>All floating IPs stay, because clients and protected connections still use them.</summary>
+    /// <summary>
+    /// Goes back to one active node. All floating IPs stay, because clients and protected connections still use them.
+    /// </summary>
     public void In()
     {
         Locations(Addresses).Where(IsOwnHome).Remove();
@@ -134,8 +142,10 @@ internal sealed class ScalePlan
         }
     }
 
-    /// <summary>Gives each node without a floating IP one that prefers no node, of each family.</summary>
-    /// <param name="nodes">All of the cluster. The first gets the first address.</param>
+    /// <summary>
+    /// For each address family, assigns the floating IPs that prefer no node to the nodes that have no floating IP.
+    /// </summary>
+    /// <param name="nodes">All nodes of the cluster. The first gets the first address.</param>
     public void Spread(IReadOnlyList<string> nodes)
     {
         foreach (var family in Addresses.Where(static p => !IsCloned(p)).GroupBy(IsIPv6))
@@ -166,7 +176,7 @@ internal sealed class ScalePlan
 
     private static bool IsRouted(CibPrimitive p) => p.Value("announce")?.ToLowerInvariant() == "route";
 
-    /// <summary>The name by which constraints know it.</summary>
+    /// <summary>Returns the id that constraints use for the resource: its clone's, if it is cloned.</summary>
     private static string Outer(CibPrimitive p) => IsCloned(p) ? IdOf(p.Element.Parent!) : p.Id;
 
     private static XElement Element(string name, string id, params (string Name, string Value)[] attributes) =>
@@ -234,7 +244,10 @@ internal sealed class ScalePlan
         }
     }
 
-    /// <summary>With a mandatory order, each move of one address would restart the balancers of all nodes.</summary>
+    /// <summary>
+    /// Colocates a floating IP with the balancer. The order is optional, because with a mandatory one each move of an
+    /// address would restart the balancers of all nodes.
+    /// </summary>
     private void Tie(CibPrimitive address)
     {
         Between(address).Remove();
@@ -245,7 +258,7 @@ internal sealed class ScalePlan
                 ("kind", "Optional"), ("first", Outer(address)), ("then", Outer(_balancer))));
     }
 
-    /// <summary>It gets the parameters of the first floating IP of its family.</summary>
+    /// <summary>Adds a floating IP with the parameters of the first one of its address family.</summary>
     private void Add(string text, bool isRouted)
     {
         string[] parts = text.Split('/');

@@ -9,15 +9,15 @@ namespace Buoy.Setup;
 /// <summary>A router with which the nodes have BGP sessions.</summary>
 internal sealed record BgpNeighbour(IPAddress Address, uint As, string? Password = null, bool IsMultihop = false)
 {
-    /// <summary>That of a link-local address.</summary>
+    /// <summary>The interface, for a link-local address.</summary>
     public string? Interface { get; init; }
 
     public uint Port { get; init; } = 179;
 
-    /// <summary>Null: no BFD.</summary>
+    /// <summary>The BFD timers, or null without BFD.</summary>
     public BfdTimes? Bfd { get; init; }
 
-    /// <summary>From <c>ADDRESS</c> or <c>ADDRESS%INTERFACE</c>.</summary>
+    /// <summary>Parses <c>ADDRESS</c> or <c>ADDRESS%INTERFACE</c>.</summary>
     public static BgpNeighbour Parse(string text, uint number) =>
         new(IPAddress.Parse(text.Split('%')[0]), number) { Interface = text.Split('%').ElementAtOrDefault(1) };
 }
@@ -77,14 +77,17 @@ internal static partial class BirdFile
         $"neighbor {n.Address}{(n.Port == 179 ? "" : $" port {n.Port}")} as {n.As};",
         n.Interface is null ? null : $"interface \"{n.Interface}\";",
 
-        // A route reflector may be anywhere.
+        // An iBGP neighbour may be a route reflector, which need not be directly connected.
         n.Interface is null && (n.IsMultihop || (n.As == own && n.Bfd is null)) ? "multihop;" : "direct;",
         n.Password is null ? null : $"password \"{n.Password}\";",
         n.Bfd is not { } b ? null
             : $"bfd {{ min rx interval {b.ReceiveMs} ms; min tx interval {b.SendMs} ms; multiplier {b.Multiplier}; }};",
     ]).OfType<string>();
 
-    /// <summary>This machine's file for a node that joins; null: somebody else wrote it, or there is none.</summary>
+    /// <summary>
+    /// Returns this machine's bird.conf with the router id of the given node. Returns null if the file is missing or
+    /// Buoy did not write it.
+    /// </summary>
     public static string? For(IPAddress node)
     {
         if (File.Exists(Path) && File.ReadAllText(Path) is var text
@@ -96,7 +99,9 @@ internal static partial class BirdFile
         return null;
     }
 
-    /// <summary>Writes the file, unless somebody has configured BIRD, and starts it. False: that failed.</summary>
+    /// <summary>
+    /// Writes the file and starts BIRD, unless somebody has already configured it. Returns false if systemctl fails.
+    /// </summary>
     public static bool Install(string word, string text)
     {
         string? present = File.Exists(Path) ? File.ReadAllText(Path) : null;
@@ -119,7 +124,10 @@ internal static partial class BirdFile
             && MachineSetup.Do(word, "started bird.service", ["systemctl", "restart", "bird.service"]);
     }
 
-    /// <summary>Left to itself BIRD may choose the floating IP, and finds none on a machine without IPv4.</summary>
+    /// <summary>
+    /// Returns the router id line. Without it BIRD may choose the floating IP, and finds no id on a machine without
+    /// IPv4.
+    /// </summary>
     private static string RouterId(IReadOnlyList<IPAddress> nodes)
     {
         if (nodes is [var node])

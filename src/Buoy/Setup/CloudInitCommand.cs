@@ -9,15 +9,16 @@ internal static class CloudInitCommand
     private const string Resources = "/root/cluster.crm";
 
     /// <summary>
-    /// Runs its arguments again, for 15 minutes at most, while a new machine's daily update holds a lock. apt's own
-    /// option waits for dpkg's lock, but not for those of the package lists and the archives.
+    /// A shell script that retries its arguments as a command, for 15 minutes at most, while a new machine's daily
+    /// update holds a lock. apt's own option waits for dpkg's lock, but not for those of the package lists and the
+    /// archives.
     /// </summary>
     private const string WhileLocked = "end=$(($(date +%s) + 900)); "
         + """until said=$(LC_ALL=C "$@" 2>&1); do echo "$said"; """
         + """case $said in *"E: Could not get lock"*) ;; *) exit 1;; esac; """
         + """[ "$(date +%s)" -lt $end ] || exit 1; sleep 2; done; echo "$said";""";
 
-    /// <summary>0: printed.</summary>
+    /// <summary>The command exits with 0 if it has printed the user-data.</summary>
     public static Command Create()
     {
         var node = new Argument<string>("node")

@@ -12,7 +12,7 @@ internal static class ClusterStart
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Enables and starts buoy.service; without systemd it says what to start. False: it did not start.
+    /// Enables and starts buoy.service. Without systemd it only prints what to start. Returns false if the start fails.
     /// </summary>
     public static bool Service(string word)
     {
@@ -33,7 +33,7 @@ internal static class ClusterStart
 
     /// <summary>
     /// Commits lines for <c>crm configure</c> if the cluster has no resources. Several nodes may do that at once with
-    /// the same lines. False: they were refused.
+    /// the same lines. Returns false if the lines were refused.
     /// </summary>
     public static bool Configure(string word, string lines, bool isQuiet = false)
     {

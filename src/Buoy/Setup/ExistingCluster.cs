@@ -11,14 +11,17 @@ using Buoy.Shell.Status;
 namespace Buoy.Setup;
 
 /// <summary>The cluster that this machine belongs to already, for a repeated <c>init</c> or <c>join</c>.</summary>
-/// <param name="ring">Null: there is no valid corosync.conf.</param>
-/// <param name="facts">Null: the daemon does not run.</param>
+/// <param name="ring">The parsed corosync.conf, or null if there is no valid one.</param>
+/// <param name="facts">The cluster's state, or null if the daemon does not run.</param>
 internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
 {
     private readonly IReadOnlyList<CibPrimitive> _resources =
         facts is null ? [] : new CibResources(facts.Cib.Root).Primitives;
 
-    /// <summary>The file that Debian's corosync leaves behind: one node on loopback, which nobody can join.</summary>
+    /// <summary>
+    /// Whether corosync.conf is the placeholder from Debian's corosync package: one node on loopback, which nobody can
+    /// join.
+    /// </summary>
     public bool IsDebianPlaceholder => facts is null && !File.Exists(NodeFiles.Key)
         && ring is { ClusterName: "debian", Nodes: [{ Label: "node1" } only] } && only.Addresses[0] == "127.0.0.1";
 
@@ -42,7 +45,7 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
 
     public bool IsScaledOut => facts is not null && Scale.ScalePlan.HasHomes(facts.Cib.Root);
 
-    /// <summary>No other node can have resources that this one does not know yet.</summary>
+    /// <summary>Whether this node knows all resources, so that no other node can have further ones.</summary>
     public bool IsComplete
     {
         get
@@ -59,12 +62,12 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
     public IEnumerable<IPAddress> NodeAddresses => (ring?.Nodes ?? []).SelectMany(static n => n.Addresses)
         .Union((facts?.Membership.Members ?? []).SelectMany(static m => m.Addresses)).SelectMany(Resolve);
 
-    /// <summary>Its daemon runs, and reaches no other node.</summary>
+    /// <summary>Whether the daemon runs but reaches no other node.</summary>
     public bool IsAlone => facts is not null && OtherMembers.Count == 0;
 
     public static ExistingCluster Find() => new(ReadRing(), AskDaemon());
 
-    /// <summary>How the given options contradict corosync.conf; null: they do not.</summary>
+    /// <summary>Returns how the given options contradict corosync.conf, or null if they do not.</summary>
     public string? RingConflict(string? name, string? address)
     {
         if (ring is null || IsDebianPlaceholder)
@@ -86,8 +89,10 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
         return null;
     }
 
-    /// <summary>How floating IPs, each IP[/LENGTH], contradict the resources; null: they do not.</summary>
-    /// <param name="isRouted">The first must be announced by BGP.</param>
+    /// <summary>
+    /// Returns how the floating IPs, each IP[/LENGTH], contradict the resources, or null if they do not.
+    /// </summary>
+    /// <param name="isRouted">Whether the first one must be announced by BGP.</param>
     public string? AddressConflict(IEnumerable<string> wanted, bool isRouted)
     {
         if (_resources.Count == 0)
@@ -107,7 +112,10 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
         }).OfType<string>().Select(static text => $"{text}; crm configure edit changes resources").FirstOrDefault();
     }
 
-    /// <summary>The built-in balancer would share its ports with the user's own service.</summary>
+    /// <summary>
+    /// Returns a message if the cluster runs the built-in balancer, which would compete for ports with the user's own
+    /// service. Otherwise returns null.
+    /// </summary>
     public string? ServiceConflict(string[] services)
     {
         if (services is [var first, ..] && _resources.FirstOrDefault(static r => r.IsBalancer) is { } balancer)
@@ -120,12 +128,12 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
 
     public bool Has(string resource) => _resources.Any(r => r.Id == resource);
 
-    /// <summary>Whether a floating IP is configured already, and without a parameter.</summary>
+    /// <summary>Whether a floating IP is already configured, but does not have the given parameter.</summary>
     public bool Lacks(string floating, string parameter) => ResourceOf(floating) is { } r && r.Value(parameter) is null;
 
     public bool HasAddress(string floating) => ResourceOf(floating) is not null;
 
-    /// <summary>The floating IP runs, and has had clients or a second node.</summary>
+    /// <summary>Whether the floating IP runs, and the cluster has had clients or has a second node.</summary>
     public bool IsInUse(string floating) => OwnersOf(floating).Count > 0 && (facts!.Cib.Nodes().Skip(1).Any()
         || facts.Membership.Traffic?.Any(static t => t.Ports is [_, ..]) == true);
 
@@ -165,7 +173,9 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
     private CibPrimitive? ResourceOf(string floating) => _resources.FirstOrDefault(r =>
         r.Addresses.Any(a => UdpAddress.Parse(a) == UdpAddress.Parse(floating.Split('/')[0])));
 
-    /// <summary>corosync.conf may name a node by its host name. Empty: it is unknown.</summary>
+    /// <summary>
+    /// Resolves a node's address, which in corosync.conf may be a host name. Returns no address for an unknown host.
+    /// </summary>
     public static IEnumerable<IPAddress> Resolve(string? host)
     {
         try

@@ -7,12 +7,12 @@ using Buoy.Service;
 namespace Buoy.Setup;
 
 /// <summary>
-/// A service without data that systemd runs on every node, in place of the built-in balancer. The cluster only checks
-/// it. A drop-in makes the floating IP leave before the service stops at a shutdown.
+/// A stateless service that systemd runs on every node, in place of the built-in balancer. The cluster only checks it.
+/// A drop-in makes the floating IP leave before the service stops at a shutdown.
 /// </summary>
 internal static partial class ExternalService
 {
-    /// <summary>What makes its connections outlast a planned move.</summary>
+    /// <summary>The floating IP's parameter that lets the service's connections drain after a planned move.</summary>
     public const string Drain = " drain_limit=30min";
 
     private const string DropIn = "/etc/systemd/system/buoy.service.d/own-service.conf", After = "After=";
@@ -33,7 +33,7 @@ internal static partial class ExternalService
         }
     }
 
-    /// <summary>Why a unit cannot be used here; null: it can.</summary>
+    /// <summary>Returns why a unit cannot be used here, or null if it can.</summary>
     public static string? Problem(string unit)
     {
         if (!Name().IsMatch(unit))
@@ -49,7 +49,7 @@ internal static partial class ExternalService
         return null;
     }
 
-    /// <summary>False: systemd has not taken it.</summary>
+    /// <summary>Writes the drop-in for the units. Returns false if systemd fails to reload.</summary>
     public static bool Install(string command, IReadOnlyList<string> units)
     {
         var all = Units.Union(units.Where(static u => Name().IsMatch(u)).Select(FullName)).ToList();
@@ -84,7 +84,7 @@ internal static partial class ExternalService
         return $"{unit}.service";
     }
 
-    /// <summary>Null: systemd does not run.</summary>
+    /// <summary>Returns a property of a unit, or null if systemd does not run.</summary>
     private static string? Property(string unit, string name)
     {
         if (!MachineSetup.HasSystemd)
@@ -95,7 +95,9 @@ internal static partial class ExternalService
         return LabProcess.Run(["systemctl", "show", "--value", "-p", name, unit]).Output.Trim();
     }
 
-    /// <summary>It goes into a shell command, a crm line and a unit file without quotes.</summary>
+    /// <summary>
+    /// Matches a unit name that is safe without quotes in a shell command, a crm line and a unit file.
+    /// </summary>
     [GeneratedRegex(@"\A[A-Za-z0-9_][A-Za-z0-9_.:@-]{0,240}\z")]
     private static partial Regex Name();
 }

@@ -10,9 +10,9 @@ namespace Buoy.Setup;
 /// <summary>Tries a new floating IP before it is written, with the lookups that its agent uses.</summary>
 internal static class FloatingIpValidator
 {
-    /// <summary>Why the address cannot be used; null: nothing shows that.</summary>
+    /// <summary>Returns why the address cannot be used, or null if no problem is found.</summary>
     /// <param name="text">IP[/LENGTH].</param>
-    /// <param name="isRouted">It is not announced on a segment.</param>
+    /// <param name="isRouted">Whether it is announced by a route, and not on a segment.</param>
     /// <param name="nic">Its interface, where that is configured.</param>
     public static string? Problem(string text, bool isRouted, ExistingCluster cluster, string? nic = null)
     {

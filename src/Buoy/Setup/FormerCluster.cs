@@ -4,10 +4,15 @@ using Buoy.Install;
 
 namespace Buoy.Setup;
 
-/// <summary>What a joining machine has stored for another cluster. A CIB of a higher version would win.</summary>
+/// <summary>
+/// The state that a joining machine has stored for another cluster. It must go, because its CIB would win if it had a
+/// higher version.
+/// </summary>
 internal static class FormerCluster
 {
-    /// <summary>Null: nothing of it is in use any more. Otherwise what the operator must do.</summary>
+    /// <summary>
+    /// Stops the daemon and moves the state aside. Returns null on success, or else what the operator must do.
+    /// </summary>
     public static string? SetAside(string word)
     {
         string state = ClusterCommand.StateDirectory;

@@ -12,7 +12,7 @@ namespace Buoy.Setup;
 /// </summary>
 internal static class InitCommand
 {
-    /// <summary>0: the node runs.</summary>
+    /// <summary>The command exits with 0 if the node runs.</summary>
     public static Command Create()
     {
         var address = new Option<string?>("--address")
@@ -75,7 +75,7 @@ internal static class InitCommand
         return root;
     }
 
-    /// <param name="further">The addresses of --all-active; null: one node is active.</param>
+    /// <param name="further">The addresses of --all-active, or null if only one node is active.</param>
     private static int Init(
         string? floating, string? crm, string? cluster, string? node, bool alone, Bgp bgp, string? gateway,
         string[] kubernetes, string[] services, string[]? further, bool force)
@@ -183,7 +183,7 @@ internal static class InitCommand
             Console.WriteLine($"kept the placeholder of Debian's corosync as {NodeFiles.Corosync}.before-init");
         }
 
-        // Quorum settings that somebody wrote keep their meaning.
+        // serve-alone is not set if the operator wrote the quorum settings, because it would change their meaning.
         bool servesAlone = !File.Exists(NodeFiles.Corosync)
             || StarterFiles.HasOwnQuorum(File.ReadAllText(NodeFiles.Corosync));
         WriteMissing(NodeFiles.Corosync, () => Text(StarterFiles.CorosyncConf(cluster ?? "buoy", HostName.Full, own)));
@@ -238,7 +238,7 @@ internal static class InitCommand
         return status;
     }
 
-    /// <param name="first">Null: the other options allow no further floating IP.</param>
+    /// <param name="first">The first floating IP, or null if the other options allow no further one.</param>
     private static string? AllActiveProblem(string[] further, UdpAddress? first, bool isRouted)
     {
         if (first is not { } floating)
@@ -290,7 +290,7 @@ internal static class InitCommand
         return Composition.CommandTree.Run(["invite"], Console.Out, Console.Error);
     }
 
-    /// <summary>Of IP[/LENGTH]; null: it is not that.</summary>
+    /// <summary>Returns the address of an IP[/LENGTH], or null if the text does not have that form.</summary>
     public static UdpAddress? AddressOf(string? text)
     {
         if (text?.Split('/') is [var first, .. var rest]

@@ -21,7 +21,7 @@ internal static class InviteCommand
 {
     private const int IoTimeoutMs = 10_000, PartnerPolls = 20, PartnerPollMs = 250;
 
-    /// <summary>0: a node joined; 1: none did in time.</summary>
+    /// <summary>The command exits with 0 if a node joined, and with 1 if none did in time.</summary>
     public static Command Create()
     {
         var wait = new Option<int>("--wait")
@@ -95,7 +95,10 @@ internal static class InviteCommand
         }
     }
 
-    /// <summary>The address that corosync.conf gives this node; null where it has no node list.</summary>
+    /// <summary>
+    /// Returns this node's address from corosync.conf's node list, or else one of its interfaces. Returns null if it
+    /// has only loopback.
+    /// </summary>
     private static string? OwnAddress()
     {
         var own = UdpInterfaces.List();
@@ -104,8 +107,11 @@ internal static class InviteCommand
             ?? NodeAddress.Choose(own, null)?.ToString();
     }
 
-    /// <summary>One conversation; the new node's name, or null where it was none, or failed.</summary>
-    /// <param name="isSpent">The key was sent, so the code is good no more.</param>
+    /// <summary>
+    /// Runs the join protocol on one connection. Returns the new node's name, or null if the code was wrong or the join
+    /// failed.
+    /// </summary>
+    /// <param name="isSpent">Whether the cluster's key was sent, so that the code must not be accepted again.</param>
     private static string? Serve(TcpClient client, JoinCode code, CancellationToken expiry, out bool isSpent)
     {
         isSpent = false;
@@ -157,7 +163,7 @@ internal static class InviteCommand
                 return null;
             }
 
-            // The node has written its files: only now the cluster is told of it.
+            // The node is added to the cluster only after it has confirmed that its files are written.
             if (code.Open("ready", salt, JoinWire.Receive(stream)) is null)
             {
                 return null;
@@ -174,7 +180,10 @@ internal static class InviteCommand
         }
     }
 
-    /// <summary>Null: corosync.conf has an address of that machine, or a host name that may be one.</summary>
+    /// <summary>
+    /// Returns a message if corosync.conf lists the node at another address. Returns null if it has an address of that
+    /// machine, or a host name that may be one.
+    /// </summary>
     private static string? OtherAddress(string text, JoinRequest request)
     {
         var nodes = CorosyncConfig.Parse(text, NodeFiles.Corosync).Nodes;
@@ -189,7 +198,10 @@ internal static class InviteCommand
             + $"{HostName.Full} and join again: buoy node remove {request.Node} --force";
     }
 
-    /// <summary>Only one address of the node is known here, and a cluster with several links needs all.</summary>
+    /// <summary>
+    /// Returns why the extended corosync.conf is invalid, or null. Only one address of the node is known here, and a
+    /// cluster with several links needs all.
+    /// </summary>
     private static string? Invalid(string text, string node)
     {
         try
@@ -204,7 +216,7 @@ internal static class InviteCommand
         }
     }
 
-    /// <summary>Why a pair must not get a third node now; null: it may.</summary>
+    /// <summary>Returns why a pair must not get a third node now, or null if it may.</summary>
     private static string? ThirdVote()
     {
         // The partner may have been invited a moment ago.
@@ -251,7 +263,10 @@ internal static class InviteCommand
         Console.WriteLine($"{nodes} nodes serve only while most of them are online, also with serve-alone");
     }
 
-    /// <summary>The node joins all the same if they cannot be sent.</summary>
+    /// <summary>
+    /// Packs the files that the balancers' configurations name. Returns null if they cannot be sent, and the node then
+    /// joins without them.
+    /// </summary>
     private static List<byte[]>? PackBalancerFiles(JoinRequest request)
     {
         using var daemon = new ControlConnection(null, TimeSpan.FromMilliseconds(IoTimeoutMs));

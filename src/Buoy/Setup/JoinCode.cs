@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 namespace Buoy.Setup;
 
 /// <summary>
-/// A one-time code that a person carries from one node to the next: 100 random bits in letters and digits that cannot
-/// be mistaken for each other. It is never sent; both sides derive the keys of their only messages from it.
+/// A one-time code that a person carries from one node to the next: 100 random bits, in letters and digits that cannot
+/// be mistaken for each other. It is never sent. Both sides derive the keys of the join messages from it.
 /// </summary>
 internal sealed class JoinCode
 {
@@ -14,10 +14,11 @@ internal sealed class JoinCode
 
     private JoinCode(string letters) => _letters = letters;
 
-    /// <summary>A fresh one.</summary>
     public static JoinCode Create() => new(RandomNumberGenerator.GetString(Alphabet, Length));
 
-    /// <summary>As typed: small letters, blanks and other dashes are all right. Null: it is none.</summary>
+    /// <summary>
+    /// Parses a typed code, ignoring case, spaces and dashes. Returns null if the text is not a code.
+    /// </summary>
     public static JoinCode? Parse(string text)
     {
         string letters = string.Concat(text.ToUpperInvariant().Where(char.IsAsciiLetterOrDigit))
@@ -30,11 +31,11 @@ internal sealed class JoinCode
         return null;
     }
 
-    /// <summary>In groups of four.</summary>
+    /// <summary>Formats the code in groups of four characters.</summary>
     public override string ToString() => string.Join('-', _letters.Chunk(GroupLength).Select(g => new string(g)));
 
     /// <summary>Encrypts one message.</summary>
-    /// <param name="direction">Who speaks: each side has a key of its own.</param>
+    /// <param name="direction">The message's name in the protocol. Each message gets its own key from it.</param>
     /// <param name="salt">Random bytes of both sides, new in each conversation, so that no key is used twice.</param>
     public byte[] Encrypt(string direction, byte[] salt, byte[] message)
     {
@@ -44,7 +45,7 @@ internal sealed class JoinCode
         return text;
     }
 
-    /// <summary>Decrypts one message; null: it was not sealed with this code.</summary>
+    /// <summary>Decrypts one message. Returns null if it was not encrypted with this code.</summary>
     public byte[]? Open(string direction, byte[] salt, byte[] text)
     {
         if (text.Length < TagLength)

@@ -14,7 +14,7 @@ internal static class JoinCommand
 {
     private const int TalkMs = 20_000;
 
-    /// <summary>0: the node runs.</summary>
+    /// <summary>The command exits with 0 if the node runs.</summary>
     public static Command Create()
     {
         var host = new Argument<string>("host") { Description = "a node that runs buoy init or buoy invite" };
@@ -143,8 +143,13 @@ internal static class JoinCommand
         }
     }
 
-    /// <summary>Null: the files are written and the cluster knows this node.</summary>
-    /// <param name="versions">Gets the balancer's further files. Writing thousands takes longer than the peer waits.
+    /// <summary>
+    /// Runs the join protocol. Returns null once the files are written and the cluster knows this node, or else the
+    /// error.
+    /// </summary>
+    /// <param name="versions">
+    /// Receives the balancer's further files. They are written later, because writing thousands takes longer than the
+    /// peer waits.
     /// </param>
     private static string? Talk(Stream stream, JoinCode code, List<byte[]> versions)
     {
@@ -185,7 +190,10 @@ internal static class JoinCommand
         return null;
     }
 
-    /// <summary>The key comes last: a machine that has it counts as a member, and would need --force.</summary>
+    /// <summary>
+    /// Writes the received files. The key comes last, because a machine that has it counts as a member, and a retry
+    /// would need --force.
+    /// </summary>
     private static void Store(JoinResponse reply)
     {
         void Write(string path, byte[] content) => NodeFiles.Write(

@@ -3,17 +3,17 @@ using System.Text.Json.Serialization;
 
 namespace Buoy.Setup;
 
-/// <summary>What a new node says of itself.</summary>
-/// <param name="Addresses">Those of all its interfaces. Null: it runs an earlier release.</param>
+/// <summary>The request in which a new node describes itself.</summary>
+/// <param name="Addresses">The addresses of all its interfaces, or null if it runs an earlier release.</param>
 internal sealed record JoinRequest(string Node, string[]? Addresses = null, bool TakesVersions = false);
 
-/// <summary>What it gets: its files, or why it gets none.</summary>
+/// <summary>The response to a new node: its files, or why it is refused.</summary>
 internal sealed record JoinResponse(string? Problem, byte[] CorosyncConf, byte[] Authkey, byte[] HaproxyCfg)
 {
-    /// <summary>The daemon's environment file; null: there is none.</summary>
+    /// <summary>The daemon's environment file, or null if there is none.</summary>
     public byte[]? Environment { get; init; }
 
-    /// <summary>Likewise the balancer's, where it sets anything.</summary>
+    /// <summary>The balancer's environment file, if it sets any variable.</summary>
     public byte[]? BalancerVariables { get; init; }
 
     /// <summary>BIRD's configuration, where <c>buoy init --bgp</c> has written one.</summary>
@@ -25,26 +25,25 @@ internal sealed record JoinResponse(string? Problem, byte[] CorosyncConf, byte[]
     /// <summary>For each balancer, the files that its configuration names.</summary>
     public List<byte[]>? Versions { get; init; }
 
-    /// <summary>The files' modes by path; null from an older release.</summary>
+    /// <summary>The files' modes by path, or null if an older release sent the response.</summary>
     public Dictionary<string, UnixFileMode>? Modes { get; init; }
 }
 
-/// <summary>Their JSON.</summary>
 [JsonSerializable(typeof(JoinRequest))]
 [JsonSerializable(typeof(JoinResponse))]
 internal sealed partial class JoinJson : JsonSerializerContext;
 
-/// <summary>Messages on a connection: four bytes of length, then the message.</summary>
+/// <summary>The framing of the join protocol: four bytes of length, then the message.</summary>
 internal static class JoinWire
 {
-    /// <summary>Random bytes that each side begins with.</summary>
+    /// <summary>The number of random bytes that each side sends first.</summary>
     public const int SaltLength = 32;
 
     /// <summary>The port of <c>buoy invite</c>, beside those of the ring (5405 and up) and the address guard
     /// (5415).</summary>
     public const int Port = 5416;
 
-    /// <summary>Only the message with the files is large.</summary>
+    /// <summary>The size limit of the response, which carries the files. The other messages are small.</summary>
     public const int MaxResponseBytes = 256 << 20;
 
     public static void Send(Stream stream, byte[] message)

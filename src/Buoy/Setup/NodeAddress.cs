@@ -6,8 +6,8 @@ namespace Buoy.Setup;
 internal static class NodeAddress
 {
     /// <summary>
-    /// The first address of an interface that is up: in the floating address's own network where there is one, never
-    /// the floating address itself. Null: none but loopback.
+    /// Chooses an address of an interface that is up, preferably in the floating IP's network, but never the floating
+    /// IP itself. Returns null if there is only loopback.
     /// </summary>
     public static UdpAddress? Choose(IEnumerable<UdpInterface> interfaces, UdpAddress? floating)
     {

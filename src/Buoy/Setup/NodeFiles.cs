@@ -25,7 +25,9 @@ internal static class NodeFiles
         return File.GetUnixFileMode(file);
     }
 
-    /// <summary>Writes a file whole: nobody ever reads a part of it, nor a key that others may read.</summary>
+    /// <summary>
+    /// Writes a file atomically. Nobody can read it half written, and a key is never readable by others.
+    /// </summary>
     public static void Write(string path, byte[] content, UnixFileMode mode = Public)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);

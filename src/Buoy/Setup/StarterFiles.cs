@@ -85,21 +85,23 @@ internal static class StarterFiles
 
         """;
 
-    /// <summary>The same for several active nodes.</summary>
+    /// <summary>The same haproxy.cfg for a cluster with several active nodes.</summary>
     public static string AllActiveCfg => HaproxyCfg.Replace("\nglobal\n",
         $"\nglobal\n  # Stick tables add up what all nodes count.\n  {Check.NodeLimits.SumLine}\n");
 
-    /// <summary>Its global section and defaults.</summary>
+    /// <summary>The global and defaults sections of <see cref="HaproxyCfg"/>.</summary>
     public static string HaproxyDefaults =>
         HaproxyCfg[..HaproxyCfg.IndexOf("# For each service", StringComparison.Ordinal)];
 
     /// <summary>Resources for a floating address with the balancer beside it.</summary>
     /// <param name="address">IPv4 or IPv6, with <c>/LENGTH</c> where its network is not the interface's.</param>
-    /// <param name="servesAlone">A node needs no quorum. The guard still finds another owner of the address.</param>
-    /// <param name="isRouted">It is announced by BGP.</param>
-    /// <param name="more">Further parameters of the address, each with a blank before it.</param>
+    /// <param name="servesAlone">
+    /// Whether a node may serve without quorum. The address guard still detects another owner of the address.
+    /// </param>
+    /// <param name="isRouted">Whether the address is announced by BGP.</param>
+    /// <param name="more">Further parameters of the address, each with a leading space.</param>
     /// <param name="files">The balancer's parameters, where it has other files than the usual one.</param>
-    /// <param name="services">The user's own, which take the place of the balancer.</param>
+    /// <param name="services">The units of the user's own services, which take the place of the balancer.</param>
     public static string ClusterCrm(string address, bool servesAlone, bool isRouted = false, string? more = null,
         string files = "", string[]? services = null)
     {
@@ -128,8 +130,8 @@ internal static class StarterFiles
         """;
 
     /// <summary>
-    /// A corosync.conf with one more node; the text itself where it has no node list (members find each other by
-    /// multicast) or has the node already.
+    /// Adds a node to a corosync.conf. Returns the text unchanged if it already has the node, or has no node list
+    /// because members find each other by multicast.
     /// </summary>
     public static string WithNode(string text, string node, string address)
     {
@@ -189,7 +191,8 @@ internal static class StarterFiles
     }
 
     /// <summary>
-    /// two_node for two nodes and for no others; without expected_votes the ring counts the node list.
+    /// Sets two_node only if there are exactly two nodes, and removes expected_votes, so that the votes are counted
+    /// from the node list.
     /// </summary>
     private static string WithVotes(List<string> lines, int nodes)
     {

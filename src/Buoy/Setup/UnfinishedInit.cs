@@ -11,14 +11,20 @@ internal static class UnfinishedInit
 {
     private const string Resource = "address";
 
-    /// <summary>Beside the daemon's directory, which systemd removes when the service fails.</summary>
+    /// <summary>
+    /// The marker file. It lies beside the daemon's run directory and not in it, because systemd removes that when the
+    /// service fails.
+    /// </summary>
     private static string Path => ControlPaths.RunDirectory.TrimEnd('/') + ".init";
 
     public static void Begin(string address) => File.WriteAllText(Path, address);
 
     public static void End() => File.Delete(Path);
 
-    /// <summary>Null: there is none, or the cluster has come into use with it.</summary>
+    /// <summary>
+    /// Returns the floating IP of the unfinished init, or null if there is none or the cluster is already in use with
+    /// it.
+    /// </summary>
     public static string? Address(ExistingCluster cluster)
     {
         if (File.Exists(Path) && File.ReadAllText(Path) is var address && !cluster.IsInUse(address))
@@ -29,7 +35,9 @@ internal static class UnfinishedInit
         return null;
     }
 
-    /// <summary>Replaces that address wherever <c>init</c> has written it. Returns why that has failed.</summary>
+    /// <summary>
+    /// Replaces the former address wherever <c>init</c> has written it. Returns an error message, or null on success.
+    /// </summary>
     public static string? Replace(string former, string address, ExistingCluster cluster)
     {
         ApiSection.Rebind($"{InitCommand.AddressOf(former)}", $"{InitCommand.AddressOf(address)}");

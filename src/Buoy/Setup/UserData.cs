@@ -4,7 +4,7 @@ using YamlDotNet.RepresentationModel;
 
 namespace Buoy.Setup;
 
-/// <summary>What cloud-init is to write to a node.</summary>
+/// <summary>A file that cloud-init writes on a node.</summary>
 internal sealed record CloudFile(string Path, string Mode, byte[] Content);
 
 /// <summary>User-data for cloud-init (its "cloud-config" format, which is YAML).</summary>
@@ -15,7 +15,7 @@ internal static class UserData
     /// <summary>Keys that are written here, which a file of the user's own may not have as well.</summary>
     private static readonly string[] Taken = ["write_files", "runcmd", "hostname", "fqdn", "prefer_fqdn_over_hostname"];
 
-    /// <summary>The text.</summary>
+    /// <summary>Returns the text of the user-data.</summary>
     /// <param name="node">The node's name; with its domain where it has one.</param>
     /// <param name="own">Further keys, from the user's own file; it begins with #cloud-config.</param>
     public static string Write(string node, IEnumerable<CloudFile> files, IEnumerable<string[]> commands, string? own)
@@ -36,7 +36,7 @@ internal static class UserData
         return $"{Header}\n{text}";
     }
 
-    /// <summary>Why a file of the user's own cannot be part of it; null: it can.</summary>
+    /// <summary>Returns why the user's own file cannot be merged into the user-data, or null if it can.</summary>
     public static string? Problem(string own)
     {
         try

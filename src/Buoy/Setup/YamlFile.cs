@@ -4,7 +4,9 @@ using YamlDotNet.RepresentationModel;
 
 namespace Buoy.Setup;
 
-/// <summary>Parses a user's YAML within limits. The library recurses, and has none of its own.</summary>
+/// <summary>
+/// Parses a user's YAML with limits on size and depth. YamlDotNet is recursive, and has no limits of its own.
+/// </summary>
 internal static class YamlFile
 {
     private const int MaxLevels = 100;
@@ -36,7 +38,7 @@ internal static class YamlFile
 
     private static void CheckDepth(Parser parser)
     {
-        // The stream and the document are no levels of the user's.
+        // The stream and the document each open a level, which does not count.
         int depth = -2;
         while (parser.MoveNext() && parser.Current is { } next)
         {

@@ -5,22 +5,26 @@ using Buoy.Linux;
 
 namespace Buoy.Status;
 
-/// <summary>Whether systemd starts a unit at a boot. It is asked only where the links suggest a problem.</summary>
+/// <summary>
+/// Finds out whether systemd starts a unit at boot. It runs systemctl only if the units' symbolic links suggest a
+/// problem.
+/// </summary>
 internal static class BootUnits
 {
     public const string Daemon = "buoy.service";
     private const string Links = "/etc/systemd/system", OwnGroups = "/proc/self/cgroup",
         RuntimeLinks = "/run/systemd/system", Invocations = "/run/systemd/units";
 
-    /// <summary>systemd has started this process as <see cref="Daemon"/>.</summary>
+    /// <summary>Whether systemd has started this process as <see cref="Daemon"/>.</summary>
     public static bool RunsAsDaemon =>
         File.Exists(OwnGroups) && File.ReadLines(OwnGroups).Any(static line => line.Split('/').Contains(Daemon));
 
     public static bool HasLink(string unit) => !IsMasked(unit) && HasLinkIn(Links, unit);
 
     /// <summary>
-    /// A socket or another unit may start one that is not enabled itself. A generator's link also shows as
-    /// enabled-runtime, but each boot makes it again, as for Debian's postgresql@.service.
+    /// Returns true if the unit will not start at boot. A unit that is not enabled itself may still be started by a
+    /// socket or another unit. A generator's link also shows as enabled-runtime, but each boot creates it again, as for
+    /// Debian's postgresql@.service.
     /// </summary>
     public static bool IsDisabled(string unit) => IsMasked(unit) || (!HasLink(unit)
         && Show(unit, "UnitFileState,WantedBy,RequiredBy,TriggeredBy") is var state
@@ -30,12 +34,14 @@ internal static class BootUnits
     private static bool HasLinkIn(string directory, string unit) => Directory.Exists(directory)
         && Directory.EnumerateDirectories(directory).Any(wanter => File.Exists(Path.Combine(wanter, unit)));
 
-    /// <summary>Masking leaves the link that has enabled the unit.</summary>
+    /// <summary>Masking needs its own test, because it does not remove the link that enabled the unit.</summary>
     public static bool IsMasked(string unit) => new FileInfo(Path.Combine(Links, unit)).LinkTarget == "/dev/null";
 
     public static bool IsEnabled(string unit) => HasLink(unit) && Show(unit, "UnitFileState") == "enabled";
 
-    /// <summary>Not one that a socket starts on demand, that no longer exists, or whose single command has ended.
+    /// <summary>
+    /// Returns true if the unit has failed or is inactive. It is false for a unit that a socket starts on demand, that
+    /// no longer exists, or that is a finished oneshot.
     /// </summary>
     public static bool IsStopped(string unit) =>
         Show(unit, "LoadState,ActiveState,TriggeredBy").Split('\n', StringSplitOptions.RemoveEmptyEntries) switch
@@ -48,7 +54,9 @@ internal static class BootUnits
     /// <summary>Changes when systemd starts or stops any unit.</summary>
     public static DateTime LastChange => Directory.GetLastWriteTimeUtc(Invocations);
 
-    /// <summary>Empty: systemd does not run, or does not respond.</summary>
+    /// <summary>
+    /// Returns the values that <c>systemctl show</c> prints, or an empty string if systemd does not run or respond.
+    /// </summary>
     private static string Show(string unit, string properties)
     {
         try

@@ -26,12 +26,16 @@ internal static class KeepalivedSurvey
         return null;
     }
 
-    /// <summary>It spares a node without keepalived the reading of every process. VRRP is protocol 112, or AH's 51.
+    /// <summary>
+    /// Looks for a raw socket of VRRP (protocol 112) or AH (51). This saves a node without keepalived from reading
+    /// every process.
     /// </summary>
     private static bool HasVrrpSocket() => ((string[])["/proc/self/net/raw", "/proc/self/net/raw6"]).Where(File.Exists)
         .SelectMany(File.ReadLines).Any(static line => line.Contains(":0070 ") || line.Contains(":0033 "));
 
-    /// <summary>The file of a keepalived with these arguments. Null: it runs no VRRP.</summary>
+    /// <summary>
+    /// Returns the configuration file of a keepalived with these arguments, or null if it runs no VRRP.
+    /// </summary>
     private static string? FileIn(string[] arguments)
     {
         if (arguments is [] || arguments.Intersect(["-C", "--check", "-t", "--config-test"]).Any())
@@ -44,7 +48,9 @@ internal static class KeepalivedSurvey
             .Skip(1).FirstOrDefault(DefaultFile);
     }
 
-    /// <summary>Null: the process is no keepalived of this network namespace.</summary>
+    /// <summary>
+    /// Returns the configuration file of a process, or null if it is not a keepalived in this network namespace.
+    /// </summary>
     private static string? FileOf(string process)
     {
         try
@@ -53,7 +59,8 @@ internal static class KeepalivedSurvey
                 && File.ReadAllText($"{process}/comm") == "keepalived\n"
                 && new FileInfo($"{process}/ns/net").LinkTarget == new FileInfo("/proc/self/ns/net").LinkTarget;
 
-            // Any user can name a process so, and must not choose which file the daemon reads.
+            // Only root's processes count. Any user can give a process that name, and must not be able to choose which
+            // file the daemon reads.
             isOurs = isOurs && File.ReadLines($"{process}/status").Contains("Uid:\t0\t0\t0\t0");
             if (isOurs && FileIn(Linux.ProcessArguments.Of(pid)) is { } file)
             {

@@ -9,11 +9,18 @@ using Buoy.Setup;
 
 namespace Buoy.Status;
 
-/// <summary>Looks at what this node would find at its next boot, with the readers that a start uses.</summary>
-/// <param name="path">Of corosync.conf. Null: it is a running Corosync's, which may accept more than Buoy.</param>
+/// <summary>
+/// Checks what this node would find at its next boot, with the same code that reads the files at a start.
+/// </summary>
+/// <param name="path">
+/// The path of corosync.conf, or null if the file belongs to a running Corosync, which may accept more than Buoy.
+/// </param>
 internal sealed class MachineInspector(string? path, string? authkey)
 {
-    /// <summary>Listing the processes and asking systemd cost far more than two files' times.</summary>
+    /// <summary>
+    /// The interval of the expensive checks. Listing the processes and asking systemd cost far more than reading the
+    /// times of two files.
+    /// </summary>
     private const int NeighboursMs = 10_000;
 
     private MachineDiagnostics _last = new();
@@ -23,7 +30,9 @@ internal sealed class MachineInspector(string? path, string? authkey)
     private DateTime _unitsChangedAt;
     private (DateTime, DateTime) _writeTimes;
 
-    /// <summary>Once a second. A list stays the same object while its content is the same.</summary>
+    /// <summary>
+    /// Called once a second. A list in the result stays the same object while its content is the same.
+    /// </summary>
     public MachineDiagnostics Inspect()
     {
         bool isDue = Environment.TickCount64 >= _neighboursAt;
@@ -46,13 +55,14 @@ internal sealed class MachineInspector(string? path, string? authkey)
             InspectServices();
         }
 
-        // In a switch, the drill follows keepalived's stop within seconds.
+        // A running keepalived is checked every time, because during a migration the drill follows its stop within
+        // seconds.
         if (isDue || _last.Keepalived is { Runs: true })
         {
             InspectKeepalived();
         }
 
-        // The operator looks at the status right after the repair.
+        // This is checked every time, because the operator looks at the status right after enabling the unit.
         _last = _last with { IsUnitDisabled = _last.IsUnitDisabled && !BootUnits.HasLink(BootUnits.Daemon) };
         return _last;
     }

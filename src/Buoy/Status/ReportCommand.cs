@@ -66,7 +66,10 @@ internal static class ReportCommand
         ("addresses.txt", Output(["ip", "address"])), ("nftables.txt", Output(["nft", "--terse", "list", "ruleset"])),
     ];
 
-    /// <summary>Each command is a process with a time limit: the bug may crash it, or the daemon may hang.</summary>
+    /// <summary>
+    /// Runs a command as a separate process with a time limit, because the bug being reported may crash it, or the
+    /// daemon may hang.
+    /// </summary>
     private static string Output(string[] command) => CrmReport.OrReason(() =>
     {
         var result = LabProcess.Run(command, null, TimeoutMs);
@@ -89,7 +92,8 @@ internal static class ReportCommand
         List<(string, string)> files = [];
         string stored = CrmReport.OrReason(() =>
         {
-            // The history in its status holds earlier values in a form that masking does not know.
+            // The status section is removed, because its history holds earlier values in a form that the masking of
+            // secrets does not recognize.
             var cib = XElement.Parse(File.ReadAllText(StoredCib));
             cib.Elements("status").Remove();
             files.AddRange(

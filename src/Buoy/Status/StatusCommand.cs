@@ -12,7 +12,7 @@ namespace Buoy.Status;
 /// <summary><c>buoy status</c>. Its first line and its exit status are those of a Nagios plugin.</summary>
 internal static class StatusCommand
 {
-    /// <summary>So many lines of each kind fit one screen.</summary>
+    /// <summary>The limits that keep the output on one screen.</summary>
     private const int MaxRows = 3, MaxProblems = 5;
 
     public static Command Create()
@@ -110,7 +110,10 @@ internal static class StatusCommand
     private static bool IsDenied(ServiceSummary summary) =>
         summary.State == ServiceState.Unknown && Control.ControlClient.IsDenied();
 
-    /// <summary>Right after a change the status is still OK, because nothing has moved yet.</summary>
+    /// <summary>
+    /// Returns true if the status is OK and the cluster is idle. Right after a change the status is still OK only
+    /// because nothing has moved yet.
+    /// </summary>
     private static bool IsOkAtRest(ServiceSummary summary)
     {
         using var daemon = Control.ControlClient.TryConnect(null, TimeSpan.FromSeconds(5));
@@ -120,7 +123,10 @@ internal static class StatusCommand
             && Ask().State == ServiceState.Ok;
     }
 
-    /// <summary>Returns the last answer. What it waits for goes to standard error, after a moment.</summary>
+    /// <summary>
+    /// Polls the status until it is good or the time is up, and returns the last one. After a moment it prints what it
+    /// waits for to standard error.
+    /// </summary>
     public static ServiceSummary AskUntil(int seconds, Func<ServiceSummary, bool> isGood)
     {
         const int PollMs = 250, QuietMs = 2000;
@@ -155,13 +161,15 @@ internal static class StatusCommand
         }
     }
 
-    /// <summary>The answer if the daemon could not be asked.</summary>
+    /// <summary>Returns the status for the case that the daemon could not be asked.</summary>
     public static ServiceSummary Unknown(CibException e) => new(ServiceState.Unknown, ControlConnection.Explain(e))
     {
         Problems = e.Status == Control.ControlStatus.NotConnected && Obstacle() is { } cause ? [cause] : [],
     };
 
-    /// <summary>Why the daemon would not start; null: corosync.conf is not the reason, or is not ours to read.
+    /// <summary>
+    /// Returns why the daemon would not start. Returns null if no reason is found, or this user cannot read
+    /// corosync.conf.
     /// </summary>
     private static ServiceProblem? Obstacle()
     {

@@ -5,12 +5,14 @@ using static Buoy.Web.PageParts;
 
 namespace Buoy.Web;
 
-/// <summary>The certificates that the nodes' balancers have loaded: problems first, and then by their end.</summary>
+/// <summary>
+/// The certificates that the nodes' balancers have loaded: those with problems first, and then by expiry date.
+/// </summary>
 internal static class CertificateSection
 {
     private const int ShownCertificates = 5, ShownNames = 10, SecondsPerDay = 86_400;
 
-    /// <param name="names">By file, as this node's balancer has them.</param>
+    /// <param name="names">The host names of each certificate file, as this node's balancer has them.</param>
     public static Html Of(ClusterOverview overview, ILookup<string, string> names)
     {
         long now = overview.Now.ToUnixTimeSeconds();

@@ -6,8 +6,8 @@ using Buoy.Control;
 namespace Buoy.Web;
 
 /// <summary>
-/// <c>buoy console</c>. Like <c>buoy metrics</c> it is a process of its own: no browser holds the daemon up, and it can
-/// say that the daemon is down.
+/// <c>buoy console</c>. Like <c>buoy metrics</c> it is a separate process, so that no browser can delay the daemon, and
+/// it can report that the daemon is down.
 /// </summary>
 internal static class ConsoleCommand
 {

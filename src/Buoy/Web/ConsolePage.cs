@@ -116,7 +116,10 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
             $"{n.ResourcesRunning} resource{(n.ResourcesRunning == 1 ? "" : "s")}{Version(n)}", button);
     }
 
-    /// <summary>Nodes report evidence since 0.7.0, and their version in it since 0.8.0.</summary>
+    /// <summary>
+    /// Describes a node's version. Nodes send <c>Evidence</c> reports since 0.7.0, and these include the version since
+    /// 0.8.0.
+    /// </summary>
     private string Version(NodeView node) =>
         overview.Facts.Membership.Evidence?.FirstOrDefault(e => e.Node == node.Name) switch
         {
@@ -163,7 +166,7 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
             """);
     }
 
-    /// <summary>The history keeps its own terms, because scripts read them.</summary>
+    /// <summary>Rewords a step for the page. The history itself keeps its terms, because scripts read them.</summary>
     private static string Label(FailoverStep step)
     {
         if (step.What == "view installed")
