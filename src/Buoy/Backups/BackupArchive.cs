@@ -31,8 +31,12 @@ internal static class BackupArchive
                 + string.Concat(backup.Packages.Select(static p => $"package {p.Value} {p.Key}\n"))));
         foreach (var (path, permissions, content, link) in backup.Items.Prepend(manifest))
         {
-            var type = link is not null ? TarEntryType.SymbolicLink
-                : content is null ? TarEntryType.Directory : TarEntryType.RegularFile;
+            var type = (link, content) switch
+            {
+                (not null, _) => TarEntryType.SymbolicLink,
+                (null, null) => TarEntryType.Directory,
+                _ => TarEntryType.RegularFile,
+            };
             var entry = new PaxTarEntry(type, path.TrimStart('/'))
             {
                 Mode = permissions.Mode, UserName = permissions.User, GroupName = permissions.Group,
@@ -51,7 +55,7 @@ internal static class BackupArchive
     }
 
     /// <summary>Reads the whole archive, so that damage is found before anything is written.</summary>
-    /// <exception cref="FormatException">It says what is wrong.</exception>
+    /// <exception cref="FormatException">The archive is damaged or has an unsupported format.</exception>
     public static Backup Read(Stream file)
     {
         List<BackupItem> items;
@@ -65,9 +69,13 @@ internal static class BackupArchive
         }
         catch (Exception e) when (IsDamage(e))
         {
-            throw new FormatException(e is NotSupportedException
-                ? "the archive has a sparse or unknown entry; pack it again without tar's option -S"
-                : "the file is damaged or cut off, or is no tar.gz");
+            if (e is NotSupportedException)
+            {
+                throw new FormatException(
+                    "the archive has a sparse or unknown entry; pack it again without tar's option -S");
+            }
+
+            throw new FormatException("the file is damaged or cut off, or is no tar.gz");
         }
 
         // In an archive that was packed again, the manifest can be anywhere, and the root has an entry.
@@ -75,10 +83,10 @@ internal static class BackupArchive
         var lines = Encoding.UTF8.GetString(items.ElementAtOrDefault(at)?.Content ?? []).Split('\n')
             .Select(static line => line.Split(' ', 3)).ToLookup(static words => words[0]);
         items.RemoveAll(static i => i.Path is "/" or $"/{Manifest}");
-        if (lines["format"].FirstOrDefault() is [_, not Format and var later])
+        if (lines["format"].FirstOrDefault() is [_, var format] && format != Format)
         {
             throw new FormatException(
-                $"the backup has format {later}, expected {Format}; install the release that made it");
+                $"the backup has format {format}, expected {Format}; install the release that made it");
         }
 
         bool isComplete = int.TryParse(lines["entries"].FirstOrDefault()?[^1], out int count) && items.Count >= count;
@@ -133,7 +141,7 @@ internal static class BackupArchive
     {
         using var tar = new TarReader(stream, leaveOpen: true);
         var items = new List<BackupItem>();
-        long room = MaxBytes;
+        long bytesLeft = MaxBytes;
         while (tar.GetNextEntry() is PosixTarEntry entry)
         {
             if (entry is PaxTarEntry pax && pax.ExtendedAttributes.Keys.Any(static k => k.Contains("GNU.sparse")))
@@ -141,7 +149,8 @@ internal static class BackupArchive
                 throw new NotSupportedException();
             }
 
-            if ((room -= entry.Length) < 0)
+            bytesLeft -= entry.Length;
+            if (bytesLeft < 0)
             {
                 throw new FormatException($"the backup has more than {MaxBytes >> 20} MiB");
             }

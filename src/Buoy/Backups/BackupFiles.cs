@@ -76,8 +76,10 @@ internal sealed class BackupFiles
         var walked = new HashSet<string>();
         for (int i = 0; i < paths.Count; i++)
         {
-            bool isNew = IsLasting(paths[i]) && walked.Add(LinkPath.Resolve(paths[i]));
-            paths.AddRange(isNew ? Matching(paths[i], "*") : []);
+            if (IsLasting(paths[i]) && walked.Add(LinkPath.Resolve(paths[i])))
+            {
+                paths.AddRange(Matching(paths[i], "*"));
+            }
         }
 
         Add(paths, BackupArchive.MaxBytes, tops);
@@ -202,8 +204,13 @@ internal sealed class BackupFiles
             return;
         }
 
-        _items[path] = new FileInfo(path).LinkTarget is { } target
-            ? new(path, FilePermissions.Own(FilePermissions.AllBits), null, target)
-            : new(path, FilePermissions.Of(path), Directory.Exists(path) ? null : ContentOf(path));
+        if (new FileInfo(path).LinkTarget is { } target)
+        {
+            _items[path] = new(path, FilePermissions.Own(FilePermissions.AllBits), null, target);
+        }
+        else
+        {
+            _items[path] = new(path, FilePermissions.Of(path), Directory.Exists(path) ? null : ContentOf(path));
+        }
     }
 }

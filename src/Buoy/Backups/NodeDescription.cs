@@ -26,7 +26,8 @@ internal static class NodeDescription
 
     public static XElement? StoredCib()
     {
-        if ($"{ClusterCommand.StateDirectory}/cib" is var directory && Directory.Exists(directory))
+        string directory = $"{ClusterCommand.StateDirectory}/cib";
+        if (Directory.Exists(directory))
         {
             return new CibStore(directory, DirectorySync.Sync).Load().Document?.Root;
         }

@@ -27,8 +27,15 @@ internal static class RestoreCommand
         command.Add(force);
         var print = new Option<bool>("--print-cib") { Description = "only print the backup's CIB" };
         command.Add(print);
-        command.SetAction(p => p.GetValue(print) ? Run("restore", _ => PrintCib(p.GetValue(file)!))
-            : Run("restore", task => Restore(task, p.GetValue(file)!, p.GetValue(force))));
+        command.SetAction(p =>
+        {
+            if (p.GetValue(print))
+            {
+                return Run("restore", _ => PrintCib(p.GetValue(file)!));
+            }
+
+            return Run("restore", task => Restore(task, p.GetValue(file)!, p.GetValue(force)));
+        });
         return command;
     }
 
@@ -56,7 +63,12 @@ internal static class RestoreCommand
                 + "restore --print-cib to: buoy cibadmin --replace --scope configuration --xml-pipe");
         }
 
-        var backup = ProcessControl.EffectiveUser == 0 ? Read(path) : throw Refusal("only root can write /etc");
+        if (ProcessControl.EffectiveUser != 0)
+        {
+            throw Refusal("only root can write /etc");
+        }
+
+        var backup = Read(path);
         var cib = backup.Cib();
         var guards = new RestoreGuards(backup, path, task.Daemon);
 
@@ -80,8 +92,12 @@ internal static class RestoreCommand
         }
         else
         {
-            string? doubt = force ? null : guards.Doubt();
-            if ((doubt is null ? guards.Obstacle() : $"{doubt}. To go on all the same: --force") is { } obstacle)
+            if (!force && guards.Doubt() is { } doubt)
+            {
+                throw Refusal($"{doubt}. To go on all the same: --force");
+            }
+
+            if (guards.Obstacle() is { } obstacle)
             {
                 throw Refusal(obstacle);
             }
@@ -183,18 +199,27 @@ internal static class RestoreCommand
 
         if (backup.Find(NodeFiles.BalancerVariables) is { } variables && !RestorePlan.IsThere(variables))
         {
-            Warn($"{variables.Path} " + (HasOwnVariables()
-                ? "has this machine's own variables, and stays. For the backup's, delete it and use --force"
-                : "is that of the node that made the backup. Correct the values that differ here"));
+            if (HasOwnVariables())
+            {
+                Warn($"{variables.Path} "
+                    + "has this machine's own variables, and stays. For the backup's, delete it and use --force");
+            }
+            else
+            {
+                Warn($"{variables.Path} is that of the node that made the backup. Correct the values that differ here");
+            }
         }
 
         string aside = $"{ClusterCommand.StateDirectory}/before-restore-{DateTime.Now:yyyyMMdd-HHmmss}";
         plan.Run(aside, Warn);
-        foreach (string later in wasNode ? LaterFiles(backup, cib) : [])
+        if (wasNode)
         {
-            NodeFiles.Write(aside + later, File.ReadAllBytes(later), NodeFiles.Secret);
-            File.Delete(later);
-            Warn($"the balancer would load {later}, which the backup lacks. It is now in {aside}");
+            foreach (string later in LaterFiles(backup, cib))
+            {
+                NodeFiles.Write(aside + later, File.ReadAllBytes(later), NodeFiles.Secret);
+                File.Delete(later);
+                Warn($"the balancer would load {later}, which the backup lacks. It is now in {aside}");
+            }
         }
 
         Console.WriteLine($"restored {backup.Items.Count(static i => i.Content is not null)} files"

@@ -26,8 +26,13 @@ internal static class UndoAdvice
         string excluded = string.Concat(local.Where(static file => LinkPath.IsWithin(file, BalancerDirectory))
             .Select(static file => $" --exclude {Member(file)}"));
         string own = string.Join(' ', differences.Intersect(local).Select(Member));
-        string onOrigin = own == "" ? ""
-            : $"\nOnly on {backup.Origin?.Name ?? "the node that made the backup"}, for its own files: {unpack} {own}";
+        string onOrigin = "";
+        if (own != "")
+        {
+            string origin = backup.Origin?.Name ?? "the node that made the backup";
+            onOrigin = $"\nOnly on {origin}, for its own files: {unpack} {own}";
+        }
+
         return $"""
             To undo a mistake on the running cluster,{first} run these on a node that serves:
                 buoy restore --print-cib {archive} >earlier.xml

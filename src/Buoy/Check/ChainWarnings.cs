@@ -10,7 +10,7 @@ internal static class ChainWarnings
     public static IEnumerable<ConfigWarning> Of(BalancerConfig config)
     {
         var chains = FrontendChains.Of(config).DistinctBy(static chain => chain.Outer.Index).ToList();
-        int all = config.Global.MaxConn is > 0 and var set ? set : int.MaxValue;
+        int all = config.Global.MaxConn > 0 ? config.Global.MaxConn.Value : int.MaxValue;
         if (chains.Sum(chain => MostClients(chain.Outer, all)) < all)
         {
             return [];
@@ -26,7 +26,10 @@ internal static class ChainWarnings
                    $"give {chain.Outer.Name} {limit}, so that half of the global maxconn stays free");
     }
 
-    private static long MostClients(ProxyConfig frontend, int all) => Math.Min(
-        frontend.MaxConn > 0 ? frontend.MaxConn : all,
-        frontend.Binds.Sum(bind => bind.MaxConn is > 0 and var own ? own : (long)all));
+    private static long MostClients(ProxyConfig frontend, int all)
+    {
+        long frontendLimit = frontend.MaxConn > 0 ? frontend.MaxConn : all;
+        long bindsLimit = frontend.Binds.Sum(bind => bind.MaxConn > 0 ? bind.MaxConn.Value : (long)all);
+        return Math.Min(frontendLimit, bindsLimit);
+    }
 }

@@ -62,16 +62,17 @@ internal static class CheckCommand
     private static int Check(string? directory, TextWriter output, TextWriter error, CheckReport report)
     {
         string In(string name, string otherwise) => directory is null ? otherwise : Path.Combine(directory, name);
-        var ring = Ring(In("corosync.conf", CorosyncConfig.DefaultPath), error);
+        var ring = LoadCorosyncConfig(In("corosync.conf", CorosyncConfig.DefaultPath), error);
         var cib = directory is null ? LiveCib(error) : CibOf(Path.Combine(directory, "cluster.crm"), error);
 
         // A pair may have no balancer and only move an address for another service, as many former keepalived setups
         // do.
         var resources = cib is null ? null : new CibResources(cib.Root).Primitives;
-        var files = directory is null && resources?.FirstOrDefault(static p => p.IsBalancer) is { } configured
-            ? ServiceModel.FilesOf(configured) : [In("haproxy.cfg", Setup.NodeFiles.Balancer)];
+        var configured = directory is null ? resources?.FirstOrDefault(static p => p.IsBalancer) : null;
+        var files = configured is null
+            ? [In("haproxy.cfg", Setup.NodeFiles.Balancer)] : ServiceModel.FilesOf(configured);
         bool hasBalancer = File.Exists(files[0]) || resources?.Any(static p => p.Type == "haproxy") != false;
-        var balancer = hasBalancer ? Balancer(files, error) : null;
+        var balancer = hasBalancer ? LoadBalancerConfig(files, error) : null;
         if (balancer is null && ring is null && cib is null)
         {
             return 1;
@@ -85,8 +86,13 @@ internal static class CheckCommand
             return 1;
         }
 
-        var overview = daemon is null || cib is null ? null : new ClusterOverview(
-            new(daemon, cib, [], [], [], LocalFacts.Readers) { IsPod = ControlPaths.IsPod }, DateTimeOffset.Now);
+        ClusterOverview? overview = null;
+        if (daemon is not null && cib is not null)
+        {
+            overview = new ClusterOverview(
+                new(daemon, cib, [], [], [], LocalFacts.Readers) { IsPod = ControlPaths.IsPod }, DateTimeOffset.Now);
+        }
+
         var facts = new CheckedFiles(balancer, ring, cib);
         if (directory is null)
         {
@@ -138,9 +144,12 @@ internal static class CheckCommand
             unready.ForEach(l => output.WriteLine($"  {l}"));
         }
 
-        var differing = directory is null && cib is not null
-            ? Buoy.Shell.Status.SharingSection.Lines(daemon, new StatusView(cib, DateTimeOffset.Now))
-            : [];
+        List<string> differing = [];
+        if (directory is null && cib is not null)
+        {
+            differing = Buoy.Shell.Status.SharingSection.Lines(daemon, new StatusView(cib, DateTimeOffset.Now));
+        }
+
         if (differing.Count > 0)
         {
             output.WriteLine();
@@ -159,7 +168,9 @@ internal static class CheckCommand
         report.NotReady.AddRange(unready);
         report.Differences.AddRange(differing);
         bool isUnready = unready.Count > 0 && LocalFacts.ModelOf(cib!).Impairments.Any(static l => l.PreventsTakeover);
-        if (isUnready || (hasBalancer && balancer is null) || ring is null || (directory is not null && cib is null))
+        bool balancerFailedToLoad = hasBalancer && balancer is null;
+        bool resourcesFailedToLoad = directory is not null && cib is null;
+        if (isUnready || balancerFailedToLoad || ring is null || resourcesFailedToLoad)
         {
             return 1;
         }
@@ -185,7 +196,7 @@ internal static class CheckCommand
         }
     }
 
-    private static BalancerConfig? Balancer(List<string> files, TextWriter error)
+    private static BalancerConfig? LoadBalancerConfig(List<string> files, TextWriter error)
     {
         if (files.Find(static f => !Path.Exists(f)) is { } path)
         {
@@ -202,7 +213,7 @@ internal static class CheckCommand
         return loaded.Config;
     }
 
-    private static CorosyncConfig? Ring(string path, TextWriter error)
+    private static CorosyncConfig? LoadCorosyncConfig(string path, TextWriter error)
     {
         try
         {

@@ -29,9 +29,12 @@ internal static class ConfigWarnings
     {
         foreach (var p in c.Proxies.Where(static p => !p.Disabled))
         {
-            foreach (var warning in p is { HasBackend: true, Servers.Count: > 0, Udp: null } ? OfServers(c, p) : [])
+            if (p is { HasBackend: true, Servers.Count: > 0, Udp: null })
             {
-                yield return warning;
+                foreach (var warning in OfServers(c, p))
+                {
+                    yield return warning;
+                }
             }
 
             if (p.Stats?.Auth.FirstOrDefault(static a => a.User == a.Password) is ({ Length: > 0 } user, _)
@@ -59,9 +62,11 @@ internal static class ConfigWarnings
         }
     }
 
-    private static bool ListensWithTcp(BalancerConfig c, System.Net.IPEndPoint udp) => c.Binds.Any(b =>
-        !c.Proxies[b.Proxy].Disabled && b.EndPoint is { } tcp && tcp.Port == udp.Port
-        && (tcp.Equals(udp) || IsWildcard(tcp) || IsWildcard(udp)));
+    private static bool ListensWithTcp(BalancerConfig c, System.Net.IPEndPoint udp) =>
+        c.Binds.Any(b => !c.Proxies[b.Proxy].Disabled && b.EndPoint is { } tcp && Overlaps(tcp, udp));
+
+    private static bool Overlaps(System.Net.IPEndPoint tcp, System.Net.IPEndPoint udp) =>
+        tcp.Port == udp.Port && (tcp.Equals(udp) || IsWildcard(tcp) || IsWildcard(udp));
 
     private static bool IsWildcard(System.Net.IPEndPoint end) => end.Address.GetAddressBytes().All(static b => b == 0);
 
@@ -114,8 +119,9 @@ internal static class ConfigWarnings
         foreach (string warning in c.Warnings)
         {
             int at = warning.IndexOf(": ", StringComparison.Ordinal);
-            yield return new ConfigWarning(at < 0 ? c.File : warning[..at], at < 0 ? warning : warning[(at + 2)..],
-                "see corosync.conf(5)");
+            string place = at < 0 ? c.File : warning[..at];
+            string text = at < 0 ? warning : warning[(at + 2)..];
+            yield return new ConfigWarning(place, text, "see corosync.conf(5)");
         }
 
         if (c.Transport == TransportKind.Multicast)
@@ -155,8 +161,13 @@ internal static class ConfigWarnings
         foreach (var pattern in f.Cib.Root.Descendants().SelectMany(static e => e.Attributes())
             .Where(static a => a.Name.LocalName is "rsc-pattern" or "target-pattern"))
         {
-            if ((PosixRegex.Problem(pattern.Value) ?? (pattern.Value.Contains(@"\d", StringComparison.OrdinalIgnoreCase)
-                ? $@"in '{pattern.Value}', \d is a letter and no digit" : null)) is { } problem)
+            string? problem = PosixRegex.Problem(pattern.Value);
+            if (problem is null && pattern.Value.Contains(@"\d", StringComparison.OrdinalIgnoreCase))
+            {
+                problem = $@"in '{pattern.Value}', \d is a letter and no digit";
+            }
+
+            if (problem is not null)
             {
                 yield return new ConfigWarning($"{pattern.Parent!.Attribute("id")?.Value}", problem,
                     "write it as for grep -E, with [0-9] for a digit");

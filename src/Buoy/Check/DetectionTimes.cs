@@ -35,8 +35,9 @@ internal static class DetectionTimes
             int? fencing = FenceDelayMs(f);
             int after = start + (fencing ?? 0);
             string agent = fencing is null ? "" : " and the time of the fence agent";
-            string parts = (fencing > 0 ? $", fence delays {fencing} ms" : "")
-                + (start == 0 ? "" : ", and the start of haproxy");
+            string fenceDelays = fencing > 0 ? $", fence delays {fencing} ms" : "";
+            string balancerStart = start == 0 ? "" : ", and the start of haproxy";
+            string parts = fenceDelays + balancerStart;
             yield return ("a node dies", $"{Seconds(token + TakeoverMs + after)}{agent} (token {token} ms{parts})");
             foreach (var early in Early(f, token))
             {
@@ -47,11 +48,11 @@ internal static class DetectionTimes
             yield return ("a node receives nothing", $"{Seconds(token + consensus + TakeoverMs + after)}{agent} "
                 + $"(token, consensus {consensus} ms{parts}); an early takeover applies too");
             int hang = ring.HasHeartbeat ? token + ring.Totem.StallLimit : token;
-            yield return ("a node's cluster daemon hangs", $"{Seconds(Math.Max(hang, LeaseMs) + AskMs + after)}"
-                + $"{agent} ("
-                + (ring.HasHeartbeat
-                    ? "its heartbeat process covers a stall for so long" : "token, or the floating IP's lease of 1 s")
-                    + ")");
+            string hangReason = ring.HasHeartbeat
+                ? "its heartbeat process covers a stall for so long"
+                : "token, or the floating IP's lease of 1 s";
+            yield return ("a node's cluster daemon hangs",
+                $"{Seconds(Math.Max(hang, LeaseMs) + AskMs + after)}{agent} ({hangReason})");
         }
 
         foreach (var failure in service.Failures())
@@ -71,8 +72,9 @@ internal static class DetectionTimes
                     continue;
                 }
 
-                int first = kind.Key.Inter, next = kind.Key.FastInter ?? kind.Key.Inter, back = kind.Key.DownInter
-                    ?? kind.Key.Inter;
+                int first = kind.Key.Inter;
+                int next = kind.Key.FastInter ?? kind.Key.Inter;
+                int back = kind.Key.DownInter ?? kind.Key.Inter;
                 int refused = first + ((kind.Key.Fall - 1) * next);
                 yield return (names, $"{Seconds(refused)} (inter {first} ms, fall {kind.Key.Fall}); "
                     + $"used again {Seconds(kind.Key.Rise * back)} after it is back");
@@ -105,10 +107,21 @@ internal static class DetectionTimes
             string time = Seconds(wait + (hasWitness ? WitnessMs : 0) + TakeoverMs);
             if (wait < token)
             {
-                yield return ($"  with {ip.Id} early", EarlyTakeoverRules.Refusal(cib, ip.Id, out _) is { } refusal
-                    ? $"not possible: {refusal}"
-                    : plan.NoEarly is null ? $"{time} (its parameter early_takeover), in place of the time above"
-                    : $"{time}, if its parameter early_takeover were not false");
+                string text;
+                if (EarlyTakeoverRules.Refusal(cib, ip.Id, out _) is { } refusal)
+                {
+                    text = $"not possible: {refusal}";
+                }
+                else if (plan.NoEarly is null)
+                {
+                    text = $"{time} (its parameter early_takeover), in place of the time above";
+                }
+                else
+                {
+                    text = $"{time}, if its parameter early_takeover were not false";
+                }
+
+                yield return ($"  with {ip.Id} early", text);
             }
 
             if (kind != AnnounceKind.Arp)

@@ -12,11 +12,15 @@ internal static class KubernetesWarnings
         where p is { Name: ApiListener.Name, Disabled: false, HasFrontend: true, Mode: ProxyMode.Tcp }
             && p.Servers.Any(static s => s is { Check: true, OnMarkedDown: not null })
         let text = ApiListener.Sections(
-            string.Concat(p.Binds.Select(static b => $"  bind {b.Text}{(b.Transparent ? " transparent" : "")}\n")
-                .Distinct()),
+            string.Concat(p.Binds.Select(static b => BindLine(b.Text, b.Transparent)).Distinct()),
             [.. p.Servers.Select(static s => (s.Name, ApiListener.Endpoint(s.Host.Trim('[', ']'), s.Port)))])
         select new ConfigWarning($"{p.Place}",
             $"{p.Name} closes all watches when the API servers are slow, and serves nobody while none is ready",
             $"replace the sections {p.Name} and {p.Name}-etcd with these, keep your own settings, and run 'buoy apply':"
-            + string.Concat(text.TrimEnd().Split('\n').Select(static l => l.Length == 0 ? "\n" : $"\n        {l}")));
+            + string.Concat(text.TrimEnd().Split('\n').Select(Indent)));
+
+    private static string BindLine(string address, bool isTransparent) =>
+        $"  bind {address}{(isTransparent ? " transparent" : "")}\n";
+
+    private static string Indent(string line) => line.Length == 0 ? "\n" : $"\n        {line}";
 }

@@ -36,13 +36,16 @@ internal static partial class PublishedPorts
     [
         .. (from rule in rules.Split('\n')
             let to = Parse(Target().Match(rule).Groups["to"].Value)
-            where to is not null && !IPAddress.IsLoopback(to) && !own.Contains(to) && !floating.Contains(to)
+            where to is not null && IsOtherHost(to, floating, own)
             let port = TcpPort().Match(rule)
             let only = Parse(Destination().Match(rule).Groups["at"].Value)
             where port.Success && (only is null ? floating.Any(ip => ip.AddressFamily == to.AddressFamily)
                 : floating.Contains(only))
             select new PublishedPort(port.Groups["port"].Value, to)).Distinct(),
     ];
+
+    private static bool IsOtherHost(IPAddress address, IPAddress[] floating, IPAddress[] own) =>
+        !IPAddress.IsLoopback(address) && !own.Contains(address) && !floating.Contains(address);
 
     private static IPAddress? Parse(string text) => IPAddress.TryParse(text, out var address) ? address : null;
 

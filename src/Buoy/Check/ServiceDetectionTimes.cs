@@ -40,9 +40,7 @@ internal sealed class ServiceDetectionTimes(CheckedFiles f)
     /// <summary>
     /// The resources that move with a floating IP, and cannot keep serving connections once they are stopped.
     /// </summary>
-    private List<CibPrimitive> Tied => field ??= f.Cib is { } cib && new ResourceDependencies(cib.Root) is var ties
-        ? [.. Addresses.SelectMany(ip => ties.Of(ip.Id)).Distinct().Select(f.Resources!.Find).OfType<CibPrimitive>()
-            .Where(static p => !p.IsFloatingIp && !p.IsBalancer && !p.IsCloudAgent && p.Provider != "buoy")] : [];
+    private List<CibPrimitive> Tied => field ??= FindTiedResources();
 
     private IEnumerable<CibPrimitive> Addresses => _all.Where(static p => p.IsBuiltInFloatingIp);
 
@@ -59,46 +57,90 @@ internal sealed class ServiceDetectionTimes(CheckedFiles f)
         }
 
         var plans = f.Cib is null ? [] : EarlyTakeoverPolicy.Plans(f.Cib.Root, int.MaxValue, hasWitness: false);
-        var closing = Addresses.Where(ip => CibBoolean.IsFalse(ip.Value("guard"))
-            || (Ms(ip.Value("drain_limit")) is { } limit ? limit == 0 : !plans[ip.Id].Drains)).ToList();
+        var closing = Addresses.Where(ClosesConnections).ToList();
         if (closing.Count > 0)
         {
             return $"open connections of {Names(closing)} end. For a service without data, drain_limit keeps them";
         }
 
-        string kept = f.Published is [var first, ..]
-            ? $"open connections to port {string.Join(", ", f.Published.Select(static p => p.Port).Distinct())} end, "
-                + $"because NAT leads them to {first.To}, as into a container. Others continue"
-            : NoLoss;
+        string kept = NoLoss;
+        if (f.Published is [var first, ..])
+        {
+            string ports = string.Join(", ", f.Published.Select(static p => p.Port).Distinct());
+            kept = $"open connections to port {ports} end, "
+                + $"because NAT leads them to {first.To}, as into a container. Others continue";
+        }
+
         return kept + (Tied is [] ? "" : $"; but standby or a cluster stop ends those of {Names(Tied)}");
+
+        bool ClosesConnections(CibPrimitive ip)
+        {
+            if (CibBoolean.IsFalse(ip.Value("guard")))
+            {
+                return true;
+            }
+
+            return Ms(ip.Value("drain_limit")) is { } limit ? limit == 0 : !plans[ip.Id].Drains;
+        }
     }
 
     public IEnumerable<(string What, string Text)> Failures()
     {
         if (Unit is { } unit)
         {
-            yield return ("the balancer dies", MonitorMs(unit) is { } every
+            string outage = MonitorMs(unit) is { } every
                 ? $"{Seconds(every + UnitMs)}: its next monitor, and its restart"
-                : "until systemd restarts it: the resource has no monitor");
+                : "until systemd restarts it: the resource has no monitor";
+            yield return ("the balancer dies", outage);
             yield return ("the balancer hangs", "for ever: a monitor only sees whether the service runs");
+            yield break;
         }
-        else if (_all.FirstOrDefault(static p => p.IsBalancer) is var balancer && (balancer != null || _all is []))
+
+        var balancer = _all.FirstOrDefault(static p => p.IsBalancer);
+        if (balancer != null || _all is [])
         {
             int ms = BalancerTuning.Read(name => balancer?.Value(name)).HangTimeoutMs
                 ?? BalancerTuning.DefaultHangTimeoutMs;
             yield return ("the balancer dies", "its restart, up to 0.3 s: its death is seen at once");
-            yield return ("the balancer hangs", balancer?.Value("binpath") is null
+            string outage = balancer?.Value("binpath") is null
                 ? $"{Seconds(ms)} and its restart; up to {Seconds(ms + HeldUpMs)} on a machine without free CPU time"
-                : "for ever, unless statusurl names a page for the monitor");
+                : "for ever, unless statusurl names a page for the monitor";
+            yield return ("the balancer hangs", outage);
         }
         else
         {
-            var checks = _all.Where(p => p.IsCheck && !IsPreference(p)).ToList();
-            yield return ("the service dies", checks.Max(CheckMs) is { } ms
-                ? $"{Seconds(ms + MoveMs)}: the floating IP moves when {Names(checks)} has failed"
-                : Tied.Max(MonitorMs) is { } every ? $"{Seconds(every)} until its next monitor, and its restart"
-                : "for ever: no check watches it, so the floating IP stays");
+            yield return ("the service dies", OutageOfOtherService());
         }
+    }
+
+    private string OutageOfOtherService()
+    {
+        var checks = _all.Where(p => p.IsCheck && !IsPreference(p)).ToList();
+        if (checks.Max(CheckMs) is { } ms)
+        {
+            return $"{Seconds(ms + MoveMs)}: the floating IP moves when {Names(checks)} has failed";
+        }
+
+        if (Tied.Max(MonitorMs) is { } every)
+        {
+            return $"{Seconds(every)} until its next monitor, and its restart";
+        }
+
+        return "for ever: no check watches it, so the floating IP stays";
+    }
+
+    private List<CibPrimitive> FindTiedResources()
+    {
+        if (f.Cib is not { } cib)
+        {
+            return [];
+        }
+
+        var dependencies = new ResourceDependencies(cib.Root);
+        return Addresses.SelectMany(ip => dependencies.Of(ip.Id)).Distinct()
+            .Select(f.Resources!.Find).OfType<CibPrimitive>()
+            .Where(static p => !p.IsFloatingIp && !p.IsBalancer && !p.IsCloudAgent && p.Provider != "buoy")
+            .ToList();
     }
 
     private bool IsPreference(CibPrimitive check)

@@ -102,9 +102,9 @@ internal static class SpliceWarnings
     private static IEnumerable<ConfigWarning> OfNodes(MembershipReport daemon, string? ending) =>
         from impairment in daemon.ProtectionDetails?.Lacks ?? []
         where ending is not null || !daemon.ProtectionDetails!.IsQuiet
+        let endsConnectionsHere = impairment.Node == daemon.NodeName && ending is not null
         select new ConfigWarning(impairment.Node,
-            impairment.Node == daemon.NodeName && ending is not null ? $"{ending}: {impairment.Lack}"
-                : ProtectionSection.Line(impairment),
+            endsConnectionsHere ? $"{ending}: {impairment.Lack}" : ProtectionSection.Line(impairment),
             "no node protects new connections until that is fixed. Every node needs this release, Linux 5.10, the "
                 + "permission to load BPF programs, and no BUOY_SPLICE=off. To do without, set protection=off");
 

@@ -58,11 +58,14 @@ internal static class UpgradeCheck
         // Resources that run elsewhere are checked too, because the next node's upgrade moves them here.
         foreach (var resource in Resources(daemon))
         {
-            foreach (string file in resource.IsBalancer ? Files(resource, daemon) : [])
+            if (resource.IsBalancer)
             {
-                string?[] results = [.. Values(resource, "extraconf").Select(extra =>
-                    Balancer($"resource {resource.Id}", daemon, BalancerSetup.ArgumentsOf(file, extra)))];
-                yield return results.Contains(null) ? null : results[0];
+                foreach (string file in Files(resource, daemon))
+                {
+                    string?[] results = [.. Values(resource, "extraconf").Select(extra =>
+                        Balancer($"resource {resource.Id}", daemon, BalancerSetup.ArgumentsOf(file, extra)))];
+                    yield return results.Contains(null) ? null : results[0];
+                }
             }
 
             if (balancer is null && resource.IsBalancerService && Property(resource.Type, "Id") == Unit)
@@ -91,15 +94,23 @@ internal static class UpgradeCheck
     /// </summary>
     private static IEnumerable<string> Files(CibPrimitive resource, RunningService daemon)
     {
-        bool isOurs = Values(resource, "binpath").Any(path => path is null
-            || (File.Exists(path) && (File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path) is var to
-                && (to == daemon.Program || to == CurrentProgram.Path)));
-        if (!isOurs)
+        if (!Values(resource, "binpath").Any(path => path is null || IsBuoy(path, daemon)))
         {
             return [];
         }
 
         return Values(resource, "conffile").Select(static f => f ?? Setup.NodeFiles.Balancer).Where(Path.Exists);
+    }
+
+    private static bool IsBuoy(string path, RunningService daemon)
+    {
+        if (!File.Exists(path))
+        {
+            return false;
+        }
+
+        string target = File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path;
+        return target == daemon.Program || target == CurrentProgram.Path;
     }
 
     /// <summary>
@@ -164,7 +175,9 @@ internal static class UpgradeCheck
 
     private static (int Status, string Output, string Errors) Finish(ProcessStartInfo start)
     {
-        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
+        start.RedirectStandardInput = true;
+        start.RedirectStandardOutput = true;
+        start.RedirectStandardError = true;
         using var process = Process.Start(start)!;
         process.StandardInput.Close();
         var errors = process.StandardError.ReadToEndAsync();

@@ -145,8 +145,9 @@ internal static class ClusterCommand
                     },
                     Probe = Daily.NodeRequests.Serve,
                     ReadScript = Shell.Cluster.ScriptFiles.TryText,
-                    InspectMachine = ControlPaths.IsPod ? static () => null
-                        : new Status.MachineInspector(onCorosync ? null : Path.GetFullPath(path), authkey).Inspect,
+                    InspectMachine = ControlPaths.IsPod
+                        ? static () => null
+                        : new Status.MachineInspector(BuiltInRingConfigPath(), authkey).Inspect,
                     Priority = config.Scheduling,
                     Watchdog = NamedWatchdog(),
                     Panic = static () => File.WriteAllText("/proc/sysrq-trigger", "b"),
@@ -159,12 +160,10 @@ internal static class ClusterCommand
                     Config = config,
                     AuthkeyPath = authkey,
                     StateDirectory = State ?? "/var/lib/corosync",
-                    Device = (ring, device) => new Witness.QdeviceHost(loop, ring, device, (warning, text) =>
-                        RingLog.Line(logger, warning ? LogLevel.Warning : LogLevel.Information, text)),
+                    Device = (ring, device) => new Witness.QdeviceHost(loop, ring, device, LogRing),
                     Describe = () => Encoding.UTF8.GetBytes(Backups.NodeDescription.OfThisNode(path)),
                     HeartbeatCommand = [CurrentProgram.Path, "heartbeat"],
-                    Log = (warning, text) =>
-                        RingLog.Line(logger, warning ? LogLevel.Warning : LogLevel.Information, text),
+                    Log = LogRing,
                     Fatal = why =>
                     {
                         fatal = why;
@@ -198,6 +197,11 @@ internal static class ClusterCommand
         {
             return Fail(e.Message);
         }
+
+        string? BuiltInRingConfigPath() => onCorosync ? null : Path.GetFullPath(path);
+
+        void LogRing(bool isWarning, string text) =>
+            RingLog.Line(logger, isWarning ? LogLevel.Warning : LogLevel.Information, text);
     }
 
     /// <summary>
@@ -208,8 +212,16 @@ internal static class ClusterCommand
     {
         try
         {
-            byte[] key = authkey is null && config is { Key: { } text, KeyFile: null } ? Encoding.UTF8.GetBytes(text)
-                : File.ReadAllBytes(authkey ?? config.KeyFile ?? Setup.NodeFiles.Key);
+            byte[] key;
+            if (authkey is null && config is { Key: { } text, KeyFile: null })
+            {
+                key = Encoding.UTF8.GetBytes(text);
+            }
+            else
+            {
+                key = File.ReadAllBytes(authkey ?? config.KeyFile ?? Setup.NodeFiles.Key);
+            }
+
             return Convert.ToHexString(HKDF.DeriveKey(HashAlgorithmName.SHA256, key, 32, info: [.. "buoy quic"u8]));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

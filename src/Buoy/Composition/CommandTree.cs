@@ -116,10 +116,7 @@ internal static class CommandTree
     public static int Run(string[] args, TextWriter output, TextWriter error)
     {
         var parsed = Root().Parse(args);
-        bool isWrong = parsed.Action is ParseErrorAction;
-        List<string> problems = !isWrong && parsed.Action != parsed.CommandResult.Command.Action ? []
-            : UnknownOption(parsed) is { } unknown ? [$"unknown option '{unknown}'"]
-            : [.. parsed.Errors.Select(static e => e.Message)];
+        var problems = UsageProblems(parsed);
         if (problems.Count == 0)
         {
             return Invoke(parsed, args, output, error);
@@ -134,6 +131,22 @@ internal static class CommandTree
         problems.ForEach(problem => error.WriteLine($"buoy {path}: {problem}"));
         error.WriteLine($"'buoy help {path}' lists its arguments and options.");
         return All.First(e => e.Name == args[0]).UsageStatus;
+    }
+
+    private static List<string> UsageProblems(ParseResult parsed)
+    {
+        bool isHelp = parsed.Action is not ParseErrorAction && parsed.Action != parsed.CommandResult.Command.Action;
+        if (isHelp)
+        {
+            return [];
+        }
+
+        if (UnknownOption(parsed) is { } unknown)
+        {
+            return [$"unknown option '{unknown}'"];
+        }
+
+        return [.. parsed.Errors.Select(static e => e.Message)];
     }
 
     private static int Invoke(ParseResult parsed, string[] args, TextWriter output, TextWriter error)
@@ -165,12 +178,13 @@ internal static class CommandTree
     private static string? MistypedCommand(ParseResult parsed)
     {
         string[] known = [.. parsed.CommandResult.Command.Subcommands.Where(static c => !c.Hidden).Select(c => c.Name)];
-        if (known is [] || parsed.UnmatchedTokens is not [not ['-', ..] and var word, ..])
+        if (known is [] || parsed.UnmatchedTokens is not [var word, ..] || word is ['-', ..])
         {
             return null;
         }
 
-        return $"unknown command '{word}'; {NameSuggestions.DidYouMean(word, known) ?? $"expected {string.Join(", ", known)}"}";
+        string hint = NameSuggestions.DidYouMean(word, known) ?? $"expected {string.Join(", ", known)}";
+        return $"unknown command '{word}'; {hint}";
     }
 
     /// <summary>

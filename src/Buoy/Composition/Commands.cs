@@ -20,7 +20,8 @@ internal static class Commands
     /// </summary>
     public static int Run(string[] args)
     {
-        string first = FirstArgument(), name = Path.GetFileName(first);
+        string first = FirstArgument();
+        string name = Path.GetFileName(first);
         if (Names.Contains(name))
         {
             return RunNamed(name, args, [first]);
@@ -161,8 +162,7 @@ internal static class Commands
 
     public static TextReader OpenCib(string file) => file switch
     {
-        "" => new ShellServices().CibFile is { } instead ? new StringReader(Cib.CibFile.ReadText(instead))
-            : new StringReader(LiveCib()),
+        "" => new StringReader(new ShellServices().CibFile is { } path ? Cib.CibFile.ReadText(path) : LiveCib()),
         "-" => Console.In,
         _ => Cib.CibFile.OpenText(file),
     };

@@ -102,7 +102,8 @@ internal sealed class DaemonLog : IDisposable
     {
         _file?.WriteLine(line);
         _fileFails = false;
-        if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
+        int dropped = Interlocked.Exchange(ref _dropped, 0);
+        if (dropped > 0)
         {
             _file?.WriteLine($"buoy cluster: {dropped} lines were dropped, because this disk was too slow");
         }

@@ -56,8 +56,12 @@ internal static class DisconnectCommand
             var clients = Read(client) ?? throw new CibException(ControlStatus.Error,
                 $"the client is '{client}', expected an IP address, or a network as in 192.0.2.0/24");
             using var daemon = new ControlConnection(null);
-            output.WriteLine(daemon.IsUp ? daemon.Call(ControlCommand.Disconnect, null, ("clients", $"{clients}"))
-                : throw new CibException(ControlStatus.NotConnected, $"{ControlClient.Absence()}"));
+            if (!daemon.IsUp)
+            {
+                throw new CibException(ControlStatus.NotConnected, $"{ControlClient.Absence()}");
+            }
+
+            output.WriteLine(daemon.Call(ControlCommand.Disconnect, null, ("clients", $"{clients}")));
             return 0;
         }
         catch (CibException e)

@@ -133,11 +133,18 @@ internal static class DrainCommand
             throw new CibException(ControlStatus.NoPermission, "cannot close connections: run this as root");
         }
 
-        if (!(seconds == 0 ? kept.End() : kept.Shorten(seconds * 1000L, idle)))
+        if (seconds == 0)
         {
-            throw new CibException(ControlStatus.Error, seconds == 0
-                ? $"connections of {kept.Resource} are still open; ss -tnp src {kept.Address} names their process"
-                : $"cannot shorten the drain of {kept.Resource}, which an older release began: use --now");
+            if (!kept.End())
+            {
+                throw new CibException(ControlStatus.Error,
+                    $"connections of {kept.Resource} are still open; ss -tnp src {kept.Address} names their process");
+            }
+        }
+        else if (!kept.Shorten(seconds * 1000L, idle))
+        {
+            throw new CibException(ControlStatus.Error,
+                $"cannot shorten the drain of {kept.Resource}, which an older release began: use --now");
         }
     }
 }

@@ -37,8 +37,15 @@ internal static class HelpCommand
 
     private static int Tool(string name)
     {
-        Console.Write(Install.HelpText.Of(name) is { Length: > 1 } text ? text
-            : $"{name} takes the arguments of the program that it replaces.\n");
+        if (Install.HelpText.Of(name) is { Length: > 1 } text)
+        {
+            Console.Write(text);
+        }
+        else
+        {
+            Console.Write($"{name} takes the arguments of the program that it replaces.\n");
+        }
+
         return 0;
     }
 }

@@ -77,8 +77,12 @@ internal static class AddressCommand
 
     private static void Add(DailyTask task, string text, bool force)
     {
-        var address = ScaleCommand.Problem([text]) is { } wrong ? throw Refusal(wrong)
-            : IPAddress.Parse($"{InitCommand.AddressOf(text)}");
+        if (ScaleCommand.Problem([text]) is { } wrong)
+        {
+            throw Refusal(wrong);
+        }
+
+        var address = IPAddress.Parse($"{InitCommand.AddressOf(text)}");
         var o = task.ReadWhenIdle();
         var (model, sharesSubnet) = new AddressPlan(o.Facts.Cib.Root).ModelFor(address);
         if (Find(o, text) is null)

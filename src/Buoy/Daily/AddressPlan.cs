@@ -53,7 +53,16 @@ internal sealed class AddressPlan(XElement cib)
         var ids = cib.Elements("configuration").Descendants().Attributes("id").Select(static a => a.Value).ToList();
         string id = Enumerable.Range(2, ushort.MaxValue).Select(static n => $"address-{n}")
             .First(free => !ids.Exists(used => $"{used}-".StartsWith($"{free}-", StringComparison.Ordinal)));
-        string[] dropped = ["ip", "iflabel", .. sharesSubnet ? length is null ? [] : OfSubnet[1..] : OfSubnet];
+        List<string?> dropped = ["ip", "iflabel"];
+        if (!sharesSubnet)
+        {
+            dropped.AddRange(OfSubnet);
+        }
+        else if (length is not null)
+        {
+            dropped.AddRange(OfSubnet[1..]);
+        }
+
         var sets = model.Resource.Element.Elements("instance_attributes").Select(static s => new XElement(s)).ToList();
         sets.Elements("nvpair").Where(p => dropped.Contains(p.NameAttribute)).Remove();
         var plain = sets.Find(static s => s.Element("rule") is null && s.Attribute("id-ref") is null)

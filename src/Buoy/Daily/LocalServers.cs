@@ -57,7 +57,8 @@ internal static class LocalServers
                        select (socket, $"set server {row.Proxy}/{row.Name} state {state}");
         foreach (var (socket, command) in commands)
         {
-            if (BalancerState.Call(socket, command, LimitMs)?.Trim() is not "" and var problem)
+            string? problem = BalancerState.Call(socket, command, LimitMs)?.Trim();
+            if (problem != "")
             {
                 throw new IOException($"{command}: {problem ?? "the balancer does not respond"}");
             }
@@ -75,7 +76,8 @@ internal static class LocalServers
     private static HashSet<string> DnsSlots(string socket)
     {
         const int Backend = 1, Server = 3, Address = 4, HostName = 17, Port = 18, SrvRecord = 19;
-        var slots = from line in (BalancerState.Call(socket, "show servers state", LimitMs) ?? "").Split('\n')
+        string state = BalancerState.Call(socket, "show servers state", LimitMs) ?? "";
+        var slots = from line in state.Split('\n')
                     let cells = line.Split(' ')
                     where cells.Length > SrvRecord && cells[0] != "#"
                     group cells by (cells[Backend], Host: cells[HostName], cells[Port]) into same

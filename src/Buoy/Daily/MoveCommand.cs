@@ -37,8 +37,10 @@ internal static class MoveCommand
         var ip = AddressCommand.Find(o, address) ?? throw Refusal(AddressCommand.Unknown(o, address ?? ""));
         if (o.Model.FloatingIps[ip.Resource].IsCloned || ip.Nodes.Count != 1)
         {
-            throw Refusal(ip.Nodes.Count == 0 ? $"{ip.Address} runs nowhere; buoy status says why"
-                : $"all nodes serve {ip.Address}. To take one out: buoy node standby");
+            string why = ip.Nodes.Count == 0
+                ? $"{ip.Address} runs nowhere; buoy status says why"
+                : $"all nodes serve {ip.Address}. To take one out: buoy node standby";
+            throw Refusal(why);
         }
 
         if (target != ip.Nodes[0])

@@ -214,10 +214,7 @@ internal static class NodeCommand
 
         task.AwaitIdle();
         var others = ring.Members.Where(m => m is { Present: true, Local: false } && m.Name != name);
-        Await(() => !task.ReadOverview().Facts.UnknownVoters.Contains(name) ? null
-            : $"the vote of {name} to go. If corosync.conf differs between the nodes, run here: crm cluster copy "
-                + $"{Setup.NodeFiles.Corosync} {string.Join(' ', others.Select(static m => m.Name))} "
-                + "&& crm corosync reload", ReloadSeconds);
+        Await(PendingVote, ReloadSeconds);
         Console.WriteLine($"{name} is removed");
         if (member is not { Present: true })
         {
@@ -227,6 +224,18 @@ internal static class NodeCommand
         }
 
         task.Finish(settles: ring.Members.Count(m => m.Present && m.Name != name) > 1);
+
+        string? PendingVote()
+        {
+            if (!task.ReadOverview().Facts.UnknownVoters.Contains(name))
+            {
+                return null;
+            }
+
+            return $"the vote of {name} to go. If corosync.conf differs between the nodes, run here: crm cluster copy "
+                + $"{Setup.NodeFiles.Corosync} {string.Join(' ', others.Select(static m => m.Name))} "
+                + "&& crm corosync reload";
+        }
     }
 
     private static void Stop(DailyTask task, MemberReport member, MembershipReport ring, bool force)
@@ -242,7 +251,7 @@ internal static class NodeCommand
         Console.WriteLine($"stopping the daemon of {member.Name}");
         Console.Write(NodeRequests.Ask(task.Daemon, member, NodeRequests.Disable));
         NodeRequests.Stop(task.Daemon, member);
-        Await(() => Find(task.ReadOverview(), member.Name).Online
-            ? $"{member.Name} to leave. If it stays, run there: systemctl stop buoy" : null);
+        string pending = $"{member.Name} to leave. If it stays, run there: systemctl stop buoy";
+        Await(() => Find(task.ReadOverview(), member.Name).Online ? pending : null);
     }
 }

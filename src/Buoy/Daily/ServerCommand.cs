@@ -99,13 +99,20 @@ internal static class ServerCommand
         string[] watched = [.. lines.Select(static s => s.Name)];
         if (watched.Length > 0)
         {
-            AwaitOrder(order, () => Pending(order, lines = Ask(task, watched)));
+            AwaitOrder(order, () =>
+            {
+                lines = Ask(task, watched);
+                return Pending(order, lines);
+            });
         }
 
         lines.ForEach(static s => Console.WriteLine($"{s.Name}: {s.State}, {s.Connections} connections"));
-        foreach (string other in order.IsReady ? held.Except(changed) : [])
+        if (order.IsReady)
         {
-            Console.WriteLine($"{other} is still taken out");
+            foreach (string other in held.Except(changed))
+            {
+                Console.WriteLine($"{other} is still taken out");
+            }
         }
 
         // The status still counts the clients of the last seconds as served.
@@ -167,9 +174,14 @@ internal static class ServerCommand
             Warn($"DNS decides which server {slot} is, so the next reload or apply ends this state");
         }
 
-        // Probes came with the same release as lasting states.
+        if (order.IsReady)
+        {
+            return;
+        }
+
+        // A node that reports no probes is also too old to keep server states across a reload.
         var older = ring.Members.Where(m => m.Present && ring.Probes?.Any(p => p.Node == m.Name) != true);
-        foreach (var node in order.IsReady ? [] : older)
+        foreach (var node in older)
         {
             Warn($"{node.Name} runs an earlier release, so a reload there ends this state. End it on this node");
         }

@@ -34,9 +34,15 @@ internal sealed class DemoScript : IDisposable
     {
         _options = options;
         _program = Environment.ProcessPath ?? throw new LabException("the program's own path is unknown");
-        _console = options.Json
-            ? AnsiConsole.Create(new AnsiConsoleSettings { Out = new AnsiConsoleOutput(TextWriter.Null) })
-            : AnsiConsole.Console;
+        if (options.Json)
+        {
+            _console = AnsiConsole.Create(new AnsiConsoleSettings { Out = new AnsiConsoleOutput(TextWriter.Null) });
+        }
+        else
+        {
+            _console = AnsiConsole.Console;
+        }
+
         _console.Profile.Width = Console.IsOutputRedirected ? Width : Math.Min(Width, _console.Profile.Width);
     }
 

@@ -15,11 +15,16 @@ internal static class DemoSummary
         foreach (var (name, recovered, seen, _) in outcomes)
         {
             string kinds = string.Join(", ", seen.Errors.Select(static e => $"{e.Key} {e.Value}"));
-            notes.AddRange(seen.Failed == 0 ? [] : [$"Failed in \"{name}\": {kinds}."]);
+            if (seen.Failed != 0)
+            {
+                notes.Add($"Failed in \"{name}\": {kinds}.");
+            }
+
+            string label = recovered ? name : $"[red]{name}[/]";
+            string delayed = seen.Delayed == 0 ? "0" : $"{seen.Delayed} ({Number(seen.LongestMs)} ms)";
             table.AddRow(
-                recovered ? name : $"[red]{name}[/]", Number(seen.OutageMs), Number(seen.Requests),
-                Number(seen.Failed), Number(seen.P99Ms, "0.0"),
-                Number(seen.LongEnded), seen.Delayed == 0 ? "0" : $"{seen.Delayed} ({Number(seen.LongestMs)} ms)");
+                label, Number(seen.OutageMs), Number(seen.Requests), Number(seen.Failed), Number(seen.P99Ms, "0.0"),
+                Number(seen.LongEnded), delayed);
         }
 
         return new Rows(table, new Text(string.Join('\n', notes)));

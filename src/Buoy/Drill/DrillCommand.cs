@@ -61,7 +61,12 @@ internal static class DrillCommand
                 output.WriteLine(JsonSerializer.Serialize(report, Daily.DailyJson.Default.DrillReport));
             }
 
-            return report.Passed ? 0 : report.Started ? NotPassed : NotStarted;
+            if (report.Passed)
+            {
+                return 0;
+            }
+
+            return report.Started ? NotPassed : NotStarted;
         });
         return root;
     }
@@ -85,8 +90,12 @@ internal static class DrillCommand
         bool hasStarted = false;
         try
         {
-            var facts = seconds > 0 ? LocalFacts.Ask(daemon)
-                : throw DrillPlan.Refusal("--timeout is 0, expected at least 1");
+            if (seconds <= 0)
+            {
+                throw DrillPlan.Refusal("--timeout is 0, expected at least 1");
+            }
+
+            var facts = LocalFacts.Ask(daemon);
             if (new ClusterOverview(facts, DateTimeOffset.Now).Probes.All.Any())
             {
                 RequireProbePermission();
@@ -111,9 +120,14 @@ internal static class DrillCommand
                     route.Run(daemon, TimeSpan.FromSeconds(seconds), TimeSpan.FromSeconds(away), PrintLine,
                         interrupted));
                 PrintLine("\nNot checked: single requests. The nodes' counters show only failures that last.");
-                PrintLine(fault is null ? $"\nPassed: the other nodes served, and {route.Node} has clients again."
-                    : $"\nNot passed: {fault}.");
-                return new(true, fault is null ? [] : [fault], []);
+                if (fault is not null)
+                {
+                    PrintLine($"\nNot passed: {fault}.");
+                    return new(true, [fault], []);
+                }
+
+                PrintLine($"\nPassed: the other nodes served, and {route.Node} has clients again.");
+                return new(true, [], []);
             }
 
             var plan = DrillPlan.Make(facts, resource);
@@ -176,12 +190,16 @@ internal static class DrillCommand
         Task.WaitAll(probes.Select(static p => p.Calibrate()));
         PrintLine("Each frontend gets up to 20 connections a second from this node. At present:");
         var down = (plan.Facts.Membership.Traffic ?? []).SelectMany(static t => t.Down.Keys).ToList();
-        var dead = probes.FindAll(
-            p => p.Before.Reach == ProbeProgress.Nothing || (p.Before.Reach < ProbeProgress.Service
-            && (!p.Frontend.MayRefuse || down.Exists(backend => backend == (p.Frontend.Backend ?? backend)))));
-        probes.ForEach(p =>
-            PrintLine($"  {Label(p)}: {p.Before.Text}" + (p.Before.Reach == ProbeProgress.Service || dead.Contains(p)
-            ? "" : " (it refuses the probe; its servers are not checked)")));
+        bool IsBackendDown(ProbeSeries p) => down.Exists(backend => backend == (p.Frontend.Backend ?? backend));
+        var dead = probes.FindAll(p => p.Before.Reach == ProbeProgress.Nothing
+            || (p.Before.Reach < ProbeProgress.Service && (!p.Frontend.MayRefuse || IsBackendDown(p))));
+        foreach (var p in probes)
+        {
+            bool refusesProbe = p.Before.Reach != ProbeProgress.Service && !dead.Contains(p);
+            string note = refusesProbe ? " (it refuses the probe; its servers are not checked)" : "";
+            PrintLine($"  {Label(p)}: {p.Before.Text}{note}");
+        }
+
         if (dead.Count > 0)
         {
             throw DrillPlan.Refusal($"{string.Join(", ", dead.Select(Label))} fails already. "
@@ -242,7 +260,8 @@ internal static class DrillCommand
 
     private static DrillReport Report(List<ProbeSeries> probes, List<string> faults)
     {
-        int width = probes.Max(static p => Label(p).Length), failed = probes.Sum(static p => p.Failed);
+        int width = probes.Max(static p => Label(p).Length);
+        int failed = probes.Sum(static p => p.Failed);
         PrintLine($"\n{"frontend".PadRight(width)}  probes  failed  longest wait");
         probes.ForEach(p => PrintLine(
             $"{Label(p).PadRight(width)}  {p.Count,6}  {p.Failed,6}  {p.MaxWaitMs,9} ms  {p.FirstFailure}"));
@@ -252,7 +271,11 @@ internal static class DrillCommand
             PrintLine($"\nNot checked: whether the servers of {string.Join(", ", shallow)} respond to a request.");
         }
 
-        faults.AddRange(failed > 0 ? [$"{failed} of the probes failed"] : []);
+        if (failed > 0)
+        {
+            faults.Add($"{failed} of the probes failed");
+        }
+
         PrintLine(faults.Count == 0 ? "\nPassed: no probe failed." : $"\nNot passed: {string.Join("; ", faults)}.");
         return new(true, faults, probes.ConvertAll(static p =>
             new ProbedFrontend(p.Frontend.Name, $"{p.Frontend.At}", p.Count, p.Failed, p.MaxWaitMs)));

@@ -29,7 +29,8 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
         var overview = new ClusterOverview(facts, DateTimeOffset.Now);
         var summary = RequireFit(overview);
         var movable = summary.FloatingIps.Where(static ip => ip.Nodes.Count == 1).ToList();
-        var chosen = movable.Find(ip => resource is null || resource == ip.Resource || resource == ip.Address)
+        bool IsRequested(FloatingIpSummary ip) => resource is null || resource == ip.Resource || resource == ip.Address;
+        var chosen = movable.Find(IsRequested)
             ?? throw Refusal($"found {resource ?? "none"}, expected a floating IP that runs on one node"
                 + string.Concat(movable.Select(static (ip, i) => $"{(i == 0 ? ':' : ',')} {ip.Resource}")));
         foreach (string node in summary.Nodes.Keys.Except(chosen.Nodes).OrderBy(n => n != facts.Membership.NodeName))
@@ -93,8 +94,8 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
         if (!resources.Any(static r => r.IsBalancer || r.IsBalancerService))
         {
             var found = ServicePorts.Find(resources, own);
-            bool isAnotherService = found.Count == 0 ? ServicePorts.IsAnotherThanHaproxy(resources)
-                : found.Exists(static f => f.Name != "haproxy");
+            bool isAnotherService = found.Exists(static f => f.Name != "haproxy")
+                || (found.Count == 0 && ServicePorts.IsAnotherThanHaproxy(resources));
             if (isAnotherService)
             {
                 // A haproxy.cfg on this node does not describe that service.
@@ -110,9 +111,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                where !proxy.Disabled
                from bind in proxy.Binds.Where(static b => b.EndPoint is not null).DistinctBy(static b => b.Text)
                let bound = bind.EndPoint!.Address
-               let address = moving.Find(a => a.Equals(bound)
-                   || (a.AddressFamily == bound.AddressFamily ? bound.GetAddressBytes().All(static b => b == 0)
-                       : bound.Equals(IPAddress.IPv6Any) && bind.V6Only != true))
+               let address = moving.Find(a => ListensOn(bound, bind.V6Only == true, a))
                where address is not null
                let port = bind.EndPoint!.Port
                let backend = config.Proxies[proxy.DefaultBackend ?? proxy.Index]
@@ -122,6 +121,21 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                    MayRefuse = bind.Tls is not null || proxy.HasRules || backend.Servers.Count == 0,
                    Backend = proxy.SwitchesBackends ? null : backend.Name,
                };
+    }
+
+    private static bool ListensOn(IPAddress bound, bool isV6Only, IPAddress address)
+    {
+        if (address.Equals(bound))
+        {
+            return true;
+        }
+
+        if (address.AddressFamily == bound.AddressFamily)
+        {
+            return bound.GetAddressBytes().All(static b => b == 0);
+        }
+
+        return bound.Equals(IPAddress.IPv6Any) && !isV6Only;
     }
 
     private static LoadResult Load(IReadOnlyList<string> files) =>

@@ -67,7 +67,8 @@ internal sealed class DrillRun(
 
             bool isDone = clock.Elapsed >= leavesAt
                 && fresh.TrueForAll(static f => f.Count >= ProbesAtRest && f.Probe.Streak > 0);
-            if ((node == plan.To ? ByCounters(node, isDone) : null) is var counted && (isDone || counted is not null))
+            string? counted = node == plan.To ? ByCounters(node, isDone) : null;
+            if (isDone || counted is not null)
             {
                 return counted ?? ByStoredProbes(node);
             }
@@ -140,15 +141,27 @@ internal sealed class DrillRun(
     /// connection stays open while the balancer tries in vain to reach a server, and real clients may fail where the
     /// nodes do not.
     /// </summary>
-    private string? ByCounters(string node, bool isFinal) => (
-        from at in daemon.Membership().Traffic ?? []
-        from port in at.Ports ?? []
-        from frontend in probes.Where(static p => p.Before.Reach == ProbeProgress.Service)
-            .Select(static p => p.Frontend)
-        where at.Node == node && $"{frontend.At}" == ClientFindings.Name(at, port.Port)
-            && (port.IsFailing || (isFinal && !frontend.MayRefuse
-                && port is { State: PortState.Idle, Accepted: > 0, Answered: 0 }))
-        select $"{frontend.Name} fails on {node}: no connection got a response").FirstOrDefault();
+    private string? ByCounters(string node, bool isFinal)
+    {
+        var traffic = daemon.Membership().Traffic ?? [];
+        var served = probes.Where(static p => p.Before.Reach == ProbeProgress.Service).Select(static p => p.Frontend);
+        foreach (var at in traffic.Where(t => t.Node == node))
+        {
+            foreach (var port in at.Ports ?? [])
+            {
+                bool answeredNone = port is { State: PortState.Idle, Accepted: > 0, Answered: 0 };
+                foreach (var frontend in served.Where(f => $"{f.At}" == ClientFindings.Name(at, port.Port)))
+                {
+                    if (port.IsFailing || (isFinal && !frontend.MayRefuse && answeredNone))
+                    {
+                        return $"{frontend.Name} fails on {node}: no connection got a response";
+                    }
+                }
+            }
+        }
+
+        return null;
+    }
 
     private IEnumerable<string> Owners() => ResourceQueries.NodesOf(
         new StatusView(new LiveCibSource(daemon).Query(), DateTimeOffset.Now), plan.Ip.Resource);

@@ -44,8 +44,18 @@ internal sealed record RemoteFrontendCheck(
             isLocal = frontend.IsLocal();
         }
 
-        var (reach, text) = !isLocal ? await frontend.Probe(null) : Address is null ? default
-            : await (frontend with { At = new(IPAddress.Parse(Address), frontend.At.Port) }).Probe(null);
+        var reach = ProbeProgress.Nothing;
+        string? text = null;
+        if (!isLocal)
+        {
+            (reach, text) = await frontend.Probe(null);
+        }
+        else if (Address is not null)
+        {
+            var atOwnAddress = frontend with { At = new(IPAddress.Parse(Address), frontend.At.Port) };
+            (reach, text) = await atOwnAddress.Probe(null);
+        }
+
         if (reach >= t.Before)
         {
             return null;

@@ -91,7 +91,8 @@ internal sealed class RouteDrill(ClusterFacts facts, FloatingIpSummary ip)
                 }
 
                 var reports = (daemon.Membership().Traffic ?? []).Where(t => t.Resource == ip.Resource).ToList();
-                if (Fault(reports) is var fault && (fault is not null || isDone(reports)))
+                string? fault = Fault(reports);
+                if (fault is not null || isDone(reports))
                 {
                     return fault;
                 }

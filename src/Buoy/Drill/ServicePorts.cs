@@ -62,10 +62,21 @@ internal static class ServicePorts
             .ToLookup(static at => IPAddress.IsLoopback(at.Address), static at => at.Port);
         return reached.Count > 0 ? reached : [.. own[true].Intersect(own[false])];
 
-        bool IsReached(ListeningAt l) => l.EndPoint.Address.Equals(floating)
-            || (floating.AddressFamily == IPAddress.Any.AddressFamily
-            ? l.EndPoint.Address.Equals(IPAddress.Any) || (l.EndPoint.Address.Equals(IPAddress.IPv6Any) && !l.OnlyIPv6)
-            : l.EndPoint.Address.Equals(IPAddress.IPv6Any));
+        bool IsReached(ListeningAt l)
+        {
+            var bound = l.EndPoint.Address;
+            if (bound.Equals(floating))
+            {
+                return true;
+            }
+
+            if (floating.AddressFamily == IPAddress.Any.AddressFamily)
+            {
+                return bound.Equals(IPAddress.Any) || (bound.Equals(IPAddress.IPv6Any) && !l.OnlyIPv6);
+            }
+
+            return bound.Equals(IPAddress.IPv6Any);
+        }
     }
 
     private static HashSet<string> Names(IReadOnlyList<CibPrimitive> resources) =>

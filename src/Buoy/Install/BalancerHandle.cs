@@ -27,10 +27,21 @@ internal static class BalancerHandle
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Whether this is the unit's main process, and would start a second balancer.</summary>
-    public static bool Replaces(string[] args) => Environment.GetEnvironmentVariable(Variable) == "1"
-        && args.Contains("-Ws") && !args.Contains("-c") && File.ReadLines("/proc/self/status").Contains("PPid:\t1")
-        && !args.Contains("-sf")
-        && (File.Exists(ActivationFile) || ClusterRuns([.. args.Skip(1).Where((_, i) => args[i] == "-f")]));
+    public static bool Replaces(string[] args)
+    {
+        if (Environment.GetEnvironmentVariable(Variable) != "1" || !args.Contains("-Ws") || args.Contains("-c"))
+        {
+            return false;
+        }
+
+        bool isChildOfInit = File.ReadLines("/proc/self/status").Contains("PPid:\t1");
+        if (!isChildOfInit || args.Contains("-sf"))
+        {
+            return false;
+        }
+
+        return File.Exists(ActivationFile) || ClusterRuns([.. args.Skip(1).Where((_, i) => args[i] == "-f")]);
+    }
 
     /// <summary>Reloads the cluster's balancer, and keeps the unit active.</summary>
     public static int Start()
@@ -38,9 +49,13 @@ internal static class BalancerHandle
         File.WriteAllText(BalancerUnit.HandleFile, "");
         bool isActivation = File.Exists(ActivationFile);
         File.Delete(ActivationFile);
-        if (!isActivation && Reload() is not 0 and var status)
+        if (!isActivation)
         {
-            return status;
+            int status = Reload();
+            if (status != 0)
+            {
+                return status;
+            }
         }
 
         _ = SystemdNotifier.Send("READY=1\nSTATUS=The cluster runs the balancer (buoy status). "
@@ -52,8 +67,7 @@ internal static class BalancerHandle
     public static int Run(string[] args) => args switch
     {
         ["activate"] => Activate(),
-        ["reload", _] when BalancerUnit.IsHandle() => Resources().Any(static r => r.IsBalancer) ? Reload()
-            : Fail("the cluster no longer runs the balancer; to start one here: systemctl restart haproxy"),
+        ["reload", _] when BalancerUnit.IsHandle() => ReloadIfClusterRunsBalancer(),
         ["reload", var text] when int.TryParse(text, out int pid) => Signal(pid),
         // The HAProxy that this start replaces drains in the unit's control group. systemd would kill it there as soon
         // as the unit's balancer makes way for the cluster's.
@@ -79,13 +93,30 @@ internal static class BalancerHandle
         return Fail($"systemctl reload haproxy will not work: {started.Errors.Trim()}");
     }
 
+    private static int ReloadIfClusterRunsBalancer()
+    {
+        if (Resources().Any(static r => r.IsBalancer))
+        {
+            return Reload();
+        }
+
+        return Fail("the cluster no longer runs the balancer; to start one here: systemctl restart haproxy");
+    }
+
     private static int Reload()
     {
         using var daemon = new ControlConnection(null, WaitTimeout);
         try
         {
-            Console.Write(daemon.IsUp ? daemon.Call(ControlCommand.ReloadResource, null, ("local", "1"))
-                : "the cluster daemon does not run; it loads the files when it starts the balancer\n");
+            if (daemon.IsUp)
+            {
+                Console.Write(daemon.Call(ControlCommand.ReloadResource, null, ("local", "1")));
+            }
+            else
+            {
+                Console.Write("the cluster daemon does not run; it loads the files when it starts the balancer\n");
+            }
+
             return 0;
         }
         catch (CibException e)
@@ -109,11 +140,18 @@ internal static class BalancerHandle
     /// Returns whether the cluster runs a built-in balancer with these files. It is false if the unit itself is a
     /// resource, because the unit must then run a real balancer.
     /// </summary>
-    private static bool ClusterRuns(List<string> files) => Resources() is var resources
-        && !resources.Any(static r => r.IsBalancerService)
-        && resources.Where(static r => r.IsBalancer)
+    private static bool ClusterRuns(List<string> files)
+    {
+        var resources = Resources();
+        if (resources.Any(static r => r.IsBalancerService))
+        {
+            return false;
+        }
+
+        return resources.Where(static r => r.IsBalancer)
             .SelectMany(static r => r.Values("conffile").Select(static v => v.Value).DefaultIfEmpty(NodeFiles.Balancer))
             .Any(file => files.Exists(f => f == file || f.TrimEnd('/') == Path.GetDirectoryName(file)));
+    }
 
     /// <summary>
     /// Returns the cluster's resources. At boot this unit can start before the daemon, so the stored CIB is the
@@ -124,9 +162,16 @@ internal static class BalancerHandle
         using var daemon = new ControlConnection(null, WaitTimeout);
         try
         {
-            string? xml = daemon.IsUp ? daemon.Call(ControlCommand.CibQuery)
-                : File.Exists(StoredCib) && Systemctl("is-enabled", "buoy.service").Status == 0
-                    ? File.ReadAllText(StoredCib) : null;
+            string? xml = null;
+            if (daemon.IsUp)
+            {
+                xml = daemon.Call(ControlCommand.CibQuery);
+            }
+            else if (File.Exists(StoredCib) && Systemctl("is-enabled", "buoy.service").Status == 0)
+            {
+                xml = File.ReadAllText(StoredCib);
+            }
+
             if (xml is null)
             {
                 return [];

@@ -31,7 +31,8 @@ internal static class CompleteCommand
             return [];
         }
 
-        string command = Path.GetFileName(line[..blank]), rest = line[(blank + 1)..].TrimStart();
+        string command = Path.GetFileName(line[..blank]);
+        string rest = line[(blank + 1)..].TrimStart();
         return command switch
         {
             "buoy" when !rest.Contains(' ') => CommandTree.All.Select(w => new Candidate(w.Name, w.Summary))
@@ -54,7 +55,8 @@ internal static class CompleteCommand
         from line in HelpText.Of(command).Split('\n')
         let text = line.TrimStart()
         where text.StartsWith('-')
-        let note = text.IndexOf("  ", StringComparison.Ordinal) is > 0 and var at ? text[at..].Trim() : ""
+        let gap = text.IndexOf("  ", StringComparison.Ordinal)
+        let note = gap > 0 ? text[gap..].Trim() : ""
         from part in text.Split("  ")[0].Split([' ', ',', '='], StringSplitOptions.RemoveEmptyEntries)
         where part.StartsWith('-') && part.Length > 1
         select new Candidate(part.TrimEnd('['), note);

@@ -47,8 +47,9 @@ internal static class Completions
     /// <summary>Returns the completion files. A shell looks for one under each command's name.</summary>
     public static IEnumerable<InstallItem> All(string prefix, InstallPart part)
     {
-        string bash = $"{prefix}/share/bash-completion/completions", fish = $"{prefix}/share/fish/vendor_completions.d",
-            zsh = $"{prefix}/share/zsh/{(prefix == "/usr" ? "vendor-completions" : "site-functions")}";
+        string bash = $"{prefix}/share/bash-completion/completions";
+        string fish = $"{prefix}/share/fish/vendor_completions.d";
+        string zsh = $"{prefix}/share/zsh/{(prefix == "/usr" ? "vendor-completions" : "site-functions")}";
         bool hasCrm = part.HasFlag(InstallPart.Cluster);
         string Own(string text)
         {
@@ -60,12 +61,17 @@ internal static class Completions
             return text.Replace("buoy crm\n", "buoy\n", StringComparison.Ordinal);
         }
 
-        return
+        List<InstallItem> items =
         [
             new($"{bash}/buoy", ItemKind.File, Own(Bash)), new($"{fish}/buoy.fish", ItemKind.File, Own(Fish)),
             new($"{zsh}/_buoy", ItemKind.File, Own(Zsh)),
-            .. hasCrm ? [new($"{bash}/crm", ItemKind.Link, "buoy"), new($"{fish}/crm.fish", ItemKind.Link, "buoy.fish")]
-                : (InstallItem[])[],
         ];
+        if (hasCrm)
+        {
+            items.Add(new($"{bash}/crm", ItemKind.Link, "buoy"));
+            items.Add(new($"{fish}/crm.fish", ItemKind.Link, "buoy.fish"));
+        }
+
+        return items;
     }
 }

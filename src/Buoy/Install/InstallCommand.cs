@@ -65,7 +65,9 @@ internal static class InstallCommand
             return 1;
         }
 
-        bool machine = staging is not null || ProcessControl.EffectiveUser == 0, good = true, unitsChanged = false;
+        bool machine = staging is not null || ProcessControl.EffectiveUser == 0;
+        bool good = true;
+        bool unitsChanged = false;
         string present = Path.Join(prefix, "bin", "buoy");
         if (staging is null && machine && File.Exists(present) && !Same(Environment.ProcessPath!, present)
             && Check.UpgradeCheck.Run(Console.Error) != 0)
@@ -122,7 +124,8 @@ internal static class InstallCommand
             return good ? 0 : 1;
         }
 
-        return good & MachineSetup.Run(unitsChanged) ? 0 : 1;
+        good &= MachineSetup.Run(unitsChanged);
+        return good ? 0 : 1;
     }
 
     private static void CopyProgram(string self, string program)

@@ -38,10 +38,7 @@ internal static class InstallList
             new InstallItem($"{prefix}/share/doc/buoy/examples/{f.Name}", ItemKind.File, f.Text)),
         .. ErrorPages($"{prefix}/share/buoy/errors", ItemKind.File),
         .. part.HasFlag(InstallPart.Balancer) ? ErrorPages("/etc/haproxy/errors", ItemKind.Configuration) : [],
-        .. part.HasFlag(InstallPart.Cluster)
-            ? [new InstallItem(
-                "/etc/logrotate.d/corosync", ItemKind.Configuration, SystemPrerequisites.LogrotateText(prefix))]
-            : (InstallItem[])[],
+        .. LogrotateFiles(prefix, part),
         .. SystemPrerequisites.Directories(part).Where(f => !f.Path.StartsWith("/run/", StringComparison.Ordinal))
             .Select(f => new InstallItem(f.Path, ItemKind.Folder)),
     ];
@@ -49,6 +46,16 @@ internal static class InstallList
     /// <summary>The names of the programs of HAProxy, Corosync, Pacemaker and crmsh that a part acts as.</summary>
     public static IEnumerable<string> Names(InstallPart part) => Commands.Names.Where(n =>
         part.HasFlag(n == "haproxy" ? InstallPart.Balancer : InstallPart.Cluster));
+
+    private static InstallItem[] LogrotateFiles(string prefix, InstallPart part)
+    {
+        if (!part.HasFlag(InstallPart.Cluster))
+        {
+            return [];
+        }
+
+        return [new("/etc/logrotate.d/corosync", ItemKind.Configuration, SystemPrerequisites.LogrotateText(prefix))];
+    }
 
     private static IEnumerable<InstallItem> ErrorPages(string directory, ItemKind kind) =>
         LabErrorPages.All.Select(p => new InstallItem($"{directory}/{p.Code}.http", kind, p.Text));

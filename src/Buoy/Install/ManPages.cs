@@ -53,8 +53,14 @@ internal static class ManPages
 
     private static void Describe(StringBuilder page, string parent, Command command)
     {
-        static string Usage(Argument a) => (a.Arity.MinimumNumberOfValues == 0 || a.HasDefaultValue
-            ? $" [{a.Name}]" : $" {a.Name}").ToUpperInvariant() + (a.Arity.MaximumNumberOfValues > 1 ? " ..." : "");
+        static string Usage(Argument a)
+        {
+            bool isOptional = a.Arity.MinimumNumberOfValues == 0 || a.HasDefaultValue;
+            string term = isOptional ? $" [{a.Name}]" : $" {a.Name}";
+            string repetition = a.Arity.MaximumNumberOfValues > 1 ? " ..." : "";
+            return term.ToUpperInvariant() + repetition;
+        }
+
         string name = $"{parent} {command.Name}";
         page.Append($".SS \"{Escape(name + string.Concat(command.Arguments.Select(Usage)))}\"\n")
             .AppendJoin(".PP\n", (command.Description ?? "").Split("\n\n").Select(static text => $"{Escape(text)}\n"));

@@ -65,7 +65,7 @@ internal static class ServiceUnits
             # What resources need and the cluster does not manage: started before it, stopped after it.
             Wants=resource-agents-deps.target
             After=resource-agents-deps.target
-            {(onCorosync ? "After=corosync.service\nRequires=corosync.service" : Against(rivals, "corosync.service"))}
+            {RelationToCorosync(onCorosync, rivals)}
             {Against(rivals, "pacemaker.service")}
             StartLimitBurst=5
             StartLimitIntervalSec=25s
@@ -207,6 +207,9 @@ internal static class ServiceUnits
         string path = $"{prefix.Replace("%", "%%", StringComparison.Ordinal)}/bin/buoy";
         return path.Contains(' ') ? $"\"{path}\"" : path;
     }
+
+    private static string RelationToCorosync(bool onCorosync, IReadOnlyList<string> rivals) =>
+        onCorosync ? "After=corosync.service\nRequires=corosync.service" : Against(rivals, "corosync.service");
 
     private static string Against(IReadOnlyList<string> rivals, string unit)
     {

@@ -68,11 +68,18 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
     public static string Endpoint(string host, int port) => host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}";
 
     /// <param name="servers">Names, and addresses with ports.</param>
-    public string Text(IReadOnlyList<(string Name, string Endpoint)> servers) => Sections(
-            (SharesPort ? $"  # Clients use port {Port}, which the floating IP's port_map leads here.\n" : "")
-            + Binds(ListenerPort, SharesPort), servers)
-        + (JoinPort is not { } join ? "" : JoinSection(Binds(join - 1, isTransparent: true),
-            servers.Select(s => (s.Name, $"{s.Endpoint[..s.Endpoint.LastIndexOf(':')]}:{join}"))));
+    public string Text(IReadOnlyList<(string Name, string Endpoint)> servers)
+    {
+        string note = SharesPort ? $"  # Clients use port {Port}, which the floating IP's port_map leads here.\n" : "";
+        string sections = Sections(note + Binds(ListenerPort, SharesPort), servers);
+        if (JoinPort is not { } join)
+        {
+            return sections;
+        }
+
+        var joinServers = servers.Select(s => (s.Name, $"{s.Endpoint[..s.Endpoint.LastIndexOf(':')]}:{join}"));
+        return sections + JoinSection(Binds(join - 1, isTransparent: true), joinServers);
+    }
 
     /// <summary>
     /// Returns sections that rank the servers by health, and send new connections to the best rank that has a server.

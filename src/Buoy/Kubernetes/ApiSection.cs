@@ -14,7 +14,8 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
     {
         get
         {
-            if (Migrate.InstalledStack.BalancerFiles()[0] is var first && Directory.Exists(first))
+            string first = Migrate.InstalledStack.BalancerFiles()[0];
+            if (Directory.Exists(first))
             {
                 return Path.Combine(first, "kubernetes.cfg");
             }

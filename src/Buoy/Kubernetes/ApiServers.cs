@@ -13,7 +13,7 @@ internal sealed class ApiServers
     /// <param name="words">Each is [NAME=]IP[:PORT].</param>
     /// <param name="isOwn">Returns whether an address belongs to this machine.</param>
     /// <param name="further">More floating IPs that clients use.</param>
-    /// <exception cref="FormatException">It names the option that is wrong.</exception>
+    /// <exception cref="FormatException">An option is wrong. The message names it.</exception>
     public ApiServers(IEnumerable<string> words, IPAddress? floating, Func<IPAddress, bool> isOwn,
         IEnumerable<IPAddress>? further = null)
     {
@@ -60,16 +60,28 @@ internal sealed class ApiServers
     private static (string, IPEndPoint) Read(string word, int index)
     {
         var (name, text) = word.Split('=') is [var given, var rest] ? (given, rest) : ($"cp{index + 1}", word);
-        int colon = text.LastIndexOf(':');
-        var at = ControlPlane.ReadAddress(text) is { } plain ? new IPEndPoint(plain, ApiListener.DefaultPort)
-            : colon > 0 && ControlPlane.ReadAddress(text[..colon].Trim('[', ']')) is { } address
-                && ushort.TryParse(text[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var port)
-                ? new IPEndPoint(address, port) : null;
-        if (at is { Port: > 0 } && ControlPlane.IsName(name))
+        if (ReadEndPoint(text) is { Port: > 0 } at && ControlPlane.IsName(name))
         {
             return (name, at);
         }
 
         throw ControlPlane.Wrong(Option, word, "an API server's IP address, as in 192.0.2.21 or 192.0.2.21:6443");
+    }
+
+    private static IPEndPoint? ReadEndPoint(string text)
+    {
+        if (ControlPlane.ReadAddress(text) is { } plain)
+        {
+            return new IPEndPoint(plain, ApiListener.DefaultPort);
+        }
+
+        int colon = text.LastIndexOf(':');
+        if (colon > 0 && ControlPlane.ReadAddress(text[..colon].Trim('[', ']')) is { } address
+            && ushort.TryParse(text[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var port))
+        {
+            return new IPEndPoint(address, port);
+        }
+
+        return null;
     }
 }

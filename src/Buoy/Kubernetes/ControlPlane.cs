@@ -24,7 +24,7 @@ internal sealed class ControlPlane
     private readonly string? _interface;
     private readonly int _serverPort;
 
-    /// <exception cref="FormatException">It names the option that is wrong.</exception>
+    /// <exception cref="FormatException">An option is wrong. The message names it.</exception>
     public ControlPlane(
         string[] addresses, string[] nodes, string? nic, string? port, string? serverPort, string? joinPort = null)
     {
@@ -36,8 +36,12 @@ internal sealed class ControlPlane
         {
             JoinPort = ReadPort("--join-port", joinPort),
         };
-        _interface = nic is null || (IsName(nic) && nic.Length <= MaxInterface) ? nic
-            : throw Wrong("--interface", nic, "the name of an interface");
+        if (nic is not null && (!IsName(nic) || nic.Length > MaxInterface))
+        {
+            throw Wrong("--interface", nic, "the name of an interface");
+        }
+
+        _interface = nic;
         if (Conflict() is { } conflict)
         {
             throw new FormatException(conflict);
@@ -76,8 +80,12 @@ internal sealed class ControlPlane
         """ + _listener.Text([.. _nodes.Select(n => (n.Name, ApiListener.Endpoint($"{n.Address}", _serverPort)))]);
 
     public string ClusterCrm => _listener.Resources(address =>
-        (_addresses.Find(a => a.Address.Equals(address)).Length is { } length ? $" cidr_netmask={length}" : "")
-        + (_interface is null ? "" : $" nic={_interface}"));
+    {
+        int? length = _addresses.Find(a => a.Address.Equals(address)).Length;
+        string netmask = length is null ? "" : $" cidr_netmask={length}";
+        string nic = _interface is null ? "" : $" nic={_interface}";
+        return netmask + nic;
+    });
 
     /// <summary>Whether the balancer or a server behind it needs this TCP port.</summary>
     public bool Uses(int port) =>
@@ -88,16 +96,23 @@ internal sealed class ControlPlane
     /// </summary>
     public static IPAddress? ReadAddress(string text)
     {
-        if (IPAddress.TryParse(text, out var a) && !IPAddress.IsLoopback(a)
-            && (a.AddressFamily == AddressFamily.InterNetwork
-                ? $"{a}" == text && a.GetAddressBytes()[0] is > 0 and < 224
-                : text.All(static c => char.IsAsciiHexDigit(c) || c == ':') && !a.Equals(IPAddress.IPv6Any)
-                    && a is { IsIPv6Multicast: false, IsIPv6LinkLocal: false, IsIPv4MappedToIPv6: false }))
+        if (!IPAddress.TryParse(text, out var address) || IPAddress.IsLoopback(address))
         {
-            return a;
+            return null;
         }
 
-        return null;
+        bool isUsable;
+        if (address.AddressFamily == AddressFamily.InterNetwork)
+        {
+            isUsable = $"{address}" == text && address.GetAddressBytes()[0] is > 0 and < 224;
+        }
+        else
+        {
+            isUsable = text.All(static c => char.IsAsciiHexDigit(c) || c == ':') && !address.Equals(IPAddress.IPv6Any)
+                && address is { IsIPv6Multicast: false, IsIPv6LinkLocal: false, IsIPv4MappedToIPv6: false };
+        }
+
+        return isUsable ? address : null;
     }
 
     public static FormatException Wrong(string option, string value, string expected) =>

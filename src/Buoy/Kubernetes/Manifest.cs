@@ -38,7 +38,7 @@ internal static class Manifest
         """;
 
     /// <param name="metrics">Where to serve metrics, or null for none.</param>
-    /// <exception cref="FormatException">It names the option that is wrong.</exception>
+    /// <exception cref="FormatException">An option is wrong. The message names it.</exception>
     public static string Text(
         ControlPlane plane, string distribution, string image, string? key, IPEndPoint? metrics, bool isPrivileged)
     {
@@ -63,9 +63,15 @@ internal static class Manifest
         // If the key is at an unusual path, the CA certificate may be too. It is then not mounted, because kubelet does
         // not start a pod whose file is missing.
         string? authority = key is null || key == usual ? AuthorityOf(distribution) : null;
-        string pod = PodSpec(metrics is null ? plane.Arguments : [.. plane.Arguments, $"--metrics={metrics}"],
-            image, key ?? usual, isPrivileged ? "privileged: true" : Capabilities, authority);
-        return distribution == "kubeadm" ? $"""
+        var arguments = metrics is null ? plane.Arguments : [.. plane.Arguments, $"--metrics={metrics}"];
+        string privileges = isPrivileged ? "privileged: true" : Capabilities;
+        string pod = PodSpec(arguments, image, key ?? usual, privileges, authority);
+        if (distribution != "kubeadm")
+        {
+            return DaemonSet(distribution, pod);
+        }
+
+        return $"""
             # Save it as /etc/kubernetes/manifests/buoy.yaml on each control-plane node.
             apiVersion: v1
             kind: Pod
@@ -79,7 +85,7 @@ internal static class Manifest
             spec:
             {Indent(pod, 2)}
 
-            """ : DaemonSet(distribution, pod);
+            """;
     }
 
     /// <summary>

@@ -166,7 +166,8 @@ internal static class Pod
         else if (s_isNew && before == lines && s_differing is [_, ..])
         {
             // The cluster may have another node's manifest, so this one must be loaded once all agree.
-            NodeFiles.Write(path, Encoding.UTF8.GetBytes(before = lines + "# not loaded\n"));
+            before = lines + "# not loaded\n";
+            NodeFiles.Write(path, Encoding.UTF8.GetBytes(before));
         }
 
         if (!ClusterStart.Configure("kubernetes run", lines, isQuiet: true) || !AllAgree(lines)
@@ -209,7 +210,9 @@ internal static class Pod
         using var daemon = new ControlConnection(null);
         var others = Dissenters(daemon, "#manifest", Encoding.UTF8.GetBytes(lines), out _);
         string differing = string.Join(" and ", others.Where(static o => o.HasOther).Select(static o => o.Node));
-        if (differing != s_differing && (s_differing = differing).Length > 0)
+        bool hasChanged = differing != s_differing;
+        s_differing = differing;
+        if (hasChanged && differing.Length > 0)
         {
             Report($"the manifest on {differing} has another --address, --interface or --port. The floating IP stays "
                 + "as it is until all online nodes agree");

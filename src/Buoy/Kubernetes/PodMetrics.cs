@@ -17,7 +17,7 @@ internal static class PodMetrics
     private const int Nobody = 65534, StandardError = 2;
 
     /// <summary>Parses the value of <c>--metrics</c>. Returns null for "off".</summary>
-    /// <exception cref="FormatException">It names the option.</exception>
+    /// <exception cref="FormatException">The value is wrong. The message names the option.</exception>
     public static IPEndPoint? Read(string text, ControlPlane plane)
     {
         if (text == Off)

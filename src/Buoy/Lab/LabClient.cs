@@ -91,9 +91,11 @@ internal sealed class LabClient
     /// <summary><c>lab client ADDRESS:PORT STREAMS [TIMEOUT [INTERVAL]]</c>, with both times in ms.</summary>
     public static int Run(string[] args)
     {
-        var client = new LabClient(IPEndPoint.Parse(args[0]), int.Parse(args[1], CultureInfo.InvariantCulture),
-            args.Length > 2 ? int.Parse(args[2], CultureInfo.InvariantCulture) : DefaultTimeoutMs,
-            args.Length > 3 ? int.Parse(args[3], CultureInfo.InvariantCulture) : DefaultIntervalMs);
+        var target = IPEndPoint.Parse(args[0]);
+        int streams = int.Parse(args[1], CultureInfo.InvariantCulture);
+        int timeoutMs = args.Length > 2 ? int.Parse(args[2], CultureInfo.InvariantCulture) : DefaultTimeoutMs;
+        int intervalMs = args.Length > 3 ? int.Parse(args[3], CultureInfo.InvariantCulture) : DefaultIntervalMs;
+        var client = new LabClient(target, streams, timeoutMs, intervalMs);
         var requests = new Thread(client.Requests) { IsBackground = true };
         requests.Start();
         for (int i = 0; i < client._streams; i++)
@@ -279,11 +281,12 @@ internal sealed class LabClient
             var times = all.Where(d => d.Error is null).Select(d => Ms(d.End - d.Start)).Order().ToArray();
             int ended = _ended;
             _ended = 0;
+            double median = times.Length == 0 ? 0 : Math.Round(times[times.Length / 2], 2);
+            double p99 = times.Length == 0 ? 0 : Math.Round(times[(int)(times.Length * 0.99)], 2);
             return new LabInterval(
                 mark, all.Count, all.Count(d => d.Error is not null), Math.Round(outage, 1),
                 all.Where(d => d.Error is not null).GroupBy(d => d.Error!).ToDictionary(g => g.Key, g => g.Count()),
-                times.Length == 0 ? 0 : Math.Round(times[times.Length / 2], 2),
-                times.Length == 0 ? 0 : Math.Round(times[(int)(times.Length * 0.99)], 2),
+                median, p99,
                 [.. all.Where(d => d.Via.Length > 0).Select(d => d.Via).Distinct()],
                 [.. all.Where(d => d.Server.Length > 0).Select(d => d.Server).Distinct().Order()], _alive, ended,
                 times.Count(static time => time > PromptMs), Math.Round(times.LastOrDefault(), 2));

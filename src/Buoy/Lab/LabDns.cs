@@ -55,8 +55,9 @@ internal static class LabDns
         byte[]? record = known && type == 1
             ? [0xc0, 0x0c, 0, 1, 0, 1, 0, 0, 0, 30, 0, 4, .. address!.GetAddressBytes()]
             : null;
-        byte[] head = [query[0], query[1], 0x85, known ? (byte)0x80 : (byte)0x83, 0, 1, 0, record is null ? (byte)0
-            : (byte)1, 0, 0, 0, 0];
-        return [.. head, .. query[12..(i + 5)], .. record ?? []];
+        byte responseCode = known ? (byte)0x80 : (byte)0x83;
+        byte answerCount = record is null ? (byte)0 : (byte)1;
+        byte[] header = [query[0], query[1], 0x85, responseCode, 0, 1, 0, answerCount, 0, 0, 0, 0];
+        return [.. header, .. query[12..(i + 5)], .. record ?? []];
     }
 }

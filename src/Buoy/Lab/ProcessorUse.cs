@@ -18,7 +18,8 @@ internal sealed class ProcessorUse
     public int Take()
     {
         var to = Read();
-        long all = to.All - _from.All, idle = to.Idle - _from.Idle;
+        long all = to.All - _from.All;
+        long idle = to.Idle - _from.Idle;
         _from = to;
         return all <= 0 ? 0 : (int)(100 * (all - idle) / all);
     }

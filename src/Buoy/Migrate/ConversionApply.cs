@@ -57,7 +57,15 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
             Commit(draft, plan, balancerFile);
         }
 
-        Console.WriteLine(isIdle ? "Nothing differs." : isDryRun ? "This was a dry run." : "The change is applied.");
+        if (isIdle)
+        {
+            Console.WriteLine("Nothing differs.");
+        }
+        else
+        {
+            Console.WriteLine(isDryRun ? "This was a dry run." : "The change is applied.");
+        }
+
         task.Finish(settles: !isIdle && !isDryRun, mustServe: true);
     }
 

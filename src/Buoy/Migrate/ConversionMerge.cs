@@ -61,11 +61,13 @@ internal sealed class ConversionMerge
             }
             else if (previous is null)
             {
-                live.AddFirst(present = new XElement(child));
+                present = new XElement(child);
+                live.AddFirst(present);
             }
             else
             {
-                previous.AddAfterSelf(present = new XElement(child));
+                present = new XElement(child);
+                previous.AddAfterSelf(present);
             }
 
             previous = present ?? previous;

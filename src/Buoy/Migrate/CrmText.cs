@@ -14,7 +14,12 @@ internal sealed class CrmText
     public string Id(string name)
     {
         string stem = Plain(name);
-        stem = stem is [var first, ..] && (char.IsAsciiLetter(first) || first == '_') ? stem : $"vrrp-{stem}";
+        bool startsValidly = stem is [var first, ..] && (char.IsAsciiLetter(first) || first == '_');
+        if (!startsValidly)
+        {
+            stem = $"vrrp-{stem}";
+        }
+
         return Enumerable.Range(1, int.MaxValue).Select(n => n == 1 ? stem : $"{stem}-{n}").First(_ids.Add);
     }
 

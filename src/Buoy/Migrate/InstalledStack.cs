@@ -59,9 +59,12 @@ internal static partial class InstalledStack
             Console.Error.WriteLine($"note: Pacemaker has {StartState}=standby; copy that line to /etc/default/buoy");
         }
 
-        foreach (string change in Path.Exists(balancerFiles[0]) ? NewerDefaults.OfInstalledHaproxy() : [])
+        if (Path.Exists(balancerFiles[0]))
         {
-            Console.Error.WriteLine($"{balancerFiles[0]}: note: {change}");
+            foreach (string change in NewerDefaults.OfInstalledHaproxy())
+            {
+                Console.Error.WriteLine($"{balancerFiles[0]}: note: {change}");
+            }
         }
 
         // A file that did not load may be unreadable, which must not change the exit status.
@@ -121,7 +124,8 @@ internal static partial class InstalledStack
 
         foreach (var pair in resource.Elements("instance_attributes").Elements("nvpair"))
         {
-            string? name = pair.NameAttribute, value = pair.ValueAttribute;
+            string? name = pair.NameAttribute;
+            string? value = pair.ValueAttribute;
             if (value == "lrm://")
             {
                 yield return $"{name} is kept by cibsecret, which Buoy does not have";
@@ -210,9 +214,11 @@ internal static partial class InstalledStack
             throw new IOException("systemd did not take the setting that keeps HAProxy running");
         }
 
-        Console.WriteLine("HAProxy will serve until the installed package takes its place"
-            + (socket is not null ? ", and its listening sockets" : ". No stats socket has 'expose-fd listeners', so a "
-                + "connection that arrives at that very moment can be reset"));
+        string sockets = socket is not null
+            ? ", and its listening sockets"
+            : ". No stats socket has 'expose-fd listeners', so a "
+                + "connection that arrives at that very moment can be reset";
+        Console.WriteLine("HAProxy will serve until the installed package takes its place" + sockets);
     }
 
     [GeneratedRegex(@"^\s*stats\s+socket\s+(?:unix@)?(/\S+)[^#]*\sexpose-fd\s+listeners")]

@@ -16,7 +16,11 @@ internal readonly record struct KeepalivedCheckTimes(int LoopMs, int Retries, in
         KeepalivedStatement? Line(params string[] names) =>
             ((KeepalivedStatement?[])[check.Take(names), server.Take(names), service.Take(names)])
             .FirstOrDefault(static line => line is not null);
-        int Time(string name, int byDefault) => Line(name)?.Milliseconds() is > 0 and var ms ? ms : byDefault;
+        int Time(string name, int byDefault)
+        {
+            int ms = Line(name)?.Milliseconds() ?? 0;
+            return ms > 0 ? ms : byDefault;
+        }
 
         int loopMs = Time("delay_loop", DefaultLoopMs);
         if (Line("delay_loop") is null)

@@ -223,7 +223,8 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
         }
 
         int interval = Math.Max(10, definition.Take("interval")?.Milliseconds() ?? 1000);
-        int timeout = definition.Take("timeout")?.Milliseconds() is > 0 and var given ? given : interval;
+        int given = definition.Take("timeout")?.Milliseconds() ?? 0;
+        int timeout = given > 0 ? given : interval;
         return Declare(entry.Name, kind, dampen, interval, CrmText.Pair("script", KeepalivedScripts.Command(what))
             + $" timeout={Time(timeout)}"
             + CrmText.Pair("rise", definition.Take("rise")?.Number(1, 1000).ToString())
@@ -243,7 +244,8 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     {
         if (!_ids.TryGetValue($"{kind} {name}{dampen}", out string? id))
         {
-            id = _ids[$"{kind} {name}{dampen}"] = crm.Id(name);
+            id = crm.Id(name);
+            _ids[$"{kind} {name}{dampen}"] = id;
             crm.Add($"primitive {id} ocf:buoy:Check params{parameters}{dampen} "
                 + $"op monitor interval={Time(intervalMs)}");
             _clones[id] = $"clone {crm.Id($"{id}-clone")} {id}";

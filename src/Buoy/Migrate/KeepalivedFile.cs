@@ -69,8 +69,17 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
     /// <summary>Marks it with all that is within.</summary>
     public void MarkAll() => Mark().Inner.ForEach(static s => s.MarkAll());
 
-    public void Refuse(string why) => Refusal =
-        Refusal is null ? why : Refusal.Contains(why, StringComparison.Ordinal) ? Refusal : $"{Refusal}; {why}";
+    public void Refuse(string why)
+    {
+        if (Refusal is null)
+        {
+            Refusal = why;
+        }
+        else if (!Refusal.Contains(why, StringComparison.Ordinal))
+        {
+            Refusal = $"{Refusal}; {why}";
+        }
+    }
 
     /// <summary>Returns the word after the given one, or null.</summary>
     public string? After(string word) => Words.SkipWhile(w => w != word).Skip(1).FirstOrDefault();

@@ -37,8 +37,14 @@ internal sealed class KeepalivedIncludes(string home, bool isLocal)
         foreach (var s in before)
         {
             Expand(s, directory, depth);
-            parent.Inner.AddRange(Keywords.Contains(s.Name) && Paths(s, directory) is { } paths
-                ? paths.SelectMany(path => Read(path, depth + 1)) : [s]);
+            if (Keywords.Contains(s.Name) && Paths(s, directory) is { } paths)
+            {
+                parent.Inner.AddRange(paths.SelectMany(path => Read(path, depth + 1)));
+            }
+            else
+            {
+                parent.Inner.Add(s);
+            }
         }
     }
 
@@ -46,18 +52,22 @@ internal sealed class KeepalivedIncludes(string home, bool isLocal)
     {
         bool isUsual = include.Value.StartsWith(Usual, StringComparison.Ordinal);
         string path = isUsual ? Path.Join(home, include.Value[Usual.Length..]) : Path.Combine(directory, include.Value);
-        string directoryPath = Path.GetDirectoryName(path) ?? "/", pattern = Path.GetFileName(path);
+        string directoryPath = Path.GetDirectoryName(path) ?? "/";
+        string pattern = Path.GetFileName(path);
         if (include.Inner.Count > 0 || path.Contains('[') || (!isLocal && !isUsual && Path.IsPathRooted(include.Value)))
         {
             include.Refuse("put the included text into this file");
             return null;
         }
 
-        // The default options leave out hidden files, as glob(3) does.
-        string[] found = Directory.Exists(directoryPath) && pattern.Length > 0
-            ? [.. Directory.GetFiles(directoryPath, pattern, new EnumerationOptions { IgnoreInaccessible = false })
-                .Order(StringComparer.Ordinal)]
-            : [];
+        string[] found = [];
+        if (Directory.Exists(directoryPath) && pattern.Length > 0)
+        {
+            // The default options leave out hidden files, as glob(3) does.
+            var options = new EnumerationOptions { IgnoreInaccessible = false };
+            found = [.. Directory.GetFiles(directoryPath, pattern, options).Order(StringComparer.Ordinal)];
+        }
+
         if (found.Length == 0 && !(Directory.Exists(directoryPath) && directoryPath != home && pattern.Contains('*')))
         {
             include.Refuse($"no file matches {path}");
@@ -72,8 +82,12 @@ internal sealed class KeepalivedIncludes(string home, bool isLocal)
         KeepalivedStatement file;
         try
         {
-            file = depth <= Deepest ? KeepalivedFile.Parse(Linux.InputFile.ReadText(path))
-                : throw new FormatException($"it includes itself, or more than {Deepest} files include each other");
+            if (depth > Deepest)
+            {
+                throw new FormatException($"it includes itself, or more than {Deepest} files include each other");
+            }
+
+            file = KeepalivedFile.Parse(Linux.InputFile.ReadText(path));
         }
         catch (FormatException e)
         {

@@ -135,9 +135,10 @@ internal static class KeepalivedLocalServers
         // Nearly all such scripts stop keepalived, so one that cannot be read is assumed to do so.
         bool isFault = endsKeepalived || (down is not null && KeepalivedScripts.NamesMissingFile(down, directory));
         var script = At(service, "vrrp_script", name) with { ChecksService = true };
-        script.Remark = $"{name} is made from this virtual_server, whose only real server is the node itself. "
-            + (isFault ? "notify_down no longer runs: the floating IP leaves a node while the check fails there"
-                : "It is the check of the service, with the lowest weight");
+        string effect = isFault
+            ? "notify_down no longer runs: the floating IP leaves a node while the check fails there"
+            : "It is the check of the service, with the lowest weight";
+        script.Remark = $"{name} is made from this virtual_server, whose only real server is the node itself. {effect}";
         script.Inner.AddRange(
         [
             At(check, "script", Command(service, server, check)), At(check, "interval", Seconds(intervalMs)),
@@ -181,7 +182,13 @@ internal static class KeepalivedLocalServers
         KeepalivedNode Node, KeepalivedStatement Instance, KeepalivedStatement Service,
         KeepalivedStatement Server, KeepalivedStatement Check)
     {
-        public bool IsLoopback =>
-            (Check.Find("connect_ip") ?? Server) is var line && IPAddress.IsLoopback(line.Address(line.Value));
+        public bool IsLoopback
+        {
+            get
+            {
+                var line = Check.Find("connect_ip") ?? Server;
+                return IPAddress.IsLoopback(line.Address(line.Value));
+            }
+        }
     }
 }

@@ -22,15 +22,26 @@ internal static class KeepalivedNodes
         IReadOnlyList<KeepalivedStatement> files, IReadOnlyList<(string Name, string Address)> given)
     {
         var networks = files.Select(static f => Networks(f).FirstOrDefault((null, []))).ToList();
-        List<KeepalivedNode> nodes = given.Count > 0
-            ? [.. given.Select(static n => new KeepalivedNode(n.Name, n.Address, null))]
-            : [.. networks.SelectMany(static n => n.Peers.Prepend(n.Own)).OfType<string>().Distinct()
-                .OrderBy(static a => Convert.ToHexString(IPAddress.Parse(a).GetAddressBytes()), StringComparer.Ordinal)
-                .Select(static (a, i) => new KeepalivedNode($"node{i + 1}", a, null))];
+        List<KeepalivedNode> nodes;
+        if (given.Count > 0)
+        {
+            nodes = [.. given.Select(static n => new KeepalivedNode(n.Name, n.Address, null))];
+        }
+        else
+        {
+            var addresses = networks.SelectMany(static n => n.Peers.Prepend(n.Own)).OfType<string>().Distinct()
+                .OrderBy(static a => Convert.ToHexString(IPAddress.Parse(a).GetAddressBytes()), StringComparer.Ordinal);
+            nodes = [.. addresses.Select(static (a, i) => new KeepalivedNode($"node{i + 1}", a, null))];
+        }
+
         int Add()
         {
-            nodes.Add(given.Count == 0 ? new KeepalivedNode($"node{nodes.Count + 1}", null, null)
-                : throw new FormatException("the files name more machines than --node does"));
+            if (given.Count > 0)
+            {
+                throw new FormatException("the files name more machines than --node does");
+            }
+
+            nodes.Add(new KeepalivedNode($"node{nodes.Count + 1}", null, null));
             return nodes.Count - 1;
         }
 
@@ -48,7 +59,11 @@ internal static class KeepalivedNodes
             }
 
             // A list of peers may hold the machine itself.
-            at = at >= 0 || (given.Count == 0 && files.Count == 1) ? at : nodes.FindIndex(static n => n.File is null);
+            if (at < 0 && (given.Count > 0 || files.Count != 1))
+            {
+                at = nodes.FindIndex(static n => n.File is null);
+            }
+
             if (at < 0)
             {
                 at = Add();
@@ -90,8 +105,8 @@ internal static class KeepalivedNodes
     [
         .. file.Inner.Where(static s => s.Name == "vrrp_instance").Select(static instance =>
         {
-            string? own = instance.TakeAll("unicast_src_ip", "mcast_src_ip") is [.., var s]
-                ? $"{s.Address(s.Value.Split('/')[0])}" : null;
+            var source = instance.TakeAll("unicast_src_ip", "mcast_src_ip").LastOrDefault();
+            string? own = source is null ? null : $"{source.Address(source.Value.Split('/')[0])}";
             return (Own: own, Peers: instance.TakeEntries("unicast_peer").Select(static p => $"{p.Address(p.Name)}")
                 .Where(p => p != own).Distinct().ToArray());
         }).Where(static n => n.Own is not null || n.Peers.Length > 0),

@@ -24,7 +24,8 @@ internal sealed class KeepalivedPlan : IMigrationPlan
     {
         var file = files[0].Content;
         var nodes = KeepalivedNodes.Find([.. files.Select(static f => f.Content)], given);
-        string ring = KeepalivedNodes.CorosyncConf(nodes), directory = Path.GetDirectoryName(files[0].Name) ?? "";
+        string ring = KeepalivedNodes.CorosyncConf(nodes);
+        string directory = Path.GetDirectoryName(files[0].Name) ?? "";
         KeepalivedLocalServers.ReplaceWithChecks(nodes, haproxy, directory);
         HaproxyCfg = KeepalivedServices.HaproxyCfg(file, nodes);
         var resources = new KeepalivedResources(file, nodes, HaproxyCfg.Length > 0, haproxy, directory);
@@ -35,21 +36,20 @@ internal sealed class KeepalivedPlan : IMigrationPlan
             ConvertOther(name, other, nodes, haproxy with { Kinds = null, AskStateless = null });
         }
 
-        (CorosyncConf, ClusterCrm) = (resources.Timers.WithToken(ring), _differences.Text);
+        CorosyncConf = resources.Timers.WithToken(ring);
+        ClusterCrm = _differences.Text;
         var notes = from s in file.All()
                     let remark = s.Remark ?? KeepalivedSettings.Remark(s)
                     where remark is not null
                     select $"{s.IncludedFile ?? files[0].Name}:{s.Line}: note: {s.Name}: {remark}\n";
         Advice = string.Concat(notes) + resources.Timers.Decisions + resources.Services.Decisions
             + "Start Buoy on the active node after keepalived has stopped on the others, then stop it there too "
-            + "(docs/keepalived.md)." + (resources.HasBalancer
-                ? "\nThe cluster runs the balancer. On the other nodes, first run: systemctl stop haproxy"
-                    + (HaproxyCfg.Length > 0 ? "" : "\nTo keep your own HAProxy instead, add --keep-service.")
-                : "\nYour service stays with systemd on every node, and the cluster runs no balancer. So that a "
-                    + "shutdown moves the floating IP first, start Buoy with: buoy init --service UNIT "
-                    + "(docs/own-service.md).")
-            + (nodes.Count > 2 ? $"\nUnlike keepalived, {nodes.Count} nodes serve only while most of them run Buoy. "
-                + "Run corosync-quorumtool -e 1 on the first one, and load cluster.crm once it has quorum." : "");
+            + "(docs/keepalived.md)." + ServiceAdvice(resources.HasBalancer);
+        if (nodes.Count > 2)
+        {
+            Advice += $"\nUnlike keepalived, {nodes.Count} nodes serve only while most of them run Buoy. "
+                + "Run corosync-quorumtool -e 1 on the first one, and load cluster.crm once it has quorum.";
+        }
 
         _left.AddRange(nodes.Where(static n => n.Address is null).Select(static n => (0,
             $"the address of {(n.File is null ? "the other machine" : "this machine")} ({n.Name}) is not in the file: "
@@ -97,6 +97,19 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         }
     }
 
+    private string ServiceAdvice(bool hasBalancer)
+    {
+        if (!hasBalancer)
+        {
+            return "\nYour service stays with systemd on every node, and the cluster runs no balancer. So that a "
+                + "shutdown moves the floating IP first, start Buoy with: buoy init --service UNIT "
+                + "(docs/own-service.md).";
+        }
+
+        return "\nThe cluster runs the balancer. On the other nodes, first run: systemctl stop haproxy"
+            + (HaproxyCfg.Length > 0 ? "" : "\nTo keep your own HAProxy instead, add --keep-service.");
+    }
+
     private void ConvertOther(string name, KeepalivedStatement file, List<KeepalivedNode> nodes, HaproxyService haproxy)
     {
         try
@@ -112,7 +125,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         }
     }
 
-    private void Name(KeepalivedStatement s, string why) =>
+    private void Report(KeepalivedStatement s, string why) =>
         _left.Add(s.IncludedFile is null ? (s.Line, $"{s.Name}: {why}") : (0, $"{s.Place}: {s.Name}: {why}"));
 
     private void NameLeftovers(KeepalivedStatement parent, KeepalivedStatement file)
@@ -122,7 +135,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         {
             if ((s.Refusal ?? (s.IsTaken ? null : Reason(s.Name))) is { } why)
             {
-                Name(s, why);
+                Report(s, why);
             }
 
             if (s.IsTaken)
@@ -181,14 +194,15 @@ internal sealed class KeepalivedPlan : IMigrationPlan
             if (other.Inner.FindAll(o => Key(o) == Key(s)) is [_, ..] twins)
             {
                 // A block may come twice, as track_script does, and then counts as one.
-                if (first.Inner.FindAll(o => Key(o) == Key(s)) is var same && same[0] == s)
+                var same = first.Inner.FindAll(o => Key(o) == Key(s));
+                if (same[0] == s)
                 {
                     NameDifferences(Joined(same), Joined(twins), name, files);
                 }
             }
             else if (Counts(s, files.First) && !IsKept(s))
             {
-                Name(s, $"{name} does not have this line, but it now applies to every node");
+                Report(s, $"{name} does not have this line, but it now applies to every node");
             }
         }
 

@@ -38,11 +38,14 @@ internal sealed class KeepalivedResources
     public KeepalivedResources(KeepalivedStatement file, IReadOnlyList<KeepalivedNode> nodes, bool balances,
         HaproxyService haproxy, string directory)
     {
-        (_file, _nodes, _checks) = (file, nodes, new KeepalivedChecks(file, _crm, haproxy.IsKept));
+        _file = file;
+        _nodes = nodes;
+        _checks = new KeepalivedChecks(file, _crm, haproxy.IsKept);
         _haproxy = haproxy;
         _balances = balances;
         _directory = directory;
-        (Timers, Services) = (new(file), new(directory, new(haproxy.Kinds ?? [])));
+        Timers = new(file);
+        Services = new(directory, new(haproxy.Kinds ?? []));
         string balancer = _crm.Id("haproxy");
 
         // keepalived needs no quorum either.
@@ -66,8 +69,9 @@ internal sealed class KeepalivedResources
             || (haproxy is { HasListener: true, IsKept: false } && !_checks.Any);
         if (HasBalancer)
         {
-            Balancer(balancer, balances ? "" : haproxy.CrmParameters(), units,
-                tied: balances || _tracking.Count == 0 ? units : _tracking);
+            string parameters = balances ? "" : haproxy.CrmParameters();
+            var tied = balances || _tracking.Count == 0 ? units : _tracking;
+            Balancer(balancer, parameters, units, tied);
         }
     }
 
@@ -142,7 +146,8 @@ internal sealed class KeepalivedResources
 
         // The address agent watches the interface of its address.
         var others = nics.Except(addresses.Select(static a => Interface(a.Instance, a.Entry) ?? ""));
-        int before = _checks.HaproxyChecks, known = _checks.Subjects.Count;
+        int before = _checks.HaproxyChecks;
+        int known = _checks.Subjects.Count;
         var ofInstances = instances.SelectMany(_checks.Of).ToList();
         List<TrackedCheck> tracked = [.. ofInstances, .. group is null ? [] : _checks.Of(group)];
 
@@ -155,14 +160,25 @@ internal sealed class KeepalivedResources
         var (priorities, rivals, preempts) = Priorities(lead, hasWeights);
         string routes = KeepalivedRoutes.Parameters(instances);
         string? noData = WhyNoData((group ?? lead).Value, _checks.Subjects[known..]);
-        string meta = !preempts ? $" meta resource-stickiness={NoPreemption}"
-            : $" meta resource-stickiness=1 {Preemption.Attribute}={Waits(instances, rivals)}";
-        string timing = Timers.Parameters(lead, noData, routes.Length > 0 || trackers.Exists(static t =>
-                t.Find("notify", "notify_master", "notify_backup", "notify_fault", "notify_stop") is not null))
-            + (noData is null || _balances || _checks.HaproxyChecks > before ? "" : Setup.ExternalService.Drain);
+        string meta = preempts
+            ? $" meta resource-stickiness=1 {Preemption.Attribute}={Waits(instances, rivals)}"
+            : $" meta resource-stickiness={NoPreemption}";
+        bool runsCommands = routes.Length > 0 || trackers.Exists(static t =>
+            t.Find("notify", "notify_master", "notify_backup", "notify_fault", "notify_stop") is not null);
+        bool tracksHaproxy = _checks.HaproxyChecks > before;
+        string timing = Timers.Parameters(lead, noData, runsCommands);
+        if (noData is not null && !_balances && !tracksHaproxy)
+        {
+            timing += Setup.ExternalService.Drain;
+        }
+
         List<string> ids = [.. addresses.Select((a, i) => Address(a.Instance, a.Entry, timing + (i > 0 ? "" : meta)))];
         string id = ids.Count == 1 ? ids[0] : _crm.Id($"{(group ?? lead).Value}-addresses");
-        _tracking.AddRange(_checks.HaproxyChecks > before ? [id] : []);
+        if (tracksHaproxy)
+        {
+            _tracking.Add(id);
+        }
+
         if (ids.Count > 1)
         {
             _crm.Add($"group {id} {string.Join(' ', ids)}");
@@ -174,7 +190,7 @@ internal sealed class KeepalivedResources
         }
 
         checks.ForEach(check => Rule(id, check));
-        Services.Add(id, tracked, hasNoData: noData is not null, hasBalancer: _checks.HaproxyChecks > before,
+        Services.Add(id, tracked, hasNoData: noData is not null, hasBalancer: tracksHaproxy,
             trackers.SelectMany(static t => t.Inner).Where(static s => s.Name is "notify" or "notify_backup")
                 .Select(static s => s.Value));
         NameIgnored(id, ignored.FindAll(c => !checks.Exists(kept => kept.Id == c.Id)));
@@ -197,9 +213,16 @@ internal sealed class KeepalivedResources
         const string Why = "keepalived ignores its weight in an instance of a sync group";
         foreach (var check in ignored)
         {
-            check.Entry!.Remark = Services.Watches(check.Id, unit)
-                ? $"{Why}. It is the check of the service, so here its failure moves the floating IPs"
-                : $"{Why}, so its failure moves nothing. To change that, track it in the group's block";
+            if (Services.Watches(check.Id, unit))
+            {
+                check.Entry!.Remark =
+                    $"{Why}. It is the check of the service, so here its failure moves the floating IPs";
+            }
+            else
+            {
+                check.Entry!.Remark =
+                    $"{Why}, so its failure moves nothing. To change that, track it in the group's block";
+            }
         }
 
         foreach (string id in ignored.Where(static c => !c.IsReversed).Select(static c => c.Id).Distinct())
@@ -268,9 +291,11 @@ internal sealed class KeepalivedResources
     /// <summary>
     /// Returns the same instance from each node's file, with null for a node whose file is not given.
     /// </summary>
-    private List<KeepalivedStatement?> Counterparts(KeepalivedStatement instance) =>
-        [.. _nodes.Select(n => n.File == _file
-        ? instance : n.File?.Inner.Find(i => i.Name == instance.Name && FirstAddress(i) == FirstAddress(instance)))];
+    private List<KeepalivedStatement?> Counterparts(KeepalivedStatement instance)
+    {
+        bool IsSame(KeepalivedStatement i) => i.Name == instance.Name && FirstAddress(i) == FirstAddress(instance);
+        return [.. _nodes.Select(n => n.File == _file ? instance : n.File?.Inner.Find(IsSame))];
+    }
 
     private static string? Interface(KeepalivedStatement instance, KeepalivedStatement address) =>
         address.After("dev") ?? instance.Find("interface")?.Value;
@@ -291,14 +316,19 @@ internal sealed class KeepalivedResources
     /// </summary>
     private void Rule(string unit, TrackedCheck check)
     {
-        string head = $"location {_crm.Id($"{unit}-{check.Id}")} {unit} rule -inf: not_defined {check.Id}";
-        _crm.Add(check.Weight == 0 ? $"{head} or {check.Id} eq {(check.IsReversed ? 1 : 0)}" : head);
-        if (check.Weight != 0)
+        string ban = $"location {_crm.Id($"{unit}-{check.Id}")} {unit} rule -inf: not_defined {check.Id}";
+        if (check.Weight == 0)
         {
-            // Only the first rule of a constraint counts.
-            _crm.Add($"location {_crm.Id($"{unit}-{check.Id}-weight")} {unit} rule "
-                + $"{check.Weight * Step * (check.IsReversed ? -1 : 1)}: {check.Id} eq {(check.Weight > 0 ? 1 : 0)}");
+            _crm.Add($"{ban} or {check.Id} eq {(check.IsReversed ? 1 : 0)}");
+            return;
         }
+
+        _crm.Add(ban);
+
+        // The weight needs a second constraint, because only the first rule of a constraint counts.
+        int score = check.Weight * Step * (check.IsReversed ? -1 : 1);
+        int result = check.Weight > 0 ? 1 : 0;
+        _crm.Add($"location {_crm.Id($"{unit}-{check.Id}-weight")} {unit} rule {score}: {check.Id} eq {result}");
     }
 
     /// <summary>
@@ -319,9 +349,11 @@ internal sealed class KeepalivedResources
             for (int bits = 0; checks.Count > 0 && bits < 1 << checks.Count; bits++)
             {
                 var results = checks.Select((check, i) => (Check: check, Value: (bits >> i) & 1)).ToList();
-                int sum = priority + results.Where(static r => r.Check.Weight > 0 == (r.Value == 1))
+                int sum = priority + results.Where(static r => (r.Check.Weight > 0) == (r.Value == 1))
                     .Sum(static r => r.Check.IsReversed ? -r.Check.Weight : r.Check.Weight);
-                if ((priority == 255 ? priority : Math.Clamp(sum, 1, 254)) - sum is not 0 and var correction)
+                int effective = priority == 255 ? priority : Math.Clamp(sum, 1, 254);
+                int correction = effective - sum;
+                if (correction != 0)
                 {
                     _crm.Add($"location {_crm.Id($"{unit}-limit")} {unit} rule {correction * Step}: #uname eq "
                         + node.Name + string.Concat(results.Select(static r => $" and {r.Check.Id} eq {r.Value}")));
@@ -383,11 +415,20 @@ internal sealed class KeepalivedResources
                 + "address, add preferred_lft=forever to its resource";
         }
 
-        // Else an IPv6 address would be the source of all that the node sends.
-        string parameters = $"ip={ip} cidr_netmask={length}{CrmText.Pair("nic", nic)}{AddressOptions(entry, nic)}"
-            + CrmText.Pair("preferred_lft", entry.After("preferred_lft") ?? (length == 128 ? "0" : null))
-            + (bits == 128 ? " nodad=true" : "")
-            + (nic is null || Interfaces(instance).Contains(nic) ? "" : " check_link_status=false");
+        string parameters = $"ip={ip} cidr_netmask={length}{CrmText.Pair("nic", nic)}{AddressOptions(entry, nic)}";
+
+        // Without preferred_lft=0, an IPv6 address would be the source of all that the node sends.
+        parameters += CrmText.Pair("preferred_lft", entry.After("preferred_lft") ?? (length == 128 ? "0" : null));
+        if (bits == 128)
+        {
+            parameters += " nodad=true";
+        }
+
+        if (nic is not null && !Interfaces(instance).Contains(nic))
+        {
+            parameters += " check_link_status=false";
+        }
+
         KeepalivedStatement? Garp(string name)
         {
             var global = _file.Find("global_defs")?.Take($"vrrp_{name}");
@@ -398,9 +439,10 @@ internal sealed class KeepalivedResources
         int refresh = Garp("garp_master_refresh")?.Number(0, 86_400) ?? 0;
         int repeat = Garp("garp_master_refresh_repeat")?.Number(0, 100) ?? 1;
         string id = _crm.Id(instance.Value);
-        _crm.Add($"primitive {id} ocf:heartbeat:IPaddr2 params {parameters}"
-            + (refresh > 0 ? $" arp_count_refresh={repeat}" : "")
-            + $"{meta} op monitor interval={(refresh > 0 ? refresh : 20)}s timeout=20s");
+        string arpRefresh = refresh > 0 ? $" arp_count_refresh={repeat}" : "";
+        int monitorSeconds = refresh > 0 ? refresh : 20;
+        _crm.Add($"primitive {id} ocf:heartbeat:IPaddr2 params {parameters}{arpRefresh}"
+            + $"{meta} op monitor interval={monitorSeconds}s timeout=20s");
         return id;
     }
 
@@ -470,7 +512,8 @@ internal sealed class KeepalivedResources
 
     private void Notify(string name, string unit, string parameters)
     {
-        string id = _crm.Id(name), clone = _crm.Id($"{id}-clone");
+        string id = _crm.Id(name);
+        string clone = _crm.Id($"{id}-clone");
         _crm.Add($"primitive {id} ocf:buoy:Notify params{parameters} op monitor interval=1s role=Unpromoted");
         _crm.Add($"clone {clone} {id} meta promotable=true notify=true");
         _crm.Add($"location {_crm.Id($"{id}-anywhere")} {clone} rule $role=Promoted 10: defined #uname");

@@ -12,7 +12,8 @@ internal static partial class KeepalivedScripts
     /// <summary>The command for /bin/sh. keepalived 2 uses no shell, unless the command begins with "&lt;".</summary>
     public static string Command(KeepalivedStatement statement)
     {
-        string text = statement.Value, unquoted = Quoted().Replace(text, "");
+        string text = statement.Value;
+        string unquoted = Quoted().Replace(text, "");
         if (text.StartsWith('<'))
         {
             return text;
@@ -25,8 +26,18 @@ internal static partial class KeepalivedScripts
             return text;
         }
 
-        return QuotedOrSpecial().Replace(text, static m => m.Length == 1 ? $"\\{m.Value}"
-            : m.Value[0] == '"' ? CrmText.ShellQuote(m.Value[1..^1]) : m.Value);
+        return QuotedOrSpecial().Replace(text, static m => EscapeForShell(m.Value));
+    }
+
+    /// <summary>Keeps the shell from interpreting a special character or a text in double quotes.</summary>
+    private static string EscapeForShell(string token)
+    {
+        if (token.Length == 1)
+        {
+            return $"\\{token}";
+        }
+
+        return token[0] == '"' ? CrmText.ShellQuote(token[1..^1]) : token;
     }
 
     /// <summary>

@@ -28,8 +28,12 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
     public string? ServiceAttributeOf(string check)
     {
         string units = string.Join(',', _watched.Where(w => w.Check == check).Select(static w => w.Unit));
-        bool isNone = corrections.TryGetValue(check, out var given) && given != CheckKind.Role
-            ? given == CheckKind.Preference : _preferences.Contains(check);
+        bool isNone = _preferences.Contains(check);
+        if (corrections.TryGetValue(check, out var given) && given != CheckKind.Role)
+        {
+            isNone = given == CheckKind.Preference;
+        }
+
         if (units != "")
         {
             return units;
@@ -94,7 +98,14 @@ internal sealed partial class KeepalivedServiceChecks(string directory, Dictiona
             bool isRole = onlyOnActive.Contains(check) || ofPrimary.Contains(check) || IsStopped(check, onBackup)
                 || UnclassifiedChecks.IsForPrimary(
                     check.Id, ScriptHeuristics.WithoutMessages(TextOf(check)), !hasNoData);
-            _kinds[check.Id] = isPreference ? CheckKind.Preference : isRole ? CheckKind.Role : CheckKind.Service;
+            if (isPreference)
+            {
+                _kinds[check.Id] = CheckKind.Preference;
+            }
+            else
+            {
+                _kinds[check.Id] = isRole ? CheckKind.Role : CheckKind.Service;
+            }
         }
 
         if (!hasNoData)

@@ -54,10 +54,11 @@ internal static class KeepalivedServices
         }
 
         var kind = s.Take("lb_kind", "lvs_method");
-        (kind ?? s).Refuse(kind?.Value is "DR" or "TUN"
+        string consequence = kind?.Value is "DR" or "TUN"
             ? $"servers now see the balancer as their client and answer through it; take {address} off their own "
                 + "interfaces"
-            : "servers now see the balancer as their client, not the client's address");
+            : "servers now see the balancer as their client, not the client's address";
+        (kind ?? s).Refuse(consequence);
         var algorithm = s.Take("lb_algo", "lvs_sched");
         bool isUdp = protocol == "UDP";
         string name = $"{CrmText.Plain($"{address}")}-{port}";
@@ -66,27 +67,32 @@ internal static class KeepalivedServices
         text += isUdp ? KeepalivedUdp.Flows(s, port, Balance(algorithm)) : $"  balance {Balance(algorithm)}\n";
         if (!isUdp && Persistence(s) is { } persistence)
         {
-            text += $"  stick-table type {(s.Value.Contains(':') ? "ipv6" : "ip")} size 200k expire "
-                + $"{(persistence.Value.Length > 0 ? persistence.Number(1, 2_000_000) : 360)}s\n  stick on src\n";
+            string keyType = s.Value.Contains(':') ? "ipv6" : "ip";
+            int seconds = persistence.Value.Length > 0 ? persistence.Number(1, 2_000_000) : 360;
+            text += $"  stick-table type {keyType} size 200k expire {seconds}s\n  stick on src\n";
         }
 
-        string[] kinds = isUdp && real.Exists(static r => r.Find(KeepalivedUdp.Checks) is not null)
-            ? KeepalivedUdp.Checks : ["TCP_CHECK", "HTTP_GET", "SSL_GET"];
+        bool hasUdpCheck = isUdp && real.Exists(static r => r.Find(KeepalivedUdp.Checks) is not null);
+        string[] kinds = hasUdpCheck ? KeepalivedUdp.Checks : ["TCP_CHECK", "HTTP_GET", "SSL_GET"];
         text += SharedCheck(s, real, kinds);
         int heaviest = real.Select(static r => Weight(r) ?? 1).Append(HighestWeight).Max();
         foreach (var (r, i) in real.Concat(s.TakeAll("sorry_server")).Select(static (r, i) => (r, i + 1)))
         {
-            if (PortOf(r) == port && r.Address(r.Value) is var at
-                && (IPAddress.IsLoopback(at) || nodes.Any(n => n.Address == $"{at}")))
+            if (PortOf(r) == port)
             {
-                r.Refuse($"the balancer needs port {port} too: bind this server to {at} alone, or it cannot start");
+                var at = r.Address(r.Value);
+                if (IPAddress.IsLoopback(at) || nodes.Any(n => n.Address == $"{at}"))
+                {
+                    r.Refuse($"the balancer needs port {port} too: bind this server to {at} alone, or it cannot start");
+                }
             }
 
             // rr and lc know no weights, but 0 takes a server out.
             int? weight = algorithm?.Value is "rr" or "lc" && Weight(r) != 0 ? null : Weight(r);
-            text += $"  server s{i} {Endpoint(r.Address(r.Value), PortOf(r))}"
-                + (weight is { } w ? $" weight {((w * HighestWeight) + heaviest - 1) / heaviest}" : "")
-                + Check(s, r, r.Find(kinds)) + (r.Name == "sorry_server" ? " backup\n" : "\n");
+            string scaledWeight = weight is { } w ? $" weight {((w * HighestWeight) + heaviest - 1) / heaviest}" : "";
+            string backup = r.Name == "sorry_server" ? " backup" : "";
+            text += $"  server s{i} {Endpoint(r.Address(r.Value), PortOf(r))}{scaledWeight}"
+                + $"{Check(s, r, r.Find(kinds))}{backup}\n";
         }
 
         return text + "\n";
@@ -179,8 +185,17 @@ internal static class KeepalivedServices
             other.Refuse("its check gets the first server's Host header: a backend has one request for all");
         }
 
-        text += $"  http-check send hdr Host {(host is not null ? CrmText.ShellQuote(host.Value.Replace("%", "%%"))
-            : servers[0].Value.Contains(':') ? "[%[bc_dst]]" : "%[bc_dst]")}\n";
+        string hostHeader;
+        if (host is not null)
+        {
+            hostHeader = CrmText.ShellQuote(host.Value.Replace("%", "%%"));
+        }
+        else
+        {
+            hostHeader = servers[0].Value.Contains(':') ? "[%[bc_dst]]" : "%[bc_dst]";
+        }
+
+        text += $"  http-check send hdr Host {hostHeader}\n";
         if (Common(urls, "status_code") is not { } code)
         {
             return text + "  http-check expect status 200-299\n";
@@ -198,10 +213,10 @@ internal static class KeepalivedServices
         }
 
         var times = KeepalivedCheckTimes.Of(service, server, check);
-        return $" check inter {KeepalivedChecks.Time(times.LoopMs)}"
-            + (check.Name == "SSL_GET" ? " check-ssl verify none" : "")
-            + (check.Take("connect_port") is { } port ? $" port {port.Number(1, 65535)}" : "")
-            + (check.Take("connect_ip") is { } ip ? $" addr {ip.Address(ip.Value)}" : "")
+        string tls = check.Name == "SSL_GET" ? " check-ssl verify none" : "";
+        string checkPort = check.Take("connect_port") is { } port ? $" port {port.Number(1, 65535)}" : "";
+        string checkAddress = check.Take("connect_ip") is { } ip ? $" addr {ip.Address(ip.Value)}" : "";
+        return $" check inter {KeepalivedChecks.Time(times.LoopMs)}{tls}{checkPort}{checkAddress}"
             + $" rise 1 fall {times.Retries + 1} fastinter {KeepalivedChecks.Time(times.RetryMs)}";
     }
 

@@ -28,10 +28,21 @@ internal static class KeepalivedSettings
     /// <summary>
     /// Returns true if the statement has no effect in this file, or the cluster does the same in its own way.
     /// </summary>
-    public static bool IsHarmless(KeepalivedStatement s, KeepalivedStatement file) =>
-        Covered.Contains(s.Name) || Remark(s) is not null || (Lists.Contains(s.Name) && s.Inner.Count == 0)
-        || (IsMail(s.Name) && !SendsMail(file))
-        || (s.Name.StartsWith("lvs_", StringComparison.Ordinal) && file.Find("virtual_server") is null);
+    public static bool IsHarmless(KeepalivedStatement s, KeepalivedStatement file)
+    {
+        bool isEmptyList = Lists.Contains(s.Name) && s.Inner.Count == 0;
+        if (Covered.Contains(s.Name) || Remark(s) is not null || isEmptyList)
+        {
+            return true;
+        }
+
+        if (IsMail(s.Name))
+        {
+            return !SendsMail(file);
+        }
+
+        return s.Name.StartsWith("lvs_", StringComparison.Ordinal) && file.Find("virtual_server") is null;
+    }
 
     /// <summary>Returns a note on a difference from keepalived that does not affect clients, or null.</summary>
     public static string? Remark(KeepalivedStatement s) => s.Name switch

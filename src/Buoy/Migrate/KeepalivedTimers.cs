@@ -13,11 +13,8 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
     private readonly List<(KeepalivedStatement Instance, string? NoData, bool HasScripts)> _units = [];
 
     /// <summary>What was decided for each floating IP, in whole lines.</summary>
-    public string Decisions => string.Concat(_units.Select(u => $"{u.Instance.Value}: " + (u.NoData is { } why
-            ? $"{why}. Its connections outlast a planned move."
-            : "its service may have data, so it gets no faster takeover than with keepalived, and a move ends its "
-                + "connections. If it has none, add --stateless.")
-        + $" {Takeover(u.Instance, u.NoData, u.HasScripts)}\n"));
+    public string Decisions => string.Concat(_units.Select(u =>
+        $"{u.Instance.Value}: {DescribeData(u.NoData)} {Takeover(u.Instance, u.NoData, u.HasScripts)}\n"));
 
     private int TokenMs => _units.Select(u => LongestWaitMs(u.Instance, u.NoData))
         .Append(DefaultTokenMs).Max();
@@ -66,8 +63,22 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
         return corosyncConf.Replace("  version: 2\n", $"  version: 2\n  token: {TokenMs}\n", StringComparison.Ordinal);
     }
 
-    public static int WaitMs(KeepalivedStatement instance) =>
-        3 * (instance.Last("advert_int")?.Milliseconds() is > 0 and <= 255_000 and var ms ? ms : 1000);
+    public static int WaitMs(KeepalivedStatement instance)
+    {
+        int intervalMs = instance.Last("advert_int")?.Milliseconds() ?? 0;
+        return 3 * (intervalMs is > 0 and <= 255_000 ? intervalMs : 1000);
+    }
+
+    private static string DescribeData(string? noData)
+    {
+        if (noData is not null)
+        {
+            return $"{noData}. Its connections outlast a planned move.";
+        }
+
+        return "its service may have data, so it gets no faster takeover than with keepalived, and a move ends its "
+            + "connections. If it has none, add --stateless.";
+    }
 
     /// <summary>
     /// Returns keepalived's wait before a takeover. For a service that may have data, it includes VRRP's skew time.
@@ -96,10 +107,14 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
     {
         bool isEarly = MayBeEarly(instance, noData) && !hasScripts;
         int ms = isEarly ? AddressTimes.TakeMs : TokenMs;
-        return $"After a crash it is taken over in about {Time(ms)}"
-            + (hasScripts ? ", because its notify scripts or routes wait for the cluster." : ".")
-            + (ms <= LongestWaitMs(instance, noData) ? ""
-                : $" That is slower than the {Time(WaitMs(instance))} of its advert_int"
-                    + (isEarly ? "." : "; a lower token in corosync.conf shortens it."));
+        string text = $"After a crash it is taken over in about {Time(ms)}"
+            + (hasScripts ? ", because its notify scripts or routes wait for the cluster." : ".");
+        if (ms > LongestWaitMs(instance, noData))
+        {
+            text += $" That is slower than the {Time(WaitMs(instance))} of its advert_int"
+                + (isEarly ? "." : "; a lower token in corosync.conf shortens it.");
+        }
+
+        return text;
     }
 }

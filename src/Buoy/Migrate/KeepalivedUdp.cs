@@ -48,16 +48,21 @@ internal static class KeepalivedUdp
             return "";
         }
 
-        return $"  udp-check send-binary {(payload is null ? "00" : Hex(payload, wildcards: false))}\n"
-            + (reply is null ? ""
-                : $"  udp-check expect rbinary ^{Hex(reply, wildcards: true).PadRight(2, '.')}\n");
+        string request = payload is null ? "00" : Hex(payload, wildcards: false);
+        string rules = $"  udp-check send-binary {request}\n";
+        if (reply is not null)
+        {
+            rules += $"  udp-check expect rbinary ^{Hex(reply, wildcards: true).PadRight(2, '.')}\n";
+        }
+
+        return rules;
     }
 
     private static string Hex(KeepalivedStatement line, bool wildcards)
     {
         string digits = string.Concat(line.Words.Skip(1)).ToUpperInvariant();
-        if (digits.Length % 2 == 0 && (wildcards || digits.Length > 0)
-            && digits.All(c => char.IsAsciiHexDigit(c) || (wildcards && c == 'X')))
+        bool hasValidLength = digits.Length % 2 == 0 && (wildcards || digits.Length > 0);
+        if (hasValidLength && digits.All(c => char.IsAsciiHexDigit(c) || (wildcards && c == 'X')))
         {
             return digits.Replace('X', '.');
         }
@@ -76,9 +81,13 @@ internal static class KeepalivedUdp
             _ => throw type.Wrong(type.Value, "A, NS, CNAME, SOA, MX, TXT or AAAA"),
         };
         var labels = (name?.Value ?? "").Split('.', StringSplitOptions.RemoveEmptyEntries)
-            .Select(Encoding.UTF8.GetBytes)
-            .Select(label => label.Length < 64 ? $"{label.Length:X2}{Convert.ToHexString(label)}"
-                : throw name!.Wrong(name.Value, "a domain name"));
-        return $"B00101000001000000000000{string.Concat(labels)}00{number:X4}0001";
+            .Select(Encoding.UTF8.GetBytes).ToList();
+        if (labels.Exists(static label => label.Length >= 64))
+        {
+            throw name!.Wrong(name.Value, "a domain name");
+        }
+
+        var encoded = labels.Select(static label => $"{label.Length:X2}{Convert.ToHexString(label)}");
+        return $"B00101000001000000000000{string.Concat(encoded)}00{number:X4}0001";
     }
 }

@@ -24,9 +24,13 @@ internal sealed partial class KubeVipBgp(Func<string, KubeVipSetting?> find, Fun
     /// <exception cref="FormatException">A setting is wrong, or an address has no neighbour of its family.</exception>
     public string BirdConf(IReadOnlyList<IPAddress> addresses, IReadOnlyList<IPAddress> nodes)
     {
-        List<BgpNeighbour> neighbours = find("bgp_peers") is { } list
-            ? [.. list.Value!.Split(',', StringSplitOptions.TrimEntries).Except([""]).Select(t => Listed(list, t))]
-            : [];
+        List<BgpNeighbour> neighbours = [];
+        if (find("bgp_peers") is { } list)
+        {
+            var peers = list.Value!.Split(',', StringSplitOptions.TrimEntries).Except([""]);
+            neighbours.AddRange(peers.Select(t => Listed(list, t)));
+        }
+
         if (find("bgp_peeraddress") is { } one)
         {
             var password = find("bgp_peerpass");
@@ -61,9 +65,18 @@ internal sealed partial class KubeVipBgp(Func<string, KubeVipSetting?> find, Fun
                 m.Groups["multihop"].Value == "true")
             {
                 Port = m.Groups["port"].Length == 0 ? 179 : Number(s, m.Groups["port"].Value, ushort.MaxValue),
-                Bfd = m.Groups["bfd"].Value.Split(';') is ["true", var receive, var send, var multiplier]
-                    ? new(Number(s, receive, 60_000), Number(s, send, 60_000), Number(s, multiplier, 255)) : null,
+                Bfd = ParseBfd(s, m.Groups["bfd"].Value),
             };
+    }
+
+    private static BfdTimes? ParseBfd(KubeVipSetting s, string text)
+    {
+        if (text.Split(';') is not ["true", var receive, var send, var multiplier])
+        {
+            return null;
+        }
+
+        return new(Number(s, receive, 60_000), Number(s, send, 60_000), Number(s, multiplier, 255));
     }
 
     private static IPAddress Address(KubeVipSetting s, string text)

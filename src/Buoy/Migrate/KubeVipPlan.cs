@@ -50,20 +50,28 @@ internal sealed class KubeVipPlan : IMigrationPlan
         }
 
         var addresses = Addresses();
-        int port = Port("port"), front = IsOn("lb_enable") ? Port("lb_port") : port;
+        int port = Port("port");
+        int front = IsOn("lb_enable") ? Port("lb_port") : port;
         CorosyncConf = nodes.Skip(1).Aggregate(StarterFiles.CorosyncConf("cluster", nodes[0].Name, nodes[0].Address),
             static (text, n) => StarterFiles.WithNode(text, n.Name, n.Address));
         var listener = new ApiListener(addresses, front, SharesPort: front == port);
         ClusterCrm = listener.Resources(Parameters, _isRouted);
-        BirdConf = !hasBgp ? null : new KubeVipBgp(Find, IsOn).BirdConf(addresses,
-            [.. nodes.Select(static n => IPAddress.TryParse(n.Address, out var a) ? a : null).OfType<IPAddress>()]);
+        if (hasBgp)
+        {
+            var nodeAddresses = nodes.Select(static n => IPAddress.TryParse(n.Address, out var a) ? a : null);
+            BirdConf = new KubeVipBgp(Find, IsOn).BirdConf(addresses, [.. nodeAddresses.OfType<IPAddress>()]);
+        }
+
         HaproxyCfg = StarterFiles.HaproxyDefaults
             + listener.Text([.. nodes.Select(n => (n.Name, ApiListener.Endpoint(n.Address, port)))]);
-        Advice = (front != port ? "" : $"The API servers keep port {port}: port_map in cluster.crm leads clients to "
-                + "the balancer.\n")
+        string portAdvice = front == port
+            ? $"The API servers keep port {port}: port_map in cluster.crm leads clients to the balancer.\n"
+            : "";
+        string birdAdvice = hasBgp ? $"Install bird2 on each machine, with bird.conf as {BirdFile.Path}.\n" : "";
+        string routedAdvice = _isRouted ? "One node is active at a time; docs/routed.md shows how all can be.\n" : "";
+        Advice = portAdvice
             + "Without anonymous access /readyz responds with 401, which counts as ready while none gives 200.\n"
-            + (hasBgp ? $"Install bird2 on each machine, with bird.conf as {BirdFile.Path}.\n" : "")
-            + (_isRouted ? "One node is active at a time; docs/routed.md shows how all can be.\n" : "")
+            + birdAdvice + routedAdvice
             + "Remove kube-vip from all machines before the cluster starts: an address that it still holds is not "
             + "taken.";
     }
@@ -139,7 +147,7 @@ internal sealed class KubeVipPlan : IMigrationPlan
         }
 
         return [.. s.Value!.Split(',', StringSplitOptions.TrimEntries).Select(text =>
-            IPAddress.TryParse(text, out var a) && !a.Equals(IPAddress.Any) && (text.Contains(':') || $"{a}" == text)
+            KeepalivedFile.ParseAddress(text) is { } a && !a.Equals(IPAddress.Any)
                 ? a : throw Wrong(s, "a fixed IP address"))];
     }
 
@@ -172,11 +180,21 @@ internal sealed class KubeVipPlan : IMigrationPlan
     private string Parameters(IPAddress address)
     {
         // With BGP kube-vip keeps the address on lo, where no neighbour would find it.
-        string nic = Find("vip_interface") is not { Value: not "lo" } s ? ""
-            : s.Value!.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_') ? $" nic={s.Value}"
-            : throw Wrong(s, "the name of an interface");
-        return Length(address) + nic + (_isRouted ? " announce=route" : "")
-            // The default of earlier releases makes it the source of all that the node sends.
-            + (address.AddressFamily == AddressFamily.InterNetwork ? "" : " preferred_lft=0");
+        string nic = "";
+        if (Find("vip_interface") is { Value: not "lo" } s)
+        {
+            if (!s.Value!.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_'))
+            {
+                throw Wrong(s, "the name of an interface");
+            }
+
+            nic = $" nic={s.Value}";
+        }
+
+        string announce = _isRouted ? " announce=route" : "";
+
+        // With the default of earlier releases, an IPv6 address would be the source of all that the node sends.
+        string lifetime = address.AddressFamily == AddressFamily.InterNetwork ? "" : " preferred_lft=0";
+        return Length(address) + nic + announce + lifetime;
     }
 }

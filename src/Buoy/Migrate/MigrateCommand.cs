@@ -63,9 +63,16 @@ internal static class MigrateCommand
         {
             files, into, nodes, keep, keepService, stateless, kinds, apply, dryRun, force,
         };
-        root.SetAction(p => p.GetValue(apply) || p.GetValue(dryRun) ? Daily.DailyTask.Run("migrate", t => Apply(t, p))
-            : Migrate(p.GetValue(files) ?? [], p.GetValue(into), p.GetValue(nodes) ?? [],
-                p.GetValue(keep), p.GetValue(keepService), p.GetValue(stateless), p.GetValue(kinds) ?? []));
+        root.SetAction(p =>
+        {
+            if (p.GetValue(apply) || p.GetValue(dryRun))
+            {
+                return Daily.DailyTask.Run("migrate", t => Apply(t, p));
+            }
+
+            return Migrate(p.GetValue(files) ?? [], p.GetValue(into), p.GetValue(nodes) ?? [],
+                p.GetValue(keep), p.GetValue(keepService), p.GetValue(stateless), p.GetValue(kinds) ?? []);
+        });
         return root;
 
         void Apply(Daily.DailyTask task, ParseResult p)
@@ -201,12 +208,14 @@ internal static class MigrateCommand
             }
         }
 
-        if (into is not null && plan.HaproxyCfg.Length > 0
-            && Path.GetFullPath(Path.Combine(into, "haproxy.cfg")) is var written
-            && written != Setup.NodeFiles.Balancer)
+        if (into is not null && plan.HaproxyCfg.Length > 0)
         {
-            Console.Error.WriteLine($"Copy {written} to {Setup.NodeFiles.Balancer} on each node. If that file has "
-                + "listeners already, add the new ones to it.");
+            string written = Path.GetFullPath(Path.Combine(into, "haproxy.cfg"));
+            if (written != Setup.NodeFiles.Balancer)
+            {
+                Console.Error.WriteLine($"Copy {written} to {Setup.NodeFiles.Balancer} on each node. If that file has "
+                    + "listeners already, add the new ones to it.");
+            }
         }
 
         foreach (var (line, text) in plan.Left)
@@ -247,11 +256,18 @@ internal static class MigrateCommand
         IReadOnlyList<(string Name, string Text)> files, string[] nodes, HaproxyService haproxy = default)
     {
         var seen = new HashSet<string>();
-        List<(string, string)> given = [.. nodes.Select(node =>
-            node.Split('=') is [var name, var address] && Uri.CheckHostName(name) == UriHostNameType.Dns
-                && KeepalivedFile.ParseAddress(address) is { } ip && seen.Add(name) && seen.Add($"{ip}")
-                ? (name, $"{ip}")
-                : throw new FormatException($"--node is '{node}', expected NAME=ADDRESS, each of them once"))];
+        (string, string) ParseNode(string node)
+        {
+            if (node.Split('=') is [var name, var address] && Uri.CheckHostName(name) == UriHostNameType.Dns
+                && KeepalivedFile.ParseAddress(address) is { } ip && seen.Add(name) && seen.Add($"{ip}"))
+            {
+                return (name, $"{ip}");
+            }
+
+            throw new FormatException($"--node is '{node}', expected NAME=ADDRESS, each of them once");
+        }
+
+        List<(string, string)> given = [.. nodes.Select(ParseNode)];
         if (!KubeVipManifest.IsOne(files[0].Text))
         {
             var parsed = files.Select((f, i) => (f.Name, Content: Parse(f, i, files[0].Name))).ToList();

@@ -36,7 +36,7 @@ internal sealed class StatelessPrompt
     /// it.
     /// </summary>
     private static bool IsInBackground() => File.ReadAllText("/proc/self/stat").Split(") ")[^1].Split(' ')
-        is [_, _, var group, _, _, var foreground and not "-1", ..] && group != foreground;
+        is [_, _, var group, _, _, var foreground, ..] && foreground != "-1" && group != foreground;
 
     /// <summary>Console.ReadLine would echo to the standard output, which may be the converted files.</summary>
     private static string? ReadLine()

@@ -210,7 +210,7 @@ internal static class ProbeCommand
             return "--ca FILE names a private authority, and --insecure verifies nothing.";
         }
 
-        if (result.Status is not (>= 400 and var code) || code == probe.Status)
+        if (result.Status is not { } code || code < 400 || code == probe.Status)
         {
             return "";
         }

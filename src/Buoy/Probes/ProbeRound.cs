@@ -72,8 +72,12 @@ internal static class ProbeRound
             string response = daemon.Call(ControlCommand.Probe,
                 ProbeRequest.Prefix + JsonSerializer.Serialize(request, ControlJson.Default.ProbeRequest),
                 ("node", $"{node.NodeId}"), ("timeout", $"{seconds}"));
-            results = response is ['[', ..] ? JsonSerializer.Deserialize(response, ControlJson.Default.ListProbeResult)!
-                : throw new CibException(ControlStatus.Error, response);
+            if (response is not ['[', ..])
+            {
+                throw new CibException(ControlStatus.Error, response);
+            }
+
+            results = JsonSerializer.Deserialize(response, ControlJson.Default.ListProbeResult)!;
         }
         catch (CibException e)
         {

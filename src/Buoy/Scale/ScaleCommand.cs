@@ -130,7 +130,12 @@ internal static class ScaleCommand
             try
             {
                 var facts = LocalFacts.Ask(daemon);
-                var plan = Unfit(facts) is { } why ? throw ScalePlan.Refusal(why) : new ScalePlan(facts.Cib.Root);
+                if (Unfit(facts) is { } why)
+                {
+                    throw ScalePlan.Refusal(why);
+                }
+
+                var plan = new ScalePlan(facts.Cib.Root);
                 change(plan, facts);
                 if (plan.Operations is [_, ..] operations)
                 {

@@ -32,10 +32,15 @@ internal sealed class ScalePlan
         _before = cib;
         _cib = new XElement(cib);
         var resources = new CibResources(_cib);
-        (_resources, _constraints) = (resources.Section, _cib.Element("configuration")!.Element("constraints")!);
-        _balancer = resources.Primitives.Where(static p => p.IsBalancer).ToList() is [var only]
-            && only.Value("binpath") is null ? only
-            : throw Refusal("expected a cluster with one built-in balancer, as buoy init makes it");
+        _resources = resources.Section;
+        _constraints = _cib.Element("configuration")!.Element("constraints")!;
+        var balancers = resources.Primitives.Where(static p => p.IsBalancer).ToList();
+        if (balancers is not [var only] || only.Value("binpath") is not null)
+        {
+            throw Refusal("expected a cluster with one built-in balancer, as buoy init makes it");
+        }
+
+        _balancer = only;
         foreach (string id in new ResourceDependencies(_cib).Of(_balancer.Id))
         {
             if (Obstacle(resources.Find(id)) is { } obstacle)
@@ -99,8 +104,12 @@ internal sealed class ScalePlan
 
         var known = Addresses;
         bool wasCloned = IsCloned(_balancer);
-        List<CibPrimitive> shared = !isRouted || known.Exists(IsCloned) ? []
-            : known.FindAll(static p => !Description(p).EndsWith(ReturnDescription, StringComparison.Ordinal));
+        List<CibPrimitive> shared = [];
+        if (isRouted && !known.Exists(IsCloned))
+        {
+            shared = known.FindAll(static p => !Description(p).EndsWith(ReturnDescription, StringComparison.Ordinal));
+        }
+
         shared.ForEach(Clone);
         Clone(_balancer);
         (wasCloned ? shared : known).ForEach(Tie);
@@ -121,12 +130,15 @@ internal sealed class ScalePlan
     public void In()
     {
         Locations(Addresses).Where(IsOwnHome).Remove();
-        foreach (var address in Addresses.Exists(IsCloned) ? Addresses.FindAll(static p => !IsCloned(p)) : [])
+        if (Addresses.Exists(IsCloned))
         {
-            if (!Description(address).EndsWith(ReturnDescription, StringComparison.Ordinal))
+            foreach (var address in Addresses.FindAll(static p => !IsCloned(p)))
             {
-                address.Element.SetAttributeValue(
-                    "description", $"{Description(address)} {ReturnDescription}".TrimStart());
+                if (!Description(address).EndsWith(ReturnDescription, StringComparison.Ordinal))
+                {
+                    address.Element.SetAttributeValue(
+                        "description", $"{Description(address)} {ReturnDescription}".TrimStart());
+                }
             }
         }
 
@@ -284,8 +296,8 @@ internal sealed class ScalePlan
             parameters.Remove("broadcast");
         }
 
-        string id = isRouted ? FirstFree(Enumerable.Range(1, ushort.MaxValue).Select(static n => $"{ReturnPrefix}{n}"))
-            : FreeId(model.Id);
+        var returnIds = Enumerable.Range(1, ushort.MaxValue).Select(static n => $"{ReturnPrefix}{n}");
+        string id = isRouted ? FirstFree(returnIds) : FreeId(model.Id);
         var primitive = Element("primitive", id, ("class", "ocf"), ("provider", "heartbeat"), ("type", "IPaddr2"));
         primitive.Add(Set("instance_attributes", id, parameters.Select(static p => (p.Key, p.Value))));
         primitive.Add(new XElement("operations",

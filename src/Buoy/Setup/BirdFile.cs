@@ -80,9 +80,11 @@ internal static partial class BirdFile
         // An iBGP neighbour may be a route reflector, which need not be directly connected.
         n.Interface is null && (n.IsMultihop || (n.As == own && n.Bfd is null)) ? "multihop;" : "direct;",
         n.Password is null ? null : $"password \"{n.Password}\";",
-        n.Bfd is not { } b ? null
-            : $"bfd {{ min rx interval {b.ReceiveMs} ms; min tx interval {b.SendMs} ms; multiplier {b.Multiplier}; }};",
+        n.Bfd is { } bfd ? BfdLine(bfd) : null,
     ]).OfType<string>();
+
+    private static string BfdLine(BfdTimes b) =>
+        $"bfd {{ min rx interval {b.ReceiveMs} ms; min tx interval {b.SendMs} ms; multiplier {b.Multiplier}; }};";
 
     /// <summary>
     /// Returns this machine's bird.conf with the router id of the given node. Returns null if the file is missing or
@@ -90,8 +92,13 @@ internal static partial class BirdFile
     /// </summary>
     public static string? For(IPAddress node)
     {
-        if (File.Exists(Path) && File.ReadAllText(Path) is var text
-            && text.StartsWith(MarkerComment, StringComparison.Ordinal))
+        if (!File.Exists(Path))
+        {
+            return null;
+        }
+
+        string text = File.ReadAllText(Path);
+        if (text.StartsWith(MarkerComment, StringComparison.Ordinal))
         {
             return RouterIdLine().Replace(text, RouterId([node]));
         }

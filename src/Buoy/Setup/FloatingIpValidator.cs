@@ -29,8 +29,16 @@ internal static class FloatingIpValidator
         }
 
         using var stack = new NetworkStack();
-        var link = stack.ConnectedRoute(address) is { } route ? stack.Link(route.Interface)
-            : nic is null ? null : stack.Link(nic);
+        LinkInfo? link = null;
+        if (stack.ConnectedRoute(address) is { } route)
+        {
+            link = stack.Link(route.Interface);
+        }
+        else if (nic is not null)
+        {
+            link = stack.Link(nic);
+        }
+
         if (link is null)
         {
             return $"{address} is in no subnet of this machine's interfaces";

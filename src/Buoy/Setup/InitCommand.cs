@@ -68,10 +68,14 @@ internal static class InitCommand
         {
             address, service, kubernetes, gateway, crm, cluster, node, alone, bgp, ownAs, peerAs, allActive, force,
         };
-        root.SetAction(p => Init(p.GetValue(address), p.GetValue(crm), p.GetValue(cluster), p.GetValue(node),
-            p.GetValue(alone), new Bgp(p.GetValue(bgp) ?? [], p.GetValue(ownAs), p.GetValue(peerAs)),
-            p.GetValue(gateway), p.GetValue(kubernetes) ?? [], p.GetValue(service) ?? [],
-            p.GetResult(allActive) is null ? null : p.GetValue(allActive) ?? [], p.GetValue(force)));
+        root.SetAction(p =>
+        {
+            var routing = new Bgp(p.GetValue(bgp) ?? [], p.GetValue(ownAs), p.GetValue(peerAs));
+            string[]? further = p.GetResult(allActive) is null ? null : p.GetValue(allActive) ?? [];
+            return Init(p.GetValue(address), p.GetValue(crm), p.GetValue(cluster), p.GetValue(node),
+                p.GetValue(alone), routing, p.GetValue(gateway), p.GetValue(kubernetes) ?? [],
+                p.GetValue(service) ?? [], further, p.GetValue(force));
+        });
         return root;
     }
 
@@ -102,10 +106,14 @@ internal static class InitCommand
         }
 
         string? own = node ?? NodeAddress.Choose(UdpInterfaces.List(), vip)?.ToString();
-        if (own is null || UdpAddress.Parse(own) is null)
+        if (own is null)
         {
-            return Fail(own is null ? "this machine has no address but loopback: give --node-address"
-                : $"--node-address is '{own}', expected an IP address");
+            return Fail("this machine has no address but loopback: give --node-address");
+        }
+
+        if (UdpAddress.Parse(own) is null)
+        {
+            return Fail($"--node-address is '{own}', expected an IP address");
         }
 
         if (services.Length > 0 && (kubernetes.Length > 0 || gateway is not null))
@@ -136,10 +144,17 @@ internal static class InitCommand
             return Fail($"{conflict}. Nothing was changed");
         }
 
-        var mistakes = from a in wanted.Concat(further ?? [])
-                       where !force && !existing.HasAddress(a)
-                       select AddressOf(a) == UdpAddress.Parse(own) ? $"{own} is this node's own address"
-                           : FloatingIpValidator.Problem(a, isRouted && a != gateway, existing);
+        string? ProblemOf(string address)
+        {
+            if (AddressOf(address) == UdpAddress.Parse(own))
+            {
+                return $"{own} is this node's own address";
+            }
+
+            return FloatingIpValidator.Problem(address, isRouted && address != gateway, existing);
+        }
+
+        var mistakes = wanted.Concat(further ?? []).Where(a => !force && !existing.HasAddress(a)).Select(ProblemOf);
         if (mistakes.OfType<string>().FirstOrDefault() is { } mistake)
         {
             return Fail($"{mistake}. Nothing was changed. Choose a free address, or take this one with --force");
@@ -194,18 +209,34 @@ internal static class InitCommand
                 () => Text(further is null ? StarterFiles.HaproxyCfg : StarterFiles.AllActiveCfg));
         }
 
-        string? lines = crm is not null ? File.ReadAllText(crm)
-            : floating is null ? null : StarterFiles.ClusterCrm(floating, servesAlone, isRouted,
-                api.Parameters + (gateway is null ? "" : " protection=auto"),
+        string? lines = null;
+        if (crm is not null)
+        {
+            lines = File.ReadAllText(crm);
+        }
+        else if (floating is not null)
+        {
+            string parameters = api.Parameters + (gateway is null ? "" : " protection=auto");
+            lines = StarterFiles.ClusterCrm(floating, servesAlone, isRouted, parameters,
                 Migrate.InstalledStack.Haproxy().CrmParameters(), services);
+        }
+
         if (gateway is not null)
         {
             lines = lines + StarterFiles.ServerGateway(gateway);
         }
 
-        if ((further is null && !api.Add()) || (services.Length > 0 && !ExternalService.Install("init", services))
-            || !ClusterStart.Service("init")
-            || (lines is not null && !ClusterStart.Configure("init", lines)))
+        if (further is null && !api.Add())
+        {
+            return 1;
+        }
+
+        if (services.Length > 0 && !ExternalService.Install("init", services))
+        {
+            return 1;
+        }
+
+        if (!ClusterStart.Service("init") || (lines is not null && !ClusterStart.Configure("init", lines)))
         {
             return 1;
         }
@@ -293,14 +324,18 @@ internal static class InitCommand
     /// <summary>Returns the address of an IP[/LENGTH], or null if the text does not have that form.</summary>
     public static UdpAddress? AddressOf(string? text)
     {
-        if (text?.Split('/') is [var first, .. var rest]
-            && UdpAddress.Parse(first) is { } address && (rest is not [var length, ..]
-                || (int.TryParse(length, out int bits) && bits >= 0 && bits <= (address.IsV6 ? 128 : 32))))
+        if (text?.Split('/') is not [var first, .. var rest] || UdpAddress.Parse(first) is not { } address)
+        {
+            return null;
+        }
+
+        if (rest is not [var length, ..])
         {
             return address;
         }
 
-        return null;
+        int maxBits = address.IsV6 ? 128 : 32;
+        return int.TryParse(length, out int bits) && bits >= 0 && bits <= maxBits ? address : null;
     }
 
     private sealed record Bgp(string[] Routers, uint As, uint PeerAs)
@@ -322,8 +357,7 @@ internal static class InitCommand
                 return $"--bgp is '{wrong}', expected the IP address of a router";
             }
 
-            if (Array.Find(Routers, static r => BgpNeighbour.Parse(r, 0) is var n && (n.Interface is { } name
-                ? !UdpInterfaces.List().Any(i => i.Name == name) : n.Address.IsIPv6LinkLocal)) is { } local)
+            if (Array.Find(Routers, LacksValidInterface) is { } local)
             {
                 return $"--bgp is '{local}', expected an interface of this machine after it, as in fe80::1%eth0";
             }
@@ -344,6 +378,17 @@ internal static class InitCommand
             }
 
             return BirdFile.Missing;
+        }
+
+        private static bool LacksValidInterface(string router)
+        {
+            var neighbour = BgpNeighbour.Parse(router, 0);
+            if (neighbour.Interface is { } name)
+            {
+                return !UdpInterfaces.List().Any(i => i.Name == name);
+            }
+
+            return neighbour.Address.IsIPv6LinkLocal;
         }
     }
 

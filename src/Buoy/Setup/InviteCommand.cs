@@ -119,7 +119,8 @@ internal static class InviteCommand
         string address = (from.IsIPv4MappedToIPv6 ? from.MapToIPv4() : from).ToString();
         try
         {
-            client.ReceiveTimeout = client.SendTimeout = IoTimeoutMs;
+            client.SendTimeout = IoTimeoutMs;
+            client.ReceiveTimeout = IoTimeoutMs;
             using var stream = client.GetStream();
             byte[] own = RandomNumberGenerator.GetBytes(JoinWire.SaltLength);
             JoinWire.Send(stream, own);
@@ -134,9 +135,7 @@ internal static class InviteCommand
             expiry.ThrowIfCancellationRequested();
             string before = File.ReadAllText(NodeFiles.Corosync);
             string after = StarterFiles.WithNode(before, request.Node, address);
-            string? problem = request.Node == HostName.Full
-                ? $"both nodes are called {request.Node}: rename one (hostnamectl set-hostname NAME)"
-                : after == before ? OtherAddress(before, request) : Invalid(after, request.Node) ?? ThirdVote();
+            string? problem = Objection(request, before, after);
 
             // The files of the user's own service are not the cluster's to replace.
             string[] services = ExternalService.Units;
@@ -146,8 +145,7 @@ internal static class InviteCommand
                 Environment = File.Exists(NodeFiles.Environment) ? File.ReadAllBytes(NodeFiles.Environment) : null,
                 Services = services,
                 Versions = problem is null ? PackBalancerFiles(request) : null,
-                BalancerVariables = services is [] && UnitVariables.Read([NodeFiles.BalancerVariables]).Count > 0
-                    ? File.ReadAllBytes(NodeFiles.BalancerVariables) : null,
+                BalancerVariables = services is [] ? ReadBalancerVariables() : null,
                 BirdConf = BirdFile.For(IPAddress.Parse(address)),
                 Modes = ((string[])[NodeFiles.Corosync, NodeFiles.Balancer, NodeFiles.Environment])
                     .Append(NodeFiles.BalancerVariables)
@@ -178,6 +176,28 @@ internal static class InviteCommand
             Console.Error.WriteLine($"buoy invite: {address}: {e.Message}");
             return null;
         }
+    }
+
+    /// <summary>Returns why the node cannot join, given corosync.conf without and with it, or null if it can.</summary>
+    private static string? Objection(JoinRequest request, string before, string after)
+    {
+        if (request.Node == HostName.Full)
+        {
+            return $"both nodes are called {request.Node}: rename one (hostnamectl set-hostname NAME)";
+        }
+
+        if (after == before)
+        {
+            return OtherAddress(before, request);
+        }
+
+        return Invalid(after, request.Node) ?? ThirdVote();
+    }
+
+    private static byte[]? ReadBalancerVariables()
+    {
+        bool setsAny = UnitVariables.Read([NodeFiles.BalancerVariables]).Count > 0;
+        return setsAny ? File.ReadAllBytes(NodeFiles.BalancerVariables) : null;
     }
 
     /// <summary>
@@ -257,9 +277,16 @@ internal static class InviteCommand
             return;
         }
 
-        Console.WriteLine(new SharedFiles(daemon, Console.Out).ChangeRingFile(NodeFiles.Corosync, Write)
-            ? $"all nodes have loaded the new {NodeFiles.Corosync}"
-            : $"copy {NodeFiles.Corosync} to the other nodes as well, then run: buoy corosync-cfgtool -R");
+        if (new SharedFiles(daemon, Console.Out).ChangeRingFile(NodeFiles.Corosync, Write))
+        {
+            Console.WriteLine($"all nodes have loaded the new {NodeFiles.Corosync}");
+        }
+        else
+        {
+            Console.WriteLine(
+                $"copy {NodeFiles.Corosync} to the other nodes as well, then run: buoy corosync-cfgtool -R");
+        }
+
         Console.WriteLine($"{nodes} nodes serve only while most of them are online, also with serve-alone");
     }
 

@@ -76,7 +76,8 @@ internal static class JoinCommand
                 return Fail($"{host} does not respond on port {JoinWire.Port}");
             }
 
-            client.ReceiveTimeout = client.SendTimeout = TalkMs;
+            client.SendTimeout = TalkMs;
+            client.ReceiveTimeout = TalkMs;
             using var stream = client.GetStream();
             if (Talk(stream, code, versions) is { } problem)
             {
@@ -123,8 +124,9 @@ internal static class JoinCommand
     private static void AwaitMembership(Daily.DailyTask task)
     {
         task.HasBegun = true;
-        Daily.DailyTask.Await(static () => ExistingCluster.Find().OtherMembers.Count > 0 ? null
-            : "the other nodes; a firewall must let their UDP ports pass", TalkMs / 1000);
+        const string Pending = "the other nodes; a firewall must let their UDP ports pass";
+        Daily.DailyTask.Await(
+            static () => ExistingCluster.Find().OtherMembers.Count > 0 ? null : Pending, TalkMs / 1000);
         task.AwaitIdle();
         task.Finish(settles: Status.StatusCommand.Ask().FloatingIps.Count > 0);
     }
@@ -153,7 +155,8 @@ internal static class JoinCommand
     /// </param>
     private static string? Talk(Stream stream, JoinCode code, List<byte[]> versions)
     {
-        byte[] theirs = JoinWire.Receive(stream), own = RandomNumberGenerator.GetBytes(JoinWire.SaltLength);
+        byte[] theirs = JoinWire.Receive(stream);
+        byte[] own = RandomNumberGenerator.GetBytes(JoinWire.SaltLength);
         byte[] salt = [.. theirs, .. own];
         var request = new JoinRequest(
             HostName.Full, [.. UdpInterfaces.List().Select(static i => $"{i.Address}")], TakesVersions: true);
@@ -231,7 +234,11 @@ internal static class JoinCommand
             _ = BirdFile.Install("join", bird);
         }
 
-        _ = reply.Services is [_, ..] services && ExternalService.Install("join", services);
+        if (reply.Services is [_, ..] services)
+        {
+            _ = ExternalService.Install("join", services);
+        }
+
         Write(NodeFiles.Corosync, reply.CorosyncConf);
         NodeFiles.Write(NodeFiles.Key, reply.Authkey, NodeFiles.Secret);
         Console.WriteLine($"wrote {NodeFiles.Corosync} and {NodeFiles.Key}");

@@ -106,18 +106,37 @@ internal static class StarterFiles
         string files = "", string[]? services = null)
     {
         string[] parts = address.Split('/');
-        more += (parts.Length > 1 ? $" cidr_netmask={parts[1]}" : "") + (isRouted ? " announce=route" : "");
-        more += services is [_, ..] ? $"{ExternalService.Drain} meta resource-stickiness=10" : "";
-        return $"""
+        if (parts.Length > 1)
+        {
+            more += $" cidr_netmask={parts[1]}";
+        }
+
+        if (isRouted)
+        {
+            more += " announce=route";
+        }
+
+        if (services is [_, ..])
+        {
+            more += $"{ExternalService.Drain} meta resource-stickiness=10";
+        }
+
+        string addressLines = $"""
             property stonith-enabled=no{(servesAlone ? " serve-alone=true" : "")}
             primitive address ocf:heartbeat:IPaddr2 params ip={parts[0]}{more} op monitor interval=20s timeout=20s
 
-            """ + (services is [_, ..] ? ExternalService.Resources(services) : $"""
+            """;
+        if (services is [_, ..])
+        {
+            return addressLines + ExternalService.Resources(services);
+        }
+
+        return addressLines + $"""
             primitive haproxy ocf:heartbeat:haproxy{files} op monitor interval=20s timeout=60s
             colocation address-with-haproxy inf: address haproxy
             order address-then-haproxy inf: address haproxy
 
-            """);
+            """;
     }
 
     /// <summary>A floating IP on the servers' segment, through which they reach that of <see cref="ClusterCrm"/>.

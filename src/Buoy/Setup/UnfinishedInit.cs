@@ -27,12 +27,13 @@ internal static class UnfinishedInit
     /// </summary>
     public static string? Address(ExistingCluster cluster)
     {
-        if (File.Exists(Path) && File.ReadAllText(Path) is var address && !cluster.IsInUse(address))
+        if (!File.Exists(Path))
         {
-            return address;
+            return null;
         }
 
-        return null;
+        string address = File.ReadAllText(Path);
+        return cluster.IsInUse(address) ? null : address;
     }
 
     /// <summary>

@@ -26,10 +26,22 @@ internal static class BootUnits
     /// socket or another unit. A generator's link also shows as enabled-runtime, but each boot creates it again, as for
     /// Debian's postgresql@.service.
     /// </summary>
-    public static bool IsDisabled(string unit) => IsMasked(unit) || (!HasLink(unit)
-        && Show(unit, "UnitFileState,WantedBy,RequiredBy,TriggeredBy") is var state
-        && (state is "disabled" or "masked"
-            || (state.Split().Contains("enabled-runtime") && HasLinkIn(RuntimeLinks, unit))));
+    public static bool IsDisabled(string unit)
+    {
+        if (IsMasked(unit))
+        {
+            return true;
+        }
+
+        if (HasLink(unit))
+        {
+            return false;
+        }
+
+        string state = Show(unit, "UnitFileState,WantedBy,RequiredBy,TriggeredBy");
+        return state is "disabled" or "masked"
+            || (state.Split().Contains("enabled-runtime") && HasLinkIn(RuntimeLinks, unit));
+    }
 
     private static bool HasLinkIn(string directory, string unit) => Directory.Exists(directory)
         && Directory.EnumerateDirectories(directory).Any(wanter => File.Exists(Path.Combine(wanter, unit)));

@@ -32,8 +32,15 @@ internal static class StatusCommand
         root.SetAction(p =>
         {
             var summary = p.GetValue(wait) ? AskUntil(p.GetValue(timeout), s => IsDenied(s) || IsOkAtRest(s)) : Ask();
-            Console.WriteLine(p.GetValue(json) ? JsonSerializer.Serialize(summary, SummaryJson.Default.ServiceSummary)
-                : string.Join('\n', Lines(summary)));
+            if (p.GetValue(json))
+            {
+                Console.WriteLine(JsonSerializer.Serialize(summary, SummaryJson.Default.ServiceSummary));
+            }
+            else
+            {
+                Console.WriteLine(string.Join('\n', Lines(summary)));
+            }
+
             return (int)summary.State;
         });
         return root;
@@ -84,8 +91,9 @@ internal static class StatusCommand
 
         foreach (var (i, problem) in s.Problems.Take(MaxProblems).Index())
         {
-            yield return $"{(i == 0 ? "\n" : "")}{problem.State,-13}{problem.Text}"
-                + (problem.Advice is null ? "" : $"\n{"  To do",-13}{problem.Advice}");
+            string separator = i == 0 ? "\n" : "";
+            string advice = problem.Advice is null ? "" : $"\n{"  To do",-13}{problem.Advice}";
+            yield return $"{separator}{problem.State,-13}{problem.Text}{advice}";
         }
 
         if (s.Problems.Count > MaxProblems)
@@ -104,8 +112,16 @@ internal static class StatusCommand
         return s.Probes.Select(p => $"{p.Url}{(s.FloatingIps.Count > 1 ? $" at {p.Address}" : "")} {p.Describe()}");
     }
 
-    private static IEnumerable<string> Few(IEnumerable<string> values) => values.ToList() is var all
-        && all.Count > MaxRows ? [.. all.Take(MaxRows - 1), $"and {all.Count - MaxRows + 1} more"] : all;
+    private static IEnumerable<string> Few(IEnumerable<string> values)
+    {
+        var all = values.ToList();
+        if (all.Count <= MaxRows)
+        {
+            return all;
+        }
+
+        return [.. all.Take(MaxRows - 1), $"and {all.Count - MaxRows + 1} more"];
+    }
 
     private static bool IsDenied(ServiceSummary summary) =>
         summary.State == ServiceState.Unknown && Control.ControlClient.IsDenied();
@@ -176,7 +192,11 @@ internal static class StatusCommand
         const string Label = "ring_configuration";
         try
         {
-            _ = Control.ControlPaths.IsPod ? null : CorosyncConfig.Load(Setup.NodeFiles.Corosync);
+            if (!Control.ControlPaths.IsPod)
+            {
+                _ = CorosyncConfig.Load(Setup.NodeFiles.Corosync);
+            }
+
             bool isRemoved = !File.Exists(Setup.NodeFiles.Key) && File.Exists($"{Setup.NodeFiles.Key}.removed");
             if (!isRemoved)
             {

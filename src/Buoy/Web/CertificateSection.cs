@@ -29,7 +29,12 @@ internal static class CertificateSection
             orderby health descending, certificate.NotAfter, certificate.File
             select Row(Title(certificate, names), certificate.File + place, health, State(certificate, now),
                 Detail(certificate))).ToList();
-        return rows.Count == 0 ? default : Html.Of($"""
+        if (rows.Count == 0)
+        {
+            return default;
+        }
+
+        return Html.Of($"""
             <section id="certificates"><h2>Certificates</h2>
             {Fold(rows, ShownCertificates, "certificates", Table)}</section>
             """);
@@ -61,16 +66,26 @@ internal static class CertificateSection
             (_, var all) => string.Join(", ", all),
         };
 
-    private static string State(CertificateDiagnostics certificate, long now) => (certificate.NotAfter - now) switch
+    private static string State(CertificateDiagnostics certificate, long now)
     {
-        _ when now < certificate.NotBefore => "not valid yet",
-        < 0 => "expired",
-        < 2 * SecondsPerDay and var left => $"{left / 3600} h left",
-        var left => $"{left / SecondsPerDay} days left",
-    };
+        if (now < certificate.NotBefore)
+        {
+            return "not valid yet";
+        }
 
-    private static string Detail(CertificateDiagnostics certificate) =>
-        $"{CibTime.FromUnix(certificate.NotAfter):yyyy-MM-dd HH:mm} UTC"
-        + (certificate.Part == CertificateDiagnostics.Intermediate ? ", the end of its intermediate" : "")
-        + (certificate.RenewalError is null ? "" : "; its renewal fails");
+        long secondsLeft = certificate.NotAfter - now;
+        return secondsLeft switch
+        {
+            < 0 => "expired",
+            < 2 * SecondsPerDay => $"{secondsLeft / 3600} h left",
+            _ => $"{secondsLeft / SecondsPerDay} days left",
+        };
+    }
+
+    private static string Detail(CertificateDiagnostics certificate)
+    {
+        string part = certificate.Part == CertificateDiagnostics.Intermediate ? ", the end of its intermediate" : "";
+        string renewal = certificate.RenewalError is null ? "" : "; its renewal fails";
+        return $"{CibTime.FromUnix(certificate.NotAfter):yyyy-MM-dd HH:mm} UTC{part}{renewal}";
+    }
 }

@@ -30,14 +30,16 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
         var frontends = new FrontendSection(rows, site, isActive, actions, summary.HeldServers.Keys.ToHashSet());
         var reported = (ring.Traffic ?? []).SelectMany(static t => t.Down.Keys).ToHashSet();
         var resources = overview.Resources.OrderByDescending(HealthOf).Select(Resource);
+        string cluster = ring.ClusterName is "" ? "Buoy" : ring.ClusterName;
+        string witness = ring.Witness is { } w ? $"Witness {w.Host}: {WitnessText.Line(w, ring)}." : "";
         return Html.Of($"""
-            {Header(ring.ClusterName is "" ? "Buoy" : ring.ClusterName, ring.NodeName, summary)}
+            {Header(cluster, ring.NodeName, summary)}
             {ProblemSection.Of([.. summary.Problems, .. frontends.Problems(reported)])}
             {Panel.Cards(overview, [])}
             <div class="columns"><div>{traffic.Section(overview)}{Probes(summary)}{frontends.Section()}</div><div>
             <section id="nodes"><h2>Nodes</h2>{Table(overview.View.Nodes.Select(Node))}
             <p class="note">Votes: {ring.TotalVotes} of {ring.ExpectedVotes}; quorum needs {ring.Quorum}.
-            {(ring.Witness is { } w ? $"Witness {w.Host}: {WitnessText.Line(w, ring)}." : "")}</p></section>
+            {witness}</p></section>
             {CertificateSection.Of(overview, site.Names)}
             <section id="resources"><h2>Resources</h2>{Fold(resources, ShownResources, "resources", Table)}
             {Note("No resource is configured: crm configure adds them.", overview.Resources.Count == 0)}</section>
@@ -94,26 +96,40 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
         var rows = (ring.Protection ?? []).Select(p => Row(p.Address, $"on {p.Node}",
             p.Protected == p.Open ? Health.Good : Health.Neutral, $"{p.Protected} of {p.Open} protected",
             string.Join("; ", ProtectionSection.Reasons(ring, p).Select(ProtectionSection.Line))));
+        string note = ring.Protection switch
+        {
+            null => "Protection is off: connections end with their node.",
+            { Count: 0 } => "No connection is open.",
+            _ => "The protected ones go on if their node fails.",
+        };
         return Html.Of($"""
             <section id="protection"><h2>Protected connections</h2><table>{rows}</table>
             {(ring.ProtectionDetails?.Lacks ?? []).Select(static l => Note(ProtectionSection.Line(l) + "."))}
-            {Note(ring.Protection is null ? "Protection is off: connections end with their node."
-                : ring.Protection.Count == 0 ? "No connection is open."
-                : "The protected ones go on if their node fails.")}</section>
+            {Note(note)}</section>
             """);
     }
 
     private Html Node(NodeView n)
     {
-        var health = !n.Online ? Health.Critical
-            : n.Standby || n.Maintenance || n.Pending ? Health.Warning : Health.Good;
+        var health = n switch
+        {
+            { Online: false } => Health.Critical,
+            { Standby: true } or { Maintenance: true } or { Pending: true } => Health.Warning,
+            _ => Health.Good,
+        };
         var address = overview.Facts.Membership.Members.Where(m => m.Name == n.Name).SelectMany(m => m.Addresses);
-        string risk = n.ResourcesRunning > 0 && overview.Takeover.FirstOrDefault(t => t.Health > Health.Good) is { } no
-            ? $"{no.Title}: {no.Text}" : "Resources that run there move to another node.";
-        var button = n.Standby ? Button("Online", "node/online", n.Name, $"Bring {n.Name} back online?")
+        string risk = "Resources that run there move to another node.";
+        if (n.ResourcesRunning > 0 && overview.Takeover.FirstOrDefault(t => t.Health > Health.Good) is { } obstacle)
+        {
+            risk = $"{obstacle.Title}: {obstacle.Text}";
+        }
+
+        var button = n.Standby
+            ? Button("Online", "node/online", n.Name, $"Bring {n.Name} back online?")
             : Button("Standby", "node/standby", n.Name, $"Put {n.Name} in standby? {risk}");
-        return Row(n.Name, string.Join(", ", n.IsDc ? address.Append("DC") : address), health, n.State,
-            $"{n.ResourcesRunning} resource{(n.ResourcesRunning == 1 ? "" : "s")}{Version(n)}", button);
+        string subtitle = string.Join(", ", n.IsDc ? address.Append("DC") : address);
+        string plural = n.ResourcesRunning == 1 ? "" : "s";
+        return Row(n.Name, subtitle, health, n.State, $"{n.ResourcesRunning} resource{plural}{Version(n)}", button);
     }
 
     /// <summary>
@@ -137,10 +153,20 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
 
     private Html Resource(ResourceView r)
     {
-        string state = (r.Failed ? "FAILED" : r.Role) + (!r.Managed ? ", unmanaged" : r.Disabled ? ", disabled" : "");
-        return Row(r.Id, r.Agent, HealthOf(r), state, string.Join(", ", r.On.Select(static o => o.Node.Name)),
-            overview.View.Failures.Any(f => f.Resource == r.Id)
-                ? Button("Clean up", "resource/cleanup", r.Id, $"Forget the failures of {r.Id}?") : default);
+        string state = r.Failed ? "FAILED" : r.Role;
+        if (!r.Managed)
+        {
+            state += ", unmanaged";
+        }
+        else if (r.Disabled)
+        {
+            state += ", disabled";
+        }
+
+        bool hasFailures = overview.View.Failures.Any(f => f.Resource == r.Id);
+        var button = hasFailures
+            ? Button("Clean up", "resource/cleanup", r.Id, $"Forget the failures of {r.Id}?") : default;
+        return Row(r.Id, r.Agent, HealthOf(r), state, string.Join(", ", r.On.Select(static o => o.Node.Name)), button);
     }
 
     private Html Button(string label, string action, string name, string query) =>
@@ -150,11 +176,13 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
     {
         var steps = record.Steps.OrderBy(static s => s.Milliseconds).ToList();
         double percent = 100 / Math.Max(1, steps is [.., var last] ? last.Milliseconds : 0);
+        string open = age == 0 ? " open" : "";
+        string outage = record.OutageMs is { } ms ? $"outage {ClusterOverview.Milliseconds(ms)}" : "";
         return Html.Of($"""
-            <details id="at-{record.At.UtcTicks}"{(age == 0 ? " open" : "")}><summary>
+            <details id="at-{record.At.UtcTicks}"{open}><summary>
             <time>{record.At.ToLocalTime():MMM d HH:mm:ss}</time>
             <span>{record.Cause}<small>{overview.Outcome(record)}</small></span>
-            <b>{(record.OutageMs is { } outage ? $"outage {ClusterOverview.Milliseconds(outage)}" : "")}
+            <b>{outage}
             <small>idle after {ClusterOverview.Milliseconds(ClusterOverview.Duration(record))}</small></b></summary>
             <ol>{steps.Select((s, i) => Step(s, i == 0 ? 0 : steps[i - 1].Milliseconds))}</ol></details>
             """);
