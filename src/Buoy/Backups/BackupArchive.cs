@@ -5,16 +5,16 @@ using Buoy.Linux;
 
 namespace Buoy.Backups;
 
-/// <param name="Content">Null: it is a directory or a link.</param>
+/// <param name="Content">The file's bytes, or null for a directory or a link.</param>
 internal sealed record BackupItem(string Path, FilePermissions Permissions, byte[]? Content, string? Link = null)
 {
     public bool IsDirectory => Content is null && Link is null;
 }
 
 /// <summary>
-/// A tar.gz of absolute paths. Format 1 begins with an entry that has its number, the count of the others, a line
-/// "node NAME ADDRESS", and lines "package NAME PATH". Without that entry it is an archive that the manual of 0.6.0
-/// made with tar.
+/// Reads and writes a backup as a tar.gz of absolute paths. Format 1 begins with a manifest that holds the format
+/// number, the number of other entries, a line "node NAME ADDRESS", and lines "package NAME PATH". An archive without a
+/// manifest was made with tar, as the manual of 0.6.0 describes.
 /// </summary>
 internal static class BackupArchive
 {
@@ -31,8 +31,12 @@ internal static class BackupArchive
                 + string.Concat(backup.Packages.Select(static p => $"package {p.Value} {p.Key}\n"))));
         foreach (var (path, permissions, content, link) in backup.Items.Prepend(manifest))
         {
-            var type = link is not null ? TarEntryType.SymbolicLink
-                : content is null ? TarEntryType.Directory : TarEntryType.RegularFile;
+            var type = (link, content) switch
+            {
+                (not null, _) => TarEntryType.SymbolicLink,
+                (null, null) => TarEntryType.Directory,
+                _ => TarEntryType.RegularFile,
+            };
             var entry = new PaxTarEntry(type, path.TrimStart('/'))
             {
                 Mode = permissions.Mode, UserName = permissions.User, GroupName = permissions.Group,
@@ -50,8 +54,8 @@ internal static class BackupArchive
         }
     }
 
-    /// <summary>Reads all of it, so that damage shows before anything is written.</summary>
-    /// <exception cref="FormatException">It says what is wrong.</exception>
+    /// <summary>Reads the whole archive, so that damage is found before anything is written.</summary>
+    /// <exception cref="FormatException">The archive is damaged or has an unsupported format.</exception>
     public static Backup Read(Stream file)
     {
         List<BackupItem> items;
@@ -65,9 +69,13 @@ internal static class BackupArchive
         }
         catch (Exception e) when (IsDamage(e))
         {
-            throw new FormatException(e is NotSupportedException
-                ? "the archive has a sparse or unknown entry; pack it again without tar's option -S"
-                : "the file is damaged or cut off, or is no tar.gz");
+            if (e is NotSupportedException)
+            {
+                throw new FormatException(
+                    "the archive has a sparse or unknown entry; pack it again without tar's option -S");
+            }
+
+            throw new FormatException("the file is damaged or cut off, or is no tar.gz");
         }
 
         // In an archive that was packed again, the manifest can be anywhere, and the root has an entry.
@@ -75,10 +83,10 @@ internal static class BackupArchive
         var lines = Encoding.UTF8.GetString(items.ElementAtOrDefault(at)?.Content ?? []).Split('\n')
             .Select(static line => line.Split(' ', 3)).ToLookup(static words => words[0]);
         items.RemoveAll(static i => i.Path is "/" or $"/{Manifest}");
-        if (lines["format"].FirstOrDefault() is [_, not Format and var later])
+        if (lines["format"].FirstOrDefault() is [_, var format] && format != Format)
         {
             throw new FormatException(
-                $"the backup has format {later}, expected {Format}; install the release that made it");
+                $"the backup has format {format}, expected {Format}; install the release that made it");
         }
 
         bool isComplete = int.TryParse(lines["entries"].FirstOrDefault()?[^1], out int count) && items.Count >= count;
@@ -95,7 +103,10 @@ internal static class BackupArchive
         };
     }
 
-    /// <summary>By its content. One that is cut off counts too, so that the next backup can replace it.</summary>
+    /// <summary>
+    /// Decides by its content whether a file is a backup. A truncated backup counts too, so that the next backup can
+    /// replace it.
+    /// </summary>
     public static bool IsBackup(string path)
     {
         if (!FileIdentity.IsRegular(path) || FileIdentity.SizeOf(path) == 0)
@@ -130,7 +141,7 @@ internal static class BackupArchive
     {
         using var tar = new TarReader(stream, leaveOpen: true);
         var items = new List<BackupItem>();
-        long room = MaxBytes;
+        long bytesLeft = MaxBytes;
         while (tar.GetNextEntry() is PosixTarEntry entry)
         {
             if (entry is PaxTarEntry pax && pax.ExtendedAttributes.Keys.Any(static k => k.Contains("GNU.sparse")))
@@ -138,7 +149,8 @@ internal static class BackupArchive
                 throw new NotSupportedException();
             }
 
-            if ((room -= entry.Length) < 0)
+            bytesLeft -= entry.Length;
+            if (bytesLeft < 0)
             {
                 throw new FormatException($"the backup has more than {MaxBytes >> 20} MiB");
             }

@@ -27,8 +27,15 @@ internal static class RestoreCommand
         command.Add(force);
         var print = new Option<bool>("--print-cib") { Description = "only print the backup's CIB" };
         command.Add(print);
-        command.SetAction(p => p.GetValue(print) ? Run("restore", _ => PrintCib(p.GetValue(file)!))
-            : Run("restore", task => Restore(task, p.GetValue(file)!, p.GetValue(force))));
+        command.SetAction(p =>
+        {
+            if (p.GetValue(print))
+            {
+                return Run("restore", _ => PrintCib(p.GetValue(file)!));
+            }
+
+            return Run("restore", task => Restore(task, p.GetValue(file)!, p.GetValue(force)));
+        });
         return command;
     }
 
@@ -56,11 +63,16 @@ internal static class RestoreCommand
                 + "restore --print-cib to: buoy cibadmin --replace --scope configuration --xml-pipe");
         }
 
-        var backup = ProcessControl.EffectiveUser == 0 ? Read(path) : throw Refusal("only root can write /etc");
+        if (ProcessControl.EffectiveUser != 0)
+        {
+            throw Refusal("only root can write /etc");
+        }
+
+        var backup = Read(path);
         var cib = backup.Cib();
         var guards = new RestoreGuards(backup, path, task.Daemon);
 
-        // The key and corosync.conf come last, so a machine that has both has all, and a second run can tell.
+        // The key and corosync.conf are written last, so a second run knows that a machine with both has all files.
         var last = new[] { NodeFiles.Key, NodeFiles.Corosync }.Select(backup.Find).OfType<BackupItem>().ToList();
         var kept = KeptFiles(backup, force);
         var plan = new RestorePlan(backup.Items.Except(last).Except(kept).Concat(last)
@@ -80,8 +92,12 @@ internal static class RestoreCommand
         }
         else
         {
-            string? doubt = force ? null : guards.Doubt();
-            if ((doubt is null ? guards.Obstacle() : $"{doubt}. To go on all the same: --force") is { } obstacle)
+            if (!force && guards.Doubt() is { } doubt)
+            {
+                throw Refusal($"{doubt}. To go on all the same: --force");
+            }
+
+            if (guards.Obstacle() is { } obstacle)
             {
                 throw Refusal(obstacle);
             }
@@ -107,8 +123,8 @@ internal static class RestoreCommand
     }
 
     /// <summary>
-    /// Why the service fails on this node. A node that waits for quorum has started nothing, and servers that do not
-    /// respond may still be under repair themselves, so neither counts.
+    /// Returns why the service fails on this node, or null. Two cases do not count: a node that waits for quorum has
+    /// started nothing, and servers that do not respond may still be under repair themselves.
     /// </summary>
     internal static string? ServiceFailure(ClusterOverview o)
     {
@@ -137,7 +153,10 @@ internal static class RestoreCommand
         return $"the files are restored, but the service fails on {node}: {reason}. buoy status says what to do";
     }
 
-    /// <summary>An earlier release's backup does not name its node, so there <c>--force</c> decides.</summary>
+    /// <summary>
+    /// Returns the node-local files that stay as this machine has them, because another node made the backup. A backup
+    /// from an earlier release does not name its node, so <c>--force</c> decides in that case.
+    /// </summary>
     private static List<BackupItem> KeptFiles(Backup backup, bool force)
     {
         bool isOwnBackup = backup.Origin?.IsThisMachine() ?? force;
@@ -160,7 +179,10 @@ internal static class RestoreCommand
         ];
     }
 
-    /// <summary>They hold what differs between the nodes, such as a node's own address.</summary>
+    /// <summary>
+    /// Returns whether this machine sets balancer variables. They hold values that differ between the nodes, such as a
+    /// node's own address.
+    /// </summary>
     private static bool HasOwnVariables() => UnitVariables.Read([NodeFiles.BalancerVariables]).Count > 0;
 
     /// <summary>State and logs change as soon as the node runs, and BIRD's file is made for each node.</summary>
@@ -177,18 +199,27 @@ internal static class RestoreCommand
 
         if (backup.Find(NodeFiles.BalancerVariables) is { } variables && !RestorePlan.IsThere(variables))
         {
-            Warn($"{variables.Path} " + (HasOwnVariables()
-                ? "has this machine's own variables, and stays. For the backup's, delete it and use --force"
-                : "is that of the node that made the backup. Correct the values that differ here"));
+            if (HasOwnVariables())
+            {
+                Warn($"{variables.Path} "
+                    + "has this machine's own variables, and stays. For the backup's, delete it and use --force");
+            }
+            else
+            {
+                Warn($"{variables.Path} is that of the node that made the backup. Correct the values that differ here");
+            }
         }
 
         string aside = $"{ClusterCommand.StateDirectory}/before-restore-{DateTime.Now:yyyyMMdd-HHmmss}";
         plan.Run(aside, Warn);
-        foreach (string later in wasNode ? LaterFiles(backup, cib) : [])
+        if (wasNode)
         {
-            NodeFiles.Write(aside + later, File.ReadAllBytes(later), NodeFiles.Secret);
-            File.Delete(later);
-            Warn($"the balancer would load {later}, which the backup lacks. It is now in {aside}");
+            foreach (string later in LaterFiles(backup, cib))
+            {
+                NodeFiles.Write(aside + later, File.ReadAllBytes(later), NodeFiles.Secret);
+                File.Delete(later);
+                Warn($"the balancer would load {later}, which the backup lacks. It is now in {aside}");
+            }
         }
 
         Console.WriteLine($"restored {backup.Items.Count(static i => i.Content is not null)} files"
@@ -199,7 +230,10 @@ internal static class RestoreCommand
         }
     }
 
-    /// <summary>Those in a directory of /etc/haproxy that the balancer reads whole.</summary>
+    /// <summary>
+    /// Returns the files that are not in the backup but would be loaded, because they are in a directory under
+    /// /etc/haproxy that the balancer reads completely.
+    /// </summary>
     private static List<string> LaterFiles(Backup backup, XElement cib)
     {
         var read = NamedPaths.Balancers(cib).SelectMany(static f => NamedPaths.OfBalancer(f).Read.Paths).ToHashSet();

@@ -13,12 +13,14 @@ using Buoy.Shell.Cluster;
 namespace Buoy.Check;
 
 /// <summary>
-/// <c>buoy check</c>: reads the user's three files as the programs would, says how long each failure will be noticed
-/// with them, and warns of risky settings, before anything fails.
+/// <c>buoy check</c>: reads haproxy.cfg, corosync.conf and the resources as the daemons would, predicts how long each
+/// kind of failure would affect clients, and warns of risky settings.
 /// </summary>
 internal static class CheckCommand
 {
-    /// <summary>0: nothing that fails; 1: a file is wrong, or a node cannot run a resource.</summary>
+    /// <summary>
+    /// The command exits with 1 if a file is invalid or a node cannot run a resource, and otherwise with 0.
+    /// </summary>
     public static Command Create()
     {
         var directory = new Option<string?>("--files", "-d")
@@ -60,15 +62,17 @@ internal static class CheckCommand
     private static int Check(string? directory, TextWriter output, TextWriter error, CheckReport report)
     {
         string In(string name, string otherwise) => directory is null ? otherwise : Path.Combine(directory, name);
-        var ring = Ring(In("corosync.conf", CorosyncConfig.DefaultPath), error);
+        var ring = LoadCorosyncConfig(In("corosync.conf", CorosyncConfig.DefaultPath), error);
         var cib = directory is null ? LiveCib(error) : CibOf(Path.Combine(directory, "cluster.crm"), error);
 
-        // A pair may only move an address for another service, as many that come from keepalived do.
+        // A pair may have no balancer and only move an address for another service, as many former keepalived setups
+        // do.
         var resources = cib is null ? null : new CibResources(cib.Root).Primitives;
-        var files = directory is null && resources?.FirstOrDefault(static p => p.IsBalancer) is { } configured
-            ? ServiceModel.FilesOf(configured) : [In("haproxy.cfg", Setup.NodeFiles.Balancer)];
+        var configured = directory is null ? resources?.FirstOrDefault(static p => p.IsBalancer) : null;
+        var files = configured is null
+            ? [In("haproxy.cfg", Setup.NodeFiles.Balancer)] : ServiceModel.FilesOf(configured);
         bool hasBalancer = File.Exists(files[0]) || resources?.Any(static p => p.Type == "haproxy") != false;
-        var balancer = hasBalancer ? Balancer(files, error) : null;
+        var balancer = hasBalancer ? LoadBalancerConfig(files, error) : null;
         if (balancer is null && ring is null && cib is null)
         {
             return 1;
@@ -82,8 +86,13 @@ internal static class CheckCommand
             return 1;
         }
 
-        var overview = daemon is null || cib is null ? null : new ClusterOverview(
-            new(daemon, cib, [], [], [], LocalFacts.Readers) { IsPod = ControlPaths.IsPod }, DateTimeOffset.Now);
+        ClusterOverview? overview = null;
+        if (daemon is not null && cib is not null)
+        {
+            overview = new ClusterOverview(
+                new(daemon, cib, [], [], [], LocalFacts.Readers) { IsPod = ControlPaths.IsPod }, DateTimeOffset.Now);
+        }
+
         var facts = new CheckedFiles(balancer, ring, cib);
         if (directory is null)
         {
@@ -135,9 +144,12 @@ internal static class CheckCommand
             unready.ForEach(l => output.WriteLine($"  {l}"));
         }
 
-        var differing = directory is null && cib is not null
-            ? Buoy.Shell.Status.SharingSection.Lines(daemon, new StatusView(cib, DateTimeOffset.Now))
-            : [];
+        List<string> differing = [];
+        if (directory is null && cib is not null)
+        {
+            differing = Buoy.Shell.Status.SharingSection.Lines(daemon, new StatusView(cib, DateTimeOffset.Now));
+        }
+
         if (differing.Count > 0)
         {
             output.WriteLine();
@@ -156,7 +168,9 @@ internal static class CheckCommand
         report.NotReady.AddRange(unready);
         report.Differences.AddRange(differing);
         bool isUnready = unready.Count > 0 && LocalFacts.ModelOf(cib!).Impairments.Any(static l => l.PreventsTakeover);
-        if (isUnready || (hasBalancer && balancer is null) || ring is null || (directory is not null && cib is null))
+        bool balancerFailedToLoad = hasBalancer && balancer is null;
+        bool resourcesFailedToLoad = directory is not null && cib is null;
+        if (isUnready || balancerFailedToLoad || ring is null || resourcesFailedToLoad)
         {
             return 1;
         }
@@ -182,7 +196,7 @@ internal static class CheckCommand
         }
     }
 
-    private static BalancerConfig? Balancer(List<string> files, TextWriter error)
+    private static BalancerConfig? LoadBalancerConfig(List<string> files, TextWriter error)
     {
         if (files.Find(static f => !Path.Exists(f)) is { } path)
         {
@@ -199,7 +213,7 @@ internal static class CheckCommand
         return loaded.Config;
     }
 
-    private static CorosyncConfig? Ring(string path, TextWriter error)
+    private static CorosyncConfig? LoadCorosyncConfig(string path, TextWriter error)
     {
         try
         {
@@ -226,7 +240,9 @@ internal static class CheckCommand
         return CibDocument.Parse(client.Call(ControlCommand.CibQuery).Output);
     }
 
-    /// <summary>The lines as the shell understands them, on a CIB of their own.</summary>
+    /// <summary>
+    /// Builds a CIB by running the file's crm commands on an empty temporary CIB. Returns null after an error.
+    /// </summary>
     private static CibDocument? CibOf(string path, TextWriter error)
     {
         if (!Path.Exists(path))
@@ -263,11 +279,11 @@ internal static class CheckCommand
     }
 }
 
-/// <summary>The three files as far as they could be read.</summary>
+/// <summary>The balancer's configuration, corosync.conf and the CIB. Each is null if it could not be read.</summary>
 internal sealed record CheckedFiles(BalancerConfig? Balancer, CorosyncConfig? Ring, CibDocument? Cib)
 {
     public CibResources? Resources { get; } = Cib is null ? null : new CibResources(Cib.Root);
 
-    /// <summary>Known only on a node itself.</summary>
+    /// <summary>The ports that NAT rules forward. They are known only when the check runs on a node.</summary>
     public IReadOnlyList<PublishedPort> Published { get; init; } = [];
 }

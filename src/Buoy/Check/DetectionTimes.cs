@@ -8,16 +8,20 @@ using Buoy.Service.Placing;
 
 namespace Buoy.Check;
 
-/// <summary>How long what fails stays unnoticed, as it follows from the files.</summary>
+/// <summary>Computes from the configuration how long each kind of failure goes undetected.</summary>
 internal static class DetectionTimes
 {
-    /// <summary>From the last datagram of a lost node to the first answer of the other, beside the token.</summary>
+    /// <summary>
+    /// The time from a lost node's last datagram to the other node's first response, in addition to the token timeout.
+    /// </summary>
     private const int TakeoverMs = 80;
 
     /// <summary>With a witness the wait counts from the last consent, which may come after the fault.</summary>
     private const int WitnessMs = AddressTimes.SuspectMs;
 
-    /// <summary>The kernel's lease of an address, and the questions about it.</summary>
+    /// <summary>
+    /// The lifetime of a floating IP in the kernel, and the time for asking whether the address is still in use.
+    /// </summary>
     private const int LeaseMs = AddressTimes.LeaseMs, AskMs = 200;
 
     public static IEnumerable<(string What, string Text)> Of(CheckedFiles f)
@@ -31,8 +35,9 @@ internal static class DetectionTimes
             int? fencing = FenceDelayMs(f);
             int after = start + (fencing ?? 0);
             string agent = fencing is null ? "" : " and the time of the fence agent";
-            string parts = (fencing > 0 ? $", fence delays {fencing} ms" : "")
-                + (start == 0 ? "" : ", and the start of haproxy");
+            string fenceDelays = fencing > 0 ? $", fence delays {fencing} ms" : "";
+            string balancerStart = start == 0 ? "" : ", and the start of haproxy";
+            string parts = fenceDelays + balancerStart;
             yield return ("a node dies", $"{Seconds(token + TakeoverMs + after)}{agent} (token {token} ms{parts})");
             foreach (var early in Early(f, token))
             {
@@ -43,11 +48,11 @@ internal static class DetectionTimes
             yield return ("a node receives nothing", $"{Seconds(token + consensus + TakeoverMs + after)}{agent} "
                 + $"(token, consensus {consensus} ms{parts}); an early takeover applies too");
             int hang = ring.HasHeartbeat ? token + ring.Totem.StallLimit : token;
-            yield return ("a node's cluster daemon hangs", $"{Seconds(Math.Max(hang, LeaseMs) + AskMs + after)}"
-                + $"{agent} ("
-                + (ring.HasHeartbeat
-                    ? "its heartbeat process covers a stall for so long" : "token, or the floating IP's lease of 1 s")
-                    + ")");
+            string hangReason = ring.HasHeartbeat
+                ? "its heartbeat process covers a stall for so long"
+                : "token, or the floating IP's lease of 1 s";
+            yield return ("a node's cluster daemon hangs",
+                $"{Seconds(Math.Max(hang, LeaseMs) + AskMs + after)}{agent} ({hangReason})");
         }
 
         foreach (var failure in service.Failures())
@@ -67,8 +72,9 @@ internal static class DetectionTimes
                     continue;
                 }
 
-                int first = kind.Key.Inter, next = kind.Key.FastInter ?? kind.Key.Inter, back = kind.Key.DownInter
-                    ?? kind.Key.Inter;
+                int first = kind.Key.Inter;
+                int next = kind.Key.FastInter ?? kind.Key.Inter;
+                int back = kind.Key.DownInter ?? kind.Key.Inter;
                 int refused = first + ((kind.Key.Fall - 1) * next);
                 yield return (names, $"{Seconds(refused)} (inter {first} ms, fall {kind.Key.Fall}); "
                     + $"used again {Seconds(kind.Key.Rise * back)} after it is back");
@@ -79,7 +85,9 @@ internal static class DetectionTimes
         }
     }
 
-    /// <summary>What a node's death costs where the standby takes over before the token, by the daemon's own rules.
+    /// <summary>
+    /// Predicts the outage after a node's death if the standby takes over before the token timeout. It uses the
+    /// daemon's own rules.
     /// </summary>
     private static IEnumerable<(string What, string Text)> Early(CheckedFiles f, int token)
     {
@@ -99,10 +107,21 @@ internal static class DetectionTimes
             string time = Seconds(wait + (hasWitness ? WitnessMs : 0) + TakeoverMs);
             if (wait < token)
             {
-                yield return ($"  with {ip.Id} early", EarlyTakeoverRules.Refusal(cib, ip.Id, out _) is { } refusal
-                    ? $"not possible: {refusal}"
-                    : plan.NoEarly is null ? $"{time} (its parameter early_takeover), in place of the time above"
-                    : $"{time}, if its parameter early_takeover were not false");
+                string text;
+                if (EarlyTakeoverRules.Refusal(cib, ip.Id, out _) is { } refusal)
+                {
+                    text = $"not possible: {refusal}";
+                }
+                else if (plan.NoEarly is null)
+                {
+                    text = $"{time} (its parameter early_takeover), in place of the time above";
+                }
+                else
+                {
+                    text = $"{time}, if its parameter early_takeover were not false";
+                }
+
+                yield return ($"  with {ip.Id} early", text);
             }
 
             if (kind != AnnounceKind.Arp)
@@ -119,7 +138,7 @@ internal static class DetectionTimes
         }
     }
 
-    /// <summary>The longest that fencing waits on purpose; null: there is no fencing.</summary>
+    /// <summary>Returns the longest configured delay of fencing, or null if fencing is off.</summary>
     private static int? FenceDelayMs(CheckedFiles f)
     {
         if (f.Cib is null || !ClusterProperties.Fences(f.Cib.Root))

@@ -10,13 +10,16 @@ using Buoy.Shell.Language;
 namespace Buoy.Composition;
 
 /// <summary>One of Buoy's commands.</summary>
-/// <param name="Create">Null: it has the syntax of HAProxy or crmsh, and parses its arguments itself.</param>
+/// <param name="Create">
+/// Creates the command's parser. It is null for a command that has the syntax of HAProxy or crmsh and parses its
+/// arguments itself.
+/// </param>
 /// <param name="UsageStatus">The exit status for a wrong command line.</param>
 internal sealed record CommandEntry(string Usage, string Summary, Func<Command>? Create, int UsageStatus = 1)
 {
     public string Name => Usage.Split(' ')[0];
 
-    /// <summary>Of the group that begins with this command.</summary>
+    /// <summary>The heading in <c>buoy help</c>, if this command is the first of a group.</summary>
     public string? Heading { get; init; }
 }
 
@@ -113,10 +116,7 @@ internal static class CommandTree
     public static int Run(string[] args, TextWriter output, TextWriter error)
     {
         var parsed = Root().Parse(args);
-        bool isWrong = parsed.Action is ParseErrorAction;
-        List<string> problems = !isWrong && parsed.Action != parsed.CommandResult.Command.Action ? []
-            : UnknownOption(parsed) is { } unknown ? [$"unknown option '{unknown}'"]
-            : [.. parsed.Errors.Select(static e => e.Message)];
+        var problems = UsageProblems(parsed);
         if (problems.Count == 0)
         {
             return Invoke(parsed, args, output, error);
@@ -131,6 +131,22 @@ internal static class CommandTree
         problems.ForEach(problem => error.WriteLine($"buoy {path}: {problem}"));
         error.WriteLine($"'buoy help {path}' lists its arguments and options.");
         return All.First(e => e.Name == args[0]).UsageStatus;
+    }
+
+    private static List<string> UsageProblems(ParseResult parsed)
+    {
+        bool isHelp = parsed.Action is not ParseErrorAction && parsed.Action != parsed.CommandResult.Command.Action;
+        if (isHelp)
+        {
+            return [];
+        }
+
+        if (UnknownOption(parsed) is { } unknown)
+        {
+            return [$"unknown option '{unknown}'"];
+        }
+
+        return [.. parsed.Errors.Select(static e => e.Message)];
     }
 
     private static int Invoke(ParseResult parsed, string[] args, TextWriter output, TextWriter error)
@@ -162,15 +178,19 @@ internal static class CommandTree
     private static string? MistypedCommand(ParseResult parsed)
     {
         string[] known = [.. parsed.CommandResult.Command.Subcommands.Where(static c => !c.Hidden).Select(c => c.Name)];
-        if (known is [] || parsed.UnmatchedTokens is not [not ['-', ..] and var word, ..])
+        if (known is [] || parsed.UnmatchedTokens is not [var word, ..] || word is ['-', ..])
         {
             return null;
         }
 
-        return $"unknown command '{word}'; {NameSuggestions.DidYouMean(word, known) ?? $"expected {string.Join(", ", known)}"}";
+        string hint = NameSuggestions.DidYouMean(word, known) ?? $"expected {string.Join(", ", known)}";
+        return $"unknown command '{word}'; {hint}";
     }
 
-    /// <summary>The library takes an unknown option for an argument, if the command has room for one.</summary>
+    /// <summary>
+    /// Returns the first unknown option, or null. System.CommandLine would take it for an argument if the command
+    /// accepts one more.
+    /// </summary>
     private static string? UnknownOption(ParseResult parsed) => parsed.CommandResult.Children.OfType<ArgumentResult>()
         .SelectMany(static a => a.Tokens).Select(static t => t.Value).Concat(parsed.UnmatchedTokens)
         .Intersect(parsed.Tokens.TakeWhile(static t => t.Type != TokenType.DoubleDash).Select(static t => t.Value))

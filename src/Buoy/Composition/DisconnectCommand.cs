@@ -6,7 +6,9 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Composition;
 
-/// <summary><c>buoy disconnect</c>: the part of a ban that a firewall rule cannot do.</summary>
+/// <summary>
+/// <c>buoy disconnect</c>: closes a client's open connections, which a firewall rule that bans the client cannot do.
+/// </summary>
 internal static class DisconnectCommand
 {
     public static Command Create()
@@ -23,10 +25,10 @@ internal static class DisconnectCommand
         return root;
     }
 
-    /// <summary>Null: it is neither an address nor a network.</summary>
+    /// <summary>Parses an address or a network. Returns null if the text is neither.</summary>
     internal static IPNetwork? Read(string text)
     {
-        // The library also takes 10.1 for an address, and ignores a port behind brackets.
+        // IPAddress.TryParse is too lenient: it accepts 10.1 as an address, and ignores a port after brackets.
         string host = text.Split('/')[0];
         if (!IPAddress.TryParse(host, out var address) || (host.Contains(':') ? host[0] == '[' : host != $"{address}"))
         {
@@ -54,8 +56,12 @@ internal static class DisconnectCommand
             var clients = Read(client) ?? throw new CibException(ControlStatus.Error,
                 $"the client is '{client}', expected an IP address, or a network as in 192.0.2.0/24");
             using var daemon = new ControlConnection(null);
-            output.WriteLine(daemon.IsUp ? daemon.Call(ControlCommand.Disconnect, null, ("clients", $"{clients}"))
-                : throw new CibException(ControlStatus.NotConnected, $"{ControlClient.Absence()}"));
+            if (!daemon.IsUp)
+            {
+                throw new CibException(ControlStatus.NotConnected, $"{ControlClient.Absence()}");
+            }
+
+            output.WriteLine(daemon.Call(ControlCommand.Disconnect, null, ("clients", $"{clients}")));
             return 0;
         }
         catch (CibException e)

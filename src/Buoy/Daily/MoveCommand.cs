@@ -5,7 +5,9 @@ using static Buoy.Daily.DailyTask;
 
 namespace Buoy.Daily;
 
-/// <summary><c>buoy move</c>. It uses the constraint of a drill, which goes however the command ends.</summary>
+/// <summary>
+/// <c>buoy move</c>. It uses the same temporary constraint as a drill, which is removed however the command exits.
+/// </summary>
 internal static class MoveCommand
 {
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(3);
@@ -35,8 +37,10 @@ internal static class MoveCommand
         var ip = AddressCommand.Find(o, address) ?? throw Refusal(AddressCommand.Unknown(o, address ?? ""));
         if (o.Model.FloatingIps[ip.Resource].IsCloned || ip.Nodes.Count != 1)
         {
-            throw Refusal(ip.Nodes.Count == 0 ? $"{ip.Address} runs nowhere; buoy status says why"
-                : $"all nodes serve {ip.Address}. To take one out: buoy node standby");
+            string why = ip.Nodes.Count == 0
+                ? $"{ip.Address} runs nowhere; buoy status says why"
+                : $"all nodes serve {ip.Address}. To take one out: buoy node standby";
+            throw Refusal(why);
         }
 
         if (target != ip.Nodes[0])
@@ -77,7 +81,10 @@ internal static class MoveCommand
             ?? throw Refusal(string.Join("; ", tried.Select(static t => t.Why).DefaultIfEmpty("there is one node")));
     }
 
-    /// <summary>Null: the daemon would move the floating IP there, and leave it there.</summary>
+    /// <summary>
+    /// Returns why the floating IP should not move to the node, or null if the daemon would move it there and leave it
+    /// there.
+    /// </summary>
     private static string? Objection(ClusterOverview o, FloatingIpSummary ip, string node, bool force)
     {
         var draft = new CibDraft(o);

@@ -23,13 +23,14 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
     /// <exception cref="CibException">A drill would be unsafe or would prove nothing.</exception>
     public static DrillPlan Make(ClusterFacts facts, string? resource)
     {
-        // A drill is the way to try a node again from which a move was taken back.
+        // Ignore the marks that a reverted move left on nodes, because a drill is the way to try such a node again.
         facts.Cib.Root.Elements("status").Descendants("nvpair").Where(static p => p.NameAttribute?
             .StartsWith(NodeImpairment.NameOf("", NodeImpairment.Clients), StringComparison.Ordinal) == true).Remove();
         var overview = new ClusterOverview(facts, DateTimeOffset.Now);
         var summary = RequireFit(overview);
         var movable = summary.FloatingIps.Where(static ip => ip.Nodes.Count == 1).ToList();
-        var chosen = movable.Find(ip => resource is null || resource == ip.Resource || resource == ip.Address)
+        bool IsRequested(FloatingIpSummary ip) => resource is null || resource == ip.Resource || resource == ip.Address;
+        var chosen = movable.Find(IsRequested)
             ?? throw Refusal($"found {resource ?? "none"}, expected a floating IP that runs on one node"
                 + string.Concat(movable.Select(static (ip, i) => $"{(i == 0 ? ':' : ',')} {ip.Resource}")));
         foreach (string node in summary.Nodes.Keys.Except(chosen.Nodes).OrderBy(n => n != facts.Membership.NodeName))
@@ -54,7 +55,8 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
         var facts = overview.Facts;
         var summary = ServiceSummary.Of(overview, []);
 
-        // A drill is how to get the evidence for a failover, but it must not lead clients to a failing check.
+        // An unproven failover is no obstacle, since a drill is what proves it. But a drill must not send clients to a
+        // node whose check fails.
         bool mayMove = summary.FailoverReady != false && overview.Takeover.All(static t => t.Health <= Health.Good);
         if (summary.Served != true || !mayMove || overview.Files?.Health == Health.Warning
             || overview.Model.ForeignListeners.Count > 0)
@@ -92,11 +94,11 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
         if (!resources.Any(static r => r.IsBalancer || r.IsBalancerService))
         {
             var found = ServicePorts.Find(resources, own);
-            bool isAnotherService = found.Count == 0 ? ServicePorts.IsAnotherThanHaproxy(resources)
-                : found.Exists(static f => f.Name != "haproxy");
+            bool isAnotherService = found.Exists(static f => f.Name != "haproxy")
+                || (found.Count == 0 && ServicePorts.IsAnotherThanHaproxy(resources));
             if (isAnotherService)
             {
-                // A haproxy.cfg on this node is not that service's.
+                // A haproxy.cfg on this node does not describe that service.
                 return found;
             }
         }
@@ -109,9 +111,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                where !proxy.Disabled
                from bind in proxy.Binds.Where(static b => b.EndPoint is not null).DistinctBy(static b => b.Text)
                let bound = bind.EndPoint!.Address
-               let address = moving.Find(a => a.Equals(bound)
-                   || (a.AddressFamily == bound.AddressFamily ? bound.GetAddressBytes().All(static b => b == 0)
-                       : bound.Equals(IPAddress.IPv6Any) && bind.V6Only != true))
+               let address = moving.Find(a => ListensOn(bound, bind.V6Only == true, a))
                where address is not null
                let port = bind.EndPoint!.Port
                let backend = config.Proxies[proxy.DefaultBackend ?? proxy.Index]
@@ -121,6 +121,21 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                    MayRefuse = bind.Tls is not null || proxy.HasRules || backend.Servers.Count == 0,
                    Backend = proxy.SwitchesBackends ? null : backend.Name,
                };
+    }
+
+    private static bool ListensOn(IPAddress bound, bool isV6Only, IPAddress address)
+    {
+        if (address.Equals(bound))
+        {
+            return true;
+        }
+
+        if (address.AddressFamily == bound.AddressFamily)
+        {
+            return bound.GetAddressBytes().All(static b => b == 0);
+        }
+
+        return bound.Equals(IPAddress.IPv6Any) && !isV6Only;
     }
 
     private static LoadResult Load(IReadOnlyList<string> files) =>

@@ -29,7 +29,10 @@ internal static class ServicePorts
             FrontendsAt(floating, [.. processes.FindAll(isService).Select(p => (p.Name, sockets.ListenersOf(p.Pid)))]);
     }
 
-    /// <summary>Beside a process that has the floating IP, one that binds other addresses is only its server.</summary>
+    /// <summary>
+    /// Returns the frontends that the processes have at the floating IP. If one process listens there, another that
+    /// binds only other addresses is taken for its server and left out.
+    /// </summary>
     public static List<Frontend> FrontendsAt(
         IPAddress floating, List<(string Name, IReadOnlyList<ListeningAt> Listeners)> processes)
     {
@@ -39,7 +42,7 @@ internal static class ServicePorts
             .DistinctBy(static f => f.At).OrderBy(static f => f.At.Port)];
     }
 
-    /// <summary>A check or a unit says which service it is, and none of them names HAProxy.</summary>
+    /// <summary>Returns true if a check or a unit identifies the service, and none of them names HAProxy.</summary>
     public static bool IsAnotherThanHaproxy(IReadOnlyList<CibPrimitive> resources)
     {
         var names = Names(resources);
@@ -59,10 +62,21 @@ internal static class ServicePorts
             .ToLookup(static at => IPAddress.IsLoopback(at.Address), static at => at.Port);
         return reached.Count > 0 ? reached : [.. own[true].Intersect(own[false])];
 
-        bool IsReached(ListeningAt l) => l.EndPoint.Address.Equals(floating)
-            || (floating.AddressFamily == IPAddress.Any.AddressFamily
-            ? l.EndPoint.Address.Equals(IPAddress.Any) || (l.EndPoint.Address.Equals(IPAddress.IPv6Any) && !l.OnlyIPv6)
-            : l.EndPoint.Address.Equals(IPAddress.IPv6Any));
+        bool IsReached(ListeningAt l)
+        {
+            var bound = l.EndPoint.Address;
+            if (bound.Equals(floating))
+            {
+                return true;
+            }
+
+            if (floating.AddressFamily == IPAddress.Any.AddressFamily)
+            {
+                return bound.Equals(IPAddress.Any) || (bound.Equals(IPAddress.IPv6Any) && !l.OnlyIPv6);
+            }
+
+            return bound.Equals(IPAddress.IPv6Any);
+        }
     }
 
     private static HashSet<string> Names(IReadOnlyList<CibPrimitive> resources) =>

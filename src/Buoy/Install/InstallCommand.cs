@@ -10,10 +10,10 @@ namespace Buoy.Install;
 /// </summary>
 internal static class InstallCommand
 {
-    /// <summary>Ends the name of a file that --force has replaced. <c>buoy uninstall</c> puts it back.</summary>
+    /// <summary>The suffix for a file that --force has replaced. <c>buoy uninstall</c> puts the file back.</summary>
     public const string Replaced = ".before-buoy";
 
-    /// <summary>Runs it; 0 = installed, 1 = something could not be.</summary>
+    /// <summary>The command exits with 0 if everything was installed, and otherwise with 1.</summary>
     public static Command Create()
     {
         var prefix = new Option<string>(
@@ -65,7 +65,9 @@ internal static class InstallCommand
             return 1;
         }
 
-        bool machine = staging is not null || ProcessControl.EffectiveUser == 0, good = true, unitsChanged = false;
+        bool machine = staging is not null || ProcessControl.EffectiveUser == 0;
+        bool good = true;
+        bool unitsChanged = false;
         string present = Path.Join(prefix, "bin", "buoy");
         if (staging is null && machine && File.Exists(present) && !Same(Environment.ProcessPath!, present)
             && Check.UpgradeCheck.Run(Console.Error) != 0)
@@ -122,7 +124,8 @@ internal static class InstallCommand
             return good ? 0 : 1;
         }
 
-        return good & MachineSetup.Run(unitsChanged) ? 0 : 1;
+        good &= MachineSetup.Run(unitsChanged);
+        return good ? 0 : 1;
     }
 
     private static void CopyProgram(string self, string program)
@@ -132,7 +135,7 @@ internal static class InstallCommand
             return;
         }
 
-        // A running binary cannot be written over, but its name can be given to another file.
+        // A running binary cannot be overwritten, but a new file can be renamed over it.
         using var source = File.OpenRead(self);
         AtomicFile.Write(program, file =>
         {
@@ -171,7 +174,7 @@ internal static class InstallCommand
         return true;
     }
 
-    /// <summary>False: the file says that already.</summary>
+    /// <summary>Writes the file. Returns false if it already had that content.</summary>
     private static bool Write(string path, string text)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(text);

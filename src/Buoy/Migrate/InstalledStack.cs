@@ -21,14 +21,18 @@ internal static partial class InstalledStack
     private const string StartState = "PCMK_node_start_state";
     private const string DropIn = "/run/systemd/system/haproxy.service.d/buoy-takeover.conf";
 
-    /// <summary>Agents that go with the replaced packages, or need Corosync's libraries.</summary>
+    /// <summary>Agents that are removed with the replaced packages, or need Corosync's libraries.</summary>
     private static readonly string[] LostAgents =
     [
         "ocf:pacemaker:controld", "ocf:pacemaker:o2cb", "ocf:heartbeat:lvmlockd", "stonith:fence_legacy",
     ];
 
-    /// <summary>0: Buoy can run all that is here; 2: it cannot, and the reasons were printed.</summary>
-    /// <param name="keepsHaproxy">If all is well, HAProxy is made to outlive its package.</param>
+    /// <summary>
+    /// Returns 0 if Buoy can run the installed configuration. Otherwise it prints the reasons and returns 2.
+    /// </summary>
+    /// <param name="keepsHaproxy">
+    /// Whether, if the check passes, HAProxy is set up to keep running when its package is removed.
+    /// </param>
     public static int Check(bool keepsHaproxy)
     {
         var balancerFiles = BalancerFiles();
@@ -55,9 +59,12 @@ internal static partial class InstalledStack
             Console.Error.WriteLine($"note: Pacemaker has {StartState}=standby; copy that line to /etc/default/buoy");
         }
 
-        foreach (string change in Path.Exists(balancerFiles[0]) ? NewerDefaults.OfInstalledHaproxy() : [])
+        if (Path.Exists(balancerFiles[0]))
         {
-            Console.Error.WriteLine($"{balancerFiles[0]}: note: {change}");
+            foreach (string change in NewerDefaults.OfInstalledHaproxy())
+            {
+                Console.Error.WriteLine($"{balancerFiles[0]}: note: {change}");
+            }
         }
 
         // A file that did not load may be unreadable, which must not change the exit status.
@@ -117,7 +124,8 @@ internal static partial class InstalledStack
 
         foreach (var pair in resource.Elements("instance_attributes").Elements("nvpair"))
         {
-            string? name = pair.NameAttribute, value = pair.ValueAttribute;
+            string? name = pair.NameAttribute;
+            string? value = pair.ValueAttribute;
             if (value == "lrm://")
             {
                 yield return $"{name} is kept by cibsecret, which Buoy does not have";
@@ -206,9 +214,11 @@ internal static partial class InstalledStack
             throw new IOException("systemd did not take the setting that keeps HAProxy running");
         }
 
-        Console.WriteLine("HAProxy will serve until the installed package takes its place"
-            + (socket is not null ? ", and its listening sockets" : ". No stats socket has 'expose-fd listeners', so a "
-                + "connection that arrives at that very moment can be reset"));
+        string sockets = socket is not null
+            ? ", and its listening sockets"
+            : ". No stats socket has 'expose-fd listeners', so a "
+                + "connection that arrives at that very moment can be reset";
+        Console.WriteLine("HAProxy will serve until the installed package takes its place" + sockets);
     }
 
     [GeneratedRegex(@"^\s*stats\s+socket\s+(?:unix@)?(/\S+)[^#]*\sexpose-fd\s+listeners")]

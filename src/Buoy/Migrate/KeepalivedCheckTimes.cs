@@ -1,13 +1,14 @@
 namespace Buoy.Migrate;
 
-/// <summary>When keepalived checks a real server. The defaults are those of keepalived.conf(5).</summary>
+/// <summary>The timing of keepalived's check of a real server. The defaults are those of keepalived.conf(5).</summary>
 /// <param name="Retries">How often a failed check is repeated before the server is down.</param>
-/// <param name="RetryMs">The pause before each of those.</param>
+/// <param name="RetryMs">The pause before each retry.</param>
 internal readonly record struct KeepalivedCheckTimes(int LoopMs, int Retries, int RetryMs, int TimeoutMs)
 {
     private const int DefaultLoopMs = 60_000, DefaultHttpRetryMs = 3000, DefaultRetryMs = 1000, DefaultTimeoutMs = 5000;
 
-    /// <summary>A line of the check wins over one of its real server, and that over one of the virtual server.
+    /// <summary>
+    /// A setting in the check overrides one in its real server, and that overrides one in the virtual server.
     /// </summary>
     public static KeepalivedCheckTimes Of(
         KeepalivedStatement service, KeepalivedStatement server, KeepalivedStatement check)
@@ -15,7 +16,11 @@ internal readonly record struct KeepalivedCheckTimes(int LoopMs, int Retries, in
         KeepalivedStatement? Line(params string[] names) =>
             ((KeepalivedStatement?[])[check.Take(names), server.Take(names), service.Take(names)])
             .FirstOrDefault(static line => line is not null);
-        int Time(string name, int byDefault) => Line(name)?.Milliseconds() is > 0 and var ms ? ms : byDefault;
+        int Time(string name, int byDefault)
+        {
+            int ms = Line(name)?.Milliseconds() ?? 0;
+            return ms > 0 ? ms : byDefault;
+        }
 
         int loopMs = Time("delay_loop", DefaultLoopMs);
         if (Line("delay_loop") is null)

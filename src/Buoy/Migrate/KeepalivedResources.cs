@@ -13,7 +13,10 @@ namespace Buoy.Migrate;
 /// </summary>
 internal sealed class KeepalivedResources
 {
-    /// <summary>Scores for one step of priority. A stickiness of 1 then decides ties only.</summary>
+    /// <summary>
+    /// The location score for one step of VRRP priority, and the stickiness for nopreempt. With this step, a stickiness
+    /// of 1 only decides ties.
+    /// </summary>
     private const int Step = 100, NoPreemption = 100_000;
 
     private static readonly string[] AddressLists = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
@@ -26,20 +29,23 @@ internal sealed class KeepalivedResources
     private readonly bool _balances;
     private readonly string _directory;
 
-    /// <summary>The units with a check of HAProxy.</summary>
+    /// <summary>The floating IPs, or groups of them, that have a check of HAProxy.</summary>
     private readonly List<string> _tracking = [];
 
-    /// <param name="balances">The file has virtual servers that the balancer takes over.</param>
-    /// <param name="haproxy">This machine's.</param>
-    /// <param name="directory">Of keepalived.conf, where its scripts may lie too.</param>
+    /// <param name="balances">Whether the file has virtual servers that the balancer takes over.</param>
+    /// <param name="haproxy">How HAProxy runs on this machine.</param>
+    /// <param name="directory">The directory of keepalived.conf, which may hold its scripts too.</param>
     public KeepalivedResources(KeepalivedStatement file, IReadOnlyList<KeepalivedNode> nodes, bool balances,
         HaproxyService haproxy, string directory)
     {
-        (_file, _nodes, _checks) = (file, nodes, new KeepalivedChecks(file, _crm, haproxy.IsKept));
+        _file = file;
+        _nodes = nodes;
+        _checks = new KeepalivedChecks(file, _crm, haproxy.IsKept);
         _haproxy = haproxy;
         _balances = balances;
         _directory = directory;
-        (Timers, Services) = (new(file), new(directory, new(haproxy.Kinds ?? [])));
+        Timers = new(file);
+        Services = new(directory, new(haproxy.Kinds ?? []));
         string balancer = _crm.Id("haproxy");
 
         // keepalived needs no quorum either.
@@ -63,8 +69,9 @@ internal sealed class KeepalivedResources
             || (haproxy is { HasListener: true, IsKept: false } && !_checks.Any);
         if (HasBalancer)
         {
-            Balancer(balancer, balances ? "" : haproxy.CrmParameters(), units,
-                tied: balances || _tracking.Count == 0 ? units : _tracking);
+            string parameters = balances ? "" : haproxy.CrmParameters();
+            var tied = balances || _tracking.Count == 0 ? units : _tracking;
+            Balancer(balancer, parameters, units, tied);
         }
     }
 
@@ -76,16 +83,18 @@ internal sealed class KeepalivedResources
 
     public KeepalivedServiceChecks Services { get; }
 
-    /// <summary>What identifies an instance in every machine's file.</summary>
+    /// <summary>Returns the instance's first floating IP, which identifies it in every machine's file.</summary>
     public static string? FirstAddress(KeepalivedStatement instance) =>
         instance.Find(AddressLists)?.Inner.FirstOrDefault()?.Name;
 
-    /// <param name="tied">Those that need it. A gateway's address must stay when the balancer runs nowhere.</param>
+    /// <param name="tied">
+    /// The floating IPs that need the balancer. Others, such as a gateway's address, must stay when it runs nowhere.
+    /// </param>
     private void Balancer(string id, string parameters, List<string> units, List<string> tied)
     {
         _crm.Add($"primitive {id} ocf:heartbeat:haproxy{parameters} op monitor interval=20s timeout=60s");
 
-        // Floating IPs on different nodes need it everywhere, and so may a check.
+        // The balancer is cloned, because floating IPs on different nodes need it everywhere, and so may a check.
         if (units.Count > 1 || _checks.Any)
         {
             string clone = _crm.Id($"{id}-clone");
@@ -98,7 +107,7 @@ internal sealed class KeepalivedResources
         _crm.Add($"order {_crm.Id($"{units[0]}-then-haproxy")} inf: {units[0]} {id}");
     }
 
-    /// <summary>What moves together: a sync group's instances, or one instance.</summary>
+    /// <summary>Returns the units that move together: the instances of a sync group, or a single instance.</summary>
     private IEnumerable<(KeepalivedStatement? Group, List<KeepalivedStatement> Instances)> Units()
     {
         var single = _file.TakeAll("vrrp_instance");
@@ -116,7 +125,10 @@ internal sealed class KeepalivedResources
         }
     }
 
-    /// <summary>The id of the floating IP or of their group; null: there is no address.</summary>
+    /// <summary>
+    /// Adds the resources and constraints of one unit. Returns the id of its floating IP or of their group, or null if
+    /// it has no address.
+    /// </summary>
     private string? Unit(KeepalivedStatement? group, List<KeepalivedStatement> instances)
     {
         var addresses = instances
@@ -134,7 +146,8 @@ internal sealed class KeepalivedResources
 
         // The address agent watches the interface of its address.
         var others = nics.Except(addresses.Select(static a => Interface(a.Instance, a.Entry) ?? ""));
-        int before = _checks.HaproxyChecks, known = _checks.Subjects.Count;
+        int before = _checks.HaproxyChecks;
+        int known = _checks.Subjects.Count;
         var ofInstances = instances.SelectMany(_checks.Of).ToList();
         List<TrackedCheck> tracked = [.. ofInstances, .. group is null ? [] : _checks.Of(group)];
 
@@ -147,14 +160,25 @@ internal sealed class KeepalivedResources
         var (priorities, rivals, preempts) = Priorities(lead, hasWeights);
         string routes = KeepalivedRoutes.Parameters(instances);
         string? noData = WhyNoData((group ?? lead).Value, _checks.Subjects[known..]);
-        string meta = !preempts ? $" meta resource-stickiness={NoPreemption}"
-            : $" meta resource-stickiness=1 {Preemption.Attribute}={Waits(instances, rivals)}";
-        string timing = Timers.Parameters(lead, noData, routes.Length > 0 || trackers.Exists(static t =>
-                t.Find("notify", "notify_master", "notify_backup", "notify_fault", "notify_stop") is not null))
-            + (noData is null || _balances || _checks.HaproxyChecks > before ? "" : Setup.ExternalService.Drain);
+        string meta = preempts
+            ? $" meta resource-stickiness=1 {Preemption.Attribute}={Waits(instances, rivals)}"
+            : $" meta resource-stickiness={NoPreemption}";
+        bool runsCommands = routes.Length > 0 || trackers.Exists(static t =>
+            t.Find("notify", "notify_master", "notify_backup", "notify_fault", "notify_stop") is not null);
+        bool tracksHaproxy = _checks.HaproxyChecks > before;
+        string timing = Timers.Parameters(lead, noData, runsCommands);
+        if (noData is not null && !_balances && !tracksHaproxy)
+        {
+            timing += Setup.ExternalService.Drain;
+        }
+
         List<string> ids = [.. addresses.Select((a, i) => Address(a.Instance, a.Entry, timing + (i > 0 ? "" : meta)))];
         string id = ids.Count == 1 ? ids[0] : _crm.Id($"{(group ?? lead).Value}-addresses");
-        _tracking.AddRange(_checks.HaproxyChecks > before ? [id] : []);
+        if (tracksHaproxy)
+        {
+            _tracking.Add(id);
+        }
+
         if (ids.Count > 1)
         {
             _crm.Add($"group {id} {string.Join(' ', ids)}");
@@ -166,7 +190,7 @@ internal sealed class KeepalivedResources
         }
 
         checks.ForEach(check => Rule(id, check));
-        Services.Add(id, tracked, hasNoData: noData is not null, hasBalancer: _checks.HaproxyChecks > before,
+        Services.Add(id, tracked, hasNoData: noData is not null, hasBalancer: tracksHaproxy,
             trackers.SelectMany(static t => t.Inner).Where(static s => s.Name is "notify" or "notify_backup")
                 .Select(static s => s.Value));
         NameIgnored(id, ignored.FindAll(c => !checks.Exists(kept => kept.Id == c.Id)));
@@ -180,15 +204,25 @@ internal sealed class KeepalivedResources
         return id;
     }
 
-    /// <summary>The checks whose weight a sync group does not count. That of the service needs none.</summary>
+    /// <summary>
+    /// Adds remarks and rules for the checks whose weight keepalived ignores in a sync group. The check of the service
+    /// works without a weight.
+    /// </summary>
     private void NameIgnored(string unit, List<TrackedCheck> ignored)
     {
         const string Why = "keepalived ignores its weight in an instance of a sync group";
         foreach (var check in ignored)
         {
-            check.Entry!.Remark = Services.Watches(check.Id, unit)
-                ? $"{Why}. It is the check of the service, so here its failure moves the floating IPs"
-                : $"{Why}, so its failure moves nothing. To change that, track it in the group's block";
+            if (Services.Watches(check.Id, unit))
+            {
+                check.Entry!.Remark =
+                    $"{Why}. It is the check of the service, so here its failure moves the floating IPs";
+            }
+            else
+            {
+                check.Entry!.Remark =
+                    $"{Why}, so its failure moves nothing. To change that, track it in the group's block";
+            }
         }
 
         foreach (string id in ignored.Where(static c => !c.IsReversed).Select(static c => c.Id).Distinct())
@@ -199,7 +233,9 @@ internal sealed class KeepalivedResources
         }
     }
 
-    /// <summary>How it is known that the service behind these checks has no data; null: it is not.</summary>
+    /// <summary>
+    /// Returns the reason for treating the service behind these checks as stateless, or null if there is none.
+    /// </summary>
     private string? WhyNoData(string unit, List<string> subjects)
     {
         string text = string.Join('\n', subjects.Select(s => ScriptFiles.Text(s, _directory)));
@@ -237,7 +273,10 @@ internal sealed class KeepalivedResources
         bool IsStatelessByAnswer() => !KnownServices.IsNamedIn(text) && _haproxy.AskStateless?.Invoke(unit) == true;
     }
 
-    /// <summary>Each node keeps its own wait. Often only the preferred node's file has a long one.</summary>
+    /// <summary>
+    /// Returns the preemption delay of each node, as the value of a meta attribute. Often only the preferred node's
+    /// file has a long one.
+    /// </summary>
     private string Waits(List<KeepalivedStatement> instances, List<int> rivals)
     {
         var twins = _nodes.Select((node, n) => (node.Name, Own: instances.ConvertAll(i => Counterparts(i)[n] ?? i)))
@@ -249,15 +288,21 @@ internal sealed class KeepalivedResources
             .Select(static w => $",{w.Name}:{(w.IsNever ? Preemption.Never : KeepalivedChecks.Time(w.Ms))}"));
     }
 
-    /// <summary>The instance in each node's file; null where that is not given.</summary>
-    private List<KeepalivedStatement?> Counterparts(KeepalivedStatement instance) =>
-        [.. _nodes.Select(n => n.File == _file
-        ? instance : n.File?.Inner.Find(i => i.Name == instance.Name && FirstAddress(i) == FirstAddress(instance)))];
+    /// <summary>
+    /// Returns the same instance from each node's file, with null for a node whose file is not given.
+    /// </summary>
+    private List<KeepalivedStatement?> Counterparts(KeepalivedStatement instance)
+    {
+        bool IsSame(KeepalivedStatement i) => i.Name == instance.Name && FirstAddress(i) == FirstAddress(instance);
+        return [.. _nodes.Select(n => n.File == _file ? instance : n.File?.Inner.Find(IsSame))];
+    }
 
     private static string? Interface(KeepalivedStatement instance, KeepalivedStatement address) =>
         address.After("dev") ?? instance.Find("interface")?.Value;
 
-    /// <summary>Those whose failure is a fault of the instance, without a track_interface.</summary>
+    /// <summary>
+    /// Returns the interfaces whose failure is a fault of the instance even without a track_interface.
+    /// </summary>
     private static IEnumerable<string> Interfaces(KeepalivedStatement instance)
     {
         string? own = instance.Take("interface")?.Value;
@@ -266,17 +311,24 @@ internal sealed class KeepalivedResources
             .Prepend(own).OfType<string>().Where(nic => tracksOwn || nic != own);
     }
 
-    /// <summary>Nothing starts on a node before its check has a result.</summary>
+    /// <summary>
+    /// Adds the location rules of a check. They also keep the floating IP off a node until its check has a result.
+    /// </summary>
     private void Rule(string unit, TrackedCheck check)
     {
-        string head = $"location {_crm.Id($"{unit}-{check.Id}")} {unit} rule -inf: not_defined {check.Id}";
-        _crm.Add(check.Weight == 0 ? $"{head} or {check.Id} eq {(check.IsReversed ? 1 : 0)}" : head);
-        if (check.Weight != 0)
+        string ban = $"location {_crm.Id($"{unit}-{check.Id}")} {unit} rule -inf: not_defined {check.Id}";
+        if (check.Weight == 0)
         {
-            // Only the first rule of a constraint counts.
-            _crm.Add($"location {_crm.Id($"{unit}-{check.Id}-weight")} {unit} rule "
-                + $"{check.Weight * Step * (check.IsReversed ? -1 : 1)}: {check.Id} eq {(check.Weight > 0 ? 1 : 0)}");
+            _crm.Add($"{ban} or {check.Id} eq {(check.IsReversed ? 1 : 0)}");
+            return;
         }
+
+        _crm.Add(ban);
+
+        // The weight needs a second constraint, because only the first rule of a constraint counts.
+        int score = check.Weight * Step * (check.IsReversed ? -1 : 1);
+        int result = check.Weight > 0 ? 1 : 0;
+        _crm.Add($"location {_crm.Id($"{unit}-{check.Id}-weight")} {unit} rule {score}: {check.Id} eq {result}");
     }
 
     /// <summary>
@@ -297,9 +349,11 @@ internal sealed class KeepalivedResources
             for (int bits = 0; checks.Count > 0 && bits < 1 << checks.Count; bits++)
             {
                 var results = checks.Select((check, i) => (Check: check, Value: (bits >> i) & 1)).ToList();
-                int sum = priority + results.Where(static r => r.Check.Weight > 0 == (r.Value == 1))
+                int sum = priority + results.Where(static r => (r.Check.Weight > 0) == (r.Value == 1))
                     .Sum(static r => r.Check.IsReversed ? -r.Check.Weight : r.Check.Weight);
-                if ((priority == 255 ? priority : Math.Clamp(sum, 1, 254)) - sum is not 0 and var correction)
+                int effective = priority == 255 ? priority : Math.Clamp(sum, 1, 254);
+                int correction = effective - sum;
+                if (correction != 0)
                 {
                     _crm.Add($"location {_crm.Id($"{unit}-limit")} {unit} rule {correction * Step}: #uname eq "
                         + node.Name + string.Concat(results.Select(static r => $" and {r.Check.Id} eq {r.Value}")));
@@ -317,7 +371,8 @@ internal sealed class KeepalivedResources
     {
         var twins = Counterparts(instance);
 
-        // Without a machine's file: it is the backup where this one is the master, or has its highest of several.
+        // If a machine's file is missing, guess its priority: it is the backup if this instance is the master, or has
+        // the highest priority among this file's instances.
         var all = _file.Inner.FindAll(i => i.Name == instance.Name);
         bool leads = IsMaster(instance) || (!all.Exists(IsMaster) && Priority(instance) > all.Min(Priority));
         int guess = leads ? twins.OfType<KeepalivedStatement>().Min(Priority) - 1 : Priority(instance) + 1;
@@ -360,11 +415,20 @@ internal sealed class KeepalivedResources
                 + "address, add preferred_lft=forever to its resource";
         }
 
-        // Else an IPv6 address would be the source of all that the node sends.
-        string parameters = $"ip={ip} cidr_netmask={length}{CrmText.Pair("nic", nic)}{AddressOptions(entry, nic)}"
-            + CrmText.Pair("preferred_lft", entry.After("preferred_lft") ?? (length == 128 ? "0" : null))
-            + (bits == 128 ? " nodad=true" : "")
-            + (nic is null || Interfaces(instance).Contains(nic) ? "" : " check_link_status=false");
+        string parameters = $"ip={ip} cidr_netmask={length}{CrmText.Pair("nic", nic)}{AddressOptions(entry, nic)}";
+
+        // Without preferred_lft=0, an IPv6 address would be the source of all that the node sends.
+        parameters += CrmText.Pair("preferred_lft", entry.After("preferred_lft") ?? (length == 128 ? "0" : null));
+        if (bits == 128)
+        {
+            parameters += " nodad=true";
+        }
+
+        if (nic is not null && !Interfaces(instance).Contains(nic))
+        {
+            parameters += " check_link_status=false";
+        }
+
         KeepalivedStatement? Garp(string name)
         {
             var global = _file.Find("global_defs")?.Take($"vrrp_{name}");
@@ -375,9 +439,10 @@ internal sealed class KeepalivedResources
         int refresh = Garp("garp_master_refresh")?.Number(0, 86_400) ?? 0;
         int repeat = Garp("garp_master_refresh_repeat")?.Number(0, 100) ?? 1;
         string id = _crm.Id(instance.Value);
-        _crm.Add($"primitive {id} ocf:heartbeat:IPaddr2 params {parameters}"
-            + (refresh > 0 ? $" arp_count_refresh={repeat}" : "")
-            + $"{meta} op monitor interval={(refresh > 0 ? refresh : 20)}s timeout=20s");
+        string arpRefresh = refresh > 0 ? $" arp_count_refresh={repeat}" : "";
+        int monitorSeconds = refresh > 0 ? refresh : 20;
+        _crm.Add($"primitive {id} ocf:heartbeat:IPaddr2 params {parameters}{arpRefresh}"
+            + $"{meta} op monitor interval={monitorSeconds}s timeout=20s");
         return id;
     }
 
@@ -410,7 +475,9 @@ internal sealed class KeepalivedResources
         return text;
     }
 
-    /// <summary>One resource for each user who runs some of the scripts.</summary>
+    /// <summary>
+    /// Converts the notify scripts into one ocf:buoy:Notify resource for each user that runs some of them.
+    /// </summary>
     private void Hooks(
         string unit, KeepalivedStatement tracker, KeepalivedStatement lead, List<TrackedCheck> checks,
         List<string> nics)
@@ -445,7 +512,8 @@ internal sealed class KeepalivedResources
 
     private void Notify(string name, string unit, string parameters)
     {
-        string id = _crm.Id(name), clone = _crm.Id($"{id}-clone");
+        string id = _crm.Id(name);
+        string clone = _crm.Id($"{id}-clone");
         _crm.Add($"primitive {id} ocf:buoy:Notify params{parameters} op monitor interval=1s role=Unpromoted");
         _crm.Add($"clone {clone} {id} meta promotable=true notify=true");
         _crm.Add($"location {_crm.Id($"{id}-anywhere")} {clone} rule $role=Promoted 10: defined #uname");

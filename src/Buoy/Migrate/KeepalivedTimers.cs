@@ -4,8 +4,8 @@ using static Buoy.Migrate.KeepalivedChecks;
 namespace Buoy.Migrate;
 
 /// <summary>
-/// Decides how soon converted floating IPs are taken over. A backup of keepalived waits for three advertisements. Only
-/// a service without data gets a faster takeover, and no client gets its reset sooner.
+/// Decides how soon converted floating IPs are taken over. A keepalived backup waits for three advertisements. Only a
+/// stateless service gets a faster takeover, and no client's connection is reset sooner than with keepalived.
 /// </summary>
 internal sealed class KeepalivedTimers(KeepalivedStatement file)
 {
@@ -13,18 +13,17 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
     private readonly List<(KeepalivedStatement Instance, string? NoData, bool HasScripts)> _units = [];
 
     /// <summary>What was decided for each floating IP, in whole lines.</summary>
-    public string Decisions => string.Concat(_units.Select(u => $"{u.Instance.Value}: " + (u.NoData is { } why
-            ? $"{why}. Its connections outlast a planned move."
-            : "its service may have data, so it gets no faster takeover than with keepalived, and a move ends its "
-                + "connections. If it has none, add --stateless.")
-        + $" {Takeover(u.Instance, u.NoData, u.HasScripts)}\n"));
+    public string Decisions => string.Concat(_units.Select(u =>
+        $"{u.Instance.Value}: {DescribeData(u.NoData)} {Takeover(u.Instance, u.NoData, u.HasScripts)}\n"));
 
     private int TokenMs => _units.Select(u => LongestWaitMs(u.Instance, u.NoData))
         .Append(DefaultTokenMs).Max();
 
-    /// <summary>Parameters of an instance's floating IPs, each with a blank before it.</summary>
-    /// <param name="noData">How it is known that its service has no data; null: it is not.</param>
-    /// <param name="hasScripts">Notify scripts or routes are tied to it, which only the cluster can move.</param>
+    /// <summary>Returns the parameters of an instance's floating IPs, each with a leading space.</summary>
+    /// <param name="noData">The reason for treating its service as stateless, or null if it may have data.</param>
+    /// <param name="hasScripts">
+    /// Whether notify scripts or routes are tied to it, which only the cluster can move.
+    /// </param>
     public string Parameters(KeepalivedStatement instance, string? noData, bool hasScripts)
     {
         _units.Add((instance, noData, hasScripts));
@@ -36,7 +35,7 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
         return " early_takeover=false";
     }
 
-    /// <summary>For how long a backup hears a lower priority before it preempts.</summary>
+    /// <summary>Returns how long a backup receives advertisements of a lower priority before it preempts.</summary>
     /// <param name="own">The file that has the instance.</param>
     public int PreemptMs(KeepalivedStatement own, KeepalivedStatement instance)
     {
@@ -49,7 +48,7 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
         return WaitMs(instance) + SkewOf(instance) + (delay?.TryMilliseconds() ?? 0);
     }
 
-    /// <summary>IPv6 has no other version.</summary>
+    /// <summary>Returns whether the instance uses VRRP version 3, as one with IPv6 always does.</summary>
     public static bool IsVersion3(KeepalivedStatement file, KeepalivedStatement instance) =>
         (instance.Find("version") ?? file.Find("global_defs")?.Find("vrrp_version"))?.Value == "3"
         || KeepalivedResources.FirstAddress(instance)?.Contains(':') == true;
@@ -64,14 +63,32 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
         return corosyncConf.Replace("  version: 2\n", $"  version: 2\n  token: {TokenMs}\n", StringComparison.Ordinal);
     }
 
-    public static int WaitMs(KeepalivedStatement instance) =>
-        3 * (instance.Last("advert_int")?.Milliseconds() is > 0 and <= 255_000 and var ms ? ms : 1000);
+    public static int WaitMs(KeepalivedStatement instance)
+    {
+        int intervalMs = instance.Last("advert_int")?.Milliseconds() ?? 0;
+        return 3 * (intervalMs is > 0 and <= 255_000 ? intervalMs : 1000);
+    }
 
-    /// <summary>With data, VRRP's skew time counts too.</summary>
+    private static string DescribeData(string? noData)
+    {
+        if (noData is not null)
+        {
+            return $"{noData}. Its connections outlast a planned move.";
+        }
+
+        return "its service may have data, so it gets no faster takeover than with keepalived, and a move ends its "
+            + "connections. If it has none, add --stateless.";
+    }
+
+    /// <summary>
+    /// Returns keepalived's wait before a takeover. For a service that may have data, it includes VRRP's skew time.
+    /// </summary>
     private int LongestWaitMs(KeepalivedStatement instance, string? noData) =>
         WaitMs(instance) + (noData is null ? SkewOf(instance) : 0);
 
-    /// <summary>About 0.6 s at the usual priorities. In version 3 it is that share of advert_int (RFC 5798, 6.1).
+    /// <summary>
+    /// Returns VRRP's skew time, about 0.6 s at the usual priorities. In version 3 it is 0.6 times advert_int (RFC
+    /// 5798, 6.1).
     /// </summary>
     private int SkewOf(KeepalivedStatement instance)
     {
@@ -90,10 +107,14 @@ internal sealed class KeepalivedTimers(KeepalivedStatement file)
     {
         bool isEarly = MayBeEarly(instance, noData) && !hasScripts;
         int ms = isEarly ? AddressTimes.TakeMs : TokenMs;
-        return $"After a crash it is taken over in about {Time(ms)}"
-            + (hasScripts ? ", because its notify scripts or routes wait for the cluster." : ".")
-            + (ms <= LongestWaitMs(instance, noData) ? ""
-                : $" That is slower than the {Time(WaitMs(instance))} of its advert_int"
-                    + (isEarly ? "." : "; a lower token in corosync.conf shortens it."));
+        string text = $"After a crash it is taken over in about {Time(ms)}"
+            + (hasScripts ? ", because its notify scripts or routes wait for the cluster." : ".");
+        if (ms > LongestWaitMs(instance, noData))
+        {
+            text += $" That is slower than the {Time(WaitMs(instance))} of its advert_int"
+                + (isEarly ? "." : "; a lower token in corosync.conf shortens it.");
+        }
+
+        return text;
     }
 }

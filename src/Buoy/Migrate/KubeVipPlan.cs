@@ -7,12 +7,13 @@ using Buoy.Setup;
 namespace Buoy.Migrate;
 
 /// <summary>
-/// The three files of a cluster that keeps a control plane's address as kube-vip does. kube-vip leaves a machine whose
-/// API server has died; here the balancer passes that server over, so there always is one.
+/// Converts kube-vip's settings for a control plane's address into the cluster's files. kube-vip moves the address off
+/// a machine whose API server has died. Here the balancer skips that server instead, so the result always has a
+/// balancer.
 /// </summary>
 internal sealed class KubeVipPlan : IMigrationPlan
 {
-    /// <summary>Settings that are in the files, or whose work the ring does.</summary>
+    /// <summary>The settings that are converted, or that the cluster's membership protocol replaces.</summary>
     private static readonly HashSet<string> Covered =
     [
         "address", "vip_address", "vip_interface", "vip_cidr", "vip_subnet", "port", "cp_enable", "lb_enable",
@@ -49,20 +50,28 @@ internal sealed class KubeVipPlan : IMigrationPlan
         }
 
         var addresses = Addresses();
-        int port = Port("port"), front = IsOn("lb_enable") ? Port("lb_port") : port;
+        int port = Port("port");
+        int front = IsOn("lb_enable") ? Port("lb_port") : port;
         CorosyncConf = nodes.Skip(1).Aggregate(StarterFiles.CorosyncConf("cluster", nodes[0].Name, nodes[0].Address),
             static (text, n) => StarterFiles.WithNode(text, n.Name, n.Address));
         var listener = new ApiListener(addresses, front, SharesPort: front == port);
         ClusterCrm = listener.Resources(Parameters, _isRouted);
-        BirdConf = !hasBgp ? null : new KubeVipBgp(Find, IsOn).BirdConf(addresses,
-            [.. nodes.Select(static n => IPAddress.TryParse(n.Address, out var a) ? a : null).OfType<IPAddress>()]);
+        if (hasBgp)
+        {
+            var nodeAddresses = nodes.Select(static n => IPAddress.TryParse(n.Address, out var a) ? a : null);
+            BirdConf = new KubeVipBgp(Find, IsOn).BirdConf(addresses, [.. nodeAddresses.OfType<IPAddress>()]);
+        }
+
         HaproxyCfg = StarterFiles.HaproxyDefaults
             + listener.Text([.. nodes.Select(n => (n.Name, ApiListener.Endpoint(n.Address, port)))]);
-        Advice = (front != port ? "" : $"The API servers keep port {port}: port_map in cluster.crm leads clients to "
-                + "the balancer.\n")
+        string portAdvice = front == port
+            ? $"The API servers keep port {port}: port_map in cluster.crm leads clients to the balancer.\n"
+            : "";
+        string birdAdvice = hasBgp ? $"Install bird2 on each machine, with bird.conf as {BirdFile.Path}.\n" : "";
+        string routedAdvice = _isRouted ? "One node is active at a time; docs/routed.md shows how all can be.\n" : "";
+        Advice = portAdvice
             + "Without anonymous access /readyz responds with 401, which counts as ready while none gives 200.\n"
-            + (hasBgp ? $"Install bird2 on each machine, with bird.conf as {BirdFile.Path}.\n" : "")
-            + (_isRouted ? "One node is active at a time; docs/routed.md shows how all can be.\n" : "")
+            + birdAdvice + routedAdvice
             + "Remove kube-vip from all machines before the cluster starts: an address that it still holds is not "
             + "taken.";
     }
@@ -138,11 +147,14 @@ internal sealed class KubeVipPlan : IMigrationPlan
         }
 
         return [.. s.Value!.Split(',', StringSplitOptions.TrimEntries).Select(text =>
-            IPAddress.TryParse(text, out var a) && !a.Equals(IPAddress.Any) && (text.Contains(':') || $"{a}" == text)
+            KeepalivedFile.ParseAddress(text) is { } a && !a.Equals(IPAddress.Any)
                 ? a : throw Wrong(s, "a fixed IP address"))];
     }
 
-    /// <summary>With both families the first length is that of IPv4, the last that of IPv6.</summary>
+    /// <summary>
+    /// Returns an address's cidr_netmask parameter. If two lengths are given, the first is for IPv4 and the last for
+    /// IPv6.
+    /// </summary>
     private string Length(IPAddress address)
     {
         int bits = address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128;
@@ -168,11 +180,21 @@ internal sealed class KubeVipPlan : IMigrationPlan
     private string Parameters(IPAddress address)
     {
         // With BGP kube-vip keeps the address on lo, where no neighbour would find it.
-        string nic = Find("vip_interface") is not { Value: not "lo" } s ? ""
-            : s.Value!.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_') ? $" nic={s.Value}"
-            : throw Wrong(s, "the name of an interface");
-        return Length(address) + nic + (_isRouted ? " announce=route" : "")
-            // The default of earlier releases makes it the source of all that the node sends.
-            + (address.AddressFamily == AddressFamily.InterNetwork ? "" : " preferred_lft=0");
+        string nic = "";
+        if (Find("vip_interface") is { Value: not "lo" } s)
+        {
+            if (!s.Value!.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_'))
+            {
+                throw Wrong(s, "the name of an interface");
+            }
+
+            nic = $" nic={s.Value}";
+        }
+
+        string announce = _isRouted ? " announce=route" : "";
+
+        // With the default of earlier releases, an IPv6 address would be the source of all that the node sends.
+        string lifetime = address.AddressFamily == AddressFamily.InterNetwork ? "" : " preferred_lft=0";
+        return Length(address) + nic + announce + lifetime;
     }
 }

@@ -5,12 +5,14 @@ using Buoy.Service;
 namespace Buoy.Migrate;
 
 /// <summary>
-/// <c>buoy migrate FILE…</c>: the files of a cluster that does what keepalived or kube-vip does. Without a file, or
-/// with a CIB: what of HAProxy, Corosync and Pacemaker would not work.
+/// <c>buoy migrate FILE…</c>: converts a configuration of keepalived or kube-vip into the cluster's files. Without a
+/// file, or with a CIB, it reports which parts of a setup of HAProxy, Corosync and Pacemaker would not work.
 /// </summary>
 internal static class MigrateCommand
 {
-    /// <summary>0: all that the file says is in the files; 2: something is left, and was named.</summary>
+    /// <summary>
+    /// The command exits with 0 if everything was converted, and with 2 if it has reported settings that were not.
+    /// </summary>
     public static Command Create()
     {
         var files = new Argument<string[]>("file")
@@ -61,9 +63,16 @@ internal static class MigrateCommand
         {
             files, into, nodes, keep, keepService, stateless, kinds, apply, dryRun, force,
         };
-        root.SetAction(p => p.GetValue(apply) || p.GetValue(dryRun) ? Daily.DailyTask.Run("migrate", t => Apply(t, p))
-            : Migrate(p.GetValue(files) ?? [], p.GetValue(into), p.GetValue(nodes) ?? [],
-                p.GetValue(keep), p.GetValue(keepService), p.GetValue(stateless), p.GetValue(kinds) ?? []));
+        root.SetAction(p =>
+        {
+            if (p.GetValue(apply) || p.GetValue(dryRun))
+            {
+                return Daily.DailyTask.Run("migrate", t => Apply(t, p));
+            }
+
+            return Migrate(p.GetValue(files) ?? [], p.GetValue(into), p.GetValue(nodes) ?? [],
+                p.GetValue(keep), p.GetValue(keepService), p.GetValue(stateless), p.GetValue(kinds) ?? []);
+        });
         return root;
 
         void Apply(Daily.DailyTask task, ParseResult p)
@@ -151,7 +160,7 @@ internal static class MigrateCommand
         return kinds;
     }
 
-    /// <summary>Null: a file cannot be read, and a message has named it.</summary>
+    /// <summary>Reads the files. If one cannot be read, prints the reason and returns null.</summary>
     private static List<(string Name, string Text)>? Read(string[] files)
     {
         List<(string Name, string Text)> texts = [];
@@ -199,12 +208,14 @@ internal static class MigrateCommand
             }
         }
 
-        if (into is not null && plan.HaproxyCfg.Length > 0
-            && Path.GetFullPath(Path.Combine(into, "haproxy.cfg")) is var written
-            && written != Setup.NodeFiles.Balancer)
+        if (into is not null && plan.HaproxyCfg.Length > 0)
         {
-            Console.Error.WriteLine($"Copy {written} to {Setup.NodeFiles.Balancer} on each node. If that file has "
-                + "listeners already, add the new ones to it.");
+            string written = Path.GetFullPath(Path.Combine(into, "haproxy.cfg"));
+            if (written != Setup.NodeFiles.Balancer)
+            {
+                Console.Error.WriteLine($"Copy {written} to {Setup.NodeFiles.Balancer} on each node. If that file has "
+                    + "listeners already, add the new ones to it.");
+            }
         }
 
         foreach (var (line, text) in plan.Left)
@@ -216,8 +227,12 @@ internal static class MigrateCommand
         return plan.Left.Any() ? 2 : 0;
     }
 
-    /// <summary>No file is lost: neither the one that is replaced nor one that an earlier run has kept.</summary>
-    /// <param name="isSecret">It may have passwords, so other users cannot read a new file.</param>
+    /// <summary>
+    /// Writes a file, and keeps a copy of the one that it replaces. Copies from earlier runs are not overwritten.
+    /// </summary>
+    /// <param name="isSecret">
+    /// Whether it may contain passwords, so that a new file must not be readable by other users.
+    /// </param>
     internal static void Write(string path, string text, bool isSecret = false)
     {
         if (File.Exists(path) && File.ReadAllText(path) != text)
@@ -241,11 +256,18 @@ internal static class MigrateCommand
         IReadOnlyList<(string Name, string Text)> files, string[] nodes, HaproxyService haproxy = default)
     {
         var seen = new HashSet<string>();
-        List<(string, string)> given = [.. nodes.Select(node =>
-            node.Split('=') is [var name, var address] && Uri.CheckHostName(name) == UriHostNameType.Dns
-                && KeepalivedFile.ParseAddress(address) is { } ip && seen.Add(name) && seen.Add($"{ip}")
-                ? (name, $"{ip}")
-                : throw new FormatException($"--node is '{node}', expected NAME=ADDRESS, each of them once"))];
+        (string, string) ParseNode(string node)
+        {
+            if (node.Split('=') is [var name, var address] && Uri.CheckHostName(name) == UriHostNameType.Dns
+                && KeepalivedFile.ParseAddress(address) is { } ip && seen.Add(name) && seen.Add($"{ip}"))
+            {
+                return (name, $"{ip}");
+            }
+
+            throw new FormatException($"--node is '{node}', expected NAME=ADDRESS, each of them once");
+        }
+
+        List<(string, string)> given = [.. nodes.Select(ParseNode)];
         if (!KubeVipManifest.IsOne(files[0].Text))
         {
             var parsed = files.Select((f, i) => (f.Name, Content: Parse(f, i, files[0].Name))).ToList();
@@ -267,7 +289,10 @@ internal static class MigrateCommand
         return new KubeVipPlan(KubeVipManifest.Parse(files[0].Text), given);
     }
 
-    /// <summary>Messages begin with the first file's name, so another file's must be added.</summary>
+    /// <summary>
+    /// Parses one keepalived.conf. Error messages begin with the first file's name, so the name of any other file is
+    /// added.
+    /// </summary>
     private static KeepalivedStatement Parse((string Name, string Text) file, int position, string first)
     {
         try

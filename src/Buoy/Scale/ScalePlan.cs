@@ -7,12 +7,15 @@ using Buoy.Service;
 namespace Buoy.Scale;
 
 /// <summary>
-/// Changes resources and constraints between one active node and all of them. What it writes is plain configuration,
-/// which an operator may edit. No change restarts a resource. Pure.
+/// Changes resources and constraints between one active node and all of them. It writes plain configuration, which an
+/// operator may edit. No change restarts a resource. It does no I/O.
 /// </summary>
 internal sealed class ScalePlan
 {
-    /// <summary>Above any usual stickiness, and below the scores that keep an address off an impaired node.</summary>
+    /// <summary>
+    /// The score with which a floating IP prefers its home node. It is above any usual stickiness, and below the scores
+    /// that keep an address off an impaired node.
+    /// </summary>
     private const string HomeScore = "10000";
     private const string HomeEnd = "-home", ReturnPrefix = "return-";
 
@@ -29,10 +32,15 @@ internal sealed class ScalePlan
         _before = cib;
         _cib = new XElement(cib);
         var resources = new CibResources(_cib);
-        (_resources, _constraints) = (resources.Section, _cib.Element("configuration")!.Element("constraints")!);
-        _balancer = resources.Primitives.Where(static p => p.IsBalancer).ToList() is [var only]
-            && only.Value("binpath") is null ? only
-            : throw Refusal("expected a cluster with one built-in balancer, as buoy init makes it");
+        _resources = resources.Section;
+        _constraints = _cib.Element("configuration")!.Element("constraints")!;
+        var balancers = resources.Primitives.Where(static p => p.IsBalancer).ToList();
+        if (balancers is not [var only] || only.Value("binpath") is not null)
+        {
+            throw Refusal("expected a cluster with one built-in balancer, as buoy init makes it");
+        }
+
+        _balancer = only;
         foreach (string id in new ResourceDependencies(_cib).Of(_balancer.Id))
         {
             if (Obstacle(resources.Find(id)) is { } obstacle)
@@ -53,7 +61,7 @@ internal sealed class ScalePlan
     public List<CibPrimitive> Addresses => [.. new CibResources(_cib).Primitives
         .Where(p => p.IsBuiltInFloatingIp && Between(p).Exists(static c => c.Name == "rsc_colocation"))];
 
-    /// <summary>Empty: the configuration is as wanted already.</summary>
+    /// <summary>The changes to apply. There are none if the configuration is already as wanted.</summary>
     public CibOperation[] Operations =>
     [
         .. from section in (XElement[])[_resources, _constraints]
@@ -66,7 +74,9 @@ internal sealed class ScalePlan
     /// <summary>Whether <see cref="Out"/> has tied floating IPs to nodes, so that a new node should get one.</summary>
     public static bool HasHomes(XElement cib) => cib.Descendants("rsc_location").Any(IsOwnHome);
 
-    /// <param name="further">Each is IP[/LENGTH]. Those that the cluster has already are left as they are.</param>
+    /// <param name="further">
+    /// Further floating IPs, each as IP[/LENGTH]. Those that the cluster already has are left as they are.
+    /// </param>
     public void Out(IEnumerable<string> further)
     {
         if (Locations([_balancer, .. Addresses]).Find(static l => IdOf(l).StartsWith("cli-", StringComparison.Ordinal))
@@ -76,7 +86,8 @@ internal sealed class ScalePlan
                 $"a move or a ban is in force; end it first: crm resource clear {move.ResourceRef}");
         }
 
-        // Such as a gateway of the servers, which would lead all their responses to one node.
+        // Refuse resources that follow a floating IP. A gateway of the servers, for example, would route all their
+        // responses to one node.
         if (new ResourceDependencies(_cib).Of(_balancer.Id)
             .Except([_balancer.Id, .. Addresses.Select(static p => p.Id)])
             .FirstOrDefault() is { } follower)
@@ -93,8 +104,12 @@ internal sealed class ScalePlan
 
         var known = Addresses;
         bool wasCloned = IsCloned(_balancer);
-        List<CibPrimitive> shared = !isRouted || known.Exists(IsCloned) ? []
-            : known.FindAll(static p => !Description(p).EndsWith(ReturnDescription, StringComparison.Ordinal));
+        List<CibPrimitive> shared = [];
+        if (isRouted && !known.Exists(IsCloned))
+        {
+            shared = known.FindAll(static p => !Description(p).EndsWith(ReturnDescription, StringComparison.Ordinal));
+        }
+
         shared.ForEach(Clone);
         Clone(_balancer);
         (wasCloned ? shared : known).ForEach(Tie);
@@ -109,16 +124,21 @@ internal sealed class ScalePlan
         }
     }
 
-    /// <summary>All floating IPs stay, because clients and protected connections still use them.</summary>
+    /// <summary>
+    /// Goes back to one active node. All floating IPs stay, because clients and protected connections still use them.
+    /// </summary>
     public void In()
     {
         Locations(Addresses).Where(IsOwnHome).Remove();
-        foreach (var address in Addresses.Exists(IsCloned) ? Addresses.FindAll(static p => !IsCloned(p)) : [])
+        if (Addresses.Exists(IsCloned))
         {
-            if (!Description(address).EndsWith(ReturnDescription, StringComparison.Ordinal))
+            foreach (var address in Addresses.FindAll(static p => !IsCloned(p)))
             {
-                address.Element.SetAttributeValue(
-                    "description", $"{Description(address)} {ReturnDescription}".TrimStart());
+                if (!Description(address).EndsWith(ReturnDescription, StringComparison.Ordinal))
+                {
+                    address.Element.SetAttributeValue(
+                        "description", $"{Description(address)} {ReturnDescription}".TrimStart());
+                }
             }
         }
 
@@ -134,8 +154,10 @@ internal sealed class ScalePlan
         }
     }
 
-    /// <summary>Gives each node without a floating IP one that prefers no node, of each family.</summary>
-    /// <param name="nodes">All of the cluster. The first gets the first address.</param>
+    /// <summary>
+    /// For each address family, assigns the floating IPs that prefer no node to the nodes that have no floating IP.
+    /// </summary>
+    /// <param name="nodes">All nodes of the cluster. The first gets the first address.</param>
     public void Spread(IReadOnlyList<string> nodes)
     {
         foreach (var family in Addresses.Where(static p => !IsCloned(p)).GroupBy(IsIPv6))
@@ -166,7 +188,7 @@ internal sealed class ScalePlan
 
     private static bool IsRouted(CibPrimitive p) => p.Value("announce")?.ToLowerInvariant() == "route";
 
-    /// <summary>The name by which constraints know it.</summary>
+    /// <summary>Returns the id that constraints use for the resource: its clone's, if it is cloned.</summary>
     private static string Outer(CibPrimitive p) => IsCloned(p) ? IdOf(p.Element.Parent!) : p.Id;
 
     private static XElement Element(string name, string id, params (string Name, string Value)[] attributes) =>
@@ -234,7 +256,10 @@ internal sealed class ScalePlan
         }
     }
 
-    /// <summary>With a mandatory order, each move of one address would restart the balancers of all nodes.</summary>
+    /// <summary>
+    /// Colocates a floating IP with the balancer. The order is optional, because with a mandatory one each move of an
+    /// address would restart the balancers of all nodes.
+    /// </summary>
     private void Tie(CibPrimitive address)
     {
         Between(address).Remove();
@@ -245,7 +270,7 @@ internal sealed class ScalePlan
                 ("kind", "Optional"), ("first", Outer(address)), ("then", Outer(_balancer))));
     }
 
-    /// <summary>It gets the parameters of the first floating IP of its family.</summary>
+    /// <summary>Adds a floating IP with the parameters of the first one of its address family.</summary>
     private void Add(string text, bool isRouted)
     {
         string[] parts = text.Split('/');
@@ -271,8 +296,8 @@ internal sealed class ScalePlan
             parameters.Remove("broadcast");
         }
 
-        string id = isRouted ? FirstFree(Enumerable.Range(1, ushort.MaxValue).Select(static n => $"{ReturnPrefix}{n}"))
-            : FreeId(model.Id);
+        var returnIds = Enumerable.Range(1, ushort.MaxValue).Select(static n => $"{ReturnPrefix}{n}");
+        string id = isRouted ? FirstFree(returnIds) : FreeId(model.Id);
         var primitive = Element("primitive", id, ("class", "ocf"), ("provider", "heartbeat"), ("type", "IPaddr2"));
         primitive.Add(Set("instance_attributes", id, parameters.Select(static p => (p.Key, p.Value))));
         primitive.Add(new XElement("operations",

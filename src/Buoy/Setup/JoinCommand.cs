@@ -14,7 +14,7 @@ internal static class JoinCommand
 {
     private const int TalkMs = 20_000;
 
-    /// <summary>0: the node runs.</summary>
+    /// <summary>The command exits with 0 if the node runs.</summary>
     public static Command Create()
     {
         var host = new Argument<string>("host") { Description = "a node that runs buoy init or buoy invite" };
@@ -76,7 +76,8 @@ internal static class JoinCommand
                 return Fail($"{host} does not respond on port {JoinWire.Port}");
             }
 
-            client.ReceiveTimeout = client.SendTimeout = TalkMs;
+            client.SendTimeout = TalkMs;
+            client.ReceiveTimeout = TalkMs;
             using var stream = client.GetStream();
             if (Talk(stream, code, versions) is { } problem)
             {
@@ -123,8 +124,9 @@ internal static class JoinCommand
     private static void AwaitMembership(Daily.DailyTask task)
     {
         task.HasBegun = true;
-        Daily.DailyTask.Await(static () => ExistingCluster.Find().OtherMembers.Count > 0 ? null
-            : "the other nodes; a firewall must let their UDP ports pass", TalkMs / 1000);
+        const string Pending = "the other nodes; a firewall must let their UDP ports pass";
+        Daily.DailyTask.Await(
+            static () => ExistingCluster.Find().OtherMembers.Count > 0 ? null : Pending, TalkMs / 1000);
         task.AwaitIdle();
         task.Finish(settles: Status.StatusCommand.Ask().FloatingIps.Count > 0);
     }
@@ -143,12 +145,18 @@ internal static class JoinCommand
         }
     }
 
-    /// <summary>Null: the files are written and the cluster knows this node.</summary>
-    /// <param name="versions">Gets the balancer's further files. Writing thousands takes longer than the peer waits.
+    /// <summary>
+    /// Runs the join protocol. Returns null once the files are written and the cluster knows this node, or else the
+    /// error.
+    /// </summary>
+    /// <param name="versions">
+    /// Receives the balancer's further files. They are written later, because writing thousands takes longer than the
+    /// peer waits.
     /// </param>
     private static string? Talk(Stream stream, JoinCode code, List<byte[]> versions)
     {
-        byte[] theirs = JoinWire.Receive(stream), own = RandomNumberGenerator.GetBytes(JoinWire.SaltLength);
+        byte[] theirs = JoinWire.Receive(stream);
+        byte[] own = RandomNumberGenerator.GetBytes(JoinWire.SaltLength);
         byte[] salt = [.. theirs, .. own];
         var request = new JoinRequest(
             HostName.Full, [.. UdpInterfaces.List().Select(static i => $"{i.Address}")], TakesVersions: true);
@@ -185,7 +193,10 @@ internal static class JoinCommand
         return null;
     }
 
-    /// <summary>The key comes last: a machine that has it counts as a member, and would need --force.</summary>
+    /// <summary>
+    /// Writes the received files. The key comes last, because a machine that has it counts as a member, and a retry
+    /// would need --force.
+    /// </summary>
     private static void Store(JoinResponse reply)
     {
         void Write(string path, byte[] content) => NodeFiles.Write(
@@ -223,7 +234,11 @@ internal static class JoinCommand
             _ = BirdFile.Install("join", bird);
         }
 
-        _ = reply.Services is [_, ..] services && ExternalService.Install("join", services);
+        if (reply.Services is [_, ..] services)
+        {
+            _ = ExternalService.Install("join", services);
+        }
+
         Write(NodeFiles.Corosync, reply.CorosyncConf);
         NodeFiles.Write(NodeFiles.Key, reply.Authkey, NodeFiles.Secret);
         Console.WriteLine($"wrote {NodeFiles.Corosync} and {NodeFiles.Key}");

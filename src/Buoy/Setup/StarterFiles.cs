@@ -85,37 +85,58 @@ internal static class StarterFiles
 
         """;
 
-    /// <summary>The same for several active nodes.</summary>
+    /// <summary>The same haproxy.cfg for a cluster with several active nodes.</summary>
     public static string AllActiveCfg => HaproxyCfg.Replace("\nglobal\n",
         $"\nglobal\n  # Stick tables add up what all nodes count.\n  {Check.NodeLimits.SumLine}\n");
 
-    /// <summary>Its global section and defaults.</summary>
+    /// <summary>The global and defaults sections of <see cref="HaproxyCfg"/>.</summary>
     public static string HaproxyDefaults =>
         HaproxyCfg[..HaproxyCfg.IndexOf("# For each service", StringComparison.Ordinal)];
 
     /// <summary>Resources for a floating address with the balancer beside it.</summary>
     /// <param name="address">IPv4 or IPv6, with <c>/LENGTH</c> where its network is not the interface's.</param>
-    /// <param name="servesAlone">A node needs no quorum. The guard still finds another owner of the address.</param>
-    /// <param name="isRouted">It is announced by BGP.</param>
-    /// <param name="more">Further parameters of the address, each with a blank before it.</param>
+    /// <param name="servesAlone">
+    /// Whether a node may serve without quorum. The address guard still detects another owner of the address.
+    /// </param>
+    /// <param name="isRouted">Whether the address is announced by BGP.</param>
+    /// <param name="more">Further parameters of the address, each with a leading space.</param>
     /// <param name="files">The balancer's parameters, where it has other files than the usual one.</param>
-    /// <param name="services">The user's own, which take the place of the balancer.</param>
+    /// <param name="services">The units of the user's own services, which take the place of the balancer.</param>
     public static string ClusterCrm(string address, bool servesAlone, bool isRouted = false, string? more = null,
         string files = "", string[]? services = null)
     {
         string[] parts = address.Split('/');
-        more += (parts.Length > 1 ? $" cidr_netmask={parts[1]}" : "") + (isRouted ? " announce=route" : "");
-        more += services is [_, ..] ? $"{ExternalService.Drain} meta resource-stickiness=10" : "";
-        return $"""
+        if (parts.Length > 1)
+        {
+            more += $" cidr_netmask={parts[1]}";
+        }
+
+        if (isRouted)
+        {
+            more += " announce=route";
+        }
+
+        if (services is [_, ..])
+        {
+            more += $"{ExternalService.Drain} meta resource-stickiness=10";
+        }
+
+        string addressLines = $"""
             property stonith-enabled=no{(servesAlone ? " serve-alone=true" : "")}
             primitive address ocf:heartbeat:IPaddr2 params ip={parts[0]}{more} op monitor interval=20s timeout=20s
 
-            """ + (services is [_, ..] ? ExternalService.Resources(services) : $"""
+            """;
+        if (services is [_, ..])
+        {
+            return addressLines + ExternalService.Resources(services);
+        }
+
+        return addressLines + $"""
             primitive haproxy ocf:heartbeat:haproxy{files} op monitor interval=20s timeout=60s
             colocation address-with-haproxy inf: address haproxy
             order address-then-haproxy inf: address haproxy
 
-            """);
+            """;
     }
 
     /// <summary>A floating IP on the servers' segment, through which they reach that of <see cref="ClusterCrm"/>.
@@ -128,8 +149,8 @@ internal static class StarterFiles
         """;
 
     /// <summary>
-    /// A corosync.conf with one more node; the text itself where it has no node list (members find each other by
-    /// multicast) or has the node already.
+    /// Adds a node to a corosync.conf. Returns the text unchanged if it already has the node, or has no node list
+    /// because members find each other by multicast.
     /// </summary>
     public static string WithNode(string text, string node, string address)
     {
@@ -189,7 +210,8 @@ internal static class StarterFiles
     }
 
     /// <summary>
-    /// two_node for two nodes and for no others; without expected_votes the ring counts the node list.
+    /// Sets two_node only if there are exactly two nodes, and removes expected_votes, so that the votes are counted
+    /// from the node list.
     /// </summary>
     private static string WithVotes(List<string> lines, int nodes)
     {

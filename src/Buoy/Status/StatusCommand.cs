@@ -12,7 +12,7 @@ namespace Buoy.Status;
 /// <summary><c>buoy status</c>. Its first line and its exit status are those of a Nagios plugin.</summary>
 internal static class StatusCommand
 {
-    /// <summary>So many lines of each kind fit one screen.</summary>
+    /// <summary>The limits that keep the output on one screen.</summary>
     private const int MaxRows = 3, MaxProblems = 5;
 
     public static Command Create()
@@ -32,8 +32,15 @@ internal static class StatusCommand
         root.SetAction(p =>
         {
             var summary = p.GetValue(wait) ? AskUntil(p.GetValue(timeout), s => IsDenied(s) || IsOkAtRest(s)) : Ask();
-            Console.WriteLine(p.GetValue(json) ? JsonSerializer.Serialize(summary, SummaryJson.Default.ServiceSummary)
-                : string.Join('\n', Lines(summary)));
+            if (p.GetValue(json))
+            {
+                Console.WriteLine(JsonSerializer.Serialize(summary, SummaryJson.Default.ServiceSummary));
+            }
+            else
+            {
+                Console.WriteLine(string.Join('\n', Lines(summary)));
+            }
+
             return (int)summary.State;
         });
         return root;
@@ -84,8 +91,9 @@ internal static class StatusCommand
 
         foreach (var (i, problem) in s.Problems.Take(MaxProblems).Index())
         {
-            yield return $"{(i == 0 ? "\n" : "")}{problem.State,-13}{problem.Text}"
-                + (problem.Advice is null ? "" : $"\n{"  To do",-13}{problem.Advice}");
+            string separator = i == 0 ? "\n" : "";
+            string advice = problem.Advice is null ? "" : $"\n{"  To do",-13}{problem.Advice}";
+            yield return $"{separator}{problem.State,-13}{problem.Text}{advice}";
         }
 
         if (s.Problems.Count > MaxProblems)
@@ -104,13 +112,24 @@ internal static class StatusCommand
         return s.Probes.Select(p => $"{p.Url}{(s.FloatingIps.Count > 1 ? $" at {p.Address}" : "")} {p.Describe()}");
     }
 
-    private static IEnumerable<string> Few(IEnumerable<string> values) => values.ToList() is var all
-        && all.Count > MaxRows ? [.. all.Take(MaxRows - 1), $"and {all.Count - MaxRows + 1} more"] : all;
+    private static IEnumerable<string> Few(IEnumerable<string> values)
+    {
+        var all = values.ToList();
+        if (all.Count <= MaxRows)
+        {
+            return all;
+        }
+
+        return [.. all.Take(MaxRows - 1), $"and {all.Count - MaxRows + 1} more"];
+    }
 
     private static bool IsDenied(ServiceSummary summary) =>
         summary.State == ServiceState.Unknown && Control.ControlClient.IsDenied();
 
-    /// <summary>Right after a change the status is still OK, because nothing has moved yet.</summary>
+    /// <summary>
+    /// Returns true if the status is OK and the cluster is idle. Right after a change the status is still OK only
+    /// because nothing has moved yet.
+    /// </summary>
     private static bool IsOkAtRest(ServiceSummary summary)
     {
         using var daemon = Control.ControlClient.TryConnect(null, TimeSpan.FromSeconds(5));
@@ -120,7 +139,10 @@ internal static class StatusCommand
             && Ask().State == ServiceState.Ok;
     }
 
-    /// <summary>Returns the last answer. What it waits for goes to standard error, after a moment.</summary>
+    /// <summary>
+    /// Polls the status until it is good or the time is up, and returns the last one. After a moment it prints what it
+    /// waits for to standard error.
+    /// </summary>
     public static ServiceSummary AskUntil(int seconds, Func<ServiceSummary, bool> isGood)
     {
         const int PollMs = 250, QuietMs = 2000;
@@ -155,20 +177,26 @@ internal static class StatusCommand
         }
     }
 
-    /// <summary>The answer if the daemon could not be asked.</summary>
+    /// <summary>Returns the status for the case that the daemon could not be asked.</summary>
     public static ServiceSummary Unknown(CibException e) => new(ServiceState.Unknown, ControlConnection.Explain(e))
     {
         Problems = e.Status == Control.ControlStatus.NotConnected && Obstacle() is { } cause ? [cause] : [],
     };
 
-    /// <summary>Why the daemon would not start; null: corosync.conf is not the reason, or is not ours to read.
+    /// <summary>
+    /// Returns why the daemon would not start. Returns null if no reason is found, or this user cannot read
+    /// corosync.conf.
     /// </summary>
     private static ServiceProblem? Obstacle()
     {
         const string Label = "ring_configuration";
         try
         {
-            _ = Control.ControlPaths.IsPod ? null : CorosyncConfig.Load(Setup.NodeFiles.Corosync);
+            if (!Control.ControlPaths.IsPod)
+            {
+                _ = CorosyncConfig.Load(Setup.NodeFiles.Corosync);
+            }
+
             bool isRemoved = !File.Exists(Setup.NodeFiles.Key) && File.Exists($"{Setup.NodeFiles.Key}.removed");
             if (!isRemoved)
             {
