@@ -1,15 +1,15 @@
 namespace Buoy.Agents;
 
-/// <summary>What the DC tells the built-in agents of a move.</summary>
+/// <summary>The information that the DC gives the built-in agents about a resource's move.</summary>
 public static class AddressMove
 {
     /// <summary>
-    /// Attribute of a stop: the node on which the same transition starts the resource, or the floating IP that it
-    /// serves.
+    /// An attribute of a stop operation. It names the node on which the same transition starts the resource, or starts
+    /// the floating IP that the resource serves.
     /// </summary>
     public const string Successor = "CRM_meta_buoy_successor";
 
-    /// <summary>A floating IP's stop, as its host takes it.</summary>
+    /// <summary>Converts a floating IP's stop operation into the event that its address host handles.</summary>
     public static Network.Floating.StopRequested StopOf(AgentRequest request)
     {
         if (request.Attributes.TryGetValue(Successor, out string? node))

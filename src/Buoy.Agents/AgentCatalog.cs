@@ -3,7 +3,7 @@ using Buoy.Catalog;
 
 namespace Buoy.Agents;
 
-/// <summary>Which agents there are: built in, and installed on this node.</summary>
+/// <summary>Lists the available agents, both built in and installed on this node.</summary>
 public static class AgentCatalog
 {
     /// <summary>The built-in address agent.</summary>
@@ -18,7 +18,7 @@ public static class AgentCatalog
     private static readonly string[] UnitDirectories = [
         "/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
 
-    /// <summary>The XML of a built-in agent; null: it is not one.</summary>
+    /// <summary>Returns the meta-data XML of a built-in agent, or null if the agent is not built in.</summary>
     public static string? BuiltInMetaData(AgentName agent) => BuiltInAgents.Find(agent.ToString())?.MetaData();
 
     /// <summary>
@@ -56,7 +56,9 @@ public static class AgentCatalog
         BuiltInMetaData(agent) is not null || Agents(agent.Class, agent.Provider, options).Contains(agent.Type)
             || (agent.Class is "systemd" or "service" && UnitFiles(SystemdAgent.UnitName(agent.Type)).Any(File.Exists));
 
-    /// <summary>Where a unit's file, or that of the template it is an instance of, may be.</summary>
+    /// <summary>
+    /// Returns the possible paths of a unit's file, including those of its template if the unit is an instance.
+    /// </summary>
     internal static IReadOnlyList<string> UnitFiles(string unit)
     {
         int at = unit.IndexOf('@');

@@ -5,18 +5,19 @@ using Buoy.Cib;
 namespace Buoy.Agents;
 
 /// <summary>
-/// What of an agent's meta-data is recorded with its operations, so that a change of parameters can be told from one
-/// that needs a restart (Pacemaker Explained, "Reloading an Agent After a Definition Change").
+/// The part of an agent's meta-data that is recorded with its operations. It distinguishes a parameter change that can
+/// be reloaded from one that needs a restart (Pacemaker Explained, "Reloading an Agent After a Definition Change").
 /// </summary>
-/// <param name="NotReloadable">Parameters whose change needs a restart; null: the agent has no
-/// <c>reload-agent</c>.</param>
+/// <param name="NotReloadable">
+/// The parameters whose change needs a restart, or null if the agent has no <c>reload-agent</c> action.
+/// </param>
 /// <param name="Secret">Parameters that a copy of the CIB may hide.</param>
 public sealed record AgentDefinition(IReadOnlyList<string>? NotReloadable, IReadOnlyList<string> Secret)
 {
-    /// <summary>Of an agent whose meta-data cannot be had.</summary>
+    /// <summary>The definition used for an agent whose meta-data is unavailable.</summary>
     public static AgentDefinition Unknown { get; } = new(null, []);
 
-    /// <summary>Reads the XML; <see cref="Unknown"/> where it is none.</summary>
+    /// <summary>Parses the meta-data. Returns <see cref="Unknown"/> if it is not valid XML.</summary>
     public static AgentDefinition Read(string? xml)
     {
         try

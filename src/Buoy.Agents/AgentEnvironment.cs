@@ -4,7 +4,8 @@ using System.Globalization;
 namespace Buoy.Agents;
 
 /// <summary>
-/// The environment that script agents get (OCF Resource Agent API 1.1 section 3, and what heartbeat's add).
+/// The environment of script agents: OCF Resource Agent API 1.1 section 3, plus the variables that the ocf:heartbeat
+/// agents use.
 /// </summary>
 internal static class AgentEnvironment
 {
@@ -12,16 +13,21 @@ internal static class AgentEnvironment
     private static readonly string[] OfTheDaemon =
         ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES"];
 
-    /// <summary>Where the tools that agents call find this daemon.</summary>
+    /// <summary>The variable through which the tools that agents call find this daemon.</summary>
     private const string ForTools = "BUOY_RUN";
 
-    /// <summary>The operator's settings for the balancer. Its other BUOY_ variables are the daemon's to set.</summary>
+    /// <summary>
+    /// The balancer's variables that the operator may set. The daemon sets its other BUOY_ variables.
+    /// </summary>
     private static readonly string[] BalancerSettings =
         ["BUOY_COUNTERS", "BUOY_HEDGE", "BUOY_POLLER", "BUOY_STATS_CLUSTER"];
 
     private const string SystemPath = "/usr/sbin:/usr/bin:/sbin:/bin";
 
-    /// <summary>The daemon's own environment without what belongs to agents or to the daemon alone.</summary>
+    /// <summary>
+    /// Returns the daemon's environment without the OCF_ and HA_ variables, and without those meant only for the
+    /// daemon.
+    /// </summary>
     public static Dictionary<string, string> Inherited()
     {
         var result = new Dictionary<string, string>();
@@ -39,7 +45,10 @@ internal static class AgentEnvironment
         return result;
     }
 
-    /// <summary>With what haproxy.service would add. It is read each time, so a reload applies a change.</summary>
+    /// <summary>
+    /// Returns the balancer's environment, including the variables that haproxy.service would add. They are read on
+    /// each call, so a reload applies a change.
+    /// </summary>
     public static Dictionary<string, string> ForBalancer()
     {
         var env = Inherited().UnionBy(Linux.UnitVariables.OfBalancer(), static v => v.Key).ToDictionary();
@@ -54,7 +63,9 @@ internal static class AgentEnvironment
         return env;
     }
 
-    /// <summary>The inherited environment, in which this cluster's tools and the system's are found.</summary>
+    /// <summary>
+    /// Returns the inherited environment with a PATH that includes this cluster's tools and the system directories.
+    /// </summary>
     public static Dictionary<string, string> WithPath(AgentExecutorOptions options)
     {
         var env = Inherited();
@@ -85,7 +96,7 @@ internal static class AgentEnvironment
         env["OCF_RESKEY_CRM_meta_name"] = request.Task;
         foreach (var (name, value) in request.Attributes)
         {
-            // Shell variables have no hyphens; the check level is no parameter of the agent.
+            // Shell variable names cannot contain hyphens. The check level is not a parameter of the agent.
             string key = name.StartsWith("CRM_meta_", StringComparison.Ordinal) ? name.Replace('-', '_') : name;
             env["OCF_RESKEY_" + key] = value;
             if (key is "OCF_CHECK_LEVEL" or "CRM_meta_OCF_CHECK_LEVEL")
@@ -114,13 +125,14 @@ internal static class AgentEnvironment
     {
         var env = ForAnyAgent(options);
 
-        // Only then do the usual agents drop their own time-outs, so that pcmk_reboot_timeout and the like hold.
+        // The usual fence agents disable their own timeouts only with this value. That lets pcmk_reboot_timeout and the
+        // like take effect.
         env["PCMK_service"] = "pacemaker-fenced";
         env["OCF_OUTPUT_FORMAT"] = "log";
         return env;
     }
 
-    /// <summary>NAME=VALUE for exec.</summary>
+    /// <summary>Formats an environment as NAME=VALUE strings for exec.</summary>
     public static List<string> Lines(Dictionary<string, string> environment) =>
         [.. environment.Select(static e => $"{e.Key}={e.Value}")];
 

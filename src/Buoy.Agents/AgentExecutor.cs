@@ -98,7 +98,8 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
                     _ => $"the previous configuration stays in effect: {r.ExitReason}",
                 }));
 
-                // Only the command waits. The operation is over, so a restart or a move of the balancer is not held up.
+                // Only the caller waits for the old clients. The operation has finished, so it does not delay a restart
+                // or a move of the balancer.
                 _haproxy.AfterClientsLeft(request.ResourceId, () => Report(result));
             });
         }
@@ -121,7 +122,8 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
     }
 
     /// <summary>
-    /// Ends recurring operations and announcements, and aborts what runs. Addresses and balancers stay as they are.
+    /// Cancels recurring operations and address announcements, and aborts running operations. Addresses and balancers
+    /// stay as they are.
     /// </summary>
     public override void Dispose()
     {
@@ -132,7 +134,8 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
     }
 
     /// <summary>
-    /// Holds a resource's queue until what a former daemon began with it has ended, at most to its timeout.
+    /// Blocks a resource's queue until an operation that a previous daemon started has finished, or is killed at its
+    /// timeout.
     /// </summary>
     private void Await(OrphanedOperation leftover)
     {

@@ -3,10 +3,10 @@ using Buoy.Linux;
 namespace Buoy.Agents;
 
 /// <summary>
-/// Alert agents: any program, told of an event by its environment (Pacemaker Explained, "Alerts"). They run as the user
-/// <c>hacluster</c> where there is one and this process may become it. Not more than <see cref="MaxAtOnce"/> run
-/// together; others wait, and beyond <see cref="MaxWaiting"/> they are dropped with a line in the log: a hanging agent
-/// holds up nothing.
+/// Runs alert agents: programs that receive an event in their environment (Pacemaker Explained, "Alerts"). They run as
+/// the user <c>hacluster</c> if it exists and this process may switch to it. At most <see cref="MaxAtOnce"/> run at a
+/// time and the others wait. Beyond <see cref="MaxWaiting"/>, alerts are dropped and logged, so a hanging agent blocks
+/// nothing.
 /// </summary>
 internal sealed class AlertAgent(EventLoop loop, AgentExecutorOptions options) : IAgent
 {
@@ -53,7 +53,7 @@ internal sealed class AlertAgent(EventLoop loop, AgentExecutorOptions options) :
             environment[name] = value;
             if (name.StartsWith("CRM_alert_", StringComparison.Ordinal))
             {
-                // As scripts of ocf:pacemaker:ClusterMon know them.
+                // Scripts written for ocf:pacemaker:ClusterMon expect these names.
                 environment["CRM_notify_" + name["CRM_alert_".Length..]] = value;
             }
         }
@@ -76,13 +76,16 @@ internal sealed class AlertAgent(EventLoop loop, AgentExecutorOptions options) :
             });
     }
 
-    /// <summary>The command that becomes the user; nothing where this process may not, or there is none.</summary>
+    /// <summary>
+    /// Returns the command prefix that switches to the user hacluster. It is empty if this process may not switch, or
+    /// the user does not exist.
+    /// </summary>
     private static IReadOnlyList<string> Prefix()
     {
         try
         {
             var user = ProcessAccounts.FindAccount(User);
-            // In a user namespace of one user there is nobody else to become.
+            // A user namespace that maps only one user has no other user to switch to.
             bool everybody = File.ReadAllText("/proc/self/uid_map").Split(' ', StringSplitOptions.RemoveEmptyEntries)
                 is ["0", "0", ..];
             if (user is not null && everybody && Environment.IsPrivilegedProcess && File.Exists(ChangeUser))

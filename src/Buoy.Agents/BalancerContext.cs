@@ -5,58 +5,79 @@ using Buoy.Replication;
 
 namespace Buoy.Agents;
 
-/// <summary>What the built-in balancer's agent and the daemon's replication share. All on the loop.</summary>
+/// <summary>
+/// The state shared by the built-in balancer's agent and the daemon's replication. Use it only on the event loop.
+/// </summary>
 public sealed class BalancerContext
 {
     private readonly SortedDictionary<string, BalancerSetup> _setups = new(StringComparer.Ordinal);
     private readonly Dictionary<string, BalancerRoster> _rosters = [];
 
-    /// <summary><see cref="Probes"/> may have changed.</summary>
+    /// <summary>Raised when <see cref="Probes"/> may have changed.</summary>
     internal event Action? ProbesChanged;
 
-    /// <summary>The same object until they change. Null: not known yet, so a process keeps those that it has.</summary>
+    /// <summary>
+    /// Returns the probes' flows, as the same object until they change. Returns null while they are unknown; a process
+    /// then keeps the ones it has.
+    /// </summary>
     public Func<ProbeFlows?> Probes { get; set; } = static () => null;
 
     public ReplicaHub Hub { get; } = new(Random.Shared.Next());
 
-    /// <summary>The resources of the built-in balancer that this node has been asked about.</summary>
+    /// <summary>The built-in balancer's resources for which this node has received an operation.</summary>
     public IReadOnlyCollection<BalancerSetup> Setups => _setups.Values;
 
-    /// <summary>The addresses behind <c>source</c>. None is forgotten: a former process may still use it.</summary>
+    /// <summary>
+    /// The addresses named by the <c>source</c> keyword. None is ever removed, because an older process may still use
+    /// it.
+    /// </summary>
     public HashSet<string> Sources { get; } = [];
 
-    /// <summary>By resource, the process that listens on this node.</summary>
+    /// <summary>The process that listens on this node, for each resource.</summary>
     public Dictionary<string, RunningBalancer> Processes { get; } = [];
 
     public Balancer.Installations Installations { get; } = new();
 
     public IQuicConnections? Quic { get; set; }
 
-    /// <summary>The key of QUIC's reset and Retry tokens, the same on all nodes; null: the cluster has none.</summary>
+    /// <summary>
+    /// The key of QUIC's reset and Retry tokens, the same on all nodes. It is null if the cluster has none.
+    /// </summary>
     public string? QuicKey { get; init; }
 
-    /// <summary>Says that a resource's process has read files that have changed since; true: only touched.</summary>
+    /// <summary>
+    /// Called when files that a resource's process has loaded have changed. The flag is true if they were only touched
+    /// and their content is the same.
+    /// </summary>
     public Action<string, bool> Outdated { get; set; } = static (_, _) => { };
 
-    /// <summary>Gives a resource its parameters from the CIB. No operation brings them to a passive node.</summary>
+    /// <summary>
+    /// Passes a resource its parameters from the CIB. A passive node runs no operation that would deliver them.
+    /// </summary>
     public Action<string, Balancer.BalancerTuning> Tune { get; set; } = static (_, _) => { };
 
-    /// <summary>Whether a resource has a process on this node.</summary>
+    /// <summary>Returns the role of a resource's process on this node.</summary>
     public Func<string, BalancerRole> RoleOf { get; set; } = static _ => BalancerRole.None;
 
-    /// <summary>Whether a resource's process listens here, and why its last start as a standby has failed.</summary>
+    /// <summary>
+    /// Returns whether a resource's process listens here, why its last start as a standby failed, and since when such
+    /// starts fail.
+    /// </summary>
     public Func<string, (bool Listens, string? StandbyError, DateTimeOffset FailsSince)> StateOf { get; set; } =
         static _ => default;
 
-    /// <summary>The instances of a clone share one journal and one set of files.</summary>
+    /// <summary>
+    /// Returns the resource's name without its instance number. The instances of a clone share one journal and one set
+    /// of files.
+    /// </summary>
     public static string NameOf(string resource) => ResourceIds.WithoutInstance(resource);
 
     /// <param name="name">See <see cref="NameOf"/>.</param>
     public BalancerRoster RosterOf(string name) =>
         _rosters.GetValueOrDefault(name) ?? (_rosters[name] = new BalancerRoster(Hub, name));
 
-    /// <summary>What a reload would cost the clients of a resource's balancer.</summary>
-    /// <param name="output">The lines of the check of the next files.</param>
+    /// <summary>Returns warnings about what the clients of a resource's balancer would lose in a reload.</summary>
+    /// <param name="output">The output of the configuration check of the new files.</param>
     public List<string> ReloadLosses(string resource, IEnumerable<string> output)
     {
         if (RoleOf(resource) != BalancerRole.Started)
@@ -72,7 +93,7 @@ public sealed class BalancerContext
             ];
     }
 
-    /// <summary>Sends <see cref="Probes"/> to each process that has others.</summary>
+    /// <summary>Sends <see cref="Probes"/> to each process whose copy is out of date.</summary>
     public void ShareProbes() => ProbesChanged?.Invoke();
 
     internal void Know(string resource, BalancerSetup? setup)
@@ -85,20 +106,20 @@ public sealed class BalancerContext
 /// <summary>What a resource's process does on this node.</summary>
 public enum BalancerRole
 {
-    /// <summary>There is none.</summary>
+    /// <summary>The resource has no process on this node.</summary>
     None,
 
     /// <summary>It listens, but the resource is not started here.</summary>
     Passive,
 
-    /// <summary>It keeps the files that it has loaded until a reload.</summary>
+    /// <summary>The resource is started here. The process keeps the files that it has loaded until a reload.</summary>
     Started,
 }
 
 /// <summary>How a resource's balancer is run on this node.</summary>
 /// <param name="Command">The program and its first arguments.</param>
 /// <param name="Arguments"><c>-f FILE</c> and what follows it.</param>
-/// <param name="LoadedList">Lists the files that the newest process has loaded.</param>
+/// <param name="LoadedList">The path of the file that lists the files which the newest process has loaded.</param>
 public sealed record BalancerSetup(
     string Resource, IReadOnlyList<string> Command, IReadOnlyList<string> Arguments, string LoadedList)
 {
@@ -111,6 +132,6 @@ public sealed record BalancerSetup(
     public static string[] ArgumentsOf(string file, string? extra) =>
         ["-f", file, .. Catalog.BalancerArguments.Extra(extra)];
 
-    /// <summary>Why a check has failed, from what it wrote.</summary>
+    /// <summary>Extracts from a configuration check's output why it failed.</summary>
     public static string Reason(string output) => StartupErrorParser.Reason(output.Split('\n'));
 }

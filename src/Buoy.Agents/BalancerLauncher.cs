@@ -4,7 +4,7 @@ using Buoy.Network;
 
 namespace Buoy.Agents;
 
-/// <summary>An operation that goes through several steps. Each step says how it is aborted.</summary>
+/// <summary>An operation with several steps. Each step sets the action that aborts it.</summary>
 internal sealed class OperationStep : IRunningOperation
 {
     public Action? OnAbort { get; set; }
@@ -12,37 +12,43 @@ internal sealed class OperationStep : IRunningOperation
     public void Abort() => OnAbort?.Invoke();
 }
 
-/// <summary>How a balancer process begins.</summary>
-/// <param name="IsStandby">The resource is not started here.</param>
-/// <param name="Inherits">It fetches the listening sockets from the process before it.</param>
-/// <param name="Listeners">Sockets in which clients wait for it already.</param>
-/// <param name="Replica">Its socket to the runtime state; null: none.</param>
+/// <summary>The settings with which a balancer process is started.</summary>
+/// <param name="IsStandby">Whether it runs as a standby, because the resource is not started here.</param>
+/// <param name="Inherits">Whether it fetches the listening sockets from the previous process.</param>
+/// <param name="Listeners">Listening sockets to pass to it. Clients may already be queued in them.</param>
+/// <param name="Replica">Its socket for replicating the runtime state, or null if it gets none.</param>
 internal readonly record struct LaunchSettings(
     bool IsStandby, bool Inherits, IReadOnlyList<int> Listeners, int? Replica);
 
-/// <summary>Starts balancer processes, finds those of a previous daemon, and keeps the files that name them.</summary>
+/// <summary>
+/// Starts balancer processes, finds those that a previous daemon started, and maintains their PID files.
+/// </summary>
 internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions options)
 {
-    /// <summary>A balancer lists the files that it has read.</summary>
+    /// <summary>The suffix of the file in which a balancer lists the files that it has read.</summary>
     public const string LoadedEnd = ".loaded";
 
-    /// <summary>That list until the process listens: if it fails, the previous one goes on with its files.</summary>
+    /// <summary>
+    /// The suffix of that list until the process listens. If the start fails, the previous process and its list remain.
+    /// </summary>
     private const string LoadingEnd = ".loading";
 
     /// <summary>
-    /// HAProxy tells nobody when it listens, so it is looked for. One without a TCP listener counts as started after a
-    /// second.
+    /// HAProxy does not report when it listens, so its sockets are polled. A process without a TCP listener counts as
+    /// started after one second.
     /// </summary>
     private const int ListenPollMs = 10, AliveMs = 1000;
 
     private IEnumerable<string> FirstArguments => options.BalancerName is null ? options.BalancerCommand.Skip(1) : [];
 
-    /// <summary>A file of a resource in the run folder.</summary>
+    /// <summary>Returns the path of a resource's file in the run directory.</summary>
     public string PathOf(string resource, string end) =>
         Path.Combine(options.StateDirectory, "balancer-" + resource.Replace('/', '-') + end);
 
     /// <summary>Starts a process. <paramref name="end"/> is called when it listens, or has failed to.</summary>
-    /// <returns>Null: it could not be started, and <paramref name="end"/> has been called.</returns>
+    /// <returns>
+    /// Null if the process could not be started. <paramref name="end"/> has then already been called.
+    /// </returns>
     public BalancerProcess? Launch(
         AgentRequest request, HaproxyParameters p, LaunchSettings settings, OperationStep step, Action<Outcome> end)
     {
@@ -111,7 +117,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         });
     }
 
-    /// <summary>The processes that these files name, and that run with these parameters.</summary>
+    /// <summary>Adopts the processes whose PIDs are in these files and that run with these parameters.</summary>
     public List<BalancerProcess> Adopt(string resource, HaproxyParameters p, IEnumerable<string> files)
     {
         List<string> part = [.. p.BinPath is { } program ? [program] : FirstArguments, .. p.FileArguments()];
@@ -121,7 +127,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             .OfType<BalancerProcess>()];
     }
 
-    /// <summary>A list of processes, and the files in which release 0.1.0 named one each.</summary>
+    /// <summary>Returns the given PID list, plus the files in which release 0.1.0 stored one PID each.</summary>
     public string[] Lists(string list)
     {
         if (!Directory.Exists(options.StateDirectory))
@@ -154,15 +160,17 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
 
     public void DeletePidFile(HaproxyParameters p) => WriteList("", p.PidFile, []);
 
-    /// <summary>A balancer that serves is worth more than the file that names it, so an error is only logged.</summary>
-    /// <param name="lines">None: the file goes.</param>
+    /// <summary>
+    /// Writes a PID file. An error is only logged, because it is no reason to stop a balancer that serves.
+    /// </summary>
+    /// <param name="lines">The lines to write. If there are none, the file is deleted.</param>
     public void WriteList(string resource, string file, IReadOnlyList<string> lines)
     {
         try
         {
             if (lines.Count > 0)
             {
-                // Renamed: whoever reads it during a reload finds one number or the other.
+                // The write is atomic, so a reader during a reload sees either the old PID or the new one.
                 Directory.CreateDirectory(Path.GetDirectoryName(file) ?? "/");
                 AtomicFile.Write(file, string.Join('\n', lines) + '\n');
             }
@@ -229,7 +237,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The process could write no list, and that of the previous one is wrong now.
+            // The new process could not write a list, and the previous process's list no longer applies.
             WriteList(resource, PathOf(resource, LoadedEnd), []);
         }
     }

@@ -32,22 +32,25 @@ internal sealed class BalancerLinks : IDisposable
         _shared.ProbesChanged += OnProbesChanged;
     }
 
-    /// <summary>The balancer was reloaded on another node.</summary>
+    /// <summary>Called when the balancer was reloaded on another node.</summary>
     public Action Reloaded { get; init; } = static () => { };
 
-    /// <summary><see cref="TakeOutdated"/> may be true.</summary>
+    /// <summary>Called when <see cref="TakeOutdated"/> may return true.</summary>
     public Action Outdated { get; init; } = static () => { };
 
-    /// <summary><see cref="IsCatchingUp"/> may have changed.</summary>
+    /// <summary>Called when <see cref="IsCatchingUp"/> may have changed.</summary>
     public Action Changed { get; init; } = static () => { };
 
-    /// <summary>Gets the results of the current process's checks.</summary>
+    /// <summary>Receives the results of the current process's health checks.</summary>
     public BalancerChecks? Checks { get; init; }
 
-    /// <summary>The current process lacks runtime state that is on its way.</summary>
+    /// <summary>Whether the current process is still waiting for runtime state that is being transferred.</summary>
     public bool IsCatchingUp => _current is { Frames.IsOpen: true } link && (_hub.IsCatchingUp || link.Unanswered > 0);
 
-    /// <summary>The current process still has what another node's reload has dropped. True only once.</summary>
+    /// <summary>
+    /// Returns true if the current process still has state that a reload on another node has dropped, and clears that
+    /// flag.
+    /// </summary>
     public bool TakeOutdated()
     {
         bool isOutdated = _current is { IsOutdated: true };
@@ -55,8 +58,10 @@ internal sealed class BalancerLinks : IDisposable
         return isOutdated;
     }
 
-    /// <summary>A socket for the next process, the caller's to close.</summary>
-    /// <param name="isReload">It starts without the runtime state, as HAProxy does after a reload.</param>
+    /// <summary>Returns a socket for the next process. The caller must close it.</summary>
+    /// <param name="isReload">
+    /// Whether the process starts without the runtime state, as HAProxy does after a reload.
+    /// </param>
     public int Open(bool isReload)
     {
         var (near, far) = DescriptorPassing.SocketPair();
@@ -75,8 +80,8 @@ internal sealed class BalancerLinks : IDisposable
         return far;
     }
 
-    /// <summary>Reaches a process that a previous daemon started, or a master's worker.</summary>
-    /// <param name="give">Passes a socket to it.</param>
+    /// <summary>Connects to a process that a previous daemon started, or to a master's worker.</summary>
+    /// <param name="give">Passes a socket to that process.</param>
     public void Adopt(Action<int> give)
     {
         var (near, far) = DescriptorPassing.SocketPair();
@@ -85,7 +90,9 @@ internal sealed class BalancerLinks : IDisposable
         Use(near);
     }
 
-    /// <summary>Up to 0.3.0, only the runtime API leads to a process that a previous daemon started.</summary>
+    /// <summary>
+    /// Connects through the runtime API, which is the only way to reach an adopted process of release 0.3.0 or earlier.
+    /// </summary>
     public void AdoptEarlierRelease()
     {
         if (ControlSocket.ConnectUnix(_socket) is >= 0 and var fd)
@@ -96,7 +103,7 @@ internal sealed class BalancerLinks : IDisposable
         }
     }
 
-    /// <summary>The next process has become the current one, or has failed.</summary>
+    /// <summary>Called when the next process has become the current one, or has failed to start.</summary>
     public void EndLaunch(bool isCurrent)
     {
         (isCurrent ? _current : _next)?.Frames.Dispose();
@@ -117,7 +124,10 @@ internal sealed class BalancerLinks : IDisposable
         }
     }
 
-    /// <summary>The active node's balancer reports health, totals and ticket keys to the others.</summary>
+    /// <summary>
+    /// Sets whether this node is active. The active node's balancer reports health, totals and ticket keys to the
+    /// others.
+    /// </summary>
     public void SetLeading(bool leads)
     {
         if (leads != _leads)
@@ -325,17 +335,19 @@ internal sealed class BalancerLinks : IDisposable
         /// <summary>The entry that empties the journal once this process is the current one.</summary>
         public Frame? Reload { get; init; }
 
-        /// <summary>The process has not said Hello yet. One of an earlier release never does.</summary>
+        /// <summary>
+        /// Whether the process has yet to send its Hello frame. A process of an earlier release never sends it.
+        /// </summary>
         public bool IsAwaited { get; set; } = true;
 
         public int Unanswered { get; set; }
 
         public bool IsOutdated { get; set; }
 
-        /// <summary>As last sent.</summary>
+        /// <summary>The roles that were last sent to the process.</summary>
         public BalancerRoles? Roles { get; set; }
 
-        /// <summary>As last sent.</summary>
+        /// <summary>The probe flows that were last sent to the process.</summary>
         public ProbeFlows? Probes { get; set; }
     }
 }

@@ -3,8 +3,8 @@ using Buoy.Linux;
 namespace Buoy.Agents;
 
 /// <summary>
-/// Passes on what one balancer process writes to its standard output and error. Its warnings and alerts are logged as
-/// such. Other lines are mostly those of <c>log stdout</c>, one for each request, so they go on in batches.
+/// Forwards one balancer process's standard output and error. Its warnings and alerts are logged as such. Other lines
+/// mostly come from <c>log stdout</c>, one for each request, so they are forwarded in batches.
 /// </summary>
 internal sealed class BalancerOutput
 {
@@ -24,13 +24,13 @@ internal sealed class BalancerOutput
         _lines = new LineBuffer(Take);
     }
 
-    /// <summary>They tell why the process has not started, or has died.</summary>
+    /// <summary>The last lines of output. They explain why the process failed to start, or died.</summary>
     public IReadOnlyCollection<string> LastLines => _last;
 
     /// <summary>Logs a warning of the daemon about this process.</summary>
     public void Warn(string text) => _options.Log(new AgentLogLine(_resource, Task, IsError: true, text));
 
-    /// <summary>Returns false if the pipe had nothing.</summary>
+    /// <summary>Reads from the pipe once. Returns false if it was empty.</summary>
     public bool ReadFrom(SpawnPipe pipe)
     {
         Span<byte> buffer = stackalloc byte[ReadSize];
@@ -45,7 +45,7 @@ internal sealed class BalancerOutput
         return true;
     }
 
-    /// <summary>The process has exited, perhaps in the middle of a line.</summary>
+    /// <summary>Called when the process has exited, which may be in the middle of a line.</summary>
     public void End()
     {
         _lines.End();

@@ -6,18 +6,20 @@ using Buoy.Replication;
 namespace Buoy.Agents;
 
 /// <summary>
-/// A balancer that runs for a resource: our child, or one found again after the daemon was restarted. Its death is
-/// seen through its pidfd, its life through its heartbeats (ours only).
+/// A balancer process of a resource: either a child of the daemon, or one adopted after the daemon was restarted. Its
+/// exit is detected through its pidfd. Only the built-in balancer also sends heartbeats.
 /// </summary>
 /// <remarks>
-/// Started or adopted, it is reached by connecting to its socket (<see cref="SupervisorSockets"/>,
-/// <see cref="SupervisorPacket"/>). A child inherits that listener as BUOY_ATTACH_FD, the splicer's as BUOY_SPLICE_FD,
-/// and as BUOY_LISTENER_FDS those in which clients wait already. <see cref="HangWatch"/> judges the heartbeats.
+/// The daemon reaches both kinds by connecting to the process's socket (<see cref="SupervisorSockets"/>,
+/// <see cref="SupervisorPacket"/>). A child inherits that listener as BUOY_ATTACH_FD, the splicer's socket as
+/// BUOY_SPLICE_FD, and existing listening sockets with queued clients as BUOY_LISTENER_FDS. <see cref="HangWatch"/>
+/// evaluates the heartbeats.
 /// </remarks>
 internal sealed class BalancerProcess : IDisposable
 {
     /// <summary>
-    /// A reload waits so long at most for the kept clients. Idle ones take half of it, and a download may never end.
+    /// The longest time that a reload waits for the old process's keep-alive clients. Idle ones take half of it, and a
+    /// download may never finish.
     /// </summary>
     private const int MaxLeaveMs = 2500;
 
@@ -49,39 +51,51 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>Raised once when the process has exited; the argument says how.</summary>
     public event Action<string>? Ended;
 
-    /// <summary>A signal has ended it, and none that stops a balancer on purpose.</summary>
+    /// <summary>Whether it was killed by a signal other than those that stop a balancer on purpose.</summary>
     public bool HasCrashed { get; private set; }
 
-    /// <summary>It reports that it listens: once to each daemon, and once for each of a master's workers.</summary>
+    /// <summary>
+    /// Raised when the process reports that it listens. It does so once to each daemon, and once for each of a master's
+    /// workers.
+    /// </summary>
     public event Action? BecameReady;
 
-    /// <summary>True: no heartbeat for the limit; false: it beats again.</summary>
+    /// <summary>
+    /// Raised with true when heartbeats have been missing for the hang timeout, and with false when they resume.
+    /// </summary>
     public event Action<bool>? HangChanged;
 
-    /// <summary>It has closed its listening sockets for a soft stop.</summary>
+    /// <summary>Raised when the process has closed its listening sockets for a soft stop.</summary>
     public event Action? StoppedListening;
 
-    /// <summary><see cref="HasKeptClients"/> has become false.</summary>
+    /// <summary>Raised when <see cref="HasKeptClients"/> has become false.</summary>
     public event Action? ClientsLeft;
 
-    /// <summary>It was retired, and kept HTTP clients may still send it a request.</summary>
+    /// <summary>
+    /// Whether the process is in its soft stop and keep-alive HTTP clients may still send it a request.
+    /// </summary>
     public bool HasKeptClients => _leaving is not null;
 
-    /// <summary>It was sent SIGUSR2, perhaps while no daemon ran.</summary>
+    /// <summary>Raised when the process has received SIGUSR2, which may have happened while no daemon ran.</summary>
     public event Action? ReloadRequested;
 
-    /// <summary>False for HAProxy, for a process that no daemon started, and for one up to release 0.3.0.</summary>
+    /// <summary>
+    /// Whether the daemon is connected to its supervisor socket. This is false for HAProxy, for a process that no
+    /// daemon started, and for one of release 0.3.0 or earlier.
+    /// </summary>
     public bool IsAttached { get; private set; }
 
     public int Pid => _process.Pid;
 
-    /// <summary>Milliseconds without a heartbeat while it hangs; null: it does not hang, as far as is known.</summary>
+    /// <summary>
+    /// The milliseconds since the last heartbeat if the process hangs, or null if it is not known to hang.
+    /// </summary>
     public long? HangsForMs => _heart.Hangs ? _heart.SilentMs(EventLoop.Now) : null;
 
     /// <summary>The last lines it wrote.</summary>
     public string LastOutput => StartupErrorParser.Reason(_log.LastLines);
 
-    /// <param name="settings">Null: it is a real HAProxy, which gets only a pipe for its output.</param>
+    /// <param name="settings">Null for a real HAProxy, which gets only a pipe for its output.</param>
     public static BalancerProcess Start(
         EventLoop loop, AgentExecutorOptions options, string path, IReadOnlyList<string> arguments,
         Dictionary<string, string> environment, LaunchSettings? settings, BalancerOutput log)
@@ -94,7 +108,7 @@ internal sealed class BalancerProcess : IDisposable
         {
             if (settings is { } ours)
             {
-                // Connected before it runs, so it finds the runtime state's socket at its first look.
+                // Connect before the process runs, so that it finds the runtime state's socket on its first read.
                 environment["BUOY_ATTACH_FD"] = Give(SupervisorSockets.Listen(options.StateDirectory));
                 channel = Connect(options, 0) is >= 0 and var fd ? fd
                     : throw new IOException($"cannot connect to the balancer's socket in {options.StateDirectory}");
@@ -144,8 +158,8 @@ internal sealed class BalancerProcess : IDisposable
     }
 
     /// <summary>
-    /// Takes over a living process that was started with <paramref name="arguments"/> in its command line; null: there
-    /// is none.
+    /// Adopts a running process that has <paramref name="arguments"/> in its command line. Returns null if there is no
+    /// such process.
     /// </summary>
     public static BalancerProcess? Adopt(
         EventLoop loop, AgentExecutorOptions options, int pid, IReadOnlyList<string> arguments, BalancerOutput log)
@@ -155,7 +169,7 @@ internal sealed class BalancerProcess : IDisposable
             return null;
         }
 
-        // The process is held first and looked at then: its number cannot pass to another in between.
+        // The pidfd is opened before the command line is read, so a reuse of the PID in between cannot go unnoticed.
         if (ProcessArguments.Of(pid) is [_, ..] line && HasArguments(line, arguments) && process.Signal(0))
         {
             return new BalancerProcess(loop, process, options, log);
@@ -165,7 +179,9 @@ internal sealed class BalancerProcess : IDisposable
         return null;
     }
 
-    /// <summary>Connects to an adopted process. The watch begins now, because it may hang already.</summary>
+    /// <summary>
+    /// Connects to an adopted process. Hang detection starts at once, because the process may already hang.
+    /// </summary>
     public void Attach()
     {
         if (Reconnect())
@@ -174,10 +190,10 @@ internal sealed class BalancerProcess : IDisposable
         }
     }
 
-    /// <summary>Gives it a socket for the runtime state, which stays the caller's to close.</summary>
+    /// <summary>Passes the process a socket for the runtime state. The caller must still close its own copy.</summary>
     public void Replicate(int socket) => Send(_channel, SupervisorPacket.State, socket);
 
-    /// <summary>Asks it to end, or makes it end; false: it has ended already.</summary>
+    /// <summary>Sends a signal to the process. Returns false if it has already exited.</summary>
     public bool Signal(int signal) => _process.Fd >= 0 && _process.Signal(signal);
 
     /// <summary>Begins its soft stop, or kills it if it hangs.</summary>
@@ -193,7 +209,7 @@ internal sealed class BalancerProcess : IDisposable
         }
     }
 
-    /// <summary>Copies of its listening sockets, which are the caller's to close.</summary>
+    /// <summary>Returns copies of its listening sockets. The caller must close them.</summary>
     public IReadOnlyList<int> TakeListeners()
     {
         int[] listeners = [.. _listeners.Order()];
@@ -201,7 +217,7 @@ internal sealed class BalancerProcess : IDisposable
         return listeners;
     }
 
-    /// <summary>Whether clients reach it. One that stands by orders no certificates.</summary>
+    /// <summary>Informs the process whether clients reach it. A standby orders no certificates.</summary>
     public void SetServing(bool serves)
     {
         if (serves != _serves && Send(_channel, serves ? SupervisorPacket.Serve : SupervisorPacket.Wait))
@@ -210,7 +226,7 @@ internal sealed class BalancerProcess : IDisposable
         }
     }
 
-    /// <summary>The floating IPs whose HTTP clients are to leave, between blanks.</summary>
+    /// <summary>Sends the process the floating IPs whose HTTP clients should leave, separated by spaces.</summary>
     public void SetDraining(string addresses)
     {
         if (addresses != _draining && _channel >= 0 && DescriptorPassing.Send(_channel,
@@ -223,10 +239,10 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>See <see cref="SupervisorPacket.Superseded"/>.</summary>
     public void Supersede() => Send(_channel, SupervisorPacket.Superseded);
 
-    /// <param name="ms">Null: the default.</param>
+    /// <param name="ms">The timeout in milliseconds, or null for the default.</param>
     public void SetHangTimeout(int? ms) => _heart.SetLimit(ms ?? _options.HeartbeatLimitMs);
 
-    /// <summary>Lets go of it; it lives on.</summary>
+    /// <summary>Releases the daemon's handles. The process keeps running.</summary>
     public void Dispose()
     {
         CloseChannel();
@@ -242,7 +258,10 @@ internal sealed class BalancerProcess : IDisposable
         }
     }
 
-    /// <summary>The copies only bridge a crash. They get half of the room, because a reload needs two sets.</summary>
+    /// <summary>
+    /// Closes the copies of the listening sockets if there are too many. They only bridge a crash, and may use half of
+    /// the optional descriptors, because a reload needs two sets.
+    /// </summary>
     private void LimitListeners()
     {
         if (!_hasTooManyListeners && _listeners is [.., var last]
@@ -309,7 +328,7 @@ internal sealed class BalancerProcess : IDisposable
 
         if (_channel >= 0 && n != -DataSyscalls.EAGAIN)
         {
-            // The process exits, or a master has another worker now.
+            // The process is exiting, or a master has replaced its worker.
             CloseChannel();
             _ = Reconnect();
         }
@@ -361,7 +380,10 @@ internal sealed class BalancerProcess : IDisposable
         }
     }
 
-    /// <summary>A systemd unit names its pid file and master socket between the files. Those do not count.</summary>
+    /// <summary>
+    /// Returns true if the command line contains these arguments in sequence. <c>-p</c> and <c>-S</c> are ignored,
+    /// because a systemd unit names its PID file and master socket between the files.
+    /// </summary>
     internal static bool HasArguments(IReadOnlyList<string> line, IReadOnlyList<string> part)
     {
         return Counted(line).AsSpan().IndexOf(Counted(part)) >= 0;
@@ -397,7 +419,7 @@ internal sealed class BalancerProcess : IDisposable
 
         while (ReadLines())
         {
-            // What it wrote last is still in its pipe.
+            // Its last output is still in the pipe.
         }
 
         _log.End();
@@ -422,7 +444,7 @@ internal sealed class BalancerProcess : IDisposable
 
     private void OnHeartbeat()
     {
-        // Each heartbeat puts the timer off, so it never fires while the balancer is well.
+        // Each heartbeat postpones the timer, so it never fires while the balancer is healthy.
         _watch?.Cancel();
         _watch = _loop.Schedule(_heart.FirstPollMs, Poll);
         if (_heart.OnHeartbeat(EventLoop.Now))

@@ -16,15 +16,19 @@ namespace Buoy.Agents;
 ///                                         \--stopped, and no floating IP needs it--> (none)
 /// </code>
 /// </summary>
-/// <param name="report">The started balancer has died or hangs, or responds again.</param>
+/// <param name="report">Called when the started balancer has died, hangs, or responds again.</param>
 internal sealed class BalancerSupervisor(
     EventLoop loop, AgentExecutorOptions options, string resource, BalancerLauncher launcher, Action<Outcome> report)
     : IDisposable
 {
-    /// <summary>Clients wait so long in the sockets of a balancer that died. Then they are refused.</summary>
+    /// <summary>
+    /// How long the listening sockets of a dead balancer stay open and queue clients. After that, clients are refused.
+    /// </summary>
     private const int HoldMs = 3000;
 
-    /// <summary>Time for a soft stop: what is left then is no connection of a floating IP.</summary>
+    /// <summary>
+    /// The time allowed for a soft stop. Connections that remain after it do not belong to a floating IP.
+    /// </summary>
     private const int SoftMs = 10_000;
 
     private const int FirstRetryMs = 200, LastRetryMs = 10_000;
@@ -35,7 +39,9 @@ internal sealed class BalancerSupervisor(
     private EventLoop.LoopTimer? _timer, _hold;
     private (AgentRequest Request, HaproxyParameters Parameters)? _known;
 
-    /// <summary>What the current process was started from; empty: a previous daemon started it.</summary>
+    /// <summary>
+    /// A digest of the files from which the current process was started. It is empty for an adopted process.
+    /// </summary>
     private string _files = "";
     private string? _problem;
     private long _neededAt, _retryAt;
@@ -45,38 +51,44 @@ internal sealed class BalancerSupervisor(
     private int _retryMs = FirstRetryMs;
     private bool _isLeft, _isDisposed, _isNeeded, _replaces;
 
-    /// <summary>Since the current process began, its files have changed or another node has reloaded.</summary>
+    /// <summary>
+    /// Whether the files have changed, or another node has reloaded, since the current process started.
+    /// </summary>
     private bool _isOutdated;
 
-    /// <summary>The files are outdated, but their content is not. That is no reason to disturb a drain.</summary>
+    /// <summary>
+    /// Whether the files were only touched and have the same content. That is no reason to disturb a drain.
+    /// </summary>
     private bool _isOnlyTouched;
     private BalancerLinks? _links;
     private ListenerWatch? _watch;
     private BalancerTuning _tuning = new();
 
-    /// <summary>The started process was sent SIGUSR2.</summary>
+    /// <summary>Called when the started process has received SIGUSR2.</summary>
     public required Action ReloadRequested { get; init; }
 
-    /// <summary>A start has failed here, and no check of the files can tell whether the next one would.</summary>
+    /// <summary>
+    /// Returns true if a start has failed here and no configuration check can predict whether the next one would.
+    /// </summary>
     public required Func<bool> IsInDoubt { get; init; }
 
     public required Action StandbyStarted { get; init; }
 
-    /// <summary>Another process that listens on this balancer's ports; null: there is none.</summary>
+    /// <summary>Describes another process that listens on this balancer's ports, or is null if there is none.</summary>
     public string? ForeignListener => _watch?.Finding;
 
-    /// <summary>The started process was adopted from systemd or from Pacemaker's agent.</summary>
+    /// <summary>Whether the started process was adopted from systemd or from Pacemaker's agent.</summary>
     public bool RunsOutside => _files.Length == 0 && Started is { } process && ExternalBalancer.Is(process.Pid);
 
-    /// <summary>The process of the resource; null: it is not started here, or has died.</summary>
+    /// <summary>The resource's process, or null if the resource is not started here or the process has died.</summary>
     public BalancerProcess? Started { get => field == _current ? field : null; private set; }
 
-    /// <summary>A process listens and responds, whether the resource is started or not.</summary>
+    /// <summary>Whether a process listens and responds, regardless of whether the resource is started.</summary>
     public bool HasProcess => _current is { HangsForMs: null };
 
     public IReadOnlyList<int> Listeners => _listeners;
 
-    /// <summary>Why no balancer listens here; null: one does.</summary>
+    /// <summary>The reason why no balancer is ready on this node, or null if one is.</summary>
     public string? Obstacle
     {
         get
@@ -100,7 +112,9 @@ internal sealed class BalancerSupervisor(
         }
     }
 
-    /// <summary>Why the last start of a waiting balancer has failed, while the floating IPs still want one.</summary>
+    /// <summary>
+    /// Why the last start of a standby balancer failed. It is null unless the floating IPs still need a standby.
+    /// </summary>
     public string? StandbyError
     {
         get
@@ -130,7 +144,9 @@ internal sealed class BalancerSupervisor(
         }
     }
 
-    /// <summary>New clients come to this node. Without a floating IP that is where the resource is started.</summary>
+    /// <summary>
+    /// Whether new clients reach this node. Without a floating IP, that is the node where the resource is started.
+    /// </summary>
     private bool IsActive
     {
         get
@@ -146,13 +162,16 @@ internal sealed class BalancerSupervisor(
         }
     }
 
-    /// <summary>The floating IPs have left, and only their old connections are served here.</summary>
+    /// <summary>Whether the floating IPs have moved away and only their draining connections are served here.</summary>
     private bool OnlyDrains =>
         Started is null && Demand.HasFlag(BalancerDemand.Keep) && options.Addresses?.IsReached(resource) == false;
 
     private string WorkersFile => launcher.PathOf(resource, ".workers");
 
-    /// <summary>Each operation tells the parameters. The first also finds what a previous daemon left.</summary>
+    /// <summary>
+    /// Called for each operation to record its parameters. The first call also adopts the processes that a previous
+    /// daemon left.
+    /// </summary>
     public void Know(AgentRequest request, HaproxyParameters p)
     {
         bool isFirst = _known is null;
@@ -165,7 +184,7 @@ internal sealed class BalancerSupervisor(
                 Checks = options.Addresses is { } node ? new BalancerChecks(node) : null,
             };
 
-        // A recurring monitor and a stop may have the parameters of the past.
+        // A recurring monitor and a stop may carry outdated parameters.
         if (request is { IntervalMs: 0, Task: "start" or "monitor" or "reload-agent" })
         {
             Tune(BalancerTuning.Read(request.Attributes));
@@ -232,7 +251,10 @@ internal sealed class BalancerSupervisor(
         InformProcesses();
     }
 
-    /// <summary>A probe also looks where a script agent keeps the PID. That orders extraconf its own way.</summary>
+    /// <summary>
+    /// Finds a running process through the PID file. A probe also reads the PID files of a script agent, ignoring
+    /// extraconf, because that agent orders those arguments differently.
+    /// </summary>
     private BalancerProcess? Find(AgentRequest request, HaproxyParameters p)
     {
         var named = launcher.Adopt(resource, p, [p.PidFile]);
@@ -244,9 +266,10 @@ internal sealed class BalancerSupervisor(
         return found;
     }
 
-    /// <summary>Makes a process of the present files the resource's. One that listens already is taken as it is.
+    /// <summary>
+    /// Starts the resource with the current files. A process that already listens with these files is reused.
     /// </summary>
-    /// <param name="again">A new one replaces it in any case.</param>
+    /// <param name="again">Whether to replace a running process in any case, as for a reload.</param>
     public IRunningOperation? Start(AgentRequest request, HaproxyParameters p, bool again, Action<Outcome> end)
     {
         var step = new OperationStep();
@@ -258,7 +281,8 @@ internal sealed class BalancerSupervisor(
             }
             else
             {
-                // A balancer that runs is worth more than files that do not load. The outcome keeps the reason.
+                // If the files do not load but an older process still runs, a start succeeds with it. The outcome keeps
+                // the reason.
                 Launch(request with { TimeoutMs = StartLimitMs(request) }, p, isStandby: false, isReload: again, step,
                     o => Done(again || !HasProcess || o.Status == OperationStatus.Cancelled
                         ? o : new Outcome(Ocf.Ok, o.Reason)));
@@ -279,10 +303,16 @@ internal sealed class BalancerSupervisor(
         }
     }
 
-    /// <summary>The next process gets the listeners and the runtime state. This one finishes its connections.</summary>
+    /// <summary>
+    /// Requests that a started process without heartbeats be replaced. The next process gets the listeners and the
+    /// runtime state, and the old one finishes its connections.
+    /// </summary>
     public void ReplaceIfUnwatched() => _replaces = Started is { IsAttached: false };
 
-    /// <summary>The files have changed. A standby follows them; a started process keeps what it has.</summary>
+    /// <summary>
+    /// Called when the files have changed. A standby is restarted with them; a started process keeps the ones it has
+    /// loaded.
+    /// </summary>
     public void Renew(bool isOnlyTouched = false)
     {
         _isOnlyTouched = isOnlyTouched && (_isOnlyTouched || !_isOutdated);
@@ -292,9 +322,11 @@ internal sealed class BalancerSupervisor(
         Follow();
     }
 
-    /// <summary>A reload where the resource is not started. It ends when a waiting balancer has tried the files.
+    /// <summary>
+    /// Handles a reload on a node where the resource is not started. It finishes when a standby balancer has tried to
+    /// load the files.
     /// </summary>
-    /// <param name="end">Its reason is why that balancer has failed.</param>
+    /// <param name="end">Receives the outcome. Its reason explains why the standby failed, if it did.</param>
     public IRunningOperation ReloadStandby(Action<Outcome> end)
     {
         var step = new OperationStep();
@@ -307,7 +339,9 @@ internal sealed class BalancerSupervisor(
         return step;
     }
 
-    /// <summary>Calls back when no kept client can reach the rules of a previous process any more.</summary>
+    /// <summary>
+    /// Calls back once no keep-alive client can send a request to a previous process, with its old rules.
+    /// </summary>
     public void AfterClientsLeft(Action then) => AfterClientsLeftAll([.. _older], then);
 
     /// <summary>The list is a copy, so that later reloads do not extend the wait.</summary>
@@ -334,7 +368,7 @@ internal sealed class BalancerSupervisor(
         Renew();
     }
 
-    /// <param name="keeps">A floating IP moves away, and needs the process until it has drained.</param>
+    /// <param name="keeps">Whether a floating IP is moving away and needs the process until it has drained.</param>
     public IRunningOperation? Stop(AgentRequest request, HaproxyParameters p, bool keeps, Action<Outcome> end)
     {
         if (Started is not { } process)
@@ -353,7 +387,7 @@ internal sealed class BalancerSupervisor(
             return null;
         }
 
-        // One that hangs is restarted, and its clients may wait for that.
+        // A hung process will be restarted, so its sockets stay open to queue clients until then.
         bool hangs = process.HangsForMs is not null;
         CloseListeners(hangs ? HoldMs : 0);
         _current = null;
@@ -370,7 +404,10 @@ internal sealed class BalancerSupervisor(
         return new OperationStep { OnAbort = () => process.Signal(ProcessControl.SigKill) };
     }
 
-    /// <summary>The daemon ends, and a keeper looks after the processes that have old connections.</summary>
+    /// <summary>
+    /// Called when the daemon exits. Returns the PIDs of the processes with draining connections, which a
+    /// <see cref="DrainKeeper"/> takes over.
+    /// </summary>
     public IEnumerable<int> Leave()
     {
         InformProcesses();
@@ -378,7 +415,9 @@ internal sealed class BalancerSupervisor(
         return _isLeft ? Processes.Select(static p => p.Pid) : [];
     }
 
-    /// <summary>Starts or ends the process that only the floating IPs need, and tells it whether it serves.</summary>
+    /// <summary>
+    /// Starts or stops the process that only the floating IPs need, and informs it whether it serves.
+    /// </summary>
     public void Follow()
     {
         if (_isDisposed || _known is not var (request, p))
@@ -395,7 +434,7 @@ internal sealed class BalancerSupervisor(
         InformProcesses();
         _links?.SetLeading(IsActive);
         _timer?.Cancel();
-        // The nodes are one process, so a reload on one active node is a reload on all.
+        // The nodes act as one balancer, so a reload on one active node is a reload on all.
         if (Started is not null && _launching is null && _links?.TakeOutdated() == true)
         {
             Launch(request, p, isStandby: false, isReload: false, new OperationStep(), o =>
@@ -483,8 +522,8 @@ internal sealed class BalancerSupervisor(
     }
 
     /// <summary>
-    /// A daemon that has restarted also hears of a reload long past. So a process with clients is asked: it reports
-    /// itself as outdated if the reload is news to it.
+    /// A restarted daemon also receives reloads that happened long ago. So a draining process is not replaced here: it
+    /// reports itself as outdated if it has not seen the reload.
     /// </summary>
     private void OnReloadedElsewhere()
     {
@@ -506,8 +545,8 @@ internal sealed class BalancerSupervisor(
     }
 
     /// <summary>
-    /// The failed start bans this node, and the cluster tries no other while clients are served. A standby that starts
-    /// shows that the cause is gone.
+    /// Returns true if a standby should run to test this node after a failed start. The failure bans the node, and the
+    /// cluster attempts no other start while clients are served. A standby that starts shows that the cause is gone.
     /// </summary>
     private bool IsOnTrial(AddressNode node) => IsInDoubt() && !node.IsReached(resource)
         && node.Plans.Any(p => p.Value.Balancer == resource && p.Value.HasStandby && node.ServerOf(p.Key) is not null);
@@ -628,7 +667,7 @@ internal sealed class BalancerSupervisor(
         }
     }
 
-    /// <summary>An adopted process, or a master's new worker, has answered.</summary>
+    /// <summary>Called when an adopted process, or a master's new worker, has responded.</summary>
     private void OnAttached(BalancerProcess process)
     {
         if (process == _current)
@@ -640,7 +679,7 @@ internal sealed class BalancerSupervisor(
         }
     }
 
-    /// <summary>A process listens, and takes the place of the current one.</summary>
+    /// <summary>Makes a listening process the current one, and retires the previous one.</summary>
     private void Become(BalancerProcess process, string files)
     {
         var former = _current;
@@ -665,7 +704,7 @@ internal sealed class BalancerSupervisor(
     private void Retire(BalancerProcess process)
     {
         _older.Add(process);
-        // Clients would wait in copies that nobody accepts from.
+        // Close the copies of its listeners, or clients would be queued in sockets that nobody accepts from.
         process.BecameReady += () => process.TakeListeners().ToList().ForEach(ProcessControl.Close);
         process.Ended += _ =>
         {
@@ -695,7 +734,7 @@ internal sealed class BalancerSupervisor(
         }
         else if (process.HasCrashed)
         {
-            // No monitor reports a process that drains or stops, but its connections have ended.
+            // No monitor covers a process that drains or stops, but the crash has broken its connections.
             options.Log(new AgentLogLine(resource, "stop", true, words));
         }
 
@@ -717,7 +756,7 @@ internal sealed class BalancerSupervisor(
     public static Outcome Hanging(BalancerProcess process) =>
         new(Ocf.Error, $"balancer hangs (no heartbeat for {process.HangsForMs} ms)");
 
-    /// <param name="afterMs">Null: they stay.</param>
+    /// <param name="afterMs">The delay before they are closed, or null to leave them open.</param>
     private void CloseListeners(int? afterMs)
     {
         if (afterMs is not { } ms)
@@ -743,7 +782,9 @@ internal sealed class BalancerSupervisor(
     private void WriteList() => launcher.WriteList(
         resource, WorkersFile, [.. Processes.Select(static p => p.Pid.ToString(CultureInfo.InvariantCulture))]);
 
-    /// <summary>A digest of the arguments and of the files that they name; empty: those cannot be read.</summary>
+    /// <summary>
+    /// Returns a digest of the arguments and of the files that they name, or an empty string if a file cannot be read.
+    /// </summary>
     private static string Files(HaproxyParameters p)
     {
         try

@@ -4,10 +4,14 @@ using Buoy.Catalog;
 namespace Buoy.Agents;
 
 /// <summary>Why an agent cannot use a parameter.</summary>
-/// <param name="IsCombination">No single value is wrong: one is missing, or two do not go together.</param>
+/// <param name="IsCombination">
+/// Whether the problem is not a single wrong value, but a missing one or two that conflict.
+/// </param>
 public sealed record ParameterProblem(string Name, string Text, bool IsCombination = false);
 
-/// <summary>Runs a built-in agent's own readers, and nothing else of it. Pure.</summary>
+/// <summary>
+/// Validates parameters with a built-in agent's own parsers, without running the agent. It has no side effects.
+/// </summary>
 public static class BuiltInParameters
 {
     public static IReadOnlyList<ParameterProblem> Problems(
@@ -36,7 +40,7 @@ public static class BuiltInParameters
         return reader.Problems;
     }
 
-    /// <summary>As the action validate-all reports it.</summary>
+    /// <summary>Returns the outcome of the validate-all action.</summary>
     internal static Outcome Validate(AgentDeclaration agent, IReadOnlyDictionary<string, string> attributes)
     {
         if (Problems(agent, attributes) is [var first, ..])

@@ -6,8 +6,8 @@ using Buoy.Linux;
 namespace Buoy.Agents;
 
 /// <summary>
-/// ocf:buoy:Check. A probe checks too: the attribute is then known before the scheduler places anything, and a floating
-/// IP that is found on this node need not stop for want of it.
+/// The agent ocf:buoy:Check. Pacemaker's probe operation also runs the check. The attribute is then known before the
+/// scheduler places anything, so a floating IP that is found on this node is not stopped for a missing attribute.
 /// </summary>
 internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) : IAgent
 {
@@ -94,7 +94,8 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
             return;
         }
 
-        // A node that serves is not starting, as when it is adopted from keepalived or gets a new check.
+        // init_fail does not apply to a node that already serves, as when it is adopted from keepalived or gets a new
+        // check.
         bool beginsFailed = p.BeginsFailed && results.IsGood is null && !HasFloatingIp();
         results.Count(outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done }, p.Rise, p.Fall, beginsFailed);
     }
@@ -111,7 +112,7 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
                 $"exec >/dev/null 2>&1; {p.Script}", p.User, end);
         }
 
-        // Beside the loop: a machine may have many thousand processes.
+        // This runs outside the event loop, because a machine may have many thousands of processes.
         _ = Task.Run(() => Runs(p.Process!)).ContinueWith(
             found => loop.Post(() => end(found switch
             {
@@ -123,7 +124,10 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
         return null;
     }
 
-    /// <summary>The kernel keeps 15 bytes of a name. A zombie does not count.</summary>
+    /// <summary>
+    /// Returns true if a process with this name runs. The kernel keeps only 15 bytes of a name. A zombie does not
+    /// count.
+    /// </summary>
     public static bool Runs(string name)
     {
         string wanted = Encoding.Latin1.GetString([.. Encoding.UTF8.GetBytes(name).Take(NameBytes)]);

@@ -5,12 +5,14 @@ using Buoy.Linux;
 namespace Buoy.Agents;
 
 /// <summary>
-/// Old connections that a stopped daemon left to a <see cref="DrainKeeper"/>, as tools see them. The next daemon
+/// The tools' view of draining connections that a stopped daemon left to a <see cref="DrainKeeper"/>. The next daemon
 /// takes them over at its first probe.
 /// </summary>
 public sealed class DetachedDrain
 {
-    /// <summary>Longer than a keeper takes to notice the end and to remove its rules.</summary>
+    /// <summary>
+    /// A wait that is longer than a keeper needs to notice the end of the drain and remove its rules.
+    /// </summary>
     private const int EndMs = 15_000;
 
     private readonly string _pidFile, _balancers;
@@ -32,7 +34,7 @@ public sealed class DetachedDrain
 
     public IPAddress Address { get; }
 
-    /// <summary>Numbers of the processes that have the connections.</summary>
+    /// <summary>The PIDs of the balancer processes that have the connections.</summary>
     internal IReadOnlyList<int> Balancers => [.. _balancers.Split(',', StringSplitOptions.RemoveEmptyEntries)
         .Select(static n => int.Parse(n, CultureInfo.InvariantCulture))];
 
@@ -40,10 +42,10 @@ public sealed class DetachedDrain
     public long LeftMs => Math.Max(0, DrainDeadlines.Read(_pidFile) is { } settings ? settings.Until - EventLoop.Now
         : _limitMs - (long)(DateTime.UtcNow - File.GetLastWriteTimeUtc(_pidFile)).TotalMilliseconds);
 
-    /// <summary>From when on idle connections are closed, in the loop's clock.</summary>
+    /// <summary>The time from which idle connections are closed, on the event loop's clock.</summary>
     internal long IdleFrom => DrainDeadlines.Read(_pidFile)?.IdleFrom ?? long.MaxValue;
 
-    /// <summary>Those of the daemon's run folder whose keepers are alive.</summary>
+    /// <summary>Returns the drains in the daemon's run directory whose keepers are still running.</summary>
     public static IEnumerable<DetachedDrain> All(string directory)
     {
         foreach (string file in Directory.Exists(directory) ? Directory.GetFiles(directory, "drain-*.pid") : [])
@@ -58,9 +60,11 @@ public sealed class DetachedDrain
         }
     }
 
-    /// <summary>Brings the end forward. False: the keeper is of an older release, which takes no new terms.</summary>
-    /// <param name="limitMs">Null: the limit stays.</param>
-    /// <param name="idle">Idle connections are closed from now on.</param>
+    /// <summary>
+    /// Shortens the drain. Returns false if the keeper is of an older release, which accepts no new deadlines.
+    /// </summary>
+    /// <param name="limitMs">The new limit in milliseconds from now, or null to keep the current one.</param>
+    /// <param name="idle">Whether idle connections are to be closed immediately.</param>
     public bool Shorten(long? limitMs, bool idle)
     {
         if (DrainDeadlines.Read(_pidFile) is not { } settings)
@@ -74,20 +78,22 @@ public sealed class DetachedDrain
         return true;
     }
 
-    /// <summary>Waits until the keeper has cleaned up. False: it still runs, well past the limit.</summary>
+    /// <summary>Waits until the keeper has cleaned up. Returns false if it still runs well past the limit.</summary>
     public bool AwaitEnd()
     {
         using var keeper = PidFd.Open(_pid);
         return keeper?.WaitForEnd((int)LeftMs + EndMs) ?? true;
     }
 
-    /// <summary>Closes the connections and waits until the keeper has cleaned up. False: it still runs.</summary>
+    /// <summary>
+    /// Closes the connections and waits until the keeper has cleaned up. Returns false if it still runs.
+    /// </summary>
     public bool End()
     {
         using var keeper = PidFd.Open(_pid);
         foreach (int pid in Balancers)
         {
-            // The number may be another program's by now.
+            // The PID may have been reused by another program.
             using var balancer = PidFd.Open(pid);
             if (balancer is not null
                 && ProcessArguments.Of(balancer.Pid).Take(2)
@@ -101,7 +107,7 @@ public sealed class DetachedDrain
         return keeper?.WaitForEnd(EndMs) ?? true;
     }
 
-    /// <summary>Empty where the file or its process has just gone.</summary>
+    /// <summary>Returns the file's text, or an empty string if the file or its process has just disappeared.</summary>
     internal static string TextOf(string file)
     {
         try

@@ -4,12 +4,12 @@ using Buoy.Linux;
 namespace Buoy.Agents;
 
 /// <summary>
-/// When a <see cref="DrainKeeper"/> closes idle connections and when all, in ms of the machine's monotonic clock. They
-/// stand in a file beside its pid file, where <c>buoy drain</c> reads and shortens them.
+/// The times at which a <see cref="DrainKeeper"/> closes idle connections and all connections, in milliseconds of the
+/// machine's monotonic clock. They are stored beside its PID file, where <c>buoy drain</c> reads and shortens them.
 /// </summary>
 internal readonly record struct DrainDeadlines(long IdleFrom, long Until)
 {
-    /// <summary>Null: there are none, as with the keeper of an older release.</summary>
+    /// <summary>Returns null if no deadlines are stored, as with the keeper of an older release.</summary>
     public static DrainDeadlines? Read(string pidFile)
     {
         try

@@ -10,18 +10,18 @@ using Buoy.Network.GuardHost;
 namespace Buoy.Agents;
 
 /// <summary>
-/// A small process that stays when the cluster daemon ends while old connections of a moved address are still served
-/// here: it ends the balancer that has them, and takes away the address's rules, when they are over. A daemon that is
-/// started later takes that over (<see cref="Relieve"/>).
+/// A small process that outlives the cluster daemon if connections of a moved address are still draining here. When
+/// they are done, it stops the balancer that has them and removes the address's rules. A daemon that starts later takes
+/// over this job (<see cref="Relieve"/>).
 /// </summary>
 public static class DrainKeeper
 {
     private const int PollMs = 1000, EndMs = 5000, KillMs = 100;
 
-    /// <summary>Leaves a keeper behind.</summary>
-    /// <param name="command">This program's word for <see cref="Run"/>, its path first.</param>
-    /// <param name="directory">Where its number is written.</param>
-    /// <param name="balancers">Process numbers of what serves the connections.</param>
+    /// <summary>Starts a keeper process.</summary>
+    /// <param name="command">This program's path, followed by the subcommand that calls <see cref="Run"/>.</param>
+    /// <param name="directory">The directory for the keeper's PID file.</param>
+    /// <param name="balancers">The PIDs of the processes that serve the connections.</param>
     internal static void Leave(
         IReadOnlyList<string> command, string directory, string resource, IPAddress address, int link, long leftMs,
         long idleAfterMs, IEnumerable<int> balancers)
@@ -52,11 +52,11 @@ public static class DrainKeeper
     internal static bool Serves(string directory, string resource) => Keeper(directory, resource) is { } keeper
         && Free(keeper);
 
-    /// <summary>Addresses whose old connections are served here without a daemon.</summary>
+    /// <summary>Returns the addresses whose connections a keeper drains on this node.</summary>
     internal static IReadOnlyCollection<IPAddress> Addresses(string directory) =>
         DetachedDrain.All(directory).Select(static k => k.Address).ToHashSet();
 
-    /// <summary>The daemon takes the drain over. The keeper is killed, so that it touches nothing any more.</summary>
+    /// <summary>Takes the drain over for the daemon. The keeper is killed, so that it changes nothing more.</summary>
     internal static void Relieve(string directory, string resource)
     {
         using var keeper = Keeper(directory, resource);
@@ -65,7 +65,9 @@ public static class DrainKeeper
         DrainDeadlines.Delete(PathOf(directory, resource));
     }
 
-    /// <summary>The keeper itself: FOLDER RESOURCE ADDRESS LINK LEFT-MS IDLE-AFTER-MS PIDS.</summary>
+    /// <summary>
+    /// The keeper's main function. Its arguments are DIRECTORY RESOURCE ADDRESS LINK LEFT-MS IDLE-AFTER-MS PIDS.
+    /// </summary>
     public static int Run(string[] args)
     {
         var c = CultureInfo.InvariantCulture;
@@ -75,7 +77,8 @@ public static class DrainKeeper
             return 64;
         }
 
-        // Held from now on: one that ends early must not have passed its number on when it is signalled.
+        // The pidfds are opened at once, so that a signal cannot hit another process that reuses the PID of an exited
+        // balancer.
         PidFd[] balancers = [.. args[6].Split(',', StringSplitOptions.RemoveEmptyEntries)
             .Select(p => PidFd.Open(int.Parse(p, c))).OfType<PidFd>()];
         using var loop = new EventLoop();
@@ -119,15 +122,15 @@ public static class DrainKeeper
         }
 
         Array.ForEach(balancers, b => b.Signal(alive > 0 ? ProcessControl.SigTerm : ProcessControl.SigUsr1));
-        // Their last words to clients need the address.
+        // The balancers need the address to send their last packets to the clients.
         Wait(alive > 0 ? EndMs : 0);
         if (relieved)
         {
-            // The rules are the daemon's by now.
+            // A new daemon has taken over the rules.
             return 0;
         }
 
-        // Clients of other programs would wait for ever.
+        // Without a reset, clients of other programs would wait forever.
         sockets.ResetAll(address);
         stack.EndLocal(address);
         rules?.End();
@@ -146,7 +149,7 @@ public static class DrainKeeper
         }
     }
 
-    /// <summary>Null: the interface or nf_tables is gone.</summary>
+    /// <summary>Returns null if the interface or nf_tables is no longer available.</summary>
     private static DetachedDrainRules? Keep(
         EventLoop loop, NetworkStack stack, SocketTable sockets, string resource, IPAddress address, int link)
     {
@@ -182,7 +185,7 @@ public static class DrainKeeper
             return null;
         }
 
-        // The number may be another's by now.
+        // The PID may have been reused by another process.
         if (ProcessArguments.Of(pid).Skip(1).Contains(resource) && keeper.Signal(0))
         {
             return keeper;

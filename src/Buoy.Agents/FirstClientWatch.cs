@@ -5,36 +5,45 @@ using Buoy.Network.Floating;
 
 namespace Buoy.Agents;
 
-/// <summary>What a failover's record wants to know of an address, and only its new holder can see.</summary>
-/// <param name="isHeld">Whether a resource's address is still here.</param>
+/// <summary>
+/// Notes in a failover's record when an address was announced and when its first client connected. Only the new active
+/// node can observe this.
+/// </summary>
+/// <param name="isHeld">Returns whether a resource's address is still on this node.</param>
 internal sealed class FirstClientWatch(EventLoop loop, AddressNode? node, Func<string, bool> isHeld) : IDisposable
 {
-    /// <summary>Clients are looked for so often at most, and so long, ms.</summary>
+    /// <summary>
+    /// The shortest interval between polls for clients, and how long polling continues, in milliseconds.
+    /// </summary>
     private const int ClientPollMs = 10, ClientsMs = 10_000;
 
     /// <summary>
-    /// Between two looks passes this many times what one took: the kernel's table of sockets grows with the machine,
-    /// and this loop has leases to renew.
+    /// The pause between two polls is this many times the duration of a poll. The kernel's socket table grows with the
+    /// machine, and this event loop also has to renew leases.
     /// </summary>
     private const int PollCostFactor = 10;
 
     /// <summary>
-    /// With more addresses that come at once each would be looked at too seldom: the record names the first.
+    /// The maximum number of addresses watched at once. With more, each would be polled too rarely, so the record
+    /// covers only the first ones.
     /// </summary>
     private const int MaxAwaited = 3;
 
-    /// <summary>An answer that was noticed later than this, ms, would be a wrong figure in the record.</summary>
+    /// <summary>
+    /// A first client is not recorded if the previous poll was more than this many milliseconds ago, because its time
+    /// would be inaccurate.
+    /// </summary>
     private const int ExactMs = 250;
 
-    /// <summary>Addresses whose first client is awaited; the one looked at longest ago comes first.</summary>
+    /// <summary>The addresses whose first client is awaited. The one polled longest ago comes first.</summary>
     private readonly Queue<AwaitedClient> _awaited = new();
     private bool _isPolling;
     private SocketTable? _sockets;
 
-    /// <summary>Addresses whose first client is awaited now.</summary>
+    /// <summary>The number of addresses whose first client is awaited.</summary>
     public int AwaitedClients => _awaited.Count;
 
-    /// <param name="PolledAt">When nobody was connected yet, ms.</param>
+    /// <param name="PolledAt">The last time at which no client was connected yet, in milliseconds.</param>
     private sealed record AwaitedClient(string Id, IPAddress Address, long Until, long PolledAt);
 
     public void Dispose() => _sockets?.Dispose();
@@ -54,7 +63,7 @@ internal sealed class FirstClientWatch(EventLoop loop, AddressNode? node, Func<s
     }
 
     /// <summary>
-    /// The first client that is connected with an address here has its first answer. One address at a time.
+    /// Polls one address for connections. Its first connected client is recorded as the "first answer".
     /// </summary>
     private void PollClients()
     {
@@ -84,7 +93,7 @@ internal sealed class FirstClientWatch(EventLoop loop, AddressNode? node, Func<s
         }
         catch (LinuxException)
         {
-            // The record does without.
+            // The failover's record then omits this step.
         }
 
         long cost = (EventLoop.NowMicros - begin) / 1000;

@@ -1,20 +1,24 @@
 namespace Buoy.Agents;
 
 /// <summary>
-/// Judges from heartbeats whether a process hangs. Pure. Silence alone proves little on a machine that is short of
-/// processor time: to accuse a process that serves costs its connections, so it gets another window while we were
-/// late ourselves (no more than <see cref="MaxLatePolls"/> times) or while the machine holds it up
-/// (<see cref="ProcessProgress.WasHeldUp"/>); in all no more than <see cref="MaxSilentWindows"/> windows.
+/// Decides from heartbeats whether a process hangs. It does no I/O. Missing heartbeats alone prove little on a machine
+/// that is short of CPU time, and a false verdict costs the process its connections. So it gets another time window if
+/// the daemon's own polls were late (at most <see cref="MaxLatePolls"/> times) or if the machine holds it up
+/// (<see cref="ProcessProgress.WasHeldUp"/>), up to <see cref="MaxSilentWindows"/> windows in all.
 /// </summary>
-/// <param name="limitMs">Silence, in ms, after which it is accused.</param>
+/// <param name="limitMs">The time without a heartbeat after which the process counts as hung, in milliseconds.</param>
 internal sealed class HangWatch(int limitMs)
 {
-    /// <summary>Windows of silence after which no excuse counts. All but the first last a second at most.</summary>
+    /// <summary>
+    /// After this many windows without a heartbeat the process counts as hung in any case. All windows but the first
+    /// last at most one second.
+    /// </summary>
     public const int MaxSilentWindows = 10;
 
     /// <summary>
-    /// Late looks in one silence that excuse it. One is a paused machine; where every look is late the process is
-    /// judged all the same: if it starves as we do, the kernel's figures say so.
+    /// How many late polls extend the wait for a heartbeat. A single late poll means that the machine was paused. If
+    /// every poll is late, the process is judged anyway: if it is starved like the daemon, the kernel's figures show
+    /// that.
     /// </summary>
     public const int MaxLatePolls = 3;
 
@@ -24,10 +28,12 @@ internal sealed class HangWatch(int limitMs)
     private int _late;
     private (long At, ProcessProgress Then)? _half;
 
-    /// <summary>It has been silent too long.</summary>
+    /// <summary>Whether heartbeats have been missing for too long.</summary>
     public bool Hangs { get; private set; }
 
-    /// <summary>What the kernel said when this silence was judged last; null: it was not yet.</summary>
+    /// <summary>
+    /// The kernel's figures at the last evaluation since the last heartbeat, or null if there has been none.
+    /// </summary>
     public ProcessProgress? Seen { get; private set; }
 
     /// <summary>Milliseconds since the last heartbeat.</summary>
@@ -37,12 +43,12 @@ internal sealed class HangWatch(int limitMs)
 
     public void SetLimit(int ms) => limitMs = ms;
 
-    /// <summary>A heartbeat came. True: it hung until now.</summary>
+    /// <summary>Records a heartbeat. Returns true if the process counted as hung until then.</summary>
     public bool OnHeartbeat(long now)
     {
         bool hung = Hangs;
         _lastHeartbeat = _from = now;
-        // As if it had been looked at in the usual rhythm before the first look.
+        // This acts as if the process had been polled at the usual interval, so the first poll does not count as late.
         _lastPoll = now + (limitMs / 4);
         _half = null;
         Seen = null;
@@ -51,9 +57,11 @@ internal sealed class HangWatch(int limitMs)
         return hung;
     }
 
-    /// <summary>Time has passed. True: from now on it hangs.</summary>
-    /// <param name="now">Monotonic ms.</param>
-    /// <param name="progress">Reads the kernel's figures; asked only while it is silent.</param>
+    /// <summary>
+    /// Evaluates the time since the last heartbeat. Returns true if the process has just been found to hang.
+    /// </summary>
+    /// <param name="now">The monotonic time in milliseconds.</param>
+    /// <param name="progress">Reads the kernel's figures. It is called only while heartbeats are missing.</param>
     public bool Poll(long now, Func<ProcessProgress> progress)
     {
         bool late = _lastPoll != 0 && now - _lastPoll > limitMs / 2;
@@ -61,7 +69,7 @@ internal sealed class HangWatch(int limitMs)
         if (late && _late < MaxLatePolls)
         {
             _late++;
-            // We were late ourselves (paused, starved): the process gets half a window before it is accused.
+            // The daemon itself was late (paused or starved), so the process gets another half window.
             _from = Math.Max(_from, now - (limitMs / 2));
         }
 
@@ -92,7 +100,7 @@ internal sealed class HangWatch(int limitMs)
         return Hangs = true;
     }
 
-    /// <summary>Nothing is judged sooner after a heartbeat.</summary>
+    /// <summary>The delay between a heartbeat and the first <see cref="Poll"/>, in milliseconds.</summary>
     public long FirstPollMs => limitMs / 2;
 
     /// <summary>Milliseconds until the next <see cref="Poll"/>.</summary>

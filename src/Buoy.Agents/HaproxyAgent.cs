@@ -5,8 +5,8 @@ using Buoy.Linux;
 namespace Buoy.Agents;
 
 /// <summary>
-/// The built-in ocf:heartbeat:haproxy: our balancer as a child of this process, or with <c>binpath</c> a real HAProxy.
-/// Each resource's processes are a <see cref="BalancerSupervisor"/>'s.
+/// The built-in agent ocf:heartbeat:haproxy. It runs Buoy's balancer as a child of this process, or a real HAProxy if
+/// <c>binpath</c> is set. A <see cref="BalancerSupervisor"/> owns each resource's processes.
 /// </summary>
 internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddressBalancers
 {
@@ -16,7 +16,9 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
     private readonly BalancerLauncher _launcher;
     private readonly Dictionary<string, BalancerSupervisor> _supervisors = [];
 
-    /// <summary>Those whose status page has failed: their next stop is a real one.</summary>
+    /// <summary>
+    /// The supervisors whose status page check has failed. Their next stop terminates the process without draining.
+    /// </summary>
     private readonly HashSet<BalancerSupervisor> _unwell = [];
 
     public HaproxyAgent(EventLoop loop, AgentExecutorOptions options, Action<string, Outcome> report)
@@ -55,12 +57,15 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
     public IEnumerable<(string Resource, string Text)> ForeignListeners =>
         from s in _supervisors where s.Value.ForeignListener is not null select (s.Key, s.Value.ForeignListener!);
 
-    /// <summary>Gets a balancer's resource, and whether it was sent SIGUSR2 or is only being adopted.</summary>
+    /// <summary>
+    /// Called to reload a balancer's resource. The flag is true if the process received SIGUSR2, and false if it is
+    /// only being adopted.
+    /// </summary>
     public Action<string, bool> ReloadAsked { get; set; } = static (_, _) => { };
 
     /// <summary>
-    /// The one balancer of this node hangs. Where there are several nobody knows which address is whose: then none is
-    /// at fault.
+    /// A message if this node's only started balancer hangs, otherwise null. With several balancers it is always null,
+    /// because it is unknown which address belongs to which.
     /// </summary>
     public string? Fault
     {
@@ -94,7 +99,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         var p = HaproxyParameters.Read(request, _options, out var failure);
         if (p is null)
         {
-            // With parameters that cannot be read nothing can have been started.
+            // With invalid parameters, nothing can have been started.
             end(request.Task switch
             {
                 "stop" => new Outcome(Ocf.Ok),
@@ -120,8 +125,8 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             BalancerUnit.Activate(_loop, _options, request);
         }
 
-        // A process that no daemon started, or one up to 0.3.0, sends no heartbeat. Recurring monitors begin when
-        // maintenance mode ends, so that is when it makes way for a child of this daemon.
+        // A process that no daemon started, or one of release 0.3.0 or earlier, sends no heartbeat. Recurring monitors
+        // begin when maintenance mode ends, so that is when a child of this daemon replaces it.
         if (p.BinPath is null && request.IntervalMs > 0 && supervisor.RunsOutside)
         {
             _loop.Post(() => ReloadAsked(request.ResourceId, false));
@@ -173,7 +178,10 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         }
     }
 
-    /// <summary>The daemon ends: the processes that have old connections are left to a keeper.</summary>
+    /// <summary>
+    /// Called when the daemon exits. Returns the PIDs of the processes with draining connections, which a
+    /// <see cref="DrainKeeper"/> takes over.
+    /// </summary>
     public IReadOnlyList<int> Leave() => [.. _supervisors.Values.SelectMany(static s => s.Leave())];
 
     public void Dispose()
@@ -223,7 +231,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             return null;
         }
 
-        // A real HAProxy checks its file first: its own message is the exit reason.
+        // A real HAProxy's configuration is checked first, so that its own message becomes the exit reason.
         if (p.BinPath is null)
         {
             return supervisor.Start(request, p, again: false, end);
@@ -233,13 +241,15 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
     }
 
     /// <summary>
-    /// A changed configuration without a lost connection: the files are checked, the next process takes the listening
-    /// sockets over, and only then does the one before finish its connections. What is wrong keeps that one running.
+    /// Loads a changed configuration without losing a connection. The files are checked, the next process takes over
+    /// the listening sockets, and only then does the previous one begin its soft stop. After any error, the previous
+    /// process keeps running.
     /// </summary>
     private IRunningOperation? Reload(
         BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end)
     {
-        // An apply has made the check. Without a process to replace, nothing else would read the installed files.
+        // An apply has already checked the files. But with no process to replace, only another check would read the
+        // installed ones.
         bool isChecked = _options.Balancers?.Installations.IsChecked(request.ResourceId) == true;
         if (!isChecked || request.RefusesDamagedPem || !supervisor.HasProcess)
         {
@@ -286,7 +296,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         });
 
     /// <summary>Checks the files, and goes on with <paramref name="next"/> if they are good.</summary>
-    /// <param name="next">Gets what the check has written.</param>
+    /// <param name="next">Called with the check's output.</param>
     private OperationStep Checked(AgentRequest request, HaproxyParameters p, bool quiet, Action<Outcome> end,
         Func<string, IRunningOperation?> next)
     {
@@ -323,8 +333,8 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
     }
 
     /// <summary>
-    /// The program's own check (<c>-c</c>): its files, and of our balancer also what else a start needs. What is wrong
-    /// is this node's matter, not the parameters': another node may be fine.
+    /// Runs the program's configuration check (<c>-c</c>). Buoy's balancer also checks everything else that a start
+    /// needs. A failure is attributed to this node and not to the parameters, because another node may be fine.
     /// </summary>
     private IRunningOperation? Check(AgentRequest request, HaproxyParameters p, Action<Outcome> end, bool quiet = false)
     {
@@ -364,7 +374,10 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         }
     }
 
-    /// <summary>A link or a copy under HAProxy's name that is this program: it is started as ours.</summary>
+    /// <summary>
+    /// Returns true if the path is this program or a link to it, for example under HAProxy's name. It is then started
+    /// as the built-in balancer.
+    /// </summary>
     private static bool IsOurs(string program)
     {
         try

@@ -13,17 +13,20 @@ namespace Buoy.Agents;
 ///                --a standby starts--> told: this node may try again
 /// </code>
 /// </summary>
-/// <param name="loop">Everything happens on it.</param>
+/// <param name="loop">The event loop on which everything runs.</param>
 /// <param name="check">Runs the check of a resource.</param>
 internal sealed class HaproxyAgentReadiness(
     EventLoop loop, Action<AgentRequest, HaproxyParameters, Action<Outcome>> check) : IDisposable
 {
     /// <summary>
-    /// First look: a start that follows at once is the better check. Then: a file is rarely changed alone.
+    /// The delays before a check. The first check waits because a start that follows at once is the better test. A
+    /// check after a change waits because a file is rarely changed alone.
     /// </summary>
     private const int FirstMs = 2000, SettleMs = 300;
 
-    /// <summary>Not every reason is a file: a port, for instance.</summary>
+    /// <summary>
+    /// The interval at which a failed check is repeated. The cause need not be a file; it may be a port, for instance.
+    /// </summary>
     private const int AgainMs = 10_000;
 
     private readonly Dictionary<string, Subject> _subjects = [];
@@ -37,7 +40,7 @@ internal sealed class HaproxyAgentReadiness(
 
         public HashSet<string> Files { get; set; } = [];
 
-        /// <summary>Why this node cannot start it; null: it can, as far as is known.</summary>
+        /// <summary>Why this node cannot start the balancer, or null if no problem is known.</summary>
         public string? Problem { get; set; }
 
         public EventLoop.LoopTimer? Next { get; set; }
@@ -46,31 +49,36 @@ internal sealed class HaproxyAgentReadiness(
 
         public bool CheckAgain { get; set; }
 
-        /// <summary>A start failed here and nothing of its reason is known to have changed.</summary>
+        /// <summary>Whether a start failed here and its cause is not known to be gone.</summary>
         public bool Failed { get; set; }
 
-        /// <summary>A check, or a change, says what the failed start was about.</summary>
+        /// <summary>
+        /// Whether a failed check, a changed file or a started standby accounts for the failed start.
+        /// </summary>
         public bool Explained { get; set; }
     }
 
-    /// <summary>This node cannot start a resource's balancer, for this reason; null: it can again.</summary>
+    /// <summary>
+    /// Called with a resource and the reason why this node cannot start its balancer, or with null when it can again.
+    /// </summary>
     public Action<string, string?> Reported { get; set; } = static (_, _) => { };
 
     /// <summary>
-    /// A start that failed here may be tried again; false: that is a guess, for the check finds no reason.
+    /// Called when a start that failed here may be tried again. The flag is false if that is only a guess, because the
+    /// check found no cause.
     /// </summary>
     public Action<string, bool> ReasonGone { get; set; } = static (_, _) => { };
 
-    /// <summary>An apply is about to load a resource's files, so a check would only repeat that.</summary>
+    /// <summary>Returns true if an apply is about to load a resource's files, which makes a check redundant.</summary>
     public Func<string, bool> IsInstalling { get; init; } = static _ => false;
 
-    /// <summary>The resources that this node was asked about, with their last operation.</summary>
+    /// <summary>The last operation of each resource that this node knows.</summary>
     public IEnumerable<AgentRequest> Known => _subjects.Values.Select(static s => s.Request);
 
-    /// <summary>A balancer that ends now could not be started again.</summary>
+    /// <summary>Returns true if the balancer could not be started again, were it to exit.</summary>
     public bool HasProblem(string resource) => _subjects.GetValueOrDefault(resource)?.Problem is not null;
 
-    /// <summary>A start has failed, and the check has not found why.</summary>
+    /// <summary>Returns true if a start has failed and the check has not found why.</summary>
     public bool IsInDoubt(string resource) =>
         _subjects.GetValueOrDefault(resource) is { Failed: true, Explained: false };
 
@@ -83,13 +91,14 @@ internal sealed class HaproxyAgentReadiness(
         }
     }
 
-    /// <summary>An operation of a resource tells its parameters.</summary>
+    /// <summary>Called for each operation of a resource to record its parameters.</summary>
     public void Know(AgentRequest request, HaproxyParameters parameters)
     {
         if (!_subjects.TryGetValue(request.ResourceId, out var s))
         {
             s = _subjects[request.ResourceId] = new Subject(request, parameters);
-            // Before a start reads the files: what changes after it failed may be its reason.
+            // Watch the files before a start reads them, because a change after a failed start may have removed its
+            // cause.
             Watch(s);
             Plan(s, FirstMs);
         }
@@ -103,8 +112,8 @@ internal sealed class HaproxyAgentReadiness(
         s.Parameters = parameters;
     }
 
-    /// <summary>A start ended.</summary>
-    /// <param name="reason">Why it failed, or why it took a balancer with the previous files.</param>
+    /// <summary>Called when a start has finished.</summary>
+    /// <param name="reason">Why it failed, or why it reused a balancer that has the previous files.</param>
     public void Started(string resource, bool well, string reason)
     {
         if (!_subjects.TryGetValue(resource, out var s))
@@ -128,7 +137,10 @@ internal sealed class HaproxyAgentReadiness(
         Plan(s, FirstMs);
     }
 
-    /// <summary>No check can say more than a start that went well; the files may be others than before.</summary>
+    /// <summary>
+    /// Clears the problem without a check, since a successful start proves more. The watch is renewed, because the
+    /// configuration may name different files.
+    /// </summary>
     private void Serves(Subject s)
     {
         Report(s, null);
@@ -136,7 +148,9 @@ internal sealed class HaproxyAgentReadiness(
         s.Next = loop.Schedule(FirstMs, () => Watch(s));
     }
 
-    /// <summary>A standby runs with files that have passed the check. Only a look ends the ban of a failed start.
+    /// <summary>
+    /// Called when a standby runs with files that have passed the check. It does not clear a failed start, because only
+    /// this class's own check lifts that ban.
     /// </summary>
     public void StandbyReloaded(string resource)
     {
@@ -146,7 +160,7 @@ internal sealed class HaproxyAgentReadiness(
         }
     }
 
-    /// <summary>A reload ended; null: well.</summary>
+    /// <summary>Called when a reload has finished. The problem is null if it succeeded.</summary>
     public void Reloaded(string resource, string? problem)
     {
         if (!_subjects.TryGetValue(resource, out var s))
@@ -179,8 +193,8 @@ internal sealed class HaproxyAgentReadiness(
     }
 
     /// <summary>
-    /// Files that a configuration names. What lies below /run or /dev comes and goes with programs; a user that was
-    /// missing is noticed by the next check.
+    /// Returns the files that a configuration names. Paths below /run or /dev are left out, because they come and go
+    /// with programs. A user account that was missing is noticed by the next check.
     /// </summary>
     internal static HashSet<string> FilesOf(HaproxyParameters p)
     {
@@ -224,7 +238,7 @@ internal sealed class HaproxyAgentReadiness(
             return;
         }
 
-        // Watched before it is read: a change meanwhile is seen.
+        // The files are watched before they are read, so that a change during the check is noticed.
         Watch(s);
         s.IsChecking = true;
         check(s.Request, s.Parameters, outcome =>
@@ -258,8 +272,8 @@ internal sealed class HaproxyAgentReadiness(
 
         if (s is { Failed: true, Explained: false })
         {
-            // The start knows better than the check: what it said stands until a file changes, or another start goes
-            // well.
+            // A failed start is better evidence than a passed check. Its reason stands until a file changes or another
+            // start succeeds.
             ReasonGone(s.Request.ResourceId, false);
             return;
         }
@@ -290,7 +304,7 @@ internal sealed class HaproxyAgentReadiness(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
         {
-            // The check says what cannot be read; without a watch the next start looks.
+            // The check reports what cannot be read. Without a watch, a change is noticed only by the next start.
             if (_watch is null)
             {
                 return;
@@ -299,7 +313,7 @@ internal sealed class HaproxyAgentReadiness(
 
         foreach (string file in s.Files)
         {
-            // Of a folder that is not there the nearest above it will tell when it is made.
+            // If a directory does not exist, watch its nearest existing parent, which reports when it is created.
             string? directory = Directory.Exists(file) ? file : Path.GetDirectoryName(file);
             while (directory is not null && !_watch.Add(directory))
             {
@@ -317,7 +331,7 @@ internal sealed class HaproxyAgentReadiness(
             {
                 s.Explained = true;
 
-                // The verdict of a check that runs is about the former file, and would put the next look off.
+                // A check that is already running read the old file. Its verdict would postpone the next check.
                 s.CheckAgain |= s.IsChecking;
                 Plan(s, SettleMs);
             }

@@ -3,23 +3,23 @@ using Buoy.Catalog;
 
 namespace Buoy.Agents;
 
-/// <summary>The parameters of ocf:heartbeat:haproxy. Pure.</summary>
+/// <summary>The parameters of ocf:heartbeat:haproxy.</summary>
 internal sealed record HaproxyParameters
 {
-    /// <summary>A real HAProxy; null: our balancer.</summary>
+    /// <summary>The path of a real HAProxy, or null for the built-in balancer.</summary>
     public string? BinPath { get; init; }
 
     public required string ConfFile { get; init; }
 
-    /// <summary>Arguments after <c>-f CONFFILE</c>: a second file, or options as they stand.</summary>
+    /// <summary>The arguments after <c>-f CONFFILE</c>: a second file, or options that are passed unchanged.</summary>
     public IReadOnlyList<string> Extra { get; init; } = [];
 
     public required string PidFile { get; init; }
 
-    /// <summary>Asked by monitor; null: not.</summary>
+    /// <summary>The URL that the monitor operation requests, or null if there is none.</summary>
     public Uri? StatusUrl { get; init; }
 
-    /// <summary>Names that are no parameters of this agent.</summary>
+    /// <summary>The given parameter names that this agent does not know.</summary>
     public IReadOnlyList<string> Unknown { get; init; } = [];
 
     public static HaproxyParameters? Read(AgentRequest request, AgentExecutorOptions options, out Outcome failure)
@@ -32,7 +32,7 @@ internal sealed record HaproxyParameters
         return r.Failure is null ? result : null;
     }
 
-    /// <summary>The result is of no use if the reader has a failure afterwards.</summary>
+    /// <summary>Reads the parameters. The result is invalid if the reader has a failure afterwards.</summary>
     public static HaproxyParameters Read(ParameterReader r, string defaultPidFile) => new()
     {
         BinPath = Absolute(r, "binpath"),

@@ -7,9 +7,11 @@ internal static class Ocf
     public const int NotConfigured = 6, NotRunning = 7, Promoted = 8;
 }
 
-/// <summary>What an agent says at the end of an operation.</summary>
-/// <param name="Transient"> Of a failure: its reason may go away by itself. Null: the parameters are wrong, or only a
-/// person can help. </param>
+/// <summary>The result that an agent reports at the end of an operation.</summary>
+/// <param name="Transient">
+/// Set for a failure whose cause may go away by itself. It is null if the parameters are wrong, or if only an operator
+/// can help.
+/// </param>
 internal readonly record struct Outcome(
     int Rc, string Reason = "", OperationStatus Status = OperationStatus.Done, string Output = "",
     TransientFailure? Transient = null)
@@ -21,12 +23,13 @@ internal readonly record struct Outcome(
 /// <summary>An operation that has not ended yet.</summary>
 internal interface IRunningOperation
 {
-    /// <summary>Ends it early; the outcome still comes, once nothing of it is left.</summary>
+    /// <summary>Aborts the operation. Its outcome is still reported, once it has been cleaned up.</summary>
     void Abort();
 }
 
 /// <summary>
-/// A kind of agent. <c>end</c> is called exactly once, possibly before <see cref="Start"/> returns (then with null).
+/// A kind of agent. The callback <c>end</c> is called exactly once. If that happens before <see cref="Start"/> returns,
+/// the method returns null.
 /// </summary>
 internal interface IAgent
 {

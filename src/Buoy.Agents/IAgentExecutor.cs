@@ -8,12 +8,14 @@ public sealed record AgentName(string Class, string? Provider, string Type)
 }
 
 /// <summary>One operation to run.</summary>
-/// <param name="Agent">Which agent.</param>
+/// <param name="Agent">The agent that runs it.</param>
 /// <param name="ResourceId">Instance name as agents see it (OCF_RESOURCE_INSTANCE): <c>rsc</c> or <c>rsc:N</c>.</param>
 /// <param name="Task">start, stop, monitor, promote, demote, notify, migrate_to, migrate_from, reload-agent, meta-data,
 /// validate-all.</param>
-/// <param name="IntervalMs">0 = once; else a recurring operation, run first at once and then this long after each
-/// end.</param>
+/// <param name="IntervalMs">
+/// 0 for a single operation. Otherwise the operation recurs: it runs at once, and again this long after each run has
+/// finished.
+/// </param>
 /// <param name="TimeoutMs">The operation is killed after this long.</param>
 /// <param name="TargetRc">Expected exit code; a recurring operation reports only changes from it.</param>
 /// <param name="Attributes">Resource parameters and CRM_meta_*, each given to the agent as OCF_RESKEY_NAME.</param>
@@ -21,11 +23,13 @@ public sealed record AgentRequest(
     AgentName Agent, string ResourceId, string Task, long IntervalMs, int TimeoutMs, int TargetRc,
     IReadOnlyDictionary<string, string> Attributes)
 {
-    /// <summary>For a balancer's reload; see <see cref="IAgentExecutor.Reload"/>.</summary>
+    /// <summary>
+    /// Whether a balancer's reload refuses a damaged PEM file; see <see cref="IAgentExecutor.Reload"/>.
+    /// </summary>
     internal bool RefusesDamagedPem { get; init; }
 }
 
-/// <summary>Status of an operation as the CIB's <c>op-status</c> says it.</summary>
+/// <summary>The status of an operation, with the values of the CIB's <c>op-status</c>.</summary>
 public enum OperationStatus
 {
     Pending = -1,
@@ -42,39 +46,45 @@ public enum OperationStatus
 /// <summary>How an operation ended.</summary>
 /// <param name="Rc">The agent's exit status (OCF: 0 ok, 1 error, 2 arguments, 3 unimplemented, 4 permission, 5 not
 /// installed, 6 not configured, 7 not running, 8 promoted, 9 failed promoted).</param>
-/// <param name="Status">What became of running it.</param>
-/// <param name="ExitReason">The agent's <c>ocf-exit-reason:</c>, or our own words; empty if none.</param>
+/// <param name="Status">The execution status, such as done or timed out.</param>
+/// <param name="ExitReason">
+/// The agent's <c>ocf-exit-reason:</c> or Buoy's own message. It is empty if there is none.
+/// </param>
 /// <param name="Started">Wall clock at the start.</param>
 /// <param name="ExecMs">Run time.</param>
-/// <param name="QueueMs">Time it waited for its turn.</param>
-/// <param name="Output">Of meta-data and of a reload, else empty.</param>
+/// <param name="QueueMs">The time it waited in the queue.</param>
+/// <param name="Output">The output of a meta-data or reload operation. It is empty for other operations.</param>
 public sealed record AgentResult(
     int Rc, OperationStatus Status, string ExitReason, DateTimeOffset Started, long ExecMs, long QueueMs,
         string Output = "")
 {
-    /// <summary>What the agent's meta-data says of its parameters; null: not asked for, or not known.</summary>
+    /// <summary>
+    /// What the agent's meta-data declares about its parameters, or null if that was not requested or is unknown.
+    /// </summary>
     public AgentDefinition? Definition { get; init; }
 
-    /// <summary>A start that failed did nothing that a stop would have to undo.</summary>
+    /// <summary>Whether a failed start did nothing that a stop would have to undo.</summary>
     public bool LeftNothing { get; init; }
 }
 
-/// <summary>What became of a reload on this node.</summary>
-/// <param name="Rc">As an OCF agent's.</param>
-/// <param name="Reason">Where the resource does not run: why the waiting balancer cannot load the files.</param>
-/// <param name="Warnings">Lines. Null from a node with 0.6.0 or earlier.</param>
+/// <summary>The result of a reload on this node.</summary>
+/// <param name="Rc">An OCF exit status.</param>
+/// <param name="Reason">
+/// On a node where the resource does not run, why the standby balancer cannot load the files.
+/// </param>
+/// <param name="Warnings">The warnings, one per line. It is null from a node with 0.6.0 or earlier.</param>
 public sealed record ReloadResult(string Resource, int Rc, string Reason, string? Warnings = "");
 
 /// <summary>
 /// Runs operations of resource agents on this node. Operations of one resource run one at a time, in order; different
-/// resources run side by side. Everything happens on the loop it was made with; results arrive there.
+/// resources run concurrently. All work and all callbacks run on the executor's event loop.
 /// </summary>
 public interface IAgentExecutor : IDisposable
 {
     /// <summary>
-    /// A start of this resource failed here for a reason outside its parameters (no carrier, a missing interface, an
-    /// unreadable file), and that reason is gone: this node may try again. False: that is only a guess, for nothing
-    /// tells.
+    /// Raised when a resource's start failed here for a reason outside its parameters (no carrier, a missing interface,
+    /// an unreadable file) and that reason is gone, so this node may try again. The flag is false if that is only a
+    /// guess, because the reason cannot be observed.
     /// </summary>
     event Action<string, bool>? ReasonGone
     {
@@ -85,13 +95,15 @@ public interface IAgentExecutor : IDisposable
     /// <summary>Other processes that listen on the ports of this node's balancers.</summary>
     IEnumerable<(string Resource, string Text)> ForeignListeners => [];
 
-    /// <summary>Whether a resource of ocf:buoy:Notify is active here, or its on_passive has ended so long ago.
-    /// One that runs in the background counts as ended after a minute.</summary>
+    /// <summary>
+    /// Returns true if a resource of ocf:buoy:Notify is active here, or its on_passive command finished at least
+    /// <paramref name="ms"/> milliseconds ago. A command that runs in the background counts as finished after a minute.
+    /// </summary>
     bool HasBeenPassive(string resource, long ms) => true;
 
     /// <summary>
-    /// This node could not start a resource's program, for this reason (null: it can again), whether or not it runs
-    /// here now: known before a failover needs it.
+    /// Raised with the reason why this node could not start a resource's program, or with null when it can again. This
+    /// does not depend on whether the resource runs here, so that a problem is known before a failover.
     /// </summary>
     event Action<string, string?>? ReadinessChanged
     {
@@ -100,10 +112,10 @@ public interface IAgentExecutor : IDisposable
     }
 
     /// <summary>
-    /// Has the programs of a resource (null: of all) that runs here load their changed configuration without losing a
-    /// connection.
-    /// <paramref name="done"/> gets a result for each resource that this node knows and that can reload: 0 reloaded; 7
-    /// it does not run here, and could; else what is wrong, and the former configuration stays in effect.
+    /// Makes the running programs of a resource, or of all resources if it is null, load their changed configuration
+    /// without losing a connection. <paramref name="done"/> gets a result for each resource that this node knows and
+    /// that can reload. 0 means reloaded, and 7 means that it does not run here but could. Any other status is an
+    /// error, and the previous configuration stays in effect.
     /// </summary>
     /// <param name="refusesDamagedPem">True for an operator's reload; false if a node only catches up.</param>
     void Reload(string? resourceId, bool refusesDamagedPem, Action<IReadOnlyList<ReloadResult>> done) => done([]);
@@ -115,9 +127,11 @@ public interface IAgentExecutor : IDisposable
     /// </summary>
     void Execute(AgentRequest request, Action<AgentResult> done);
 
-    /// <summary>Ends a recurring operation; it reports nothing more. False: there was none.</summary>
+    /// <summary>
+    /// Cancels a recurring operation, which then reports nothing more. Returns false if there was none.
+    /// </summary>
     bool Cancel(string resourceId, string task, long intervalMs);
 
-    /// <summary>Ends all recurring operations of a resource (before it is stopped).</summary>
+    /// <summary>Cancels all recurring operations of a resource, before it is stopped.</summary>
     void CancelAll(string resourceId);
 }

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace Buoy.Agents;
 
-/// <summary>Intervals as people write them.</summary>
+/// <summary>Parses and formats time intervals in human-readable form.</summary>
 public static partial class Interval
 {
     private const long MaxNumber = 1L << 40;
@@ -37,8 +37,8 @@ public static partial class Interval
     }
 
     /// <summary>
-    /// Milliseconds of <c>500ms</c>, <c>2.5s</c>, <c>2 minutes</c>, <c>1h30m</c> or <c>1d</c>. A bare number counts
-    /// <paramref name="bareUnit"/> ms each. Null: it is no time.
+    /// Parses a time such as <c>500ms</c>, <c>2.5s</c>, <c>2 minutes</c>, <c>1h30m</c> or <c>1d</c> into milliseconds.
+    /// A bare number is multiplied by <paramref name="bareUnit"/>. Returns null if the text is not a time.
     /// </summary>
     public static long? Parse(string text, int bareUnit)
     {
@@ -56,7 +56,7 @@ public static partial class Interval
         return sum <= long.MaxValue / 2 ? (long)Math.Ceiling(sum.Value) : null;
     }
 
-    /// <summary>Whether releases up to 0.6.0 read this time too.</summary>
+    /// <summary>Whether releases up to 0.6.0 can also parse this time.</summary>
     public static bool IsInFirstSyntax(string text) => FirstSyntax().IsMatch(text);
 
     private static decimal? NumberOf(string text)

@@ -9,15 +9,18 @@ using Buoy.Network.GuardHost;
 
 namespace Buoy.Agents;
 
-/// <summary>In a cluster, each guarded address has an <see cref="AddressHost"/>. This gives it its kernel.</summary>
+/// <summary>
+/// In a cluster, each guarded address has an <see cref="AddressHost"/>. This part of the agent connects it to the Linux
+/// kernel.
+/// </summary>
 internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
 {
     private const int PlaceAgainMs = 1000;
 
-    /// <summary>Guarded resources, as their last operation named them.</summary>
+    /// <summary>The parameters of each guarded resource, from its last operation.</summary>
     private readonly Dictionary<string, IpAddressParameters> _known = [];
 
-    /// <summary>MAC addresses of the interfaces, as they were last.</summary>
+    /// <summary>The last known MAC address of each interface.</summary>
     private readonly Dictionary<int, MacAddress> _macs = [];
     private readonly AddressNode? _node = options.Addresses;
     private readonly HashSet<string> _reported = [];
@@ -31,10 +34,12 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     private EventLoop.LoopTimer? _placeAgain;
     private bool _disposed;
 
-    /// <summary>A resource could not have its address, because somebody else has it.</summary>
+    /// <summary>Called when a resource could not take its address, because another host has it.</summary>
     public Action<string> Refused { get; set; } = static _ => { };
 
-    /// <summary>Leaves the balancers that have old connections to a keeper, and names their processes.</summary>
+    /// <summary>
+    /// Hands the balancers with draining connections over to a <see cref="DrainKeeper"/>, and returns their PIDs.
+    /// </summary>
     public Func<IReadOnlyList<int>> LeaveBalancers { get; set; } = static () => [];
 
     ISplicedDrain? IAddressAgent.Spliced => _disposed ? null : options.Splice?.Drain;
@@ -81,7 +86,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
 
     void IAddressAgent.OnFailure(string resource, string reason)
     {
-        // One event is one failure: that the address is gone from the interface follows from it.
+        // Stop watching the address, so that its removal from the interface is not reported as a second failure.
         if (_held.Remove(resource, out var held))
         {
             held.Announcer?.Dispose();
@@ -109,13 +114,16 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     private bool IsGuarded(IpAddressParameters p, LinkInfo link) =>
         _node is not null && p.Guard && Announcer.Applies(link) && !IsOnSeveralLinks(p);
 
-    /// <summary>Routers have fe80::1 on each segment, and the rules know an address only once.</summary>
+    /// <summary>
+    /// Returns true if a link-local address is configured on several interfaces, as routers have fe80::1 on each
+    /// segment. The guard's rules can hold an address only once.
+    /// </summary>
     private bool IsOnSeveralLinks(IpAddressParameters p) => p.Address.IsIPv6LinkLocal && _known.Values
         .Concat(_held.Values.Select(static h => h.Parameters)).Any(o => o.Address.Equals(p.Address) && o.Nic != p.Nic);
 
     private AddressHost? HostOf(string id) => _node?.Find(id) is { Machine: not null } host ? host : null;
 
-    /// <param name="p">Null: the resource is not guarded any more.</param>
+    /// <param name="p">The parameters, or null if the resource is no longer guarded.</param>
     private void Know(string id, IpAddressParameters? p)
     {
         _ = _known.Remove(id, out var old) && !old.Address.Equals(p?.Address)
@@ -165,7 +173,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
                 return;
             }
 
-            // Where another node is known to serve, the host refuses before it has made the rules its own.
+            // If another node is known to serve, the address host refuses before it has taken over a previous daemon's
+            // rules.
             if (Places.Same(p).Count == 0)
             {
                 RemoveStaleRules(id, p);
@@ -177,8 +186,9 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     }
 
     /// <summary>
-    /// A monitor found the address, but it is not started here: a previous daemon left it. It is taken as at a start,
-    /// and goes if somebody else has it by now. Without that daemon's rules it answers, and goes on so meanwhile.
+    /// Adopts an address that a monitor found although it is not started here, because a previous daemon left it. It is
+    /// taken as in a start, and is removed if another host has it. If that daemon left no rules, the address already
+    /// answers ARP and keeps doing so meanwhile.
     /// </summary>
     private PendingStart? Adopt(AgentRequest request, IpAddressParameters p, LinkInfo link, Action<Outcome> end)
     {
@@ -229,7 +239,10 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             Announce = kind, IsShared = isShared,
         };
 
-    /// <summary>Gives hosts to addresses that can have one now, so that they can take over early.</summary>
+    /// <summary>
+    /// Configures an <see cref="AddressHost"/> for each known address that can have one, so that it is ready for an
+    /// early takeover.
+    /// </summary>
     private void ConfigureKnown(Func<IpAddressParameters, bool> mayHaveChanged)
     {
         foreach (var (id, p) in _known.Where(k => HostOf(k.Key) is not { } host
@@ -243,7 +256,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             }
             else if (nowhere is not null && _placeAgain is not { Pending: true })
             {
-                // Notices only make this faster. There is none for a new route.
+                // Retry on a timer. The kernel's notifications only speed this up, and none is received for a new
+                // route.
                 _placeAgain = loop.Schedule(PlaceAgainMs, () => Changed(
                     other => !_held.Values.Any(h => h.Parameters.Address.Equals(other.Address))));
             }
@@ -254,7 +268,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     {
         var address = p.On(link, prefix);
 
-        // The guard has probed already.
+        // The guard has already probed for duplicates, so the kernel's duplicate address detection is skipped.
         if (!p.IsIPv4)
         {
             address = address with { Flags = address.Flags | AddressFlags.NoDad };
@@ -293,8 +307,11 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         return host;
     }
 
-    /// <summary>A network manager removes addresses that it does not know. That is no reason to fail over.</summary>
-    /// <returns>The address is missing, but only waits for its interface to be configured again.</returns>
+    /// <summary>
+    /// Restores an address that was removed from its interface. A network manager removes addresses that it does not
+    /// know, and that is no reason to fail over.
+    /// </summary>
+    /// <returns>True if the address is missing, but only waits for its interface to be configured again.</returns>
     private bool PutBack(string id, IpAddressParameters p)
     {
         if (HostOf(id) is not { AnswersArp: true, SharesInterface: false } host
@@ -316,8 +333,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     }
 
     /// <summary>
-    /// Another program, such as a keepalived that still runs, has added an address that another node serves. A passive
-    /// node has no rules that keep it silent, so both would answer.
+    /// Removes an address that another program, such as a keepalived that still runs, has added while another node
+    /// serves it. A passive node has no rules that mute the address, so both nodes would answer ARP.
     /// </summary>
     private void RemoveSecondOwner(AddressInfo added, bool gone)
     {
@@ -350,7 +367,9 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         }
     }
 
-    /// <summary>No interface has the address, so a previous daemon's rules have no purpose.</summary>
+    /// <summary>
+    /// Removes a previous daemon's rules. Called when no interface has the address, so they have no purpose.
+    /// </summary>
     private void RemoveStaleRules(string id, IpAddressParameters p)
     {
         if (_rules is null || HostOf(id) is { IsOpen: true } || DrainKeeper.Serves(options.StateDirectory, id))
@@ -370,8 +389,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     }
 
     /// <summary>
-    /// A daemon that was killed while it drained leaves the address as a local route. The route goes whether or not the
-    /// resource is still configured. The rules, which alone keep the address silent, go later.
+    /// Removes the local routes that a daemon left when it was killed during a drain, whether or not the resource is
+    /// still configured. The rules are removed later, because only they keep the address muted.
     /// </summary>
     private void EndLeftRoutes()
     {
@@ -396,7 +415,9 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         }
     }
 
-    /// <summary>A bond may change its MAC address with its active port. Neighbours and members must learn it.</summary>
+    /// <summary>
+    /// A bond may change its MAC address with its active port. Neighbours and cluster members must learn the new one.
+    /// </summary>
     private void OnLinkChanged(LinkInfo link, bool gone)
     {
         if (gone || link.Mac.Length != MacAddress.Bytes)
@@ -413,7 +434,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             kernel.SetLink(link);
         }
 
-        // A container's interface gets its MAC address while it is down, or has no address of its own.
+        // Ignore containers' interfaces. They get their MAC address while they are down, or have no IP address of their
+        // own.
         if (other && (_known.Values.Any(p => p.Nic == link.Name)
             || Stack.View.Addresses(link.Index).Exists(static a => a.Scope == 0)))
         {
@@ -449,7 +471,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             }
             else if (_node!.EndsInOrder)
             {
-                // Left running on purpose (maintenance, unmanaged): it serves on without a daemon.
+                // The resource is left running on purpose (maintenance, unmanaged), so the address keeps serving
+                // without a daemon.
                 host.Kernel!.Close();
             }
 

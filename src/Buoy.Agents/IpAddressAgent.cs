@@ -42,7 +42,9 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     /// <summary>Called when the kernel reported a change of an interface or an address.</summary>
     public Action NetworkChanged { get; set; } = static () => { };
 
-    /// <summary>This node could not announce a resource's address, for this reason; null: it could again.</summary>
+    /// <summary>
+    /// Called with the reason why this node could not announce a resource's address, or with null when it can again.
+    /// </summary>
     public Action<string, string?> ReadinessChanged { get; set; } = static (_, _) => { };
 
     public FirstClientWatch FirstClients => field ??= new FirstClientWatch(loop, _node, _held.ContainsKey);
@@ -67,7 +69,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
     }
 
-    /// <summary>The notices of this turn of the loop, which are looked at together.</summary>
+    /// <summary>The kernel's notifications from this iteration of the event loop, which are handled together.</summary>
     private NetworkChanges Notices
     {
         get
@@ -89,7 +91,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         switch (request.Task)
         {
             case "start":
-                // A start waits for the segment and for the kernel: that it took too long says nothing of the next one.
+                // A start waits for the network and for the kernel, so a timeout does not mean that the next start will
+                // fail.
                 if (parameters is null)
                 {
                     return Now(end, failure);
@@ -99,7 +102,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
                     outcome.Status == OperationStatus.Timeout ? outcome with { Transient = TransientFailure.Unknown }
                         : outcome));
             case "stop":
-                // With parameters that cannot be read nothing can have been started: as the original, stopped.
+                // With invalid parameters nothing can have been started, so the stop succeeds, as in the IPaddr2
+                // script.
                 return Now(end, parameters is null ? new Outcome(Ocf.Ok) : Down(request, parameters));
             case "monitor" or "status":
                 return Watch(request, parameters, failure, end);
@@ -144,7 +148,10 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         return null;
     }
 
-    /// <summary>Start: 1. interface and prefix, 2. link, 3. is it there, 4. is it free, 5. add, 6. announce.</summary>
+    /// <summary>
+    /// Starts the resource: finds the interface and prefix, checks the link, checks whether the address is already here
+    /// and whether it is free, then adds and announces it.
+    /// </summary>
     private PendingStart? Up(AgentRequest request, IpAddressParameters p, Action<Outcome> end)
     {
         foreach (string name in p.Unknown)
@@ -172,7 +179,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
         if (!link.IsUp)
         {
-            // The carrier of an interface just brought up comes later; the monitor looks at it.
+            // An interface that was just brought up gets its carrier later; the monitor operation checks it.
             Stack.SetUp(link.Index);
         }
         else if (p.CheckLink && !link.HasCarrier && !_links!.HasOtherUplink(p))
@@ -258,7 +265,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             return null;
         }
 
-        // IPv6 without nodad: an address that is still being checked cannot be bound or used.
+        // For IPv6 without nodad, wait for duplicate address detection. A tentative address cannot be bound or used.
         var waiting = new PendingStart(end);
         waiting.Poll = () =>
         {
@@ -293,7 +300,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         host?.Stop(AddressMove.StopOf(request));
         if (host?.Machine is { Drains: true } or { Role: AddressRole.Active })
         {
-            // It answers until its successor does, and keeps its connections.
+            // This node answers ARP for the address until its successor does, and keeps its connections.
             return new Outcome(Ocf.Ok);
         }
 
@@ -332,7 +339,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
         if (HostOf(id)?.Machine is { IsStarted: false } and ({ Drains: true } or { Role: not AddressRole.Passive }))
         {
-            // What is still done for it, or done already, is no matter of the cluster's.
+            // A drain or an early takeover does not concern the cluster, for which the resource is not running here.
             end(new Outcome(Ocf.NotRunning));
             return null;
         }
@@ -365,7 +372,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     {
         if (p is null)
         {
-            // As the original: without ip nothing can be said; with a wrong one it cannot be running.
+            // As in the IPaddr2 script, a missing ip is an error, while with other invalid parameters the resource is
+            // not running.
             if (request.Attributes.TryGetValue("ip", out string? ip) && ip.Trim().Length > 0)
             {
                 return failure with { Rc = Ocf.NotRunning };
@@ -436,12 +444,15 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         return new Outcome(Ocf.Ok);
     }
 
-    /// <summary>What the guard refused for a resource: see <see cref="InUse(IpAddressParameters)"/>.</summary>
+    /// <summary>
+    /// Returns the failure for a resource whose address the guard refused; see
+    /// <see cref="InUse(IpAddressParameters)"/>.
+    /// </summary>
     public TransientFailure? InUse(string resource) => _known.TryGetValue(resource, out var p) ? InUse(p) : null;
 
     /// <summary>
-    /// A failure that is over when nobody answers for the address any more, or a node of this view does: then the
-    /// cluster knows where it is.
+    /// Returns the transient failure for an address that is in use. It clears when no host answers for the address any
+    /// more, or when a node of the current membership does, because the cluster then knows where the address is.
     /// </summary>
     private TransientFailure InUse(IpAddressParameters p) => new(report =>
     {
@@ -502,7 +513,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
         catch (LinuxException e)
         {
-            // The address serves; neighbours with an old entry find it when that expires.
+            // The address still works. Neighbours with a stale cache entry find it when that entry expires.
             options.Log(new AgentLogLine(resourceId, "start", true, $"{p.Address} is not announced: {e.Message}"));
             return null;
         }
@@ -542,7 +553,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
     }
 
-    /// <summary>The kernel said something: look again at the resources it may concern.</summary>
+    /// <summary>Called after a change in the kernel. Inspects the resources that it may affect.</summary>
     private void Changed(Func<IpAddressParameters, bool> concerns)
     {
         foreach (var waiting in _waiting.ToArray())

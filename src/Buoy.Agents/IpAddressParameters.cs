@@ -8,7 +8,7 @@ using Buoy.Network.Local;
 
 namespace Buoy.Agents;
 
-/// <summary>The parameters of ocf:heartbeat:IPaddr2, read and checked. Pure.</summary>
+/// <summary>The parsed and validated parameters of ocf:heartbeat:IPaddr2.</summary>
 internal sealed record IpAddressParameters
 {
     private const int MaxLabel = 15;
@@ -16,16 +16,16 @@ internal sealed record IpAddressParameters
 
     public required IPAddress Address { get; init; }
 
-    /// <summary>Null: the interface follows from the routes.</summary>
+    /// <summary>The interface, or null if it is derived from the routes.</summary>
     public string? Nic { get; init; }
 
-    /// <summary>Null: the prefix length follows from the routes.</summary>
+    /// <summary>The prefix length, or null if it is derived from the routes.</summary>
     public byte? PrefixLength { get; init; }
 
     /// <summary>An address, <c>+</c>, <c>-</c>, or null for none.</summary>
     public string? Broadcast { get; init; }
 
-    /// <summary>What follows the interface's name and a colon.</summary>
+    /// <summary>The part of the address's label that follows the interface's name and a colon.</summary>
     public string? Label { get; init; }
 
     public AddressFlags Flags { get; init; }
@@ -48,28 +48,39 @@ internal sealed record IpAddressParameters
 
     public bool FlushRoutes { get; init; }
 
-    /// <summary>Ours: the segment is asked before, and the kernel keeps the address only while the daemon renews
-    /// it.</summary>
+    /// <summary>
+    /// A Buoy extension: the segment is probed before the address is taken, and the kernel keeps the address only while
+    /// the daemon renews it.
+    /// </summary>
     public bool Guard { get; init; }
 
-    /// <summary>Ours: probes before the address is taken.</summary>
+    /// <summary>A Buoy extension: the number of probes that are sent before the address is taken.</summary>
     public int GuardProbes { get; init; }
 
-    /// <summary>Ours: another node may answer before the ring has decided that the holder is lost.</summary>
+    /// <summary>
+    /// A Buoy extension: another node may answer ARP before the ring has declared the active node lost.
+    /// </summary>
     public bool EarlyTakeover { get; init; }
 
-    /// <summary>Ours: it leaves a node that cannot serve. The daemon reads that from the CIB.</summary>
+    /// <summary>
+    /// A Buoy extension: the address moves away from a node that cannot serve. The daemon reads this from the CIB.
+    /// </summary>
     public bool MovesToHealthiest { get; init; }
 
-    /// <summary>Ours: how long, after a planned move, old connections go on at most, ms; 0: they end with it.</summary>
+    /// <summary>
+    /// A Buoy extension: how long old connections may drain after a planned move, in milliseconds. With 0, the move
+    /// closes them.
+    /// </summary>
     public long DrainMs { get; init; }
 
-    /// <summary>drain_limit is given: connections outlive a move whatever service has them.</summary>
+    /// <summary>
+    /// Whether drain_limit is set explicitly. Connections then outlive a move, whichever service has them.
+    /// </summary>
     public bool IsDrainAsked { get; init; }
 
     /// <summary>
-    /// Ours: how long after a planned move old connections are closed that carry nothing at the moment, ms. Not before
-    /// <see cref="DrainMs"/>: never.
+    /// A Buoy extension: how long after a planned move idle connections are closed, in milliseconds. If it is not below
+    /// <see cref="DrainMs"/>, they are never closed for being idle.
     /// </summary>
     public long DrainIdleMs { get; init; }
 
@@ -80,12 +91,12 @@ internal sealed record IpAddressParameters
 
     public IReadOnlyList<PortMap> PortMaps { get; init; } = [];
 
-    /// <summary>Names that are no parameters of this agent.</summary>
+    /// <summary>The given parameter names that this agent does not know.</summary>
     public IReadOnlyList<string> Unknown { get; init; } = [];
 
     public bool IsIPv4 => Address.AddressFamily == AddressFamily.InterNetwork;
 
-    /// <summary>Reads them; null and <paramref name="failure"/> where one is wrong.</summary>
+    /// <summary>Reads the parameters. Returns null and sets <paramref name="failure"/> if one is invalid.</summary>
     public static IpAddressParameters? Read(IReadOnlyDictionary<string, string> attributes, out Outcome failure)
     {
         var r = new ParameterReader(BuiltInAgents.IpAddress, attributes);
@@ -94,7 +105,7 @@ internal sealed record IpAddressParameters
         return r.Failure is null ? result : null;
     }
 
-    /// <summary>The result is of no use if the reader has a failure afterwards.</summary>
+    /// <summary>Reads the parameters. The result is invalid if the reader has a failure afterwards.</summary>
     public static IpAddressParameters Read(ParameterReader r)
     {
         var address = ReadAddress(r);
@@ -118,7 +129,8 @@ internal sealed record IpAddressParameters
             Address = address ?? IPAddress.None,
             Announce = announce,
 
-            // Recipes for BGP put the address on lo. Its packets come in at an uplink, and need the rules there.
+            // BGP setups usually put the address on lo. But its packets arrive on an uplink, and the rules are needed
+            // there.
             Nic = announce.IsBeyondSegment && nic == "lo" ? null : nic,
             Label = label,
             PrefixLength = ReadPrefix(r, address),
@@ -162,7 +174,9 @@ internal sealed record IpAddressParameters
         Protocol = Protocol,
     };
 
-    /// <summary>The label is too long for this interface's name; null: it fits.</summary>
+    /// <summary>
+    /// Returns a failure if the label is too long together with this interface's name, or null if it fits.
+    /// </summary>
     public Outcome? LabelFailure(LinkInfo link)
     {
         if (Label is null || link.Name.Length + 1 + Label.Length <= MaxLabel)
@@ -196,7 +210,10 @@ internal sealed record IpAddressParameters
         return new IPAddress(b);
     }
 
-    /// <summary>A start does not ask for this: the daemon takes a wrong value for off.</summary>
+    /// <summary>
+    /// Validates the parameter <c>protection</c>. A start does not call this, because the daemon treats an invalid
+    /// value as off.
+    /// </summary>
     public static void CheckProtection(ParameterReader r)
     {
         string value = r.Text("protection")!;

@@ -3,7 +3,7 @@ using System.Text;
 namespace Buoy.Agents;
 
 /// <summary>
-/// Cuts a stream of bytes into lines. A line longer than the limit is cut there; nothing grows without end.
+/// Splits a stream of bytes into lines. A line longer than the limit is split there, so the buffer stays bounded.
 /// </summary>
 internal sealed class LineBuffer(Action<string> line)
 {
@@ -28,7 +28,7 @@ internal sealed class LineBuffer(Action<string> line)
         }
     }
 
-    /// <summary>What is there without an end of line, at the end of the stream.</summary>
+    /// <summary>Called at the end of the stream. Emits a last line that has no line ending.</summary>
     public void End() => Flush(always: false);
 
     private void Flush(bool always)

@@ -3,38 +3,49 @@ using Buoy.Linux;
 
 namespace Buoy.Agents;
 
-/// <summary>ocf:buoy:Notify. A command runs only when its node's role changes.</summary>
+/// <summary>The agent ocf:buoy:Notify. It runs a command only when its node's role changes.</summary>
 internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, CheckAgent checks) : IAgent
 {
     private const string Active = "on_active", Standby = "on_passive", Fault = "on_fault", Stopped = "on_stop",
         Keepalived = "keepalived";
 
-    /// <summary>A start runs beside the checks' probes. Until those have a result, no command is the right one.
+    /// <summary>
+    /// The role while the checks have no result yet. A start runs concurrently with their probe operations, and until
+    /// they finish it is unknown which command to run.
     /// </summary>
     private const string Undecided = "undecided";
 
-    /// <summary>A background command gets so long before the next may begin, so quick ones keep their order.</summary>
+    /// <summary>
+    /// How long a background command runs before the next may start, so that quick commands keep their order.
+    /// </summary>
     private const int HeadStartMs = 500;
 
-    /// <summary>keepalived waits for no script, so one for BACKUP may run for as long as the node is passive.</summary>
+    /// <summary>
+    /// The longest wait for a background on_passive. keepalived waits for no script, so one for BACKUP may run for as
+    /// long as the node is passive.
+    /// </summary>
     private const int PassiveWaitSeconds = 60;
 
-    /// <summary>With its defaults, keepalived is BACKUP for up to so long before it can be MASTER.</summary>
+    /// <summary>With its defaults, keepalived stays BACKUP for up to this long before it can become MASTER.</summary>
     private const int MinPassiveMs = 4000;
 
     private const int KeepalivedPollMs = 1000, PassivePollMs = 50;
 
-    /// <summary>keepalived removes this file when it exits in order, and only then does it announce a stop.</summary>
+    /// <summary>
+    /// keepalived removes this file when it exits cleanly, and only then does it run its scripts for a stop.
+    /// </summary>
     private static readonly string[] KeepalivedPidFiles = ["/run/vrrp.pid", "/run/keepalived/vrrp.pid"];
 
-    /// <summary>The role of each resource, as the parameter that holds its command.</summary>
+    /// <summary>The role of each resource, stored as the name of the parameter that holds the role's command.</summary>
     private readonly Dictionary<string, string> _roles = [];
 
-    /// <summary>Of each resource: how many on_passive are waited for, and when its role or that number last changed.
+    /// <summary>
+    /// For each resource, how many on_passive commands are awaited, and when its role or that number last changed.
     /// </summary>
     private readonly Dictionary<string, (int Running, long ChangedAt)> _passive = [];
 
-    /// <summary>Of each resource, how often its role has changed. A command that waits is void after the next change.
+    /// <summary>
+    /// How often each resource's role has changed. A waiting command is discarded after the next change.
     /// </summary>
     private readonly Dictionary<string, int> _changes = [];
 
@@ -46,7 +57,7 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         _ => false,
     };
 
-    /// <summary>Leaves what is wrong in the reader.</summary>
+    /// <summary>Validates the parameters, and records any problems in the reader.</summary>
     public static void Validate(ParameterReader reader)
     {
         _ = reader.Flag("background");
@@ -133,7 +144,7 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         }
         else if (isFound && (CheckAgent.Runs(Keepalived) || WasAnnouncedByKeepalived()))
         {
-            // At an orderly exit keepalived announces a stop, which must not be the last word.
+            // On a clean exit keepalived runs its scripts for a stop, so on_active must run after them.
             AfterKeepalived(request.ResourceId, () => RunUnlessAnnounced(command));
             end(outcome);
         }
@@ -148,7 +159,7 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
 
         return null;
 
-        // Routes are in the foreground, and no script of keepalived's.
+        // Only a background command can be one of keepalived's scripts. Commands that set routes run in the foreground.
         bool WasAnnouncedByKeepalived() => isBackground && Array.Exists(KeepalivedPidFiles, File.Exists);
 
         void RunUnlessAnnounced(string line)
@@ -160,7 +171,7 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
             }
         }
 
-        // A slow on_passive would otherwise end last, and leave a primary read-only.
+        // Waits for on_passive first. A slow one would otherwise finish last, and leave a primary database read-only.
         void Activate(string line)
         {
             if (!IsPassiveBusy(request.ResourceId))
@@ -180,7 +191,10 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         }
     }
 
-    /// <summary>The scheduler says so where the clone has notify=true.</summary>
+    /// <summary>
+    /// Returns true for a demote that a stop will follow. The scheduler provides this information if the clone has
+    /// notify=true.
+    /// </summary>
     private static bool IsOnItsWayToStop(AgentRequest request) => request.Task == "demote"
         && request.Attributes.GetValueOrDefault("CRM_meta_notify_stop_uname", "").Split(' ')
             .Contains(request.Attributes.GetValueOrDefault("CRM_meta_on_node"));
@@ -199,7 +213,10 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         return awaited.Length > 0 ? Undecided : Standby;
     }
 
-    /// <summary>It does what the next monitor would, since a resource need not have one.</summary>
+    /// <summary>
+    /// Waits for the checks' first results and then sets the role. The next monitor would do the same, but a resource
+    /// need not have one.
+    /// </summary>
     private void AfterFirstResults(AgentRequest start, ParameterReader reader, int change) =>
         loop.Schedule(PassivePollMs, () =>
         {
@@ -225,7 +242,10 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         }
     }
 
-    /// <summary>A conversion makes the token as long as keepalived's wait for three advertisements.</summary>
+    /// <summary>
+    /// Returns true while on_passive runs and keepalived could not have become MASTER yet. A conversion from keepalived
+    /// makes the token timeout as long as keepalived's wait for three advertisements.
+    /// </summary>
     private bool IsPassiveBusy(string resource) => _passive.GetValueOrDefault(resource) is ( > 0, var since)
         && EventLoop.Now - since < Math.Max(MinPassiveMs, (options.Addresses?.TokenMs ?? 0) + KeepalivedPollMs);
 
@@ -239,7 +259,10 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
 
     private string MarkerOf(string resource) => Path.Combine(options.StateDirectory, $"notify-{resource}.active");
 
-    /// <summary>The empty file tells the next daemon that on_active has run. Without it, that runs it again.</summary>
+    /// <summary>
+    /// Creates or deletes the empty file that shows the next daemon that on_active has run. Without the file, that
+    /// daemon runs it again.
+    /// </summary>
     private void SetMarker(string resource, bool isActive)
     {
         try
@@ -271,7 +294,10 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         }));
     });
 
-    /// <summary>Not aborted with a cancelled monitor: the command runs once, so it must run to its end.</summary>
+    /// <summary>
+    /// Runs a role's command. Cancelling a monitor does not abort it, because the command runs only once and must
+    /// finish.
+    /// </summary>
     private void Execute(AgentRequest request, string role, string command, string user, bool isBackground, Action done)
     {
         Action? pending = done;
@@ -288,7 +314,8 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         EventLoop.LoopTimer? limit = null;
         if (isBackground && role == Standby)
         {
-            // A conversion joins the scripts of notify_backup and notify with "&", and both must have ended.
+            // A conversion from keepalived joins the scripts of notify_backup and notify with "&", and both must
+            // finish.
             command = $"trap wait EXIT; {command}";
             limit = loop.Schedule(PassiveWaitSeconds * 1000, () =>
             {

@@ -5,26 +5,26 @@ using Buoy.Linux;
 namespace Buoy.Agents;
 
 /// <summary>
-/// An operation that a former daemon of this node began and that still runs: an agent is a process of its own, and
-/// outlives a daemon that is killed. Nothing else may be done with its resource before it has ended, or a start would
-/// meet a start. It is known by a mark in its environment; services that it started have that mark too, but not its
-/// command line.
+/// An operation that a previous daemon on this node started and that still runs: an agent is a separate process, and
+/// outlives a daemon that is killed. Its resource must be left alone until it finishes, or two starts could overlap. It
+/// is recognised by a marker in its environment and by its command line, since services that it started inherit the
+/// marker.
 /// </summary>
 /// <param name="Pid">The agent's process, leader of its group.</param>
-/// <param name="Deadline">When its timeout is over.</param>
+/// <param name="Deadline">When its timeout expires.</param>
 internal sealed record OrphanedOperation(int Pid, string ResourceId, string Task, DateTimeOffset Deadline)
 {
     private const string Variable = "BUOY_OPERATION";
     private const string Network = "/ns/net";
     private const char Between = '|';
 
-    /// <summary>The mark of an operation: NAME=VALUE of its environment.</summary>
+    /// <summary>Returns the environment variable that marks an operation's process.</summary>
     public static KeyValuePair<string, string> Marker(AgentRequest r, string stateDirectory, string path,
         DateTimeOffset now) => new(
         Variable, string.Join(Between, now.AddMilliseconds(r.TimeoutMs).ToUnixTimeMilliseconds().ToString(
             CultureInfo.InvariantCulture), r.Task, path, stateDirectory, r.ResourceId));
 
-    /// <summary>Those of the daemon that had this state directory.</summary>
+    /// <summary>Finds the operations left by the daemon that used this state directory.</summary>
     public static IReadOnlyList<OrphanedOperation> Find(string stateDirectory)
     {
         var found = new List<OrphanedOperation>();
@@ -69,7 +69,7 @@ internal sealed record OrphanedOperation(int Pid, string ResourceId, string Task
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // It ended meanwhile, or is none of ours.
+            // The process has exited meanwhile, or belongs to another user.
             return null;
         }
     }

@@ -12,7 +12,7 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
 {
     public List<ParameterProblem> Problems { get; } = [];
 
-    /// <summary>The first error; null: all is well.</summary>
+    /// <summary>The first error, or null if there is none.</summary>
     public Outcome? Failure
     {
         get
@@ -29,7 +29,7 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
     /// <summary>Whether the cluster has passed this meta attribute.</summary>
     public bool HasMeta(string name) => attributes.ContainsKey($"CRM_meta_{name}");
 
-    /// <summary>What the user wrote; null: nothing.</summary>
+    /// <summary>Returns the configured value, or null if there is none.</summary>
     public string? Given(string name)
     {
         if (attributes.TryGetValue(agent[name].Name, out string? value) && value.Trim().Length > 0)
@@ -40,7 +40,7 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
         return null;
     }
 
-    /// <summary>What is in force; null where there is no default either.</summary>
+    /// <summary>Returns the configured value or else the default, or null if there is neither.</summary>
     public string? Text(string name) => Given(name) ?? agent[name].Default;
 
     public bool Flag(string name)
@@ -66,7 +66,7 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
         return 0;
     }
 
-    /// <summary>Milliseconds; a bare number is seconds.</summary>
+    /// <summary>Returns a time in milliseconds. A bare number is read as seconds.</summary>
     public long Time(string name, long longest, string expected)
     {
         if (Interval.Parse(Text(name)!, 1000) is { } ms && ms <= longest)
@@ -82,14 +82,16 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
     public void Wrong(string name, string value, string expected) =>
         Problems.Add(new(name, $"parameter {name}=\"{value}\": expected {expected}"));
 
-    /// <summary>The value is wrong only beside that of another parameter.</summary>
+    /// <summary>Records a value that is invalid only in combination with another parameter.</summary>
     public void Conflict(string name, string value, string expected) =>
         Problems.Add(new(name, $"parameter {name}=\"{value}\": expected {expected}", IsCombination: true));
 
     public void Missing(string name, string expected) =>
         Problems.Add(new(name, $"parameter {name} is mandatory: expected {expected}", IsCombination: true));
 
-    /// <summary>Refuses parameters of the original that do nothing here, unless they are turned off.</summary>
+    /// <summary>
+    /// Refuses the script agent's parameters that the built-in agent does not support, unless they are turned off.
+    /// </summary>
     public void RefuseUnavailable()
     {
         foreach (var p in agent.Parameters)
@@ -102,7 +104,9 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
         }
     }
 
-    /// <summary>Parameters that the agent does not know; meta attributes and the feature set are not its own.</summary>
+    /// <summary>
+    /// Returns the parameters that the agent does not know. Meta attributes and the feature set are ignored.
+    /// </summary>
     public IEnumerable<string> Unknown() => attributes.Keys
         .Where(static k =>
             !k.StartsWith("CRM_meta_", StringComparison.Ordinal) && k is not ("crm_feature_set" or "OCF_CHECK_LEVEL"))

@@ -4,13 +4,18 @@ using Buoy.Network.Floating;
 
 namespace Buoy.Agents;
 
-/// <summary>A host that still drains a resource's former address can get the new one only afterwards.</summary>
+/// <summary>
+/// Waits until an <see cref="AddressHost"/> has drained its resource's previous address, and then configures the new
+/// one.
+/// </summary>
 internal static class PreviousAddress
 {
     private const int PollMs = 1000;
 
-    /// <param name="host">Null: the address is not wanted any more.</param>
-    /// <param name="configure">Does nothing while the host is open.</param>
+    /// <param name="host">Returns the address host, or null if the new address is no longer wanted.</param>
+    /// <param name="configure">
+    /// Configures the new address. It does nothing while the address host is still open.
+    /// </param>
     public static void Replace(EventLoop loop, IPAddress wanted, Func<AddressHost?> host, Action configure)
     {
         if (host() is { IsOpen: true, Machine.IsStarted: false } open && !open.Kernel!.Address.Equals(wanted))

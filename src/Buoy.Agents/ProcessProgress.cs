@@ -2,11 +2,11 @@ using Buoy.Linux;
 
 namespace Buoy.Agents;
 
-/// <summary>What the kernel says, at one moment, of a process that should have answered.</summary>
-/// <param name="Traced">A debugger or tracer holds it.</param>
+/// <summary>A snapshot of the kernel's scheduling figures for a process that has missed its heartbeats.</summary>
+/// <param name="Traced">Whether a debugger or tracer is attached to it.</param>
 internal sealed record ProcessProgress(IReadOnlyList<ThreadTimes> Threads, bool Traced)
 {
-    /// <summary>Part of the time spent waiting for a processor that counts as starved: a fifth.</summary>
+    /// <summary>A process counts as starved if it spends more than a fifth of the time waiting for a CPU.</summary>
     private const int StarvedPart = 5;
 
     public static ProcessProgress Of(int pid) => new(ProcessTimes.Threads(pid), ProcessTimes.IsTraced(pid));
@@ -23,10 +23,12 @@ internal sealed record ProcessProgress(IReadOnlyList<ThreadTimes> Threads, bool 
             var before = then.Threads.FirstOrDefault(t => t.Id == thread.Id);
             waitedNs += thread.WaitedNs - before.WaitedNs;
 
-            // The kernel counts a wait only when it is over, and never that for a virtual processor that stands still.
+            // The kernel counts a wait only when it is over, and never counts the time in which a virtual CPU is
+            // stalled.
             bool neverRan = thread is { State: 'R', RanNs: > 0 } && thread.RanNs == before.RanNs;
 
-            // A page from a slow disk, a lock that others hold. A frozen control group of version 1 looks alike.
+            // The thread may wait for a page from a slow disk, or for a lock. A frozen cgroup of version 1 shows the
+            // same state, and does not count.
             bool inKernel = thread.State == 'D' && !IsFrozen(thread);
             if (neverRan || inKernel)
             {

@@ -11,9 +11,9 @@ internal sealed record ProcessResult(
     string ExitReason);
 
 /// <summary>
-/// Runs one program to its end, at most for its timeout: then its whole process group gets SIGTERM, and SIGKILL
-/// <see cref="GraceMs"/> later. Its end is seen through a pidfd; output that a left-over child still holds open is not
-/// waited for.
+/// Runs one program until it exits. At its timeout its whole process group gets SIGTERM, and SIGKILL
+/// <see cref="GraceMs"/> later. The exit is detected through a pidfd, so output pipes that a leftover child holds open
+/// are not waited for.
 /// </summary>
 internal sealed class ProcessRun : IRunningOperation
 {
@@ -24,8 +24,8 @@ internal sealed class ProcessRun : IRunningOperation
     private readonly SpawnPipe _err = SpawnPipe.Create();
 
     /// <summary>
-    /// A full pipe at a time: with less, a program that writes much waits for us again and again. One for all runs of a
-    /// loop.
+    /// The read buffer, shared by all runs on an event loop. It holds a full pipe, because with a smaller one a program
+    /// with much output would block again and again.
     /// </summary>
     [ThreadStatic]
     private static byte[]? t_buffer;
@@ -72,9 +72,9 @@ internal sealed class ProcessRun : IRunningOperation
         _timeout = _loop.Schedule(timeoutMs, OnTimeout);
     }
 
-    /// <summary>Starts it; throws <see cref="LinuxException"/> when it cannot be executed.</summary>
-    /// <param name="log">Gets each line; true: of standard error.</param>
-    /// <param name="input">All of its standard input; null: it has none.</param>
+    /// <summary>Starts the program. Throws <see cref="LinuxException"/> if it cannot be executed.</summary>
+    /// <param name="log">Called for each line of output. The flag is true for standard error.</param>
+    /// <param name="input">Its entire standard input, or null for none.</param>
     public static ProcessRun Start(
         EventLoop loop, string path, IReadOnlyList<string> arguments, IReadOnlyList<string> environment, int timeoutMs,
         Action<string, bool> log, Action<ProcessResult> end, string? input = null) =>
@@ -107,7 +107,7 @@ internal sealed class ProcessRun : IRunningOperation
     {
         if (_kill is not null)
         {
-            // Not reaped yet, so the group's number is still ours: end what the leader left behind.
+            // The leader is not reaped yet, so its process group ID cannot have been reused. Kill what it left behind.
             _process.SignalGroup(ProcessControl.SigKill);
         }
 
@@ -134,7 +134,7 @@ internal sealed class ProcessRun : IRunningOperation
 
     private void Drain(SpawnPipe pipe)
     {
-        // Bounded: a child left behind may write for ever.
+        // The loop is bounded, because a leftover child may write forever.
         for (int i = 0; i < MaxOutput / SpawnPipe.Capacity && pipe.ReadFd >= 0 && ReadSome(pipe); i++)
         {
         }

@@ -3,7 +3,7 @@ using Buoy.Linux;
 
 namespace Buoy.Agents;
 
-/// <summary>What the agents that are programs have in common.</summary>
+/// <summary>Code shared by the agents that run an external program.</summary>
 internal static class ProgramRunner
 {
     private const int NoEntry = 2, NoAccess = 13;
@@ -56,7 +56,7 @@ internal static class ProgramRunner
 
     private static void Log(AgentExecutorOptions options, AgentRequest request, string line, bool error)
     {
-        // Every agent is asked for its meta-data once, beside its first operation: what it says then is no news.
+        // Every agent's meta-data is requested once, along with its first operation. That output is not worth logging.
         if (request.Task != "meta-data")
         {
             options.Log(new AgentLogLine(request.ResourceId, request.Task, error, line));
@@ -102,11 +102,14 @@ internal sealed class LsbAgent(EventLoop loop, AgentExecutorOptions options, Sys
             });
     }
 
-    /// <summary>0 running; 1 and 2 dead with files left; 3 stopped; 4 unknown.</summary>
+    /// <summary>
+    /// Maps an LSB status to an OCF one. In LSB, 0 is running, 1 and 2 are dead with files left, 3 is stopped and 4 is
+    /// unknown.
+    /// </summary>
     private static int Status(int lsb) => lsb switch { 0 => Ocf.Ok, 1 or 2 or 3 => Ocf.NotRunning, _ => Ocf.Error };
 }
 
-/// <summary>A class that cannot be executed here.</summary>
+/// <summary>The agent for a class that cannot be executed here. It refuses every operation.</summary>
 internal sealed class RefusedAgent(string why) : IAgent
 {
     public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)

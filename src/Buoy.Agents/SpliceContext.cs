@@ -3,42 +3,50 @@ using System.Net;
 namespace Buoy.Agents;
 
 /// <summary>
-/// What the built-in agents and the daemon's splicing of connections say to each other: connections that only pass
-/// bytes live in the kernel, on whichever node has their address. The daemon fills it; all on the loop.
+/// The interface between the built-in agents and the daemon's TCP splicing, in which connections that only forward
+/// bytes are handled by the kernel of whichever node has their address. The daemon sets its members. Use it only on the
+/// event loop.
 /// </summary>
 public sealed class SpliceContext
 {
     /// <summary>
-    /// BUOY_SPLICE. True: protection is on by default here. False: this node neither splices nor continues connections.
+    /// The value of BUOY_SPLICE. If true, protection is on by default here. If false, this node neither splices
+    /// connections nor continues those of other nodes.
     /// </summary>
     public bool? Variable { get; init; }
 
     /// <summary>
-    /// A descriptor for a balancer that is about to be started, the caller's to close; null: it gets none.
+    /// Returns a descriptor for a balancer that is about to start, or null if it gets none. The caller must close it.
     /// </summary>
     public Func<int?> Connect { get; set; } = static () => null;
 
-    /// <summary>From these ports this node connects to servers as a floating IP; null: it never does.</summary>
+    /// <summary>
+    /// The source ports from which this node connects to servers with a floating IP, or null if it never does.
+    /// </summary>
     public (int First, int Last)? Ports { get; set; }
 
     /// <summary>Whether a client or a server on this node could keep its connections with a floating IP.</summary>
     public Func<IPAddress, bool> CanRouteLocally { get; set; } = static _ => false;
 
-    /// <summary>Knows the clients of the floating IPs; null until the first one is configured.</summary>
+    /// <summary>Lists the clients of the floating IPs. It is null until the first floating IP is configured.</summary>
     public Network.GuardHost.SocketReader? Sockets { get; set; }
 
-    /// <summary>An address is here from now on.</summary>
+    /// <summary>Called when this node has taken an address.</summary>
     public Action<IPAddress> Taken { get; set; } = static _ => { };
 
-    /// <summary>It goes to another node.</summary>
+    /// <summary>Called when an address moves to another node.</summary>
     public Action<IPAddress> Given { get; set; } = static _ => { };
 
-    /// <summary>Its packets come here, or no more, whichever node owns its connections.</summary>
+    /// <summary>
+    /// Called when an address's packets start or stop arriving here, whichever node owns its connections.
+    /// </summary>
     public Action<IPAddress, bool> Active { get; set; } = static (_, _) => { };
 
     /// <summary>The connections that stay here after <see cref="Given"/>.</summary>
     public Network.Floating.ISplicedDrain? Drain { get; set; }
 
-    /// <summary>It was stopped and does not drain. The flag: the cluster starts it on another node.</summary>
+    /// <summary>
+    /// Called when an address was stopped without draining. The flag is true if the cluster starts it on another node.
+    /// </summary>
     public Action<IPAddress, bool> Stopped { get; set; } = static (_, _) => { };
 }

@@ -1,11 +1,11 @@
 namespace Buoy.Agents;
 
-/// <summary>What a balancer, ours or a real HAProxy, says on standard error when it cannot start.</summary>
+/// <summary>Extracts from the standard error of a balancer, built in or a real HAProxy, why it cannot start.</summary>
 internal static class StartupErrorParser
 {
     /// <summary>
-    /// The reason in its lines: alerts where there are any, as a start that goes well writes notices and warnings too;
-    /// without the process number, which would make the same reason look like another one each time.
+    /// Returns the reason for a failure. Alerts are preferred, since a successful start also writes notices and
+    /// warnings. Their PID is removed, because it would make the same reason look different each time.
     /// </summary>
     public static string Reason(IReadOnlyCollection<string> lines)
     {
@@ -19,12 +19,12 @@ internal static class StartupErrorParser
     }
 
     /// <summary>
-    /// What is left to say of one that a signal ended: a trace, if there is one, and none of its messages of before.
+    /// Returns the stack trace, if any, of a balancer that a signal killed. Its earlier log messages are left out.
     /// </summary>
     public static string Trace(IEnumerable<string> lines) =>
         string.Join("; ", lines.Where(static l => l.Length > 0 && l[0] != '['));
 
-    /// <summary><c>[ALERT]    (123) : text</c>: the text.</summary>
+    /// <summary>Returns the text of a line of the form <c>[ALERT]    (123) : text</c>.</summary>
     public static string Plain(string alert)
     {
         const string Separator = ") : ";

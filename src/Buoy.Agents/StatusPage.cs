@@ -6,7 +6,7 @@ using Buoy.Linux;
 
 namespace Buoy.Agents;
 
-/// <summary>Asks a status page by HTTP/1.0 GET; any 2xx or 3xx answer is a sign of life.</summary>
+/// <summary>Requests a status page with an HTTP/1.0 GET. Any 2xx or 3xx response counts as healthy.</summary>
 internal sealed class StatusPage : IRunningOperation
 {
     private readonly CancellationTokenSource _stop = new();

@@ -3,46 +3,53 @@ using Buoy.Linux;
 namespace Buoy.Agents;
 
 /// <summary>
-/// Why an operation failed on this node though its parameters are right: no carrier, a missing interface or program, an
-/// address that somebody else has.
+/// Why an operation failed on this node although its parameters are valid: no carrier, a missing interface or program,
+/// or an address that another host has.
 /// </summary>
-/// <param name="Check">Looks whether the reason is gone and hands the answer over, at once or later, on the
-/// loop.</param>
+/// <param name="Check">
+/// Checks whether the cause is gone, and passes the result to its callback, at once or later, on the event loop.
+/// </param>
 internal sealed record TransientFailure(Action<Action<bool>> Check)
 {
     /// <summary>
-    /// Nothing says when the reason is gone: only another try does, which the cluster makes where nothing must stop for
-    /// it.
+    /// A failure whose cause cannot be observed. Only another attempt shows whether it is gone, and the cluster makes
+    /// one if nothing has to stop for it.
     /// </summary>
     public static TransientFailure Unknown { get; } = Until(static () => true) with { IsGuess = true };
 
-    /// <summary>That the reason is gone is only a guess.</summary>
+    /// <summary>Whether the result of <see cref="Check"/> is only a guess.</summary>
     public bool IsGuess { get; private init; }
 
-    /// <summary>The reason is gone when the condition holds.</summary>
+    /// <summary>Returns a failure whose cause is gone once the condition holds.</summary>
     public static TransientFailure Until(Func<bool> gone) => new(report => report(gone()));
 
-    /// <summary>The reason is that none of these files is there; null: one is, so it is another reason.</summary>
+    /// <summary>
+    /// Returns a failure that clears once any of these files exists. Returns null if one exists already, since the
+    /// cause is then something else.
+    /// </summary>
     public static TransientFailure? UntilInstalled(params IReadOnlyList<string> files) =>
         files.Any(File.Exists) ? null : Until(() => files.Any(File.Exists));
 }
 
 /// <summary>
-/// Remembers for each resource the transient reason of its last failure here, and says once when that is gone. It looks
-/// when the kernel reports a change (<see cref="Check()"/>), and every second for what nothing reports. What is only a
-/// guess is said again and again, ever more seldom, until a start succeeds or somebody cleans up.
+/// Remembers the transient cause of each resource's last failure on this node, and reports once when it is gone. It
+/// checks when the kernel reports a change (<see cref="Check()"/>), and every second for causes that have no
+/// notification. A mere guess is reported repeatedly, at growing intervals, until a start succeeds or the failure is
+/// cleaned up.
 /// </summary>
-/// <param name="clock">Monotonic, ms.</param>
-/// <param name="later">Has something done after so many ms.</param>
-/// <param name="gone">Gets the resource, and whether its reason is known to be gone.</param>
+/// <param name="clock">Returns the monotonic time in milliseconds.</param>
+/// <param name="later">Schedules an action after the given number of milliseconds.</param>
+/// <param name="gone">
+/// Called with the resource, and with true if its cause is known to be gone or false if that is a guess.
+/// </param>
 internal sealed class TransientFailures(Func<long> clock, Action<long, Action> later, Action<string, bool> gone)
     : IDisposable
 {
     private const int PollMs = 1000;
 
     /// <summary>
-    /// A failure so soon after the last one's reason was gone, ms, is no news: the next try waits twice as long as the
-    /// one before.
+    /// If a resource fails again within this many milliseconds after the last cause was gone, the next attempt waits
+    /// twice as long as the previous one.
     /// </summary>
     private const int SoonMs = 10_000;
 
@@ -61,7 +68,7 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
         public bool Looking { get; set; }
     }
 
-    /// <summary>An operation of the resource failed for this reason.</summary>
+    /// <summary>Records that an operation of the resource has failed with this cause.</summary>
     public void Note(string resource, TransientFailure failure)
     {
         long now = clock(), wait = 0;
@@ -79,10 +86,10 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
         CheckLater();
     }
 
-    /// <summary>The resource started, or its failures were cleaned up.</summary>
+    /// <summary>Called when the resource has started, or its failures were cleaned up.</summary>
     public void Forget(string resource) => _entries.Remove(resource);
 
-    /// <summary>Something changed on this node: looks at every reason.</summary>
+    /// <summary>Checks every cause that is due. Called when something has changed on this node.</summary>
     public void Check()
     {
         foreach (var (resource, entry) in _entries.ToArray())
@@ -96,8 +103,9 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
     }
 
     /// <summary>
-    /// The membership has changed. A node that was refused while it was cut off must be a successor at once, or a stop
-    /// of the active node would end all connections. Views are too rare to make a loop of tries.
+    /// Checks the causes without their back-off, after a membership change. A node that was refused while it was cut
+    /// off must be eligible as a successor at once, or a stop of the active node would close all connections.
+    /// Membership changes are too rare to cause a retry loop.
     /// </summary>
     public void CheckAtOnce()
     {
@@ -113,8 +121,8 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
     public void Dispose() => _entries.Clear();
 
     /// <summary>
-    /// Nobody may serve while a guess waits. So it waits as long as the failures have lasted, but beyond a few seconds
-    /// only a tenth of that.
+    /// Returns the delay before a guess is reported. No node may be serving meanwhile, so the delay is as long as the
+    /// failures have lasted, but beyond a few seconds only a tenth of that.
     /// </summary>
     private long GuessWait(string resource, long now)
     {
@@ -150,7 +158,7 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
         }
         catch (Exception e) when (e is LinuxException or IOException or UnauthorizedAccessException)
         {
-            // Who cannot look does not know: the next look may.
+            // The check itself failed, so the cause is unknown. The next check may succeed.
             entry.Looking = false;
         }
     }

@@ -5,7 +5,7 @@ namespace Buoy.Agents;
 /// <summary>Runs a shell command from a resource's parameter.</summary>
 internal static class UserCommand
 {
-    /// <summary>The outcome has the exit status. The request's timeout is the command's.</summary>
+    /// <summary>Runs the command with the request's timeout. The outcome contains its exit status.</summary>
     public static IRunningOperation? Run(
         EventLoop loop, AgentExecutorOptions options, AgentRequest request, string command, string user,
         Action<Outcome> end)
@@ -17,7 +17,8 @@ internal static class UserCommand
             return null;
         }
 
-        // Not as an argument: "pgrep -f NAME" would find the shell that runs it.
+        // The command is passed in the environment. As an argument, it would make "pgrep -f NAME" find the shell that
+        // runs it.
         var environment = AgentEnvironment.WithPath(options);
         environment["_COMMAND"] = $"unset _COMMAND; {command}";
         string[] words = ["/bin/sh", "-c", "eval \"$_COMMAND\""];

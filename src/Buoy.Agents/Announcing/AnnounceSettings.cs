@@ -2,14 +2,19 @@ using Buoy.Network.Announcing;
 
 namespace Buoy.Agents.Announcing;
 
-/// <summary>The parameters of IPaddr2 that say how packets find the active node. Pure.</summary>
-/// <param name="Kind">Null: not given.</param>
-/// <param name="UsesTunnel">Null: unless it is announced by ARP.</param>
-/// <param name="IsShared">A clone with a route: all nodes are active.</param>
+/// <summary>The parameters of IPaddr2 that determine how packets are directed to the active node.</summary>
+/// <param name="Kind">How the address is announced, or null if the parameter is not set.</param>
+/// <param name="UsesTunnel">
+/// Whether packets are forwarded through a tunnel. If it is null, a tunnel is used unless the address is announced by
+/// ARP.
+/// </param>
+/// <param name="IsShared">
+/// Whether the resource is a clone that is announced by a route, so that all nodes are active.
+/// </param>
 internal sealed record AnnounceSettings(
     AnnounceKind? Kind, string? Command, ushort? Port, bool? UsesTunnel, bool IsShared)
 {
-    /// <summary>The address need not lie in a network of this node.</summary>
+    /// <summary>Whether the address may lie outside this node's subnets.</summary>
     public bool IsBeyondSegment => Kind is not (null or AnnounceKind.Arp);
 
     public static AnnounceSettings Read(ParameterReader r, bool isCloned)

@@ -8,27 +8,32 @@ using Buoy.Network.GuardHost;
 
 namespace Buoy.Agents.Announcing;
 
-/// <summary>The announcers and tunnels of a node's floating IPs, and whether it could announce each.</summary>
+/// <summary>
+/// Manages the announcers and tunnels of a node's floating IPs, and tracks whether the node could announce each.
+/// </summary>
 /// <param name="report">
-/// This node could not announce a resource's address, for this reason; null: it could again.
+/// Called with the reason why this node could not announce a resource's address, or with null when it can again.
 /// </param>
 internal sealed class Announcers(
     EventLoop loop, AgentExecutorOptions options, AddressNode node, Action<string, string?> report) : IDisposable
 {
-    /// <summary>What each host's kernel was made with.</summary>
+    /// <summary>The settings with which each resource's <see cref="LinuxAddressKernel"/> was created.</summary>
     private readonly Dictionary<string, AnnounceSettings> _settings = [];
     private readonly Dictionary<string, string> _obstacles = [], _unplaced = [];
     private BgpSessions? _sessions;
     private bool _disposed;
 
-    /// <summary>A configuration that was written for Pacemaker in a cloud says so only by its agents.</summary>
+    /// <summary>
+    /// Returns the settings with the default kind filled in. A configuration that was written for Pacemaker in a cloud
+    /// can be recognised only by its cloud agents.
+    /// </summary>
     public AnnounceSettings SettingsOf(string id, IpAddressParameters p) => p.Announce with
     {
         Kind = p.Announce.Kind
             ?? (node.Plans.GetValueOrDefault(id).HasCloudAgent ? AnnounceKind.Agent : AnnounceKind.Arp),
     };
 
-    /// <summary>The address as it must be on its interface.</summary>
+    /// <summary>Returns the address with the attributes that it needs on its interface for these settings.</summary>
     public static AddressInfo Fit(AddressInfo address, AnnounceSettings settings)
     {
         if (address.Address.AddressFamily == AddressFamily.InterNetwork)
@@ -41,7 +46,7 @@ internal sealed class Announcers(
             return address;
         }
 
-        // Else IPv6 may choose it as the source of the tunnel, or of the BGP session.
+        // Otherwise IPv6 may choose it as the source address of the tunnel, or of the BGP session.
         if (settings.IsBeyondSegment || settings.UsesTunnel == true)
         {
             return address with { PreferredLifetime = 0 };
@@ -50,11 +55,14 @@ internal sealed class Announcers(
         return address;
     }
 
-    /// <summary>Whether a resource's kernel was made with these terms. Being cloned needs no new one.</summary>
+    /// <summary>
+    /// Whether a resource's <see cref="LinuxAddressKernel"/> was created with these settings. A difference only in
+    /// being cloned does not require a new one.
+    /// </summary>
     public bool Has(string id, AnnounceSettings settings) =>
         _settings.TryGetValue(id, out var made) && made == settings with { IsShared = made.IsShared };
 
-    /// <param name="problem">Why the address has no interface on this node; null: it has one.</param>
+    /// <param name="problem">Why the address has no interface on this node, or null if it has one.</param>
     public void NotePlace(string id, string? problem)
     {
         if (problem is null ? _unplaced.Remove(id) : _unplaced.TryAdd(id, problem))
@@ -140,7 +148,10 @@ internal sealed class Announcers(
         node.Turn();
     }
 
-    /// <summary>A killed daemon's route draws packets to a node that may not have the address any more.</summary>
+    /// <summary>
+    /// Removes the routes that a killed daemon left for addresses that are no longer here. They would still attract
+    /// packets to this node.
+    /// </summary>
     public static void EndLeft(NetworkStack stack)
     {
         foreach (var address in RouteAnnouncer.Written(stack).Where(a => stack.View.Find(a).Count == 0))
@@ -149,7 +160,10 @@ internal sealed class Announcers(
         }
     }
 
-    /// <summary>The address is not here, and no host of this daemon has route or tunnel.</summary>
+    /// <summary>
+    /// Removes an address's route and tunnel. Called when the address is not on this node and no
+    /// <see cref="AddressHost"/> owns them.
+    /// </summary>
     public void End(NetworkStack stack, string id, IpAddressParameters p)
     {
         if (p.Announce.Kind == AnnounceKind.Route)

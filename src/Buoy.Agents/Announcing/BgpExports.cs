@@ -3,12 +3,15 @@ using System.Net;
 namespace Buoy.Agents.Announcing;
 
 /// <summary>
-/// Which routes the routing daemon does not pass on, although it has a session. Only the active node has a route to ask
-/// for. So a finding stays when the floating IP leaves, until the daemon restarts or its files change. Pure.
+/// Tracks which routes the routing daemon does not export although it has a session. Only the active node has a route
+/// to query, so a finding remains when the floating IP moves away, until the routing daemon restarts or its files
+/// change. This class does no I/O.
 /// </summary>
 internal sealed class BgpExports
 {
-    /// <summary>FRR takes up to 5 s to apply a policy. A route that was exported is asked for as seldom.</summary>
+    /// <summary>
+    /// FRR takes up to 5 s to apply a policy. This is also the interval at which exported routes are queried.
+    /// </summary>
     private const int GraceMs = 6000;
 
     private readonly Dictionary<IPAddress, Search> _searches = [];
@@ -19,9 +22,11 @@ internal sealed class BgpExports
 
     public bool IsMissing(IPAddress address) => _missing.Contains(address);
 
-    /// <summary>The route to ask for now, and in which session; null: none.</summary>
-    /// <param name="routes">Those that this node has written, each with the sessions that could carry it.</param>
-    /// <param name="stamp">Changes with the routing daemon's start and its files.</param>
+    /// <summary>Returns the route to query next and the session to query it in, or null if none is due.</summary>
+    /// <param name="routes">
+    /// The routes that this node has installed, each with the sessions that could carry it.
+    /// </param>
+    /// <param name="stamp">A value that changes when the routing daemon restarts or its files change.</param>
     public (IPAddress Address, string Session)? Next(Dictionary<IPAddress, string[]> routes, long stamp, long now)
     {
         if (stamp != _stamp)

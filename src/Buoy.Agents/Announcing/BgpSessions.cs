@@ -9,14 +9,16 @@ namespace Buoy.Agents.Announcing;
 /// Asks BIRD or FRR, read-only, whether a BGP session is established and exports this node's routes. A route that
 /// nobody announces is the likeliest fault of <c>announce=route</c>, and must show before a failover needs it.
 /// </summary>
-/// <param name="routes">The floating IPs whose route this node has written.</param>
-/// <param name="changed">A problem has begun or ended.</param>
+/// <param name="routes">Returns the floating IPs whose route this node has installed.</param>
+/// <param name="changed">Called when a problem has appeared or cleared.</param>
 internal sealed partial class BgpSessions(
     EventLoop loop, AgentExecutorOptions options, Func<IEnumerable<IPAddress>> routes, Action changed) : IDisposable
 {
     private const int TimeoutMs = 5000;
 
-    /// <summary>vtysh costs ten times the CPU time of birdc.</summary>
+    /// <summary>
+    /// The supported routing daemons. FRR is polled less often, because vtysh costs ten times the CPU time of birdc.
+    /// </summary>
     private static readonly Speaker[] Speakers =
     [
         new("BIRD", "/usr/sbin/birdc", "/run/bird/bird.ctl", ["-r", "show", "protocols", "all"], 1000),
@@ -37,17 +39,22 @@ internal sealed partial class BgpSessions(
 
     private sealed record Speaker(string Name, string Program, string Socket, string[] Arguments, int EveryMs);
 
-    /// <summary>Null: a session is established, or something else announces the routes and cannot be asked.</summary>
+    /// <summary>
+    /// Returns null if a session is established, or if the routes are announced by something that cannot be queried.
+    /// </summary>
     public string? ProblemOf(AddressFamily family) => family == AddressFamily.InterNetwork ? _problem.V4 : _problem.V6;
 
     public string? ProblemOf(IPAddress address) => ProblemOf(address.AddressFamily)
         ?? (_exports.IsMissing(address) ? $"{_exporter} exports {address} to no neighbour: see its filters" : null);
 
-    /// <summary>FRR announces the routes: it runs, or it alone is installed. Fixed for a daemon's life.</summary>
+    /// <summary>
+    /// Whether FRR announces the routes, because it runs or is the only one installed. The value is fixed for the
+    /// daemon's lifetime.
+    /// </summary>
     public static bool HasFrr => UsesFrr.Value;
 
-    /// <summary>What the output of either program says; null: no fault.</summary>
-    /// <param name="version">4 or 6: only sessions that would carry such a route count.</param>
+    /// <summary>Returns the problem that the output of birdc or vtysh shows, or null if there is none.</summary>
+    /// <param name="version">The IP version, 4 or 6. Only sessions that would carry such a route count.</param>
     internal static string? Judge(string name, string output, int version)
     {
         var sessions = SessionsOf(output);
@@ -87,7 +94,7 @@ internal sealed partial class BgpSessions(
 
     private static bool Runs(Speaker speaker) => File.Exists(speaker.Program) && Path.Exists(speaker.Socket);
 
-    /// <summary>Begins to look, unless it does.</summary>
+    /// <summary>Starts polling, unless it is already running.</summary>
     public void Begin()
     {
         if (!_isPolling)
@@ -97,7 +104,7 @@ internal sealed partial class BgpSessions(
         }
     }
 
-    /// <summary>Ends the looks, until the next <see cref="Begin"/>.</summary>
+    /// <summary>Stops polling until the next <see cref="Begin"/>.</summary>
     public void Dispose()
     {
         _isPolling = false;
@@ -106,7 +113,9 @@ internal sealed partial class BgpSessions(
         _run?.Abort();
     }
 
-    /// <param name="problem">That of a speaker which was asked before.</param>
+    /// <param name="problem">
+    /// The problems of the routing daemons that were already queried in this round, or null for the first.
+    /// </param>
     private void Ask(int from, Problems? problem)
     {
         int index = Array.FindIndex(Speakers, from, Runs);
@@ -130,7 +139,10 @@ internal sealed partial class BgpSessions(
         });
     }
 
-    /// <summary>Filters often stand in included files.</summary>
+    /// <summary>
+    /// Returns the latest modification time of the configuration. It covers the whole directory, because filters are
+    /// often in included files.
+    /// </summary>
     internal static long LastChange(string directory)
     {
         try
@@ -147,7 +159,8 @@ internal sealed partial class BgpSessions(
 
     private void AskForRoute(Speaker speaker, string summary, Action done)
     {
-        // Where both programs run, or an interior protocol, something else may carry the route.
+        // If both routing daemons run, or an interior routing protocol is configured, something else may carry the
+        // route.
         bool isBird = speaker == Speakers[0];
         var sessions = Speakers.All(Runs) || Interior().IsMatch(summary) ? [] : SessionsOf(summary);
         var written = routes().ToDictionary(static a => a, a => sessions
@@ -188,7 +201,7 @@ internal sealed partial class BgpSessions(
         }
     }
 
-    /// <param name="done">Gets the output, and whether the program has succeeded.</param>
+    /// <param name="done">Called with the output, and with whether the program succeeded.</param>
     private void Run(Speaker speaker, string[] arguments, Action<string, bool> done)
     {
         try
@@ -205,7 +218,7 @@ internal sealed partial class BgpSessions(
         }
         catch (LinuxException)
         {
-            // This machine's want of memory or processes says nothing about the session.
+            // A shortage of memory or processes on this machine implies nothing about the session.
             Report(_problem, speaker.EveryMs);
         }
     }
@@ -223,7 +236,9 @@ internal sealed partial class BgpSessions(
     [GeneratedRegex("""^\S+ +BGP +(?<state>.*)$|"state" *: *"(?<state>[^"]*)""", RegexOptions.Multiline)]
     private static partial Regex Session();
 
-    /// <summary>Before each protocol of BIRD, and each address family of FRR.</summary>
+    /// <summary>
+    /// Matches the position before each protocol in BIRD's output, and before each address family in FRR's.
+    /// </summary>
     [GeneratedRegex("""^(?=\w)|(?="(?:ipv[46]|l2Vpn)[A-Z]\w*" *: *\{)""", RegexOptions.Multiline)]
     private static partial Regex Sections();
 

@@ -4,7 +4,8 @@ using Buoy.Network.Announcing;
 
 namespace Buoy.Agents.Announcing;
 
-/// <summary>Runs <c>announce_command prepare|claim|observe ADDRESS</c> when <see cref="ProviderCalls"/> says so.
+/// <summary>
+/// Runs <c>announce_command prepare|claim|observe ADDRESS</c> at the times that <see cref="ProviderCalls"/> decides.
 /// </summary>
 internal sealed class CommandAnnouncer : IAnnouncer
 {
@@ -21,7 +22,7 @@ internal sealed class CommandAnnouncer : IAnnouncer
     private ProcessRun? _run;
     private string? _logged;
 
-    /// <param name="changed"><see cref="IsAnnounced"/> or <see cref="Obstacle"/> may have changed.</param>
+    /// <param name="changed">Called when <see cref="IsAnnounced"/> or <see cref="Obstacle"/> may have changed.</param>
     public CommandAnnouncer(
         EventLoop loop, AgentExecutorOptions options, string resource, string command, IPAddress address,
         Action changed)
@@ -54,7 +55,7 @@ internal sealed class CommandAnnouncer : IAnnouncer
 
     public void Repair()
     {
-        // The provider has all of it, and observe looks after that.
+        // There is no local state to repair. The provider holds all of it, and the observe call checks it.
     }
 
     public void Dispose()

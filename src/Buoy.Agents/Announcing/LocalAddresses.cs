@@ -13,12 +13,14 @@ internal sealed class LocalAddresses(NetworkStack stack, AddressNode node, Actio
     private IEnumerable<LinuxAddressKernel> Kernels =>
         node.Hosts.Select(static h => h.Kernel).OfType<LinuxAddressKernel>();
 
-    /// <summary>An address that is not probed yet counts too, or each join would leave connections unprotected.
+    /// <summary>
+    /// Returns true also for an address that has not been probed yet. Otherwise each node that joins would leave
+    /// connections unprotected.
     /// </summary>
     public bool CanRouteLocally(IPAddress address) =>
         Kernels.FirstOrDefault(k => k.Address.Equals(address))?.CanRouteLocally != false;
 
-    /// <param name="changes">Addresses that have come, changed or gone.</param>
+    /// <param name="changes">The addresses that were added, changed or removed.</param>
     public void OnChanged(IEnumerable<AddressInfo> changes)
     {
         var links = changes.Where(a => !stack.Floating.Contains(a.Address)).Select(static a => a.Interface).ToHashSet();

@@ -4,7 +4,9 @@ using Buoy.Network.GuardHost;
 
 namespace Buoy.Agents.Announcing;
 
-/// <summary>The kernel's notices of one turn of the loop. Most are about other programs' containers.</summary>
+/// <summary>
+/// The kernel's network notifications from one iteration of the event loop. Most concern other programs' containers.
+/// </summary>
 internal sealed class NetworkChanges
 {
     public List<LinkInfo> Links { get; } = [];
@@ -13,13 +15,14 @@ internal sealed class NetworkChanges
 
     public bool AreLost { get; set; }
 
-    /// <summary>Whether they can change a floating IP's state, or where it belongs.</summary>
+    /// <summary>Whether these changes can affect a floating IP's state, or the interface that it belongs on.</summary>
     public bool Concern(NetworkStack stack, IpAddressParameters p, AddressHost? host)
     {
         int? link = (host?.Kernel as LinuxAddressKernel)?.Link.Index
             ?? (Links.Count > 0 ? stack.View.Find(p.Address).FirstOrDefault()?.Interface : null);
 
-        // Another floating IP that comes or goes changes nothing. A routed one can use any interface with an address.
+        // Adding or removing another floating IP changes nothing. A routed one can use any interface that has an
+        // address.
         bool isLoose = p.Nic is null && (link is null || p.Announce.IsBeyondSegment);
         return AreLost
             || Addresses.Exists(a => a.Address.Equals(p.Address) || (!stack.Floating.Contains(a.Address)

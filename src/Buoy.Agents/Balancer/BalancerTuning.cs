@@ -2,9 +2,11 @@ using Buoy.Catalog;
 
 namespace Buoy.Agents.Balancer;
 
-/// <summary>The parameters of the built-in balancer that change without a restart. Pure.</summary>
-/// <param name="HangTimeoutMs">Null: it is not set.</param>
-/// <param name="Problem">Names a wrong value. Its default applies, because a typo must not stop a balancer.</param>
+/// <summary>The parameters of the built-in balancer that can change without a restart.</summary>
+/// <param name="HangTimeoutMs">The value of hang_timeout, or null if it is not set.</param>
+/// <param name="Problem">
+/// Describes an invalid value. Its default applies instead, because a typo must not stop a balancer.
+/// </param>
 public sealed record BalancerTuning(int? HangTimeoutMs = null, bool SharesState = true, string? Problem = null)
 {
     public const int DefaultHangTimeoutMs = 3000;

@@ -4,7 +4,7 @@ namespace Buoy.Agents.Balancer;
 
 /// <summary>
 /// haproxy.service on a node whose cluster runs the balancer. The unit then has no balancer of its own: it is a handle
-/// that passes reloads on to the daemon.
+/// that forwards reloads to the daemon.
 /// </summary>
 public static class BalancerUnit
 {
@@ -13,7 +13,7 @@ public static class BalancerUnit
     /// <summary>The program's internal command for this unit.</summary>
     public const string Command = "balancer-unit";
 
-    /// <summary>Exists while the unit is active as a handle.</summary>
+    /// <summary>The file that exists while the unit is active as a handle.</summary>
     public const string HandleFile = "/run/buoy-balancer.handle";
 
     public static bool IsHandle(string unit = Name) => unit is Name or Alias && File.Exists(HandleFile);

@@ -2,12 +2,14 @@ using Buoy.Replication;
 
 namespace Buoy.Agents.Balancer;
 
-/// <summary>Why clients that verify the running certificates would refuse those of an apply. Pure.</summary>
+/// <summary>Warns if clients that verify the running certificates would refuse those that an apply installs.</summary>
 public static class CertificateWarnings
 {
     private const int MaxNamed = 5;
 
-    /// <param name="output">The lines of the check of the next files. Only an apply's lists certificates.</param>
+    /// <param name="output">
+    /// The output of the configuration check of the new files. Only an apply's check lists certificates.
+    /// </param>
     /// <param name="now">Seconds since 1970.</param>
     public static List<string> Of(Inventory? running, IEnumerable<string> output, long now)
     {
@@ -56,7 +58,7 @@ public static class CertificateWarnings
     {
         var known = before.Select(static c => (c.File, c.NotBefore, c.NotAfter)).ToHashSet();
 
-        // Clients have done without an intermediate for these issuers, as with a private root.
+        // Clients have accepted these issuers without an intermediate certificate, as with a private root CA.
         var trusted = before.Where(static c => c.Chain != ChainKind.Intermediate).Select(c => c.Issuer).ToHashSet();
         foreach (var c in next.Where(static c => !c.IsManaged))
         {

@@ -10,8 +10,11 @@ namespace Buoy.Agents.Balancer;
 /// Finds other processes that listen on a balancer's ports. With SO_REUSEPORT the kernel gives them a share of the
 /// clients, and no bind fails.
 /// </summary>
-/// <param name="own">The resource's processes, the current one first. Empty while there is none, or one starts.</param>
-/// <param name="copies">The daemon's copies of the listening sockets, if it has them.</param>
+/// <param name="own">
+/// Returns the resource's PIDs, the current process first. It is empty while there is no process, or while one is
+/// starting.
+/// </param>
+/// <param name="copies">Returns the daemon's copies of the listening sockets, if it has them.</param>
 internal sealed class ListenerWatch(
     EventLoop loop, Func<int[]> own, Func<IReadOnlyList<int>> copies, Action<string> log) : IDisposable
 {
@@ -20,10 +23,10 @@ internal sealed class ListenerWatch(
     private HashSet<uint> _judged = [];
     private bool _isSearching;
 
-    /// <summary>Null: the balancer has its ports to itself.</summary>
+    /// <summary>Describes the other processes on the balancer's ports, or is null if there are none.</summary>
     public string? Finding { get; private set; }
 
-    /// <summary>Looks now, and from then on periodically.</summary>
+    /// <summary>Checks now, and periodically from then on.</summary>
     public void Poll()
     {
         _timer?.Cancel();
@@ -47,7 +50,7 @@ internal sealed class ListenerWatch(
         }
         catch (LinuxException)
         {
-            // Out of descriptors, which the node reports by itself.
+            // The daemon is out of descriptors, which is reported elsewhere.
             return;
         }
 
@@ -63,7 +66,7 @@ internal sealed class ListenerWatch(
             return;
         }
 
-        // Off the loop: a process may have some hundred thousand descriptors.
+        // The search runs outside the event loop, because a process may have hundreds of thousands of descriptors.
         HashSet<uint> held = [.. Inodes(copies().Select(static fd => $"/proc/self/fd/{fd}"))];
         _isSearching = true;
         _ = Task.Run(() => Search(all, pids, held)).ContinueWith(search => loop.Post(() =>

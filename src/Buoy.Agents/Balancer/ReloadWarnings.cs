@@ -2,20 +2,25 @@ using Buoy.Replication;
 
 namespace Buoy.Agents.Balancer;
 
-/// <summary>What an operator should know of a reload with valid files. Pure.</summary>
+/// <summary>Builds the warnings for an operator about a reload whose files are valid.</summary>
 public static class ReloadWarnings
 {
     private const int MaxWarnings = 20, MaxNamed = 5;
 
-    /// <summary>Of one kind. This runs on the daemon's loop, and a journal can have 100,000 entries.</summary>
+    /// <summary>
+    /// How many journal entries of one kind are read. This runs on the daemon's event loop, and a journal can have
+    /// 100,000 entries.
+    /// </summary>
     private const int MaxEntries = 10_000;
 
     private static readonly string[] Settings = ["server", "frontend", "maxconn", "rate-limit"];
 
-    /// <summary>Their commands can hold secrets, so only the object is named.</summary>
+    /// <summary>The kinds of journal entry whose commands can hold secrets, so only the object is named.</summary>
     private static readonly string[] Contents = ["cert", "ca-file", "crl-file", "crt-list", "list", "var"];
 
-    /// <summary>Those that a check has written. Its only notice about a file is that of an expired certificate.
+    /// <summary>
+    /// Returns the warnings in a configuration check's output. Notices about a file are included, because the only such
+    /// notice is for an expired certificate.
     /// </summary>
     public static List<string> OfCheck(IEnumerable<string> output) => Limited(MaxWarnings,
         from line in output
@@ -24,7 +29,9 @@ public static class ReloadWarnings
             || (isAboutFiles && line.StartsWith("[NOTICE]", StringComparison.Ordinal))
         select StartupErrorParser.Plain(line), "more warnings, which haproxy -c prints");
 
-    /// <summary>What the clients of the running balancer would miss in the checked files.</summary>
+    /// <summary>
+    /// Returns warnings about ports and their features that the running balancer offers and the checked files do not.
+    /// </summary>
     public static List<string> OfPorts(Inventory? running, IEnumerable<string> output)
     {
         string? line = output.FirstOrDefault(static l => l.StartsWith(PortSettings.Prefix, StringComparison.Ordinal));
@@ -61,7 +68,7 @@ public static class ReloadWarnings
             kinds.SelectMany(kind => journal.Below(Journal.KeyOf(kind)).Take(MaxEntries));
     }
 
-    /// <summary>Null: the command only ends what an earlier one has set.</summary>
+    /// <summary>Returns null if the command only undoes what an earlier one has set.</summary>
     private static string? Describe(string[] words) => words switch
     {
         [.., "state", "ready"] or ["enable", ..] => null,

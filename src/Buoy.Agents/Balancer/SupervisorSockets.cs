@@ -8,10 +8,13 @@ internal static class SupervisorSockets
     private const string End = ".balancer";
     private const int OwnerOnly = 0x180, Backlog = 64;
 
-    /// <param name="pid">0: the process is about to start.</param>
+    /// <param name="pid">The process's PID, or 0 if it is about to start.</param>
     public static string PathOf(string directory, int pid) => Path.Combine(directory, $"{pid}{End}");
 
-    /// <summary>The listener that the next process inherits. Sockets of processes that have exited go first.</summary>
+    /// <summary>
+    /// Creates the listener that the next process inherits. The sockets of processes that have exited are deleted
+    /// first.
+    /// </summary>
     public static int Listen(string directory)
     {
         foreach (string stale in Directory.GetFiles(directory, "*" + End)
@@ -37,7 +40,9 @@ internal static class SupervisorSockets
         return listener;
     }
 
-    /// <summary>Gives the new listener its process's name. Returns why it could not, or null.</summary>
+    /// <summary>
+    /// Renames the new listener after its process's PID. Returns an error message, or null on success.
+    /// </summary>
     public static string? Name(string directory, int pid)
     {
         try

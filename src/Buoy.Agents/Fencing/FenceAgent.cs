@@ -2,31 +2,38 @@ using Buoy.Linux;
 
 namespace Buoy.Agents;
 
-/// <summary>Names of a fence device's operations beside those of a resource.</summary>
+/// <summary>
+/// The names of the operations and attributes that a fence device has in addition to those of a resource.
+/// </summary>
 public static class FenceTask
 {
-    /// <summary>Whether the device can fence <see cref="Target"/>: 0 yes, 7 no, else it could not be found
-    /// out.</summary>
+    /// <summary>
+    /// The operation that checks whether the device can fence <see cref="Target"/>. Status 0 means yes, 7 means no, and
+    /// any other means that it is unknown.
+    /// </summary>
     public const string Query = "can-fence";
 
-    /// <summary>The attribute that names the machine.</summary>
+    /// <summary>The attribute that names the machine to fence.</summary>
     public const string Target = "CRM_meta_fence_target";
 
-    /// <summary>The attribute that names the device, where the operation's resource is not it.</summary>
+    /// <summary>The attribute that names the device, if that is not the operation's resource.</summary>
     public const string Device = "CRM_meta_fence_device";
 
     /// <summary>The attribute that names the node on which the agent runs.</summary>
     public const string Node = "CRM_meta_on_node";
 
-    /// <summary>Milliseconds to wait beside the device's own delay; below 0: no wait at all.</summary>
+    /// <summary>
+    /// The attribute with the milliseconds to wait in addition to the device's own delay. A negative value disables all
+    /// waiting.
+    /// </summary>
     public const string Delay = "CRM_meta_fence_delay";
 }
 
 /// <summary>
-/// Fence agents (FenceAgentAPI): a program that is told what to do on its standard input, a parameter a line. As a
-/// resource a device is <i>started</i> when its monitor succeeds, and known as such until it is stopped or the daemon
-/// ends. Fencing actions come beside the resource's own operations; <c>pcmk_action_limit</c> holds for all of them
-/// together, and fencing goes before monitors that wait.
+/// Runs fence agents (FenceAgentAPI): programs that read their parameters from standard input, one per line. As a
+/// resource, a device is <i>started</i> when its monitor succeeds, and stays so until it is stopped or the daemon
+/// exits. Fencing actions run outside the resource's own queue of operations. <c>pcmk_action_limit</c> applies to all
+/// of them together, and fencing takes priority over waiting monitors.
 /// </summary>
 internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) : IAgent
 {
@@ -43,7 +50,7 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
 
         public LinkedList<Action> Waiting { get; } = [];
 
-        /// <summary>Machines that its list named, and until when that holds.</summary>
+        /// <summary>The machines that its list action returned, and when that cached result expires.</summary>
         public (IReadOnlySet<string> Names, long Until)? Listed { get; set; }
     }
 
@@ -91,8 +98,8 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
     }
 
     /// <summary>
-    /// One operation: meta-data (once per agent) → delay → a free place at the device → the agent, again while it fails
-    /// and there is time.
+    /// One operation. It reads the meta-data (once per agent), waits for the delay, waits for a free slot at the
+    /// device, and runs the agent, retrying while it fails and time remains.
     /// </summary>
     private sealed class Call(FenceAgent owner, Device device, AgentRequest request, string path, Action<Outcome> end)
         : IRunningOperation
@@ -104,7 +111,7 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
         private ProcessRun? _process;
         private LinkedListNode<Action>? _place;
 
-        /// <summary>One of the device's places is ours.</summary>
+        /// <summary>Whether this operation holds one of the device's slots (<c>pcmk_action_limit</c>).</summary>
         private bool _holds;
         private bool _ended;
         private long _deadline;
@@ -324,7 +331,8 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
             {
                 input["nodename"] = target;
 
-                // A port that was configured replaces this one below, under either name: that device is for one node.
+                // A configured port or plug parameter overwrites this value below, because such a device serves only
+                // one node.
                 string argument = _options.HostArgument
                     ?? (request.Attributes.ContainsKey("plug") ? "plug" : _metaData.PlugParameter);
                 if (argument != "none")
@@ -400,7 +408,7 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
             end(outcome);
         }
 
-        /// <summary>Hands our place to who waits for longest.</summary>
+        /// <summary>Passes this operation's slot to the first waiting operation, or frees it.</summary>
         private void Leave()
         {
             if (!_holds)

@@ -4,20 +4,24 @@ using Buoy.Cib;
 
 namespace Buoy.Agents;
 
-/// <summary>What of a fence agent's meta-data (FenceAgentAPI, "Agent XML metadata") decides how it is called.</summary>
+/// <summary>
+/// The part of a fence agent's meta-data (FenceAgentAPI, "Agent XML metadata") that decides how it is called.
+/// </summary>
 /// <param name="Actions">Names of its actions.</param>
 /// <param name="PlugParameter">Its parameter that names the machine: <c>plug</c> where it has that and no <c>port</c>,
 /// else <c>port</c>.</param>
 public sealed record FenceMetaData(IReadOnlySet<string> Actions, string PlugParameter)
 {
-    /// <summary>Of an agent whose meta-data cannot be had: the common actions and name.</summary>
+    /// <summary>The common actions and parameter name, used for an agent whose meta-data is unavailable.</summary>
     public static FenceMetaData Unknown { get; } = new(new HashSet<string> { "on", "off", "reboot", "monitor" },
         "port");
 
-    /// <summary>Actions that only their target may run, as fence_scsi registers the node that calls it.</summary>
+    /// <summary>
+    /// The actions that must run on the target node itself. For example, fence_scsi registers the node that calls it.
+    /// </summary>
     public IReadOnlyList<string> OnTarget { get; init; } = [];
 
-    /// <summary>Reads the XML; <see cref="Unknown"/> where it is none.</summary>
+    /// <summary>Parses the meta-data. Returns <see cref="Unknown"/> if it is not valid XML or has no actions.</summary>
     public static FenceMetaData Read(string xml)
     {
         try

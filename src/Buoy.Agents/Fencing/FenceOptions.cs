@@ -2,20 +2,22 @@ using System.Globalization;
 
 namespace Buoy.Agents;
 
-/// <summary>How it is found out which machines a fence device can fence (<c>pcmk_host_check</c>).</summary>
+/// <summary>How to determine which machines a fence device can fence (<c>pcmk_host_check</c>).</summary>
 public enum HostCheck
 {
-    /// <summary>Not said: by <c>list</c>, else by <c>status</c>, where the agent has them; else it can fence
-    /// all.</summary>
+    /// <summary>
+    /// The parameter is not set. The agent's <c>list</c> action is used, or else <c>status</c>. If it has neither, the
+    /// device can fence every machine.
+    /// </summary>
     Automatic,
 
-    /// <summary>Those of <c>pcmk_host_list</c> and <c>pcmk_host_map</c>.</summary>
+    /// <summary>The machines in <c>pcmk_host_list</c> and <c>pcmk_host_map</c>.</summary>
     StaticList,
 
-    /// <summary>Those that the agent's <c>list</c> names.</summary>
+    /// <summary>The machines that the agent's <c>list</c> action prints.</summary>
     DynamicList,
 
-    /// <summary>Those of which the agent's <c>status</c> knows the state.</summary>
+    /// <summary>The machines whose state the agent's <c>status</c> action can report.</summary>
     Status,
 
     /// <summary>Every machine.</summary>
@@ -23,8 +25,8 @@ public enum HostCheck
 }
 
 /// <summary>
-/// The parameters of a fence device that are the cluster's, not the agent's: <c>pcmk_*</c> (pacemaker-fenced(7);
-/// Pacemaker Explained, "Special Meta-Attributes for Fencing Resources"). Pure.
+/// The <c>pcmk_*</c> parameters of a fence device, which the cluster interprets and the agent does not see
+/// (pacemaker-fenced(7); Pacemaker Explained, "Special Meta-Attributes for Fencing Resources").
 /// </summary>
 public sealed class FenceOptions
 {
@@ -55,13 +57,13 @@ public sealed class FenceOptions
         };
     }
 
-    /// <summary>How to find out whom it fences.</summary>
+    /// <summary>How to determine which machines the device can fence.</summary>
     public HostCheck Check { get; }
 
-    /// <summary>The agent's parameter that names the machine; null: the agent's meta-data tells it.</summary>
+    /// <summary>The agent's parameter that names the machine, or null to take it from the agent's meta-data.</summary>
     public string? HostArgument => Text("pcmk_host_argument");
 
-    /// <summary>Actions at once on this device; 0 or less: no limit.</summary>
+    /// <summary>How many actions may run at once on this device. With 0 or less there is no limit.</summary>
     public int ActionLimit
     {
         get
@@ -75,15 +77,17 @@ public sealed class FenceOptions
         }
     }
 
-    /// <summary>Reads them from all of a device's parameters.</summary>
+    /// <summary>Reads the options from all of a device's parameters.</summary>
     public static FenceOptions Read(IReadOnlyDictionary<string, string> parameters) => new(parameters);
 
-    /// <summary>Of <c>pcmk_host_list</c>, or of what <c>list</c> prints. Host names have no case.</summary>
+    /// <summary>
+    /// Parses <c>pcmk_host_list</c>, or the output of the <c>list</c> action. Host names are case-insensitive.
+    /// </summary>
     public static HashSet<string> ReadHosts(string text) => text
         .Split([' ', ',', ';', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries)
         .ToHashSet(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Whether it can fence a machine; null: the device must be asked.</summary>
+    /// <summary>Returns whether the device can fence a machine, or null if the device must be queried.</summary>
     public bool? CanFence(string target) => Check switch
     {
         HostCheck.None => true,
@@ -91,14 +95,16 @@ public sealed class FenceOptions
         _ => null,
     };
 
-    /// <summary>What the device calls a machine.</summary>
+    /// <summary>Returns the device's name for a machine, according to <c>pcmk_host_map</c>.</summary>
     public string PlugOf(string target) => _map.GetValueOrDefault(target, target);
 
-    /// <summary>What the agent is told for an action. The parameter <c>action</c> counts as in Pacemaker 2.1.</summary>
+    /// <summary>
+    /// Returns the action name that is passed to the agent. The parameter <c>action</c> is treated as in Pacemaker 2.1.
+    /// </summary>
     public string ActionFor(string action) => Text($"pcmk_{action}_action")
         ?? (action is "reboot" or "off" && Text("action") is { } given and not "reboot" ? given : action);
 
-    /// <summary>Milliseconds that an action has, tries included.</summary>
+    /// <summary>Returns an action's timeout in milliseconds, including all retries.</summary>
     public int TimeoutMs(string action, int otherwise)
     {
         if (Text($"pcmk_{action}_timeout") is { } t && Interval.Parse(t, 1000) is > 0 and var ms)
@@ -121,15 +127,18 @@ public sealed class FenceOptions
         return DefaultTries;
     }
 
-    /// <summary>Longest wait before a machine is fenced, ms: <c>pcmk_delay_max</c>, at least the base.</summary>
+    /// <summary>
+    /// Returns the longest wait before a machine is fenced, in milliseconds: <c>pcmk_delay_max</c>, but at least
+    /// <c>pcmk_delay_base</c>.
+    /// </summary>
     public long LongestDelayMs(string target) => Math.Max(BaseDelayMs(target), Time(Text("pcmk_delay_max")));
 
     /// <summary>
-    /// Wait before a machine is fenced, ms: <c>pcmk_delay_base</c> and a random part that keeps it below
-    /// <c>pcmk_delay_max</c>.
+    /// Returns the wait before a machine is fenced, in milliseconds: <c>pcmk_delay_base</c> plus a random part that
+    /// keeps it below <c>pcmk_delay_max</c>.
     /// </summary>
     /// <param name="target">The machine.</param>
-    /// <param name="random">0 to below 1.</param>
+    /// <param name="random">A random number that is at least 0 and less than 1.</param>
     public long DelayMs(string target, double random)
     {
         long min = BaseDelayMs(target);
@@ -141,7 +150,10 @@ public sealed class FenceOptions
         !NotForTheAgent.Contains(p.Key) && p.Key.Split('_')
             is not (["CRM", "meta", ..] or ["pcmk", _, "action" or "timeout" or "retries"]));
 
-    /// <summary>One time for all machines, or <c>node1:5s;node2:10s</c>.</summary>
+    /// <summary>
+    /// Reads <c>pcmk_delay_base</c>, which is either one time for all machines or a map such as
+    /// <c>node1:5s;node2:10s</c>.
+    /// </summary>
     private long BaseDelayMs(string target)
     {
         string? text = Text("pcmk_delay_base");
@@ -165,8 +177,10 @@ public sealed class FenceOptions
         return null;
     }
 
-    /// <summary><c>node1:1;node2:2,3</c>: pairs parted by semicolons or blanks; a backslash keeps the next
-    /// character.</summary>
+    /// <summary>
+    /// Parses a map such as <c>node1:1;node2:2,3</c>. Pairs are separated by semicolons or whitespace, and a backslash
+    /// escapes the next character.
+    /// </summary>
     private static Dictionary<string, string> ReadMap(string text)
     {
         var map = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);

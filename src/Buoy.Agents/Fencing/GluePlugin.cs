@@ -6,11 +6,13 @@ namespace Buoy.Agents;
 /// </summary>
 internal static class GluePlugin
 {
-    /// <summary>The actions that all of them have; the device itself says which machines it knows.</summary>
+    /// <summary>The actions that all plugins have. The device itself lists the machines that it knows.</summary>
     public static FenceMetaData MetaData { get; } = new(
         new HashSet<string> { "on", "off", "reboot", "list", "monitor", "status" }, "none");
 
-    /// <summary>Its program, where a type is the name of such a plugin and no fence agent's; else null.</summary>
+    /// <summary>
+    /// Returns the path of stonith(8) if the type names such a plugin and not a fence agent, otherwise null.
+    /// </summary>
     public static string? Find(string type, AgentExecutorOptions options)
     {
         if (type.StartsWith("fence_", StringComparison.Ordinal) || type.Split('/') is not ([_] or ["external", _])
@@ -22,7 +24,7 @@ internal static class GluePlugin
         return options.FenceDirectories.Select(f => Path.Combine(f, "stonith")).FirstOrDefault(File.Exists);
     }
 
-    /// <summary>What the program is called with for an action of the fence agents' interface.</summary>
+    /// <summary>Returns the arguments of stonith(8) for an action of the fence agents' interface.</summary>
     /// <param name="target">The machine, as the device calls it.</param>
     public static IReadOnlyList<string> Arguments(string type, string action, string? target) => action switch
     {

@@ -10,13 +10,17 @@ internal sealed class AddressPlacement(NetworkStack stack, LinkHealth links, Fun
     private const int LoopbackIndex = 1;
 
     /// <summary>
-    /// All entries of the address, wherever they are; not on the loopback interface, where LVS real servers keep one.
+    /// Returns the address's entries on all interfaces, except on the loopback interface, where LVS real servers keep
+    /// one.
     /// </summary>
     public List<AddressInfo> Same(IpAddressParameters p) =>
         stack.View.Find(p.Address).FindAll(a => (a.Interface != LoopbackIndex || p.Nic == "lo")
             && (!stack.IsOnlyOfItsLink(a) || stack.Link(a.Interface)?.Name == p.Nic));
 
-    /// <summary>Whether the address is still being checked; null: it is gone or was found to be a duplicate.</summary>
+    /// <summary>
+    /// Returns whether duplicate address detection is still running, or null if the address is gone or was found to be
+    /// a duplicate.
+    /// </summary>
     public bool? Tentative(IpAddressParameters p)
     {
         var address = Same(p).FirstOrDefault();
@@ -28,7 +32,10 @@ internal sealed class AddressPlacement(NetworkStack stack, LinkHealth links, Fun
         return address.Flags.HasFlag(AddressFlags.Tentative);
     }
 
-    /// <summary>Where the address belongs; an outcome: nowhere.</summary>
+    /// <summary>
+    /// Finds the interface and prefix length for the address. Returns null on success, or the failure if there is no
+    /// such interface.
+    /// </summary>
     public Outcome? Place(IpAddressParameters p, out LinkInfo link, out byte prefix)
     {
         link = null!;
@@ -37,7 +44,8 @@ internal sealed class AddressPlacement(NetworkStack stack, LinkHealth links, Fun
         {
             if (stack.Link(nic) is not { } named)
             {
-                // Not "not configured": that would forbid the resource on the other nodes too, which may have it.
+                // This is not reported as "not configured". That would also forbid the resource on the other nodes,
+                // which may have the interface.
                 return new Outcome(
                     Ocf.Error, $"parameter nic=\"{nic}\": this node has no such interface", Transient: Until(p));
             }
@@ -78,12 +86,15 @@ internal sealed class AddressPlacement(NetworkStack stack, LinkHealth links, Fun
         ? $"interface {link.Name} is a port of a bridge or bond, and has no address of its own"
         : $"the node's address has moved from {link.Name} to another interface", Transient: Until(p));
 
-    /// <summary>A failure that is over when the address has an interface here, with a carrier.</summary>
+    /// <summary>Returns a failure that clears when this node has an interface with a carrier for the address.</summary>
     public TransientFailure Until(IpAddressParameters p) => TransientFailure.Until(() =>
         Place(p, out var link, out _) is null && !IsLeftDown(p, link)
         && (!p.CheckLink || !link.IsUp || link.HasCarrier));
 
-    /// <summary>A cluster of one node sets it up again, as the script does: nobody else could serve.</summary>
+    /// <summary>
+    /// Returns true if the interface was set down and a start must leave it so. A single-node cluster sets it up again,
+    /// as the IPaddr2 script does, because no other node could serve.
+    /// </summary>
     public bool IsLeftDown(IpAddressParameters p, LinkInfo link) =>
         p.CheckLink && hasPeers() && links.WasSetDown(link);
 }

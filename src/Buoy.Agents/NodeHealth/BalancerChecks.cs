@@ -6,10 +6,10 @@ using Buoy.Replication;
 
 namespace Buoy.Agents.NodeHealth;
 
-/// <summary>Turns what one balancer reports of its checks into needs of this node.</summary>
+/// <summary>Turns the health check results that one balancer reports into health requirements of this node.</summary>
 internal sealed class BalancerChecks(AddressNode node)
 {
-    /// <summary>A check that ends so soon after a move may still have used the floating IP.</summary>
+    /// <summary>A check that finishes within this time after a move may still have used the floating IP.</summary>
     private const int MovedMs = 3000;
 
     /// <summary>Backends that this node has reached without a floating IP.</summary>
@@ -55,8 +55,11 @@ internal sealed class BalancerChecks(AddressNode node)
         }
     }
 
-    /// <summary>Releases skipped QUIC on all nodes, so that alone is no fault.</summary>
-    /// <param name="problem">Empty: all QUIC binds listen.</param>
+    /// <summary>
+    /// Records whether the QUIC binds listen. Earlier releases skipped QUIC on all nodes, so a failure counts only in
+    /// comparison with other nodes.
+    /// </summary>
+    /// <param name="problem">The error message, or an empty string if all QUIC binds listen.</param>
     public void NoteQuic(string resource, string problem)
     {
         if (problem.Length == 0)
@@ -69,7 +72,9 @@ internal sealed class BalancerChecks(AddressNode node)
         }
     }
 
-    /// <summary>The servers may be on a segment where only the active node has an address.</summary>
+    /// <summary>
+    /// Returns true if the backend's servers may be on a segment where only the active node has an address.
+    /// </summary>
     /// <param name="servers">A line for each failing backend: its name, and its servers' addresses.</param>
     private bool MayNeedFloatingIp(string servers, string backend) => node.Hosts.Any(h =>
         h.Kernel is LinuxAddressKernel { HasOwnAddress: false, Info: var floating }

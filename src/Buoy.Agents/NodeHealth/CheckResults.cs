@@ -2,10 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Buoy.Agents.NodeHealth;
 
-/// <summary>Makes a check's state from the results of its runs. Pure.</summary>
+/// <summary>Derives a check's state from the results of its runs, with the thresholds rise and fall.</summary>
 internal sealed partial class CheckResults
 {
-    /// <summary>How long the last result stands while runs get no answer.</summary>
+    /// <summary>How long the last result remains valid while runs get no response.</summary>
     public const int StandsMs = 15_000;
 
     /// <summary>Results in a row that contradict <see cref="IsGood"/>.</summary>
@@ -13,15 +13,18 @@ internal sealed partial class CheckResults
 
     private long? _unansweredSince;
 
-    /// <summary>Null: no run has had a result yet.</summary>
+    /// <summary>The check's state, or null if no run has had a result yet.</summary>
     public bool? IsGood { get; private set; }
 
-    /// <summary>Not yet known to be good, and no run has failed. That can last with init_fail.</summary>
+    /// <summary>
+    /// Whether the check is not yet known to be good and no run has failed. With init_fail, this can last for several
+    /// runs.
+    /// </summary>
     public bool IsUndecided { get; private set; } = true;
 
     /// <summary>
-    /// Whether a run says nothing about the service. Either it could not be started, or it only asked systemd, which
-    /// did not answer. systemctl exits with 1 while systemd executes itself again, and with 3 for an inactive unit.
+    /// Returns true if a run reveals nothing about the service: it could not be started, or it only queried systemd,
+    /// which did not respond. systemctl exits with 1 while systemd re-executes itself, and with 3 for an inactive unit.
     /// </summary>
     public static bool IsUnanswered(Outcome outcome, string? script)
     {
@@ -34,7 +37,10 @@ internal sealed partial class CheckResults
         return gotNoReply && script is not null && script.Split("&&").All(AsksSystemd().IsMatch);
     }
 
-    /// <summary>A run got no answer. False: that has lasted too long, so it must count as a failure.</summary>
+    /// <summary>
+    /// Records a run that got no response. Returns false if that has lasted too long, so that the run must count as a
+    /// failure.
+    /// </summary>
     /// <param name="began">When that run began.</param>
     public bool Excuse(long began, long now)
     {
@@ -42,7 +48,7 @@ internal sealed partial class CheckResults
         return now - _unansweredSince < StandsMs;
     }
 
-    /// <summary>A run got an answer.</summary>
+    /// <summary>Called when a run got a response.</summary>
     public void OnResponse() => _unansweredSince = null;
 
     public void Count(bool succeeded, int rise, int fall, bool beginsFailed)

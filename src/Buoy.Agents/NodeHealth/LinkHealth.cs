@@ -8,7 +8,7 @@ using Buoy.Network.NodeHealth;
 namespace Buoy.Agents.NodeHealth;
 
 /// <summary>Watches the interfaces of floating IPs, and decides when a lost carrier is a failure.</summary>
-/// <param name="lookAgain"><see cref="IsUsable"/> may have changed.</param>
+/// <param name="lookAgain">Called when <see cref="IsUsable"/> may have changed.</param>
 internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, NetworkStack stack, Action lookAgain)
     : IDisposable
 {
@@ -54,8 +54,8 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
     }
 
     /// <summary>
-    /// Whether an interface has its carrier, or lost it just now. Where no other node has one, this node waits for it:
-    /// a stop would only end the connections.
+    /// Returns true if an interface has a carrier, or lost it only just now. If no other node has a carrier either,
+    /// this node waits for it, because a stop would only close the connections.
     /// </summary>
     public bool IsUsable(string resource, IpAddressParameters p, LinkInfo link)
     {
@@ -76,11 +76,15 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
             || (link.IsUp && ((lost.WasAlone && isAlone) || HasOtherUplink(p))) || AwaitsLink(resource, link);
     }
 
-    /// <summary>Somebody has set it down under a floating IP. A start must not undo that: its routes are gone.
+    /// <summary>
+    /// Returns true if the interface was set down while it had a floating IP. A start must not set it up again, because
+    /// its routes are gone.
     /// </summary>
     public bool WasSetDown(LinkInfo link) => !link.IsUp && _carrierLost.ContainsKey(link.Index);
 
-    /// <summary>Whether a resource goes on waiting for an interface that a network manager has cleared.</summary>
+    /// <summary>
+    /// Whether a resource keeps waiting for an interface whose addresses a network manager has removed.
+    /// </summary>
     public bool AwaitsConfiguration(string resource, IpAddressParameters p, LinkInfo link)
     {
         if (link is not { IsUp: true, HasCarrier: true })
@@ -99,7 +103,10 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
 
     public void EndWait(string resource) => _bareSince.Remove(resource);
 
-    /// <summary>A routed address needs no particular interface. Its BGP sessions show whether it is reached.</summary>
+    /// <summary>
+    /// Returns true if a routed address can use another uplink. It needs no particular interface, and its BGP sessions
+    /// show whether it is reachable.
+    /// </summary>
     public bool HasOtherUplink(IpAddressParameters p) => p is { Announce.Kind: AnnounceKind.Route, Nic: null }
         && stack.DefaultRoute(p.Address.AddressFamily) is { } route
         && stack.Link(route.Interface) is { HasCarrier: true };

@@ -5,16 +5,18 @@ namespace Buoy.Agents.NodeHealth;
 /// <summary>What the daemon knows of one balancer process.</summary>
 public sealed class RunningBalancer
 {
-    /// <summary>Of the files that it has loaded; empty: not known yet.</summary>
+    /// <summary>The digest of the files that it has loaded, or an empty string while that is unknown.</summary>
     public string Digest { get; set; } = "";
 
-    /// <summary>The ports of its binds. Null: it does not count its clients.</summary>
+    /// <summary>The ports of its binds, or null if it does not count its clients.</summary>
     public IReadOnlySet<int>? Ports { get; set; }
 
     /// <inheritdoc cref="TrafficFrame.KubernetesPorts"/>
     public HashSet<int> KubernetesPorts { get; } = [];
 
-    /// <summary>Null: it has not reported one, as no balancer up to 0.6.0 does.</summary>
+    /// <summary>
+    /// The inventory that it has reported, or null if there is none. Balancers up to 0.6.0 report none.
+    /// </summary>
     public Inventory? Inventory { get; set; }
 
     /// <summary>Its backends without a server.</summary>
@@ -22,7 +24,7 @@ public sealed class RunningBalancer
 
     public ReachedLimits Limits { get; private set; } = ReachedLimits.None;
 
-    /// <summary>What it has counted since somebody emptied this list.</summary>
+    /// <summary>The client counts that it has reported since this list was last cleared.</summary>
     public List<ClientCounts> Counts { get; } = [];
 
     internal void Note(TrafficFrame frame)

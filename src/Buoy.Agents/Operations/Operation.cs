@@ -1,35 +1,36 @@
 namespace Buoy.Agents.Operations;
 
-/// <summary>An operation from when it is asked for until nothing more is said of it.</summary>
+/// <summary>The state of an operation, from its request until its last result.</summary>
 internal sealed class Operation(AgentRequest request, Action<AgentResult> done)
 {
     public AgentRequest Request { get; } = request;
 
-    /// <summary>Gets its results.</summary>
+    /// <summary>Receives its results.</summary>
     public Action<AgentResult> Done { get; } = done;
 
-    /// <summary>Nobody wants it any more.</summary>
     public bool Cancelled { get; set; }
 
-    /// <summary>When it came into its queue, and how long it waited there, ms.</summary>
+    /// <summary>When it entered its queue, and how long it waited there, in milliseconds.</summary>
     public long QueuedAt { get; set; }
 
     /// <inheritdoc cref="QueuedAt"/>
     public long QueueMs { get; set; }
 
-    /// <summary>Its time has not come: it was asked for later, or its interval is not over.</summary>
+    /// <summary>Whether it is not due yet, because it has a start delay or its interval has not elapsed.</summary>
     public bool IsLater { get; set; }
 
-    /// <summary>Its first run was asked for later.</summary>
+    /// <summary>Whether its first run has a start delay.</summary>
     public bool IsDelayed { get; set; }
 
-    /// <summary>Where its intervals count from, ms; null: from the end of each run.</summary>
+    /// <summary>
+    /// The time from which its intervals count, in milliseconds, or null to count from the end of each run.
+    /// </summary>
     public long? Origin { get; set; }
 
-    /// <summary>It ran more than once.</summary>
+    /// <summary>Whether its first interval, which is shortened if the interval is long, has been used.</summary>
     public bool Repeated { get; set; }
 
-    /// <summary>What was handed out last; null: nothing yet.</summary>
+    /// <summary>The last reported result, or null if there is none yet.</summary>
     public (int Rc, OperationStatus Status)? Last { get; private set; }
 
     // ── The host's ───────────────────────────────────────────────────────────────────────────────────────────────
@@ -41,10 +42,12 @@ internal sealed class Operation(AgentRequest request, Action<AgentResult> done)
 
     public IRunningOperation? Running { get; set; }
 
-    /// <summary>Nothing more is waited for after its end.</summary>
+    /// <summary>Whether a successful start has already had its wait for arriving floating IPs.</summary>
     public bool Settled { get; set; }
 
-    /// <summary>Whether a result is to be handed out: of a recurring operation only news.</summary>
+    /// <summary>
+    /// Records a result and returns whether to report it. A recurring operation reports only changes.
+    /// </summary>
     public bool ShouldReport(int rc, OperationStatus status)
     {
         bool news = Request.IntervalMs == 0 || Last != (rc, status);

@@ -1,17 +1,18 @@
 namespace Buoy.Agents.Operations;
 
 /// <summary>
-/// What runs next, and when a recurring operation runs again: one operation of a resource at a time, in the order they
-/// were asked for; resources side by side. It is told the time, and whoever has it carries out what it says.
+/// Decides which operation runs next, and when a recurring one runs again. A resource's operations run one at a time,
+/// in the order of their requests; different resources run concurrently. The caller supplies the time and runs the
+/// operations.
 /// </summary>
 internal sealed class OperationQueues
 {
-    /// <summary>From this interval on the first one is shorter, by up to a tenth.</summary>
+    /// <summary>An interval of at least this length is shortened by up to a tenth the first time.</summary>
     private const int MinSplayedMs = 10_000, SplayPart = 10;
 
     private readonly Dictionary<string, ResourceQueue> _queues = [];
 
-    /// <summary>Those that may have something to begin.</summary>
+    /// <summary>The queues that may have an operation to start.</summary>
     private readonly Queue<ResourceQueue> _ready = new();
 
     private readonly PriorityQueue<Operation, (long At, long Order)> _later = new();
@@ -25,13 +26,13 @@ internal sealed class OperationQueues
 
         public Operation? Current { get; set; }
 
-        /// <summary>Operations whose time has not come.</summary>
+        /// <summary>The number of its operations that are not due yet.</summary>
         public int Later { get; set; }
 
         public Dictionary<(string Task, long Interval), Operation> Recurring { get; } = [];
     }
 
-    /// <summary>When the next operation's time comes; null: none waits for it.</summary>
+    /// <summary>When the next postponed operation is due, or null if there is none.</summary>
     public long? NextAt
     {
         get
@@ -50,11 +51,11 @@ internal sealed class OperationQueues
         }
     }
 
-    /// <summary>Something that runs once is being done.</summary>
+    /// <summary>Whether a non-recurring operation is running.</summary>
     public bool IsBusy => _queues.Values.Any(static q => q.Current is { Request.IntervalMs: 0 });
 
-    /// <summary>An operation is asked for; the same recurring one before it was cancelled.</summary>
-    /// <param name="delayMs">Its first run comes so much later.</param>
+    /// <summary>Adds an operation. The caller has already cancelled any identical recurring one.</summary>
+    /// <param name="delayMs">The delay before its first run.</param>
     public void Add(Operation operation, long delayMs, long now)
     {
         var queue = Of(operation.Request.ResourceId);
@@ -74,7 +75,10 @@ internal sealed class OperationQueues
         }
     }
 
-    /// <summary>What is to begin now; null: nothing more. It is current until <see cref="End"/>.</summary>
+    /// <summary>
+    /// Returns the next operation to start, or null if there is none. It is its resource's current operation until
+    /// <see cref="End"/>.
+    /// </summary>
     public Operation? Begin(long now)
     {
         while (NextAt <= now)
@@ -109,7 +113,8 @@ internal sealed class OperationQueues
             if (queue is { Current: null, Waiting.Count: 0, Recurring.Count: 0, Later: 0 }
                 && _queues.GetValueOrDefault(queue.Id) == queue)
             {
-                // Alerts and fencings have queues of their own, which would else become ever more.
+                // Remove idle queues. Alerts and fencing actions get their own queues, which would otherwise
+                // accumulate.
                 _ = _queues.Remove(queue.Id);
             }
         }
@@ -117,11 +122,13 @@ internal sealed class OperationQueues
         return null;
     }
 
-    /// <summary>It is the one that its resource's queue waits for.</summary>
+    /// <summary>Whether this is the operation that its resource's queue is waiting for.</summary>
     public bool IsCurrent(Operation operation) =>
         _queues.TryGetValue(operation.Request.ResourceId, out var queue) && queue.Current == operation;
 
-    /// <summary>The current operation has ended: the next may begin, and a recurring one comes again.</summary>
+    /// <summary>
+    /// Called when the current operation has finished. The next one may start, and a recurring one is scheduled again.
+    /// </summary>
     public void End(Operation operation, long now)
     {
         var queue = _queues[operation.Request.ResourceId];
@@ -134,7 +141,8 @@ internal sealed class OperationQueues
     }
 
     /// <summary>
-    /// A resource's queue waits for something that a daemon before this one began; false: it waits for another already.
+    /// Makes a resource's queue wait for an operation that a previous daemon started. Returns false if it already waits
+    /// for another.
     /// </summary>
     public bool Occupy(Operation leftover)
     {
@@ -144,7 +152,8 @@ internal sealed class OperationQueues
     }
 
     /// <summary>
-    /// Ends a recurring operation. Null: there is none. Where it runs just now it is to be aborted.
+    /// Cancels a recurring operation and returns it, or returns null if there is none. The caller must abort it if it
+    /// is running.
     /// </summary>
     public Operation? Cancel(string resource, string task, long intervalMs)
     {
@@ -176,7 +185,7 @@ internal sealed class OperationQueues
         return [.. queue.Recurring.Values];
     }
 
-    /// <summary>Ends everything; what runs now is to be aborted.</summary>
+    /// <summary>Cancels all operations. Returns the running ones, which the caller must abort.</summary>
     public IReadOnlyList<Operation> Clear()
     {
         Operation[] running = [.. _queues.Values.Select(static q => q.Current).OfType<Operation>()];
@@ -218,9 +227,9 @@ internal sealed class OperationQueues
     }
 
     /// <summary>
-    /// An interval after each end. One that began at a time of its own (interval-origin) keeps to multiples of its
-    /// interval from there. The first interval of long ones is a little shorter, by the resource's name: monitors of
-    /// resources that started together do not stay together.
+    /// Returns the time until the next run, which is normally one interval. An operation that began at a set time
+    /// (interval-origin) keeps to multiples of its interval from there. A long interval is shortened the first time by
+    /// a hash of the resource's name, to spread out the monitors of resources that started together.
     /// </summary>
     private static long UntilNext(Operation operation, long now)
     {

@@ -16,7 +16,7 @@ internal sealed class PendingStart(Action<Outcome> end) : IRunningOperation
 
     public Action? Left { get; set; }
 
-    /// <summary>What a start has begun and that nobody waits for any more is undone.</summary>
+    /// <summary>Called when the start is abandoned, to undo what it has begun.</summary>
     public Action? GivenUp { get; set; }
 
     public void Abort() => GiveUp(new Outcome(Ocf.Error, "", OperationStatus.Cancelled));

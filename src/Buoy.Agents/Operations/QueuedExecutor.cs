@@ -51,7 +51,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         var operation = new Operation(bounded, done);
         if (request.Agent.Class == "ocf" && request.Task is not "meta-data")
         {
-            // Read beside the first operation, so that its result need not wait.
+            // The meta-data is read in parallel with the first operation, so that its result need not wait.
             Define(request.Agent, null);
         }
 
@@ -87,7 +87,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         }
     }
 
-    /// <summary>Ends recurring operations, and aborts what runs.</summary>
+    /// <summary>Cancels recurring operations and aborts running ones.</summary>
     public virtual void Dispose()
     {
         _disposed = true;
@@ -104,8 +104,8 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
     private protected void OnReasonGone(string resource, bool known) => ReasonGone?.Invoke(resource, known);
 
     /// <summary>
-    /// Holds a resource's queue for an agent of the previous daemon, until the returned action is called. That daemon
-    /// ran one operation of a resource at a time, so a second one holds nothing.
+    /// Blocks a resource's queue for an agent of the previous daemon, until the returned action is called. That daemon
+    /// ran one operation of a resource at a time, so a second call for the same resource blocks nothing.
     /// </summary>
     private protected Action Occupy(string resource, string task)
     {
@@ -124,7 +124,8 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
     }
 
     /// <summary>
-    /// Results never arrive while the caller is still in a call of ours: starting is the loop's next turn.
+    /// Starts queued operations on the event loop's next iteration, so that no result is delivered while the caller is
+    /// still inside a call to this executor.
     /// </summary>
     private void Wake()
     {
@@ -180,7 +181,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         if (operation is { Request.Task: "start", Settled: false }
             && outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done })
         {
-            // An address may have waited for this program: the start is over when it is here.
+            // A floating IP may have waited for this program. The start finishes only when that address has arrived.
             operation.Settled = true;
             if (WhenHere(() => End(operation, outcome)))
             {
@@ -199,8 +200,8 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
     }
 
     /// <summary>
-    /// A resource has been started on this node. True: an address that waited for it is arriving, and
-    /// <paramref name="done"/> is called when it is here.
+    /// Called when a resource has started on this node. Returns true if an address that waited for it is arriving;
+    /// <paramref name="done"/> is then called once it has arrived.
     /// </summary>
     private bool WhenHere(Action done)
     {
@@ -224,7 +225,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         }
     }
 
-    /// <summary>Hands a result out; of a recurring operation only news.</summary>
+    /// <summary>Delivers a result to the caller. A recurring operation delivers only changes.</summary>
     private void Hand(Operation operation, Outcome outcome)
     {
         if (!operation.ShouldReport(outcome.Rc, outcome.Status))
@@ -259,7 +260,8 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
     }
 
     /// <summary>
-    /// Keeps why a resource failed here, after the cluster has the failure: that the reason is gone must come later.
+    /// Records why a resource failed here. It is called after the failure was delivered, because the cluster must learn
+    /// of the failure before it learns that the cause is gone.
     /// </summary>
     private void Remember(AgentRequest request, Outcome outcome)
     {
@@ -274,12 +276,15 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         }
         else if (request.IntervalMs == 0 && (request.Task != "start" || outcome.Rc == Ocf.Ok))
         {
-            // A start that went well, or a probe: there was no failure, or it was cleaned up.
+            // After a successful start or a probe operation, there either was no failure or it was cleaned up.
             Failures.Forget(request.ResourceId);
         }
     }
 
-    /// <summary>Hands out what the agent's meta-data says, at once where it is known.</summary>
+    /// <summary>
+    /// Passes the agent's definition to the callback: at once if it is cached, otherwise after its meta-data has been
+    /// read.
+    /// </summary>
     private void Define(AgentName agent, Action<AgentDefinition>? use)
     {
         if (_definitions.TryGetValue(agent, out var known))
@@ -318,7 +323,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
 
             if (r.Status != OperationStatus.NotInstalled)
             {
-                // An agent that is not there yet is asked again.
+                // The result for an agent that is not installed is not cached, so that it is requested again.
                 _definitions[agent] = definition;
             }
 
@@ -327,7 +332,10 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         });
     }
 
-    /// <summary>An agent learnt something by itself: every recurring monitor of the resource says it now.</summary>
+    /// <summary>
+    /// Called when an agent has detected a change by itself. Every recurring monitor of the resource reports it at
+    /// once.
+    /// </summary>
     internal void Report(string resourceId, Outcome outcome)
     {
         if (_disposed)

@@ -19,24 +19,30 @@ public sealed class QuicLinks(EventLoop loop, string directory) : IQuicConnectio
 
     public Action<IReadOnlyList<QuicChange>> Changed { get; init; } = static _ => { };
 
-    /// <summary>A process has ended with these clients. No kernel tells them, as it would with TCP.</summary>
+    /// <summary>
+    /// Called with the clients of a process that has exited. Unlike with TCP, the kernel does not notify them.
+    /// </summary>
     public Action<IReadOnlyList<QuicClient>> Lost { get; init; } = static _ => { };
 
     public bool HaveAllReported => _links.Values.All(static l => l.HasReported);
 
     public IEnumerable<QuicClient> All => _links.Values.SelectMany(static l => l.All);
 
-    /// <summary>Finds the balancers, now and later. Call it again when the folder was replaced.</summary>
+    /// <summary>
+    /// Connects to the running balancers and watches for new ones. Call it again when the directory was replaced.
+    /// </summary>
     public void Listen()
     {
         _ = (_watch ??= new FileChanges(loop, Connect)).Add(directory);
         Find();
     }
 
-    /// <summary>Finds those that run now.</summary>
+    /// <summary>Connects to the balancers that are running.</summary>
     public void Find() => Array.ForEach(Directory.Exists(directory) ? Directory.GetFiles(directory) : [], Connect);
 
-    /// <summary>A process that has not reported yet counts as one connection: the drain must not end meanwhile.
+    /// <summary>
+    /// Adds an address's QUIC connections to its flows. A process that has not reported yet counts as one connection,
+    /// so that the drain does not finish meanwhile.
     /// </summary>
     public SocketFlows AddTo(SocketFlows flows, IPAddress address) => flows with
     {

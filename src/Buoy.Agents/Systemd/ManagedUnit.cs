@@ -1,17 +1,18 @@
 namespace Buoy.Agents.Systemd;
 
 /// <summary>
-/// The drop-in that a unit has while the cluster runs it: systemd does not restart it on its own, and at the machine's
-/// shutdown the cluster stops first, and stops it in order.
+/// The drop-in that a unit has while the cluster runs it. It keeps systemd from restarting the unit. At the machine's
+/// shutdown it makes the cluster stop first, so that the cluster stops the unit in the right order.
 /// </summary>
 /// <param name="directory">
-/// Where systemd reads units that last until the next boot; without it nothing is written.
+/// The directory from which systemd reads units that last until the next boot. If it does not exist, nothing is
+/// written.
 /// </param>
 internal sealed class ManagedUnit(string directory, string unit)
 {
     private readonly string _file = Path.Combine(directory, unit + ".d", "50-buoy.conf");
 
-    /// <summary>Writes it; false: it is there already.</summary>
+    /// <summary>Writes the drop-in. Returns false if it already exists, or if the directory does not.</summary>
     public bool Write()
     {
         string text = $"[Unit]\nDescription=Cluster Controlled {unit}\nBefore=buoy.service\n"
@@ -26,7 +27,9 @@ internal sealed class ManagedUnit(string directory, string unit)
         return true;
     }
 
-    /// <summary>Removes it, and the one that Pacemaker wrote before a switch. False: there is none.</summary>
+    /// <summary>
+    /// Removes the drop-in, and the one that Pacemaker wrote before a switch to Buoy. Returns false if neither exists.
+    /// </summary>
     public bool Remove()
     {
         string own = Path.GetDirectoryName(_file)!, pacemakers = Path.Combine(own, "50-pacemaker.conf");

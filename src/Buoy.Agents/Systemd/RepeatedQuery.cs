@@ -3,10 +3,10 @@ using Buoy.Linux;
 namespace Buoy.Agents.Systemd;
 
 /// <summary>
-/// Runs a query again while its result says nothing about the unit, until the operation's timeout. The last result
-/// counts then.
+/// Repeats a query while its result reveals nothing about the unit, until the operation's timeout. The last result is
+/// then reported.
 /// </summary>
-/// <param name="query">Starts one query, which has so many milliseconds.</param>
+/// <param name="query">Starts one query with the given timeout in milliseconds.</param>
 internal sealed class RepeatedQuery(
     EventLoop loop, int timeoutMs, Func<int, Action<Outcome>, IRunningOperation?> query, Action<Outcome> end)
     : IRunningOperation
@@ -17,7 +17,7 @@ internal sealed class RepeatedQuery(
     private EventLoop.LoopTimer? _pause;
     private bool _isAborted, _hasEnded;
 
-    /// <summary>Null: it has ended already.</summary>
+    /// <summary>Returns null if the operation has already finished.</summary>
     public IRunningOperation? Start()
     {
         Ask();

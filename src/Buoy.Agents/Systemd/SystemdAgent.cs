@@ -4,10 +4,12 @@ using Tmds.DBus.Protocol;
 
 namespace Buoy.Agents.Systemd;
 
-/// <summary>A systemd unit: over D-Bus where there is a bus, else through systemctl(1).</summary>
+/// <summary>The agent for systemd units. It uses D-Bus if there is a bus, otherwise systemctl(1).</summary>
 internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options) : IAgent, IDisposable
 {
-    /// <summary>What a unit's name may end in; with another end it is a service, whatever dots the name has.</summary>
+    /// <summary>
+    /// The recognised unit suffixes. A name with any other ending is a service, even if it contains dots.
+    /// </summary>
     private static readonly string[] _unitTypes = [".service", ".socket", ".mount", ".timer", ".path"];
 
     private readonly SystemdBus? _bus = options.SystemBus is { } address ? new SystemdBus(address) : null;
@@ -44,8 +46,8 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
     }
 
     /// <summary>
-    /// For a start or stop by an init script, which hands its work to systemd: until the result is called, the unit's
-    /// job does not wait for the daemon's exit.
+    /// Keeps a unit's job from waiting for the daemon's exit, until the returned action is called. It is used for a
+    /// start or stop by an init script that delegates to systemd.
     /// </summary>
     public Action WatchJobOf(string script)
     {
@@ -81,7 +83,10 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
         _ => new Outcome(Ocf.Error, string.Join("; ", r.Errors)),
     };
 
-    /// <summary>No response, and a unit that is starting or stopping, are errors if they last.</summary>
+    /// <summary>
+    /// Interprets the output of systemctl show. No response, or a unit that is starting or stopping, gives an error, on
+    /// which <see cref="RepeatedQuery"/> retries.
+    /// </summary>
     private static Outcome State(string unit, ProcessResult r)
     {
         string[] lines = r.Output.Split('\n');
@@ -103,16 +108,16 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
     private static Outcome State(string unit, string load, string active) => (load, active) switch
     {
         ("not-found", _) => NotInstalled(unit),
-        // Left from a built-in balancer that this resource replaces. It serves nobody.
+        // The unit is only the handle left by a built-in balancer that this resource replaces. It serves no clients.
         _ when BalancerUnit.IsHandle(unit) => new Outcome(Ocf.NotRunning),
         (_, "active" or "reloading" or "refreshing") => new Outcome(Ocf.Ok),
-        // A unit that failed is one that does not run: on a node that joins, not a second instance.
+        // A failed unit counts as not running, so that on a joining node it is not taken for a second instance.
         (_, "inactive" or "failed") =>
             new Outcome(Ocf.NotRunning, active == "failed" ? $"systemd unit {unit} has failed" : ""),
         _ => new Outcome(Ocf.Error, $"systemd unit {unit} is {active}"),
     };
 
-    /// <summary>An operation whose answer comes over the bus; it ends on the loop.</summary>
+    /// <summary>An operation that runs over D-Bus. Its outcome is delivered on the event loop.</summary>
     private sealed class BusOperation : IRunningOperation
     {
         private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
@@ -133,10 +138,10 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
                 _stop.Cancel();
             });
 
-            // Not even the connection's beginning may hold the loop up.
+            // This runs on another thread, because not even connecting may block the event loop.
             _ = Task.Run(Ask);
 
-            // Writes or removes the unit's drop-in; false: systemd has nothing to read again.
+            // Writes or removes the unit's drop-in. Returns false if systemd need not reload.
             bool Drop(bool write)
             {
                 try
@@ -146,7 +151,7 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
-                    // The unit runs without it; only systemd may then restart or stop it on its own.
+                    // The unit still runs without the drop-in, but systemd may then restart or stop it on its own.
                     loop.Post(() => options.Log(new AgentLogLine(
                         request.ResourceId, request.Task, true, $"drop-in of {unit}: {e.Message}")));
                     return false;
@@ -170,7 +175,7 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
                 }
                 catch (Exception e)
                 {
-                    // Whatever it was: the operation has an end.
+                    // The operation must finish, whatever the exception was.
                     outcome = CannotQuery(e.Message);
                 }
 
@@ -196,13 +201,15 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
         private static Outcome CannotQuery(string why) => new(
             Ocf.Error, $"cannot query systemd: {why}", OperationStatus.Error, Transient: TransientFailure.Unknown);
 
-        /// <summary>No response says nothing about the unit, so the request is repeated until the timeout.</summary>
+        /// <summary>
+        /// A missing response reveals nothing about the unit, so the request is repeated until the timeout.
+        /// </summary>
         private async Task<Outcome> RequestWithRetry(SystemdBus bus, string task, string unit, Func<bool, bool> drop)
         {
             var stop = _stop.Token;
             if (task is "start" or "stop")
             {
-                // The drop-in goes before the stop, because it orders the unit before the daemon.
+                // The drop-in is removed before the stop, because it orders the unit before the daemon.
                 _mustReload = drop(task == "start");
                 _ = bus.KeepFromWaitingForDaemon(unit, stop);
             }

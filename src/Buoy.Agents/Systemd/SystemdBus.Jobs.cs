@@ -49,7 +49,7 @@ internal sealed partial class SystemdBus
         var blockers = await Blockers(c, held, stop).ConfigureAwait(false);
         foreach (var blocker in blockers)
         {
-            // Any other job ends by itself, and keeps its place in the order.
+            // Any other job finishes by itself, so the ordering is kept.
             if (!await IsOrWaitsFor(c, blocker, exit, [], stop).ConfigureAwait(false))
             {
                 return;

@@ -3,8 +3,10 @@ using Tmds.DBus.Protocol;
 
 namespace Buoy.Agents.Systemd;
 
-/// <summary>What systemd is asked for over D-Bus (org.freedesktop.systemd1(5)). One connection, opened when it is first
-/// needed and again when it was lost. Runs on threads of its own.</summary>
+/// <summary>
+/// The requests to systemd over D-Bus (org.freedesktop.systemd1(5)). It uses one connection, which is opened when first
+/// needed and reopened after a loss. It runs outside the event loop.
+/// </summary>
 internal sealed partial class SystemdBus(string address) : IDisposable
 {
     private const string Service = "org.freedesktop.systemd1", Root = "/org/freedesktop/systemd1";
@@ -17,7 +19,8 @@ internal sealed partial class SystemdBus(string address) : IDisposable
     private DBusConnection? _connection;
 
     /// <summary>
-    /// Whether a request has only gone unanswered, as it does while systemd executes itself again or the bus restarts.
+    /// Returns true if a request merely got no response, as happens while systemd re-executes itself or the bus
+    /// restarts.
     /// </summary>
     public static bool IsUnanswered(Exception e) => e is DBusConnectionException or DBusOwnerChangedException
         or DBusErrorReplyException
@@ -33,7 +36,7 @@ internal sealed partial class SystemdBus(string address) : IDisposable
     {
         DBusConnection c = await Open(stop).ConfigureAwait(false);
 
-        // Listened for first: the job may have ended before the answer that names it was read.
+        // Subscribe first, because the job may finish before the reply that names it is read.
         var ended = Channel.CreateUnbounded<(string Job, string Result)>();
         using IDisposable watch = await Listen(c, Root, Manager, "JobRemoved", ended.Writer, static (m, _) =>
         {
@@ -57,7 +60,7 @@ internal sealed partial class SystemdBus(string address) : IDisposable
 
             if (isGone)
             {
-                // The signal was lost while systemd was off the bus, so the unit's state must tell.
+                // The signal was lost while systemd was off the bus, so the result is derived from the unit's state.
                 (_, string active) = await State(unit, stop).ConfigureAwait(false);
                 bool isStopped = active is "inactive" or "failed";
                 return isStopped == (method == "StopUnit") ? "done" : "failed";
@@ -71,14 +74,14 @@ internal sealed partial class SystemdBus(string address) : IDisposable
         }
     }
 
-    /// <summary>Has systemd read its units' files again.</summary>
+    /// <summary>Makes systemd reload its unit files.</summary>
     public async Task Reload(CancellationToken stop)
     {
         DBusConnection c = await Open(stop).ConfigureAwait(false);
         await c.CallMethodAsync(Call(c, Root, Manager, "Reload")).WaitAsync(stop).ConfigureAwait(false);
     }
 
-    /// <summary>A unit's state once nothing is under way with it.</summary>
+    /// <summary>Returns a unit's state once it is no longer activating or deactivating.</summary>
     /// <returns>LoadState and ActiveState.</returns>
     public async Task<(string Load, string Active)> State(string unit, CancellationToken stop)
     {
@@ -110,13 +113,16 @@ internal sealed partial class SystemdBus(string address) : IDisposable
         _opening.Dispose();
     }
 
-    /// <summary>Hands a signal's content on, until the connection is lost: that ends the channel.</summary>
+    /// <summary>Writes each signal's content to a channel. A loss of the connection completes the channel.</summary>
     private static ValueTask<IDisposable> Listen<T>(DBusConnection c, string path, string of, string signal,
         ChannelWriter<T> to, MessageValueReader<T> read) =>
         c.WatchSignalAsync(Service, path, of, signal, read, (Notification<T> n) => _ = n.HasValue
             ? to.TryWrite(n.Value) : to.TryComplete(n.CompletionReason), ObserverFlags.EmitOnConnectionClosed, false);
 
-    /// <summary>Waits a moment for a signal. One that was lost then costs that moment, not the operation.</summary>
+    /// <summary>
+    /// Waits briefly for a signal, and returns false if none came. A lost signal then only delays the operation instead
+    /// of failing it.
+    /// </summary>
     private static async Task<bool> Arrives<T>(ChannelReader<T> signals, CancellationToken stop)
     {
         try

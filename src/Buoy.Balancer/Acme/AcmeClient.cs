@@ -4,13 +4,13 @@ using Buoy.Balancer.Outbound;
 
 namespace Buoy.Balancer.Acme;
 
-/// <summary>A request to a CA has failed, or its order has.</summary>
+/// <summary>A request to a CA has failed, or a certificate order has failed.</summary>
 internal sealed class AcmeException(string message) : Exception(message)
 {
-    /// <summary>The CA has not refused anything: the same order may succeed later.</summary>
+    /// <summary>Whether the same order may succeed later, because the CA has not refused anything.</summary>
     public bool IsTransient { get; init; }
 
-    /// <summary>How long the CA wants to be left alone.</summary>
+    /// <summary>How long the CA asks the client to wait before the next request.</summary>
     public TimeSpan? RetryAfter { get; init; }
 }
 
@@ -22,7 +22,7 @@ internal sealed record AcmeResponse(Uri Url, int Status, Uri? Location, TimeSpan
     /// <summary>The status of the order or authorization in the body.</summary>
     public string State => Json.Member("status");
 
-    /// <summary>A URL in this response, which may be relative (RFC 9110, 10.2.2).</summary>
+    /// <summary>Resolves a URL in this response, which may be relative (RFC 9110, 10.2.2).</summary>
     public Uri Link(string? text, string what)
     {
         if (text is { Length: > 0 } && Uri.TryCreate(Url, text, out var url) && url.Scheme is "http" or "https")
@@ -33,7 +33,7 @@ internal sealed record AcmeResponse(Uri Url, int Status, Uri? Location, TimeSpan
         throw new AcmeException($"{Url}: the response has no valid URL for {what}");
     }
 
-    /// <summary>What is wrong, in the CA's words (RFC 7807).</summary>
+    /// <summary>Returns the CA's description of the error (RFC 7807).</summary>
     public string Problem()
     {
         var found = Json.Members("challenges").Prepend(Json).Select(static part => part.Child("error"))
@@ -56,23 +56,26 @@ internal sealed record AcmeResponse(Uri Url, int Status, Uri? Location, TimeSpan
 /// Requests to one CA, with its nonces and its <c>Retry-After</c> (RFC 8555, 6.5 and 6.6). Every failure is an
 /// <see cref="AcmeException"/>.
 /// </summary>
-/// <param name="delay">Lets time pass.</param>
+/// <param name="delay">Waits for the given time.</param>
 internal sealed class AcmeClient(HttpClient http, Uri directory, Func<TimeSpan, Task> delay, CancellationToken cancel)
 {
     private const int MaxBadNonces = 20, MaxBusyResponses = 5;
 
-    /// <summary>A longer wait would hold up the other certificates: the attempt ends, and is resumed later.</summary>
+    /// <summary>
+    /// The limits of a wait. A longer one would delay the other certificates, so the attempt is stopped instead and
+    /// resumed later.
+    /// </summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1), MinWait = TimeSpan.FromSeconds(1);
 
     private AcmeResponse? _directory;
     private string? _nonce;
 
-    /// <summary>The URL of the account; null = requests carry its public key instead.</summary>
+    /// <summary>The URL of the account. While it is null, requests carry the account's public key instead.</summary>
     public string? Account { get; set; }
 
     public async Task<JsonElement> Directory() => (_directory ??= await Get(directory, "the directory")).Json;
 
-    /// <summary>A URL of the directory.</summary>
+    /// <summary>Returns the URL that the ACME directory lists under this name.</summary>
     public async Task<Uri> Resource(string name)
     {
         if ((await Directory()).Member(name) is not { Length: > 0 } url)
@@ -86,7 +89,7 @@ internal sealed class AcmeClient(HttpClient http, Uri directory, Func<TimeSpan, 
     public Task<AcmeResponse> Get(Uri url, string what) =>
         Exchange(what, () => Task.FromResult(new HttpRequestMessage(HttpMethod.Get, url)));
 
-    /// <summary>A signed request; an empty <paramref name="payload"/> only reads (POST-as-GET).</summary>
+    /// <summary>Sends a signed request. With an empty <paramref name="payload"/> it only reads (POST-as-GET).</summary>
     public Task<AcmeResponse> Post(AcmeKey key, Uri url, string payload, string what) => Exchange(what, async () =>
     {
         if (_nonce is null)
@@ -153,7 +156,7 @@ internal sealed class AcmeClient(HttpClient http, Uri directory, Func<TimeSpan, 
                 _nonce = nonces.First();
             }
 
-            // A date is the CA's, and so is the clock that it is compared with.
+            // An absolute date comes from the CA's clock, so it is compared with the CA's Date header.
             var retryAfter = headers.RetryAfter?.Delta
                 ?? headers.RetryAfter?.Date - (headers.Date ?? DateTimeOffset.UtcNow);
             return new AcmeResponse(request.RequestUri!, (int)response.StatusCode, headers.Location, retryAfter,

@@ -1,40 +1,42 @@
 namespace Buoy.Balancer.Acme;
 
-/// <summary>An acme section: an authority that gives certificates (configuration manual of 3.2, 12.8).</summary>
+/// <summary>An acme section: a CA that issues certificates (configuration manual of 3.2, 12.8).</summary>
 public sealed record AcmeConfig
 {
     public required string Name { get; init; }
 
-    /// <summary>Where the authority says what it can do.</summary>
+    /// <summary>The URL of the CA's ACME directory.</summary>
     public required Uri Directory { get; init; }
 
-    /// <summary>File of the account's key; made where there is none.</summary>
+    /// <summary>The file of the account's key. It is created if it does not exist.</summary>
     public required string AccountKey { get; init; }
 
-    /// <summary>Whom the authority writes to; null = nobody.</summary>
+    /// <summary>The account's e-mail address, or null if there is none.</summary>
     public string? Contact { get; init; }
 
-    /// <summary>Keys of certificates: RSA, else on a curve.</summary>
+    /// <summary>Whether certificates get RSA keys instead of ECDSA keys.</summary>
     public bool UsesRsa { get; init; }
 
-    /// <summary>Bits of RSA keys.</summary>
+    /// <summary>The size of RSA keys, in bits.</summary>
     public int Bits { get; init; } = 2048;
 
-    /// <summary>P-256, P-384, P-521.</summary>
+    /// <summary>The curve of ECDSA keys: P-256, P-384 or P-521.</summary>
     public string Curve { get; init; } = "P-384";
 
-    /// <summary>A certificate's renewal keeps its key.</summary>
+    /// <summary>Whether a renewed certificate keeps its key.</summary>
     public bool ReusesKey { get; init; }
 
     /// <summary>
-    /// The map that rules answer challenges from: a challenge's token, and the thumbprint of the account's key.
+    /// The map from which rules answer challenges. It maps a challenge's token to the thumbprint of the account's key.
     /// </summary>
     public string? Map { get; init; }
 
-    /// <summary>The kind of certificate to order, among those that the CA offers; null = its default.</summary>
+    /// <summary>
+    /// The kind of certificate to order, among those that the CA offers, or null for the CA's default.
+    /// </summary>
     public string? Profile { get; init; }
 
-    /// <summary>What a new account is bound to; null = nothing.</summary>
+    /// <summary>The external account that a new account is bound to, or null if there is none.</summary>
     public ExternalAccount? External { get; init; }
 }
 
@@ -42,12 +44,12 @@ public sealed record AcmeConfig
 /// <param name="Algorithm">HS256, HS384 or HS512.</param>
 public sealed record ExternalAccount(string KeyId, byte[] MacKey, string Algorithm);
 
-/// <summary>A certificate that is had from an authority.</summary>
-/// <param name="Name">Its name among the certificates.</param>
+/// <summary>A certificate that is ordered from a CA.</summary>
+/// <param name="Name">Its name in the certificate store.</param>
 /// <param name="Section">The acme section.</param>
-/// <param name="Hosts">Whom it is for.</param>
+/// <param name="Hosts">The host names that it covers.</param>
 public sealed record AcmeCertificate(string Name, string Section, IReadOnlyList<string> Hosts)
 {
-    /// <summary>Where it is kept.</summary>
+    /// <summary>The file in which it is stored.</summary>
     public required string File { get; init; }
 }

@@ -3,13 +3,16 @@ using System.Text.Json;
 
 namespace Buoy.Balancer.Acme;
 
-/// <summary>What of JSON the protocol needs.</summary>
+/// <summary>The JSON helpers that the ACME protocol needs.</summary>
 internal static class AcmeJson
 {
-    /// <summary>A string with its quotes.</summary>
+    /// <summary>Encodes a text as a JSON string, including the quotes.</summary>
     public static string Text(string text) => $"\"{JsonEncodedText.Encode(text)}\"";
 
-    /// <summary>The object in a response; an empty one where it is none. Bytes need not be valid UTF-8.</summary>
+    /// <summary>
+    /// Parses a response's JSON object. Returns an empty object if the body is not one. The bytes need not be valid
+    /// UTF-8.
+    /// </summary>
     public static JsonElement Read(ReadOnlySpan<byte> body)
     {
         try
@@ -24,7 +27,7 @@ internal static class AcmeJson
         }
     }
 
-    /// <summary>A member of any kind; undefined = it is not there.</summary>
+    /// <summary>Returns a member of any kind, or an undefined element if it is missing.</summary>
     public static JsonElement Child(this JsonElement value, string name)
     {
         if (value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var member))
@@ -35,7 +38,7 @@ internal static class AcmeJson
         return default;
     }
 
-    /// <summary>A member that is a string; empty = it is not there.</summary>
+    /// <summary>Returns a string member, or an empty string if it is missing or not a string.</summary>
     public static string Member(this JsonElement value, string name)
     {
         if (value.Child(name) is not { ValueKind: JsonValueKind.String } member)
@@ -46,7 +49,7 @@ internal static class AcmeJson
         return member.GetString()!;
     }
 
-    /// <summary>The members of a list; none where there is no list.</summary>
+    /// <summary>Returns the items of an array member, or none if it is missing or not an array.</summary>
     public static IEnumerable<JsonElement> Members(this JsonElement value, string name) =>
         value.Child(name) is { ValueKind: JsonValueKind.Array } list ? list.EnumerateArray() : [];
 

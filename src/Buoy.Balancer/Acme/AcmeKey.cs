@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Buoy.Balancer.Acme;
 
-/// <summary>The key of an account: it signs all that is asked of the authority (RFC 8555, 6.2).</summary>
+/// <summary>The key of an ACME account, which signs every request to the CA (RFC 8555, 6.2).</summary>
 internal sealed class AcmeKey : IDisposable
 {
     private readonly AsymmetricAlgorithm _key;
@@ -21,21 +21,22 @@ internal sealed class AcmeKey : IDisposable
         };
     }
 
-    /// <summary>The public half as a JSON web key, its members in order (RFC 7638, 3).</summary>
+    /// <summary>The public key as a JSON web key, with its members sorted (RFC 7638, 3).</summary>
     public string Public { get; }
 
-    /// <summary>Stands for the account in answers to challenges.</summary>
+    /// <summary>The thumbprint that identifies the account in responses to challenges.</summary>
     public string Thumbprint => Encode(SHA256.HashData(Encoding.ASCII.GetBytes(Public)));
 
     /// <summary>Reads an account's key in PEM; throws as <see cref="Import"/>.</summary>
     public static AcmeKey Read(string pem) => new(Import(pem));
 
     /// <summary>
-    /// The private key among texts in PEM; throws <see cref="ArgumentException"/> or a CryptographicException.
+    /// Reads the private key from a PEM text that may contain other blocks. Throws <see cref="ArgumentException"/> or a
+    /// CryptographicException.
     /// </summary>
     public static AsymmetricAlgorithm Import(string pem)
     {
-        // A key in PKCS #8 does not say in its label what it is.
+        // The label of a PKCS #8 key does not name its algorithm, so ECDSA is tried first and then RSA.
         AsymmetricAlgorithm key = ECDsa.Create();
         try
         {
@@ -58,7 +59,7 @@ internal sealed class AcmeKey : IDisposable
         return key.ExportPkcs8PrivateKeyPem() + "\n";
     }
 
-    /// <summary>A new private key as the section wants it.</summary>
+    /// <summary>Creates a private key of the type that the section configures.</summary>
     public static AsymmetricAlgorithm New(AcmeConfig section)
     {
         if (section.UsesRsa)
@@ -69,14 +70,16 @@ internal sealed class AcmeKey : IDisposable
         return ECDsa.Create(CurveOf(section));
     }
 
-    /// <summary>Bytes as JSON has them in this protocol.</summary>
+    /// <summary>Encodes bytes in base64url, as ACME uses it in JSON.</summary>
     public static string Encode(ReadOnlySpan<byte> bytes) => Base64Url.EncodeToString(bytes);
 
-    /// <summary>A signed request.</summary>
-    /// <param name="url">Where it goes to.</param>
-    /// <param name="nonce">What the authority gave for this one request.</param>
-    /// <param name="account">The account's address; null = there is none yet, and the key is told.</param>
-    /// <param name="payload">JSON; empty = only an answer is wanted.</param>
+    /// <summary>Returns the body of a signed request.</summary>
+    /// <param name="url">The request's URL.</param>
+    /// <param name="nonce">The nonce that the CA issued for this request.</param>
+    /// <param name="account">
+    /// The account's URL, or null if there is no account yet; the public key is then sent instead.
+    /// </param>
+    /// <param name="payload">The JSON payload, or an empty string for a POST-as-GET.</param>
     public string Sign(string url, string nonce, string? account, string payload)
     {
         string who = account is null ? $"\"jwk\":{Public}" : $"\"kid\":{AcmeJson.Text(account)}";

@@ -3,27 +3,27 @@ using System.Text.Json;
 
 namespace Buoy.Balancer.Acme;
 
-/// <summary>What it takes to resume an order.</summary>
-/// <param name="Key">The private key of the certificate to come, in PEM.</param>
+/// <summary>The data that is needed to resume an order.</summary>
+/// <param name="Key">The private key of the ordered certificate, in PEM.</param>
 internal sealed record PlacedOrder(Uri Url, string Key);
 
 /// <summary>
 /// One attempt to get a certificate (RFC 8555, 7.1): account, order, an HTTP-01 challenge for each host, finalization,
-/// download. The process before a reload may have done some of it, or still be at it, so each step goes by the
-/// status that the CA reports.
+/// download. The process before a reload may have done some of these steps, or may still be doing them, so each step
+/// depends on the status that the CA reports.
 /// </summary>
 internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey account, IReadOnlyList<string> hosts)
 {
     private const int MaxPolls = 30;
     private static readonly TimeSpan UsualWait = TimeSpan.FromSeconds(2);
 
-    /// <summary>The order of an earlier attempt; null = there is none.</summary>
+    /// <summary>The order of an earlier attempt, or null if there is none.</summary>
     public PlacedOrder? Earlier { get; init; }
 
     /// <summary>The ARI identifier of the certificate that is renewed (RFC 9773, 5).</summary>
     public string? Replaces { get; init; }
 
-    /// <summary>The private key to certify, in PEM; null = a new one.</summary>
+    /// <summary>The private key to certify, in PEM, or null to create a new one.</summary>
     public string? Key { get; init; }
 
     /// <summary>Stores a new order.</summary>
@@ -35,7 +35,9 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
     /// <summary>The tokens of the order's challenges, whichever attempt published them.</summary>
     public List<string> Tokens { get; } = [];
 
-    /// <summary>The certificate with its chain and key, in PEM; throws <see cref="AcmeException"/>.</summary>
+    /// <summary>
+    /// Returns the certificate with its chain and key, in PEM. Throws <see cref="AcmeException"/> on failure.
+    /// </summary>
     public async Task<string> Run()
     {
         const string What = "the certificate";
@@ -58,7 +60,9 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
         return $"{Encoding.ASCII.GetString(chain.Body)}\n{placed.Key}";
     }
 
-    /// <summary>The account's URL. External credentials may be single-use, so it is looked up first.</summary>
+    /// <summary>
+    /// Returns the account's URL. External credentials may be single-use, so an existing account is looked up first.
+    /// </summary>
     private async Task<string> Register()
     {
         const string What = "an account";
@@ -71,7 +75,9 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
         return response.Link(response.Location?.OriginalString, What).OriginalString;
     }
 
-    /// <summary>Null if the earlier order has failed or expired, or is another account's.</summary>
+    /// <summary>
+    /// Returns null if there is no earlier order, or if it has failed, has expired or belongs to another account.
+    /// </summary>
     private async Task<(PlacedOrder, AcmeResponse)?> Resume()
     {
         if (Earlier is not null && await TryPost(Earlier.Url, "", "an order") is { State: not "invalid" } order)
@@ -100,7 +106,10 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
         return (placed, order);
     }
 
-    /// <summary>A CA without profiles would ignore the member and issue another kind of certificate.</summary>
+    /// <summary>
+    /// Returns the order's JSON member for the profile. Throws if the CA does not offer it, because a CA without
+    /// profiles would ignore the member and issue another kind of certificate.
+    /// </summary>
     private string Profile(JsonElement directory)
     {
         string[] offered = directory.Child("meta").Child("profiles") is { ValueKind: JsonValueKind.Object } profiles
@@ -147,7 +156,9 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
         await Poll(url, what);
     }
 
-    /// <summary>Starts a validation or the issuance. A refusal is no failure if another process was first.</summary>
+    /// <summary>
+    /// Starts a validation or the issuance. A refusal is ignored if another process has already started it.
+    /// </summary>
     /// <param name="subject">The authorization or order that it changes.</param>
     private async Task Advance(Uri url, string payload, Uri subject, string what)
     {
@@ -189,7 +200,7 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
 
     private Task<AcmeResponse> Post(Uri url, string payload, string what) => client.Post(account, url, payload, what);
 
-    /// <summary>Null if the CA refuses it.</summary>
+    /// <summary>Returns null if the CA refuses the request.</summary>
     private async Task<AcmeResponse?> TryPost(Uri url, string payload, string what)
     {
         try

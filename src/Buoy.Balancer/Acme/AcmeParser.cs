@@ -3,7 +3,7 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Acme;
 
-/// <summary>An acme section.</summary>
+/// <summary>Parses an acme section.</summary>
 internal sealed class AcmeParser(ParseContext context, string name)
 {
     private static readonly string[] Curves = ["P-256", "P-384", "P-521"];
@@ -127,7 +127,9 @@ internal sealed class AcmeParser(ParseContext context, string name)
         }
     }
 
-    /// <summary>Some CAs hand it out in plain base64.</summary>
+    /// <summary>
+    /// Reads the MAC key in base64url. Plain base64 is accepted too, because some CAs issue the key in that form.
+    /// </summary>
     private byte[]? MacKey()
     {
         string? text = Credential()?.Replace('+', '-').Replace('/', '_').TrimEnd('=');
@@ -140,7 +142,9 @@ internal sealed class AcmeParser(ParseContext context, string name)
         return text is null ? null : Base64Url.DecodeFromChars(text);
     }
 
-    /// <summary>The content of the file that the line names; null if it was emptied after use.</summary>
+    /// <summary>
+    /// Returns the content of the file that the line names, or null if the file was emptied after use or is unreadable.
+    /// </summary>
     private string? Credential()
     {
         try

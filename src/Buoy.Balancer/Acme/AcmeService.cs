@@ -16,7 +16,7 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
 {
     private const int PollIntervalMs = 5000;
 
-    /// <summary>If no node is active for so long, each started balancer orders for itself.</summary>
+    /// <summary>If no node is active for this long, each started balancer orders its own certificates.</summary>
     private const int NoCoordinatorMs = 30_000;
 
     private readonly BalancerConfig _config = balancer.Config;
@@ -27,14 +27,17 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
     private bool _busy;
     private long _ordersFrom;
 
-    /// <summary>Of several balancers that serve, only one orders: CAs limit duplicate certificates.</summary>
+    /// <summary>
+    /// Whether this balancer may order certificates. Of several balancers that serve, only one does, because CAs limit
+    /// duplicate certificates.
+    /// </summary>
     public bool MayOrder => !balancer.StandsBy && !balancer.Stopping && EventLoop.Now >= _ordersFrom;
 
     private static DateTimeOffset Now => DateTimeOffset.UtcNow;
 
     private IEnumerable<ManagedCertificate> Present => _all.Where(static c => c.Served is not null);
 
-    /// <summary>Does what needs privileges.</summary>
+    /// <summary>Does the part of the start that needs privileges.</summary>
     public void Prepare()
     {
         if (_config.Acme.Count > 0)
@@ -46,10 +49,12 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         }
     }
 
-    /// <summary>Begins to look after the certificates.</summary>
+    /// <summary>Starts checking periodically whether a certificate is due.</summary>
     public void Start() => Poll();
 
-    /// <summary>In a cluster nothing is ordered before <see cref="Follow"/>.</summary>
+    /// <summary>
+    /// Called in a cluster, to postpone orders until <see cref="Follow"/> reports this balancer's roles.
+    /// </summary>
     public void AwaitCoordinator() => _ordersFrom = EventLoop.Now + NoCoordinatorMs;
 
     public void Follow(BalancerRoles roles)
@@ -73,7 +78,10 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         _store?.Dispose();
     }
 
-    /// <summary>Orders a certificate now, whatever time it has left. False: it is none of these.</summary>
+    /// <summary>
+    /// Orders a certificate at once, regardless of its remaining lifetime. Returns false if ACME manages none with this
+    /// name.
+    /// </summary>
     public bool Renew(string name)
     {
         if (Present.FirstOrDefault(c => c.Line.Name == name) is not { } certificate)
@@ -91,7 +99,7 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         Present.Select(static c =>
             (c.Line, c.State, c.Served!.Facts.NotAfter, c.PausedUntil > c.DueAt ? c.PausedUntil : c.DueAt));
 
-    /// <summary>By certificate, why its renewal fails.</summary>
+    /// <summary>Returns why each failing renewal fails, by the certificate's name.</summary>
     public Dictionary<string, string> RenewalErrors() => (
         from certificate in Present
         let why = certificate.RenewalError(Now)
@@ -111,7 +119,7 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         var now = Now;
         var scheduled = MayOrder && _config.Global.Kept.GetValueOrDefault("acme.scheduler") != "off" ? Present : [];
 
-        // The CA's advice may postpone a certificate that is due, so it comes first.
+        // The CA's renewal information may postpone a certificate that is due, so it is fetched before an order.
         var next = Present.FirstOrDefault(static c => c.IsRequested)
             ?? scheduled.FirstOrDefault(c => c.IsDue(now)) ?? scheduled.FirstOrDefault(c => c.NeedsRenewalInfo(now));
         if (next is { IsRequested: false } && next.NeedsRenewalInfo(now))
@@ -190,7 +198,7 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         }
     }
 
-    /// <summary>Whatever goes wrong ends this job only.</summary>
+    /// <summary>Runs a job on the thread pool. Any exception fails only this job.</summary>
     private void Run<T>(ManagedCertificate certificate, Func<Task<T>> job, Action<T> done, Action<AcmeException> failed)
     {
         _busy = true;
@@ -223,7 +231,7 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         $"acme: {certificate.Line.Name}: {Printable(why)}. "
         + $"It is tried again in {(int)certificate.Failed(why, Now).TotalMinutes} min.");
 
-    /// <summary>The CA's text must not break the line of the log.</summary>
+    /// <summary>Replaces unprintable characters, so that the CA's text cannot break the log line.</summary>
     private static string Printable(AcmeException why) =>
         string.Concat(why.Message.TrimEnd('.').Select(static c => c is >= ' ' and <= '~' ? c : '?'));
 

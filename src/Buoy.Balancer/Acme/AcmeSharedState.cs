@@ -7,8 +7,8 @@ using Buoy.Tls.Sharing;
 namespace Buoy.Balancer.Acme;
 
 /// <summary>
-/// What this balancer knows of accounts, challenges and certificates. In a cluster the daemon connects, and all
-/// balancers of all nodes know the same.
+/// This balancer's ACME accounts, challenges and certificates. In a cluster the daemon connects to it and synchronises
+/// them among all balancers on all nodes.
 /// </summary>
 internal sealed class AcmeSharedState : IDisposable
 {
@@ -16,8 +16,8 @@ internal sealed class AcmeSharedState : IDisposable
     private readonly SecretLinks _daemon;
     private DaemonListener? _listener;
 
-    /// <param name="loop">The control thread's.</param>
-    /// <param name="came">Gets the news of other balancers.</param>
+    /// <param name="loop">The control thread's event loop.</param>
+    /// <param name="came">Called for each new secret from another balancer.</param>
     public AcmeSharedState(EventLoop loop, Action<SharedSecret> came)
     {
         _loop = loop;
@@ -32,15 +32,19 @@ internal sealed class AcmeSharedState : IDisposable
 
     public SharedSecrets Known { get; } = new();
 
-    /// <summary>A cluster keeps what is told, also where this process may write no file.</summary>
+    /// <summary>Whether a cluster stores what is published, even if this process may not write any file.</summary>
     public bool IsKept => _listener is { Problem: null };
 
-    /// <summary>The same on all nodes whose configurations say the same.</summary>
+    /// <summary>Returns a secret's name, which is the same on all nodes with the same configuration.</summary>
     public static string Name(string kind, params IEnumerable<string> parts) =>
         $"{kind}:{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', parts))), 0, 16)}";
 
-    /// <summary>Reads what the node knows, and lets its daemon in. What went wrong; null = nothing.</summary>
-    /// <param name="beside">The socket that the daemon gave this balancer.</param>
+    /// <summary>
+    /// Loads the node's stored secrets and listens for its daemon. Returns an error message, or null on success.
+    /// </summary>
+    /// <param name="beside">
+    /// The path of the socket that the daemon gave this balancer. The other paths are derived from it.
+    /// </param>
     public string? Open(string beside)
     {
         string? problem = Known.Load(
@@ -55,7 +59,7 @@ internal sealed class AcmeSharedState : IDisposable
         return problem;
     }
 
-    /// <summary>All are to know it, unless they know better.</summary>
+    /// <summary>Stores a secret and sends it to all balancers, unless a newer version is known.</summary>
     public void Publish(SharedSecret secret)
     {
         if (Known.Take(secret, DateTimeOffset.UtcNow))

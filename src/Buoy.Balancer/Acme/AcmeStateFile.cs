@@ -6,16 +6,16 @@ using Microsoft.Win32.SafeHandles;
 namespace Buoy.Balancer.Acme;
 
 /// <summary>
-/// Where a balancer without a cluster keeps what the next process needs. It is opened before the privileges are
-/// dropped, so it cannot be replaced by a rename, and the processes before and after a reload write the same file. It
-/// has the lines of <see cref="SharedSecrets"/>, whose order and repetition do not matter.
+/// The file in which a balancer without a cluster stores what the next process needs. It is opened before privileges
+/// are dropped, so it cannot be replaced by a rename, and the processes before and after a reload write the same file.
+/// It contains the lines of <see cref="SharedSecrets"/>, whose order and repetition do not matter.
 /// </summary>
 internal sealed class AcmeStateFile(string path) : IDisposable
 {
     private readonly LockedFile _file = new(path);
     private (long Length, DateTime Written) _seen;
 
-    /// <summary>Its secrets; none if it has not changed since the last call.</summary>
+    /// <summary>Returns the file's secrets, or none if it has not changed since the last call.</summary>
     public IEnumerable<SharedSecret> ReadIfChanged()
     {
         IEnumerable<SharedSecret> found = [];
@@ -30,7 +30,7 @@ internal sealed class AcmeStateFile(string path) : IDisposable
 
     public void Append(SharedSecret secret) => _file.Use(file => Append(file, secret.Line));
 
-    /// <summary>Drops what is outdated, and what <paramref name="keep"/> does not want.</summary>
+    /// <summary>Removes outdated secrets, and those for which <paramref name="keep"/> returns false.</summary>
     public void Compact(Func<SharedSecret, bool> keep) => _file.Use(file =>
     {
         string text = string.Concat(Read(file).Where(keep).Select(static s => s.Line));
@@ -45,7 +45,10 @@ internal sealed class AcmeStateFile(string path) : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    /// <summary>A line that a crash has cut short may be valid base64, so it is spoilt, then ended.</summary>
+    /// <summary>
+    /// Appends lines. A last line that a crash has truncated may still be valid base64, so it is first made invalid
+    /// with "!" and terminated.
+    /// </summary>
     private static void Append(SafeFileHandle file, string lines)
     {
         long end = RandomAccess.GetLength(file);

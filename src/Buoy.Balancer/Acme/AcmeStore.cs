@@ -9,9 +9,9 @@ using Buoy.Tls.Sharing;
 namespace Buoy.Balancer.Acme;
 
 /// <summary>
-/// Keeps accounts, challenges, certificates and notes for the next process: in the cluster, else in a state file
-/// beside the account's key. Whichever process got them, they go into listeners, maps and files here. Of two
-/// certificates for the same line the later one counts.
+/// Stores accounts, challenges, certificates and notes for the next process: in the cluster, or else in a state file
+/// beside the account's key. It installs them into this process's listeners, maps and files, whichever process obtained
+/// them. Of two certificates for the same configuration line, the later one is used.
 /// </summary>
 internal sealed class AcmeStore : IDisposable
 {
@@ -22,19 +22,19 @@ internal sealed class AcmeStore : IDisposable
     private readonly AcmeSharedState _share;
     private readonly ILookup<string, AcmeCertificate> _certificates;
 
-    /// <summary>Keys that this node has in files of its own: no other node's replaces them.</summary>
+    /// <summary>The account keys that this node has in its own files. Another node's key never replaces them.</summary>
     private readonly Dictionary<AcmeConfig, string> _accounts = [];
 
-    /// <summary>By the path of the account's key.</summary>
+    /// <summary>The state files, by the path of the account's key.</summary>
     private readonly Dictionary<string, AcmeStateFile> _stateFiles = [];
 
     /// <summary>Certificates that are in their own files, so that no state file needs them.</summary>
     private readonly Dictionary<string, string> _filed = [];
 
-    /// <summary>By the certificates' names; empty in a cluster.</summary>
+    /// <summary>The certificates' own files, by certificate name. It is empty in a cluster.</summary>
     private readonly Dictionary<string, CertificateFile> _files = [];
 
-    /// <summary>Paths now lead into a chroot, where the next process will not look.</summary>
+    /// <summary>Whether paths lead into a chroot, where the next process will not find the files.</summary>
     private bool _confined;
 
     public AcmeStore(EventLoop loop, BalancerConfig config, Action<Severity, string> log)
@@ -45,19 +45,23 @@ internal sealed class AcmeStore : IDisposable
 
     private static long Now => DateTimeOffset.UtcNow.ToUnixTimeSeconds();
 
-    /// <summary>Did a CA issue it for all hosts of the line? One that is self-signed is a placeholder.</summary>
+    /// <summary>
+    /// Whether a CA issued the certificate for all hosts of the configuration line. A self-signed one is a placeholder.
+    /// </summary>
     public static bool IsIssued(CertificateInfo facts, AcmeCertificate wanted) =>
         !facts.Subject.SequenceEqual(facts.Issuer) && Covers(facts, wanted);
 
-    /// <summary>Is it for all hosts that the line names?</summary>
+    /// <summary>Whether the certificate covers all hosts that the configuration line names.</summary>
     public static bool Covers(CertificateInfo facts, AcmeCertificate wanted) =>
         !wanted.Hosts.Except(facts.HostNames, StringComparer.OrdinalIgnoreCase).Any();
 
-    /// <summary>With its key, wherever that stood.</summary>
+    /// <summary>Returns the certificate's PEM text including its key, even if the key was in a separate file.</summary>
     public static string TextOf(TlsCertificate certificate) => Encoding.ASCII.GetString(
         certificate.Texts.Key is { } key ? [.. certificate.Texts.Pem, (byte)'\n', .. key] : certificate.Texts.Pem);
 
-    /// <summary>Does what needs privileges, and brings the files up to date before the first client.</summary>
+    /// <summary>
+    /// Does the part of the start that needs privileges, and updates the files before the first client.
+    /// </summary>
     public void Prepare()
     {
         if (_config.ClusterSocket is { } socket && _share.Open(socket) is { } problem)
@@ -78,7 +82,8 @@ internal sealed class AcmeStore : IDisposable
             }
         }
 
-        // The notes say whose a file's content is, so they are read before any stored certificate is used.
+        // The notes record whether ACME or the operator wrote a file, so they are read before any stored certificate is
+        // used.
         EachStateFile(file => file.ReadIfChanged().ToList().ForEach(_share.Publish));
         foreach (var wanted in _config.Acme)
         {
@@ -104,7 +109,9 @@ internal sealed class AcmeStore : IDisposable
 
     public AcmeConfig SectionOf(AcmeCertificate wanted) => _config.AcmeSections.First(s => s.Name == wanted.Section);
 
-    /// <summary>Takes what another process has written, as the one before a reload may have.</summary>
+    /// <summary>
+    /// Loads what another process has written to the state files, such as the process before a reload.
+    /// </summary>
     public void Refresh() => EachStateFile(file =>
     {
         foreach (var secret in file.ReadIfChanged().Where(s => _share.Known.Take(s, DateTimeOffset.UtcNow)))
@@ -117,7 +124,7 @@ internal sealed class AcmeStore : IDisposable
     public void Compact() => EachStateFile(file => file.Compact(s =>
         _filed.GetValueOrDefault(s.Name) != s.Text && !(_share.Known[s.Name]?.Version > s.Version)));
 
-    /// <summary>The account's key in PEM: of its file, else the cluster's, else a new one.</summary>
+    /// <summary>Returns the account's key in PEM: from its file, else from the cluster, else a new one.</summary>
     public string Account(AcmeConfig section)
     {
         string name = AcmeSharedState.Name("account", section.Directory.AbsoluteUri, section.AccountKey);
@@ -139,7 +146,9 @@ internal sealed class AcmeStore : IDisposable
         return _accounts[section] = pem;
     }
 
-    /// <summary>Puts the response to a challenge into the section's map; null takes it out.</summary>
+    /// <summary>
+    /// Adds the response to a challenge to the section's map, or removes it if the thumbprint is null.
+    /// </summary>
     public void Publish(AcmeConfig section, string token, string? thumbprint)
     {
         string name = AcmeSharedState.Name("challenge", section.Name, token);
@@ -149,7 +158,7 @@ internal sealed class AcmeStore : IDisposable
         }
     }
 
-    /// <summary>The lines of a note on a certificate; none if it has expired.</summary>
+    /// <summary>Returns the lines of a note on a certificate, or none if it is missing or has expired.</summary>
     public string[] Note(string kind, AcmeCertificate wanted)
     {
         if (_share.Known[NameOf(kind, wanted)] is { } note && note.Until > Now)
@@ -163,7 +172,9 @@ internal sealed class AcmeStore : IDisposable
     public void SetNote(string kind, AcmeCertificate wanted, TimeSpan life, params string[] lines) =>
         Put(SectionOf(wanted), NameOf(kind, wanted), string.Join('\n', lines), life);
 
-    /// <summary>The CA has issued a certificate. What is wrong with it; null = nothing.</summary>
+    /// <summary>
+    /// Stores and serves a certificate that the CA has issued. Returns an error message, or null on success.
+    /// </summary>
     public string? Take(AcmeCertificate wanted, string pem)
     {
         if (Read(wanted, pem, out string? problem) is { } certificate)
@@ -185,7 +196,10 @@ internal sealed class AcmeStore : IDisposable
         _stateFiles.Values.ToList().ForEach(static file => file.Dispose());
     }
 
-    /// <summary>One that is due is rather the stored one's predecessor, and would be renewed at once anyway.</summary>
+    /// <summary>
+    /// Returns true if the operator has put this certificate into the file on purpose. One that is due for renewal does
+    /// not count: it is probably the stored one's predecessor, and would be renewed at once anyway.
+    /// </summary>
     private bool IsOperatorsChoice(AcmeCertificate wanted, CertificateInfo own)
     {
         if (!_files.TryGetValue(wanted.Name, out var file) || ManagedCertificate.UsualDue(own) <= DateTimeOffset.UtcNow)
@@ -206,25 +220,34 @@ internal sealed class AcmeStore : IDisposable
 
     private long After(string name) => (_share.Known[name]?.Version ?? 0) + 1;
 
-    /// <summary>Other hosts or another CA make it another certificate.</summary>
+    /// <summary>
+    /// Returns a secret's name. It includes the hosts and the CA, because changing either makes it a different
+    /// certificate.
+    /// </summary>
     private string NameOf(string kind, AcmeCertificate wanted) => AcmeSharedState.Name(
         kind, [wanted.Name, SectionOf(wanted).Directory.AbsoluteUri, .. wanted.Hosts.Order(StringComparer.Ordinal)]);
 
-    /// <summary>Its version is the CA's time, so the nodes' clocks decide nothing.</summary>
+    /// <summary>
+    /// Returns the secret for a certificate. Its version is the CA's notBefore time, so the nodes' clocks do not
+    /// matter.
+    /// </summary>
     private SharedSecret SecretOf(AcmeCertificate wanted, TlsCertificate certificate, long min) => new(
         NameOf("certificate", wanted), Math.Max(min, certificate.Facts.NotBefore.ToUnixTimeSeconds()),
         certificate.Facts.NotAfter.ToUnixTimeSeconds(), TextOf(certificate));
 
     private SharedSecret Put(AcmeConfig section, string name, string text, TimeSpan life)
     {
-        // The count alone would start again after an expiry, below what an absent node still has.
+        // The version is at least the current time. A counter alone would restart after an expiry, below the version
+        // that an absent node still has.
         var secret = new SharedSecret(name, Math.Max(After(name), Now), Now + (long)life.TotalSeconds, text);
         _share.Publish(secret);
         _ = Append(section, secret);
         return secret;
     }
 
-    /// <summary>Will the next process have it?</summary>
+    /// <summary>
+    /// Appends a secret to the state file, if there is one. Returns whether the next process will have it.
+    /// </summary>
     private bool Append(AcmeConfig section, SharedSecret secret)
     {
         if (_stateFiles.TryGetValue(section.AccountKey, out var file))
@@ -292,8 +315,10 @@ internal sealed class AcmeStore : IDisposable
     private TlsCertificate? Read(AcmeCertificate wanted, string pem, out string? problem) => _config.Certificates.Read(
         new CertificateTexts(Encoding.ASCII.GetBytes(pem)), wanted.Name, wanted.Name, out problem);
 
-    /// <returns>Why a listener refuses it; null = it is served.</returns>
-    /// <param name="kept">The cluster or a state file has it, so its own file can wait for the next start.</param>
+    /// <returns>Why a listener refuses the certificate, or null if it is served.</returns>
+    /// <param name="kept">
+    /// Whether the cluster or a state file has it, so that writing its own file can wait for the next start.
+    /// </param>
     private string? Serve(AcmeCertificate wanted, TlsCertificate certificate, string news, bool kept)
     {
         if (_config.Certificates.Replace(wanted.Name, certificate) is { } refusal)

@@ -5,8 +5,8 @@ using Buoy.Tls.Sharing;
 namespace Buoy.Balancer.Acme;
 
 /// <summary>
-/// A certificate's own file, for a balancer without a cluster. The operator may write it too, so the store's notes
-/// keep digests that tell ACME's contents from the operator's.
+/// A certificate's own file, for a balancer without a cluster. The operator may write it too, so the store's notes keep
+/// digests that distinguish ACME's contents from the operator's.
 /// </summary>
 internal sealed class CertificateFile(AcmeCertificate line, AcmeStore store)
 {
@@ -16,13 +16,15 @@ internal sealed class CertificateFile(AcmeCertificate line, AcmeStore store)
     /// <summary>The digest of what this process has loaded from the file, or has written to it.</summary>
     private string _known = DigestOf(Read(line.File) ?? "");
 
-    /// <summary>Whether it has changed since ACME's last order. Null: no order has left a note.</summary>
+    /// <summary>Whether the file has changed since ACME's last order, or null if no order has left a note.</summary>
     public bool? HasChangedSinceOrder => store.Note(Superseded, line) is [var digest] ? digest != _known : null;
 
-    /// <summary>An order has brought the successor of its content.</summary>
+    /// <summary>Records that an order has obtained a successor for the file's content.</summary>
     public void Supersede() => store.SetNote(Superseded, line, NoteLife, _known);
 
-    /// <summary>Throws <see cref="IOException"/> if the operator has changed it since it was loaded.</summary>
+    /// <summary>
+    /// Writes the file. Throws <see cref="IOException"/> if the operator has changed it since it was loaded.
+    /// </summary>
     public void Write(string text)
     {
         string present = Read(line.File) ?? text;
@@ -42,11 +44,16 @@ internal sealed class CertificateFile(AcmeCertificate line, AcmeStore store)
         store.SetNote(Written, line, NoteLife, _known);
     }
 
-    /// <summary>Where a replaced content is kept. A directory's hidden files are not loaded.</summary>
+    /// <summary>
+    /// Returns the path for a backup of replaced content. It is a hidden file, because those are skipped when a
+    /// directory is loaded.
+    /// </summary>
     public static string CopyOf(string file) =>
         $"{Path.GetDirectoryName(Path.GetFullPath(file))}/.{Path.GetFileName(file)}.replaced";
 
-    /// <summary>It may be the only copy of a bought certificate's key, and so may each earlier one.</summary>
+    /// <summary>
+    /// Saves a backup without overwriting earlier ones, since each may be the only copy of a bought certificate's key.
+    /// </summary>
     private void KeepCopy(string text)
     {
         string copy = CopyOf(line.File);

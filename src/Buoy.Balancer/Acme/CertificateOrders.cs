@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Buoy.Balancer.Acme;
 
-/// <summary>What is made of a new key: the request for its certificate, and one to begin with.</summary>
+/// <summary>Creates certificate signing requests and placeholder certificates.</summary>
 internal static class CertificateOrders
 {
     /// <summary>The request (PKCS #10, DER) for a certificate of these hosts.</summary>
@@ -12,8 +12,8 @@ internal static class CertificateOrders
         For(names, key).CreateSigningRequest();
 
     /// <summary>
-    /// A certificate that nobody signed, with its key, in PEM: listeners begin with it until the authority has given a
-    /// good one. It is due for that at once.
+    /// Returns a self-signed certificate with its key, in PEM. Listeners use it until the CA has issued a real one. It
+    /// is due for renewal at once.
     /// </summary>
     public static byte[] Temporary(IReadOnlyList<string> names)
     {

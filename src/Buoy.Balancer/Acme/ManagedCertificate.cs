@@ -4,14 +4,17 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Acme;
 
 /// <summary>
-/// The schedule of one certificate. What the CA has said is in the store's notes, so that it outlives a reload and a
-/// failover; the count of failures does not, so that a corrected configuration is tried at once.
+/// The renewal schedule of one certificate. The CA's responses are kept in the store's notes, so that they survive a
+/// reload and a failover. The count of failures is not, so that a corrected configuration is tried at once.
 /// </summary>
 internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, CertificateStore certificates)
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1), Week = TimeSpan.FromDays(7);
 
-    /// <summary>The process after a reload may have started before the certificate was stored.</summary>
+    /// <summary>
+    /// How long a completed order stays noted, because the process after a reload may have started before the
+    /// certificate was stored.
+    /// </summary>
     private static readonly TimeSpan CompletedOrderLife = TimeSpan.FromMinutes(10);
 
     private (CertificateInfo? Of, string? Id) _id;
@@ -23,13 +26,13 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
 
     public AcmeConfig Section { get; } = store.SectionOf(line);
 
-    /// <summary>As <c>acme status</c> prints it.</summary>
+    /// <summary>The state that <c>acme status</c> prints.</summary>
     public string State { get; set; } = "Scheduled";
 
-    /// <summary><c>acme renew</c> has asked for it.</summary>
+    /// <summary>Whether <c>acme renew</c> has requested an order.</summary>
     public bool IsRequested { get; set; }
 
-    /// <summary>Null after <c>del ssl cert</c>.</summary>
+    /// <summary>The certificate that is served, or null after <c>del ssl cert</c>.</summary>
     public TlsCertificate? Served => certificates.Certificates.GetValueOrDefault(line.Name);
 
     /// <summary>The ARI identifier of the served certificate; null for a placeholder.</summary>
@@ -51,7 +54,7 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
         }
     }
 
-    /// <summary>What the CA has last said about the served certificate.</summary>
+    /// <summary>The CA's last renewal information for the served certificate.</summary>
     public RenewalInfo? Renewal
     {
         get
@@ -65,7 +68,9 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
         }
     }
 
-    /// <summary>When the CA suggests; else with a third of the lifetime left.</summary>
+    /// <summary>
+    /// When the renewal is due: at the time that the CA suggests, or else when a third of the lifetime is left.
+    /// </summary>
     public DateTimeOffset DueAt
     {
         get
@@ -79,7 +84,7 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
         }
     }
 
-    /// <summary>Only <c>acme renew</c> orders it before that.</summary>
+    /// <summary>Until this time, only <c>acme renew</c> starts an order.</summary>
     public DateTimeOffset PausedUntil
     {
         get
@@ -106,7 +111,7 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
     /// The schedule of Let's Encrypt's integration guide: 1, 10 and 100 minutes, then a day. A certificate that would
     /// expire within a few such days, or has just expired, gets more attempts.
     /// </summary>
-    /// <param name="left">Of the served certificate's lifetime. Zero: none was issued yet.</param>
+    /// <param name="left">The served certificate's remaining lifetime, or zero if none has been issued yet.</param>
     public static TimeSpan PauseAfter(int failures, TimeSpan left)
     {
         const double Day = 24 * 60;
@@ -117,7 +122,9 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
     public bool IsDue(DateTimeOffset now) =>
         (DueAt <= now || !AcmeStore.Covers(Facts, line) || Order is not null) && PausedUntil <= now;
 
-    /// <summary>Why the last order has failed. Null: it has not, or the certificate needs no successor.</summary>
+    /// <summary>
+    /// Returns why the last order failed, or null if it did not fail or the certificate needs no successor.
+    /// </summary>
     public AcmeException? RenewalError(DateTimeOffset now)
     {
         if (_failure.Of == Facts && (DueAt <= now || !AcmeStore.IsIssued(Facts, line)))
@@ -128,7 +135,10 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
         return null;
     }
 
-    /// <summary>An expired certificate is not asked about (RFC 9773, 4.3).</summary>
+    /// <summary>
+    /// Whether the renewal information should be fetched. It is never fetched for an expired certificate (RFC 9773,
+    /// 4.3).
+    /// </summary>
     public bool NeedsRenewalInfo(DateTimeOffset now) =>
         Id is not null && Facts.NotAfter > now && !(Renewal?.NextPoll > now) && PausedUntil <= now;
 
@@ -138,7 +148,10 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
     public void Placed(PlacedOrder order) =>
         store.SetNote("order", line, Week + Week, Purpose, order.Url.OriginalString, order.Key);
 
-    /// <summary>The pause keeps a CA that always says "renew now" from causing a loop.</summary>
+    /// <summary>
+    /// Records a successful order. The pause that follows prevents a loop with a CA that always suggests an immediate
+    /// renewal.
+    /// </summary>
     public void Succeeded(DateTimeOffset now)
     {
         store.SetNote("order", line, CompletedOrderLife, store.Note("order", line));
@@ -152,7 +165,10 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
         _pausedUntil = now + Hour;
     }
 
-    /// <summary>The pause: <see cref="PauseAfter"/>, or the CA's if longer.</summary>
+    /// <summary>
+    /// Records a failed order and returns the pause before the next: <see cref="PauseAfter"/>, or the CA's Retry-After
+    /// if that is longer.
+    /// </summary>
     public TimeSpan Failed(AcmeException why, DateTimeOffset now)
     {
         var pause = PauseAfter(++_failures, AcmeStore.IsIssued(Facts, line) ? Facts.NotAfter - now : TimeSpan.Zero);
@@ -175,11 +191,13 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
         return pause;
     }
 
-    /// <summary>The former advice stays, and the CA is asked again in an hour or when it says.</summary>
+    /// <summary>
+    /// Keeps the previous renewal time, and schedules the next query in an hour or after the CA's longer Retry-After.
+    /// </summary>
     public void RenewalInfoFailed(string id, AcmeException why, DateTimeOffset now) => SetRenewal(
         id, new RenewalInfo(Renewal?.RenewAt, now + (why.RetryAfter > Hour ? Limited(why.RetryAfter.Value) : Hour)));
 
-    /// <summary>One wrong Retry-After must not let a certificate expire.</summary>
+    /// <summary>Limits Retry-After to a week, so that one wrong value cannot let a certificate expire.</summary>
     private static TimeSpan Limited(TimeSpan retryAfter) => retryAfter < Week ? retryAfter : Week;
 
     private static string Text(DateTimeOffset? time) => time?.ToString("u", CultureInfo.InvariantCulture) ?? "";

@@ -7,7 +7,7 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Acme;
 
 /// <summary>When the CA wants a certificate renewed (ARI, RFC 9773).</summary>
-/// <param name="RenewAt">Null = it has no opinion.</param>
+/// <param name="RenewAt">The suggested time of renewal, or null if the CA suggests none.</param>
 /// <param name="NextPoll">When to ask again.</param>
 internal sealed record RenewalInfo(DateTimeOffset? RenewAt, DateTimeOffset NextPoll)
 {
@@ -33,7 +33,7 @@ internal sealed record RenewalInfo(DateTimeOffset? RenewAt, DateTimeOffset NextP
         }
     }
 
-    /// <summary>Asks the CA; throws <see cref="AcmeException"/>.</summary>
+    /// <summary>Queries the CA. Throws <see cref="AcmeException"/> on failure.</summary>
     public static async Task<RenewalInfo> Fetch(AcmeClient client, string id, DateTimeOffset now)
     {
         const string What = "the renewal information";
@@ -49,7 +49,7 @@ internal sealed record RenewalInfo(DateTimeOffset? RenewAt, DateTimeOffset NextP
             throw new AcmeException($"{What}: the response has no valid window");
         }
 
-        // Spread over the window as at random (4.2), but the same for each poll, process and node.
+        // The time is pseudo-random within the window (4.2), but the same for each poll, process and node.
         double share = BitConverter.ToUInt16(SHA256.HashData(Encoding.ASCII.GetBytes(id))) / 65536.0;
         double poll = Math.Clamp(response.RetryAfter?.TotalSeconds ?? UsualPoll, Minute, Day);
         return new RenewalInfo(start + ((end - start) * share), now.AddSeconds(poll));

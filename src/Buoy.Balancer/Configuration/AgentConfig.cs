@@ -2,23 +2,23 @@ using System.Net;
 
 namespace Buoy.Balancer.Configuration;
 
-/// <summary>agent-check of a server line (configuration manual 5.2). Times in ms.</summary>
+/// <summary>The agent-check settings of a server line (configuration manual 5.2). Times are in milliseconds.</summary>
 public sealed record AgentConfig
 {
-    /// <summary>agent-addr; null = the server's address.</summary>
+    /// <summary><c>agent-addr</c>, or null to use the server's address.</summary>
     public IPAddress? Address { get; init; }
 
-    /// <summary>agent-port; 0 = not given.</summary>
+    /// <summary><c>agent-port</c>, or 0 if it is not set.</summary>
     public int Port { get; init; }
 
-    /// <summary>agent-inter; null = <c>inter</c>.</summary>
+    /// <summary><c>agent-inter</c>, or null to use <c>inter</c>.</summary>
     public int? Inter { get; init; }
 
     /// <summary>agent-send.</summary>
     public byte[] Send { get; init; } = [];
 }
 
-/// <summary>observe: which errors of the traffic count.</summary>
+/// <summary><c>observe</c>: the layer at which errors in live traffic are counted.</summary>
 public enum ObserveMode
 {
     None,
@@ -29,15 +29,15 @@ public enum ObserveMode
 /// <summary>on-error: what is done when too many errors were observed.</summary>
 public enum ErrorAction
 {
-    /// <summary>A failed check; the default.</summary>
+    /// <summary>The errors count as one failed check. This is the default.</summary>
     FailCheck,
 
-    /// <summary>Only the next check comes sooner.</summary>
+    /// <summary>The next check runs sooner, and nothing else changes.</summary>
     FastInter,
 
     /// <summary>One more failed check takes the server down.</summary>
     SuddenDeath,
 
-    /// <summary>Down at once.</summary>
+    /// <summary>The server is marked down at once.</summary>
     MarkDown,
 }

@@ -11,8 +11,8 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Configuration;
 
 /// <summary>
-/// haproxy.cfg, read: the immutable model that everything behind the parser works on. Times are milliseconds, sizes
-/// bytes; null means "not set". Indexes are positions in the lists of <see cref="BalancerConfig"/>.
+/// The parsed haproxy.cfg: the immutable model that all code after the parser works on. Times are in milliseconds and
+/// sizes in bytes; null means "not set". Indexes are positions in the lists of <see cref="BalancerConfig"/>.
 /// </summary>
 public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
 {
@@ -37,11 +37,11 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
     /// <summary>peers sections.</summary>
     internal IReadOnlyList<Peers.PeersConfig> Peers { get; init; } = [];
 
-    /// <summary>cache sections, with what they keep.</summary>
+    /// <summary>The cache sections, including their cached objects.</summary>
     internal IReadOnlyList<Filters.Caching.HttpCache> Caches { get; init; } = [];
     public IReadOnlyList<LogForwardConfig> LogForwards { get; init; } = [];
 
-    /// <summary>Helpers that a master process is to keep.</summary>
+    /// <summary>The program sections: helper processes that a master process runs.</summary>
     public IReadOnlyList<ProgramConfig> Programs { get; init; } = [];
 
     /// <summary>Maps and lists of patterns; the runtime API and rules change their contents.</summary>
@@ -50,13 +50,15 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
     /// <summary>global set-var and set-var-fmt: run once, before the first connection.</summary>
     internal IReadOnlyList<Rules.Rule> Variables { get; init; } = [];
 
-    /// <summary>Certificates and authorities, by their files.</summary>
+    /// <summary>The certificates and CA certificates, by file name.</summary>
     public Buoy.Tls.CertificateStore Certificates { get; init; } = new();
 
-    /// <summary>The socket that a cluster gave this balancer; null = no cluster started it.</summary>
+    /// <summary>The socket that a cluster gave this balancer, or null if no cluster started it.</summary>
     public string? ClusterSocket { get; init; }
 
-    /// <summary>What it was loaded from, where a cluster has asked for that.</summary>
+    /// <summary>
+    /// The files from which the configuration was loaded. They are recorded only if a cluster has requested that.
+    /// </summary>
     public Linux.LoadedFiles Files { get; init; } = new();
 
     /// <summary>log-profile sections.</summary>
@@ -64,28 +66,28 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
 
     string? ILoggingConfig.TagOf(string profile) => LogProfiles[profile].Tag;
 
-    /// <summary>acme sections, and the certificates that are had from them.</summary>
+    /// <summary>The acme sections, and the certificates that are ordered through them.</summary>
     public IReadOnlyList<Acme.AcmeConfig> AcmeSections { get; init; } = [];
 
     /// <inheritdoc cref="AcmeSections"/>
     public IReadOnlyList<Acme.AcmeCertificate> Acme { get; init; } = [];
 
-    /// <summary>What session tickets of clients are sealed with; null = no listener speaks TLS.</summary>
+    /// <summary>The keys that encrypt clients' TLS session tickets, or null if no listener uses TLS.</summary>
     public Buoy.Tls.TicketKeys? Tickets { get; init; }
 
-    /// <summary>What state files say of servers, by backend and server.</summary>
+    /// <summary>The servers' states from server state files, by backend and server name.</summary>
     public IReadOnlyDictionary<(string, string), SavedServer> SavedServers { get; init; } =
         new Dictionary<(string, string), SavedServer>();
 
     public IReadOnlyList<IReadOnlyList<LogTargetConfig>> OtherLogs { get; init; } = [];
 
-    /// <summary>When the first file was opened, ms.</summary>
+    /// <summary>When the first file was opened, in milliseconds on the event loop's clock.</summary>
     internal long LoadBegunAt { get; init; } = Linux.EventLoop.Now;
 
-    /// <summary>A format or an expression has %rt or txn.id32.</summary>
+    /// <summary>Whether a format or an expression uses %rt or txn.id32.</summary>
     internal bool UsesRequestNumber { get; init; }
 
-    /// <summary>How old the other threads' part of %bc may be on a busy thread.</summary>
+    /// <summary>How stale the other threads' share of %bc may be on a busy thread, in milliseconds.</summary>
     internal int BackendCountPeriodMs { get; init; } = 10;
 
     internal IReadOnlyList<IExtension> Extensions
@@ -134,10 +136,10 @@ public sealed record GlobalConfig
     /// <summary>http-err-codes, http-fail-codes.</summary>
     internal StickTables.HttpErrorCodes Faults { get; } = new();
 
-    /// <summary>h1-case-adjust: lower-case names of fields, and how bogus peers want them.</summary>
+    /// <summary><c>h1-case-adjust</c>: maps lower-case header names to the spelling that bogus peers expect.</summary>
     public IReadOnlyDictionary<string, string> HeaderCase { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>maxconnrate and maxsessrate, per second; 0 = any number.</summary>
+    /// <summary><c>maxconnrate</c> and <c>maxsessrate</c>, per second. 0 means no limit.</summary>
     public int ConnectionRate { get; init; }
     public int SessionRate { get; init; }
     public IReadOnlyList<LogTargetConfig> Logs { get; init; } = [];
@@ -152,10 +154,10 @@ public sealed record GlobalConfig
     public int? MaxConn { get; init; }
     public int? UlimitN { get; init; }
 
-    /// <summary>Descriptors that may be open before pipes and idle connections must give theirs back.</summary>
+    /// <summary>How many descriptors may be open before pipes and idle connections are closed to free theirs.</summary>
     internal int TrafficDescriptors { get; init; } = int.MaxValue;
 
-    /// <summary>A pipe is kept only if its descriptors have lower numbers.</summary>
+    /// <summary>A pipe is kept only if its descriptors' numbers are below this limit.</summary>
     internal int PipeDescriptors { get; init; } = int.MaxValue;
     public int StatsTimeout { get; init; } = 10_000;
     public int? StatsMaxConn { get; init; }
@@ -166,21 +168,21 @@ public sealed record GlobalConfig
     public string? Description { get; init; }
     public int? HardStopAfter { get; init; }
 
-    /// <summary>Wait between the request for a soft stop and the stop, ms.</summary>
+    /// <summary><c>grace</c>: the delay between the request for a soft stop and the stop, in milliseconds.</summary>
     public int Grace { get; init; }
     public bool MasterWorker { get; init; }
 
     /// <summary>master-worker no-exit-on-failure.</summary>
     public bool NoExitOnFailure { get; init; }
 
-    /// <summary>Reloads that a worker may survive; null = any number.</summary>
+    /// <summary>How many reloads a worker may survive, or null for no limit.</summary>
     public int? MaxReloads { get; init; }
     public int SpreadChecks { get; init; }
 
-    /// <summary>server-state-file; null = none.</summary>
+    /// <summary><c>server-state-file</c>, or null if it is not set.</summary>
     public string? ServerStateFile { get; init; }
 
-    /// <summary>max-spread-checks, ms; null = none.</summary>
+    /// <summary><c>max-spread-checks</c> in milliseconds, or null if it is not set.</summary>
     public int? MaxSpreadChecks { get; init; }
 
     /// <summary>external-check: programs may be run as checks.</summary>
@@ -189,10 +191,10 @@ public sealed record GlobalConfig
     /// <summary><c>external-check preserve-env</c>.</summary>
     public bool ChecksKeepEnvironment { get; init; }
 
-    /// <summary>Where the counters' first values are.</summary>
+    /// <summary><c>stats-file</c>: the file with the counters' initial values.</summary>
     public string? StatsFile { get; init; }
 
-    /// <summary>Protocol errors after which an HTTP/2 connection is closed; 0 = no limit.</summary>
+    /// <summary>The number of protocol errors after which an HTTP/2 connection is closed. 0 means no limit.</summary>
     public int ClientGlitches { get; init; }
 
     public int ServerGlitches { get; init; }
@@ -202,22 +204,24 @@ public sealed record GlobalConfig
     public int BufferSize { get; init; } = 16384;
     public TuningConfig Tuning { get; init; } = new();
 
-    /// <summary>dns-accept-family; null = both.</summary>
+    /// <summary><c>dns-accept-family</c>, or null to accept both families.</summary>
     public System.Net.Sockets.AddressFamily? DnsFamily { get; init; }
 
     /// <summary>setcap: one bit for each capability that outlasts the change of user.</summary>
     public uint Capabilities { get; init; }
 
-    /// <summary>The text of ssl-dh-param-file; null = none.</summary>
+    /// <summary>The contents of <c>ssl-dh-param-file</c>, or null if it is not set.</summary>
     public string? DhParameters { get; init; }
 
-    /// <summary>tune.ssl.lifetime, seconds; 0 = OpenSSL's default.</summary>
+    /// <summary><c>tune.ssl.lifetime</c> in seconds, or 0 for OpenSSL's default.</summary>
     public int TlsSessionLifetime { get; init; }
 
     /// <summary>close-spread-time infinite: a soft stop leaves idle connections open.</summary>
     public bool KeepsIdleClients { get; init; }
 
-    /// <summary>Accepted settings without effect here or kept for later (ssl-default-*, tune.*), by keyword.</summary>
+    /// <summary>
+    /// Accepted settings that have no effect or are interpreted later (ssl-default-*, tune.*), by keyword.
+    /// </summary>
     public IReadOnlyDictionary<string, string> Kept { get; init; } = new Dictionary<string, string>();
 }
 
@@ -229,25 +233,31 @@ public sealed record BindConfig : ListenerConfig
     /// <summary>Index of its proxy; -1 outside of proxies.</summary>
     public int Proxy { get; init; } = -1;
 
-    /// <summary><c>proto</c>: h1, h2, or none, which is TCP; null = as the section's mode has it.</summary>
+    /// <summary><c>proto</c>: "h1", "h2", or "none" for TCP. If it is null, the section's mode decides.</summary>
     public string? Protocol { get; init; }
 
     public string? Name { get; init; }
     public int? MaxConn { get; init; }
 
-    /// <summary>With its number among the addresses of its line, its name in a stats file.</summary>
+    /// <summary>
+    /// <c>guid-prefix</c>. Together with the address's position on its bind line, it identifies the listener in a stats
+    /// file.
+    /// </summary>
     public string? GuidPrefix { get; init; }
 
-    /// <summary>accept-netscaler-cip: the magic number of its header; null = none is awaited.</summary>
+    /// <summary>
+    /// <c>accept-netscaler-cip</c>: the magic number of the header, or null if no such header is expected.
+    /// </summary>
     public uint? NetScalerMagic { get; init; }
 
-    /// <summary>What it says of TLS; null = nothing.</summary>
+    /// <summary>The bind line's TLS settings, or null if it has none.</summary>
     public BindTls? Tls { get; init; }
 
     public QuicBind? Quic { get; init; }
 
     /// <summary>
-    /// HAProxy's id of the listener: counted from 1 in its proxy, unless <c>id</c> is given. 0 = not yet numbered.
+    /// HAProxy's id of the listener, counted from 1 in its proxy unless <c>id</c> is given. It is 0 until it is
+    /// assigned.
     /// </summary>
     public int Id { get; init; }
 

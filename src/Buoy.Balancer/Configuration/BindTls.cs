@@ -4,7 +4,7 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Configuration;
 
-/// <summary>What a bind line says of TLS (configuration manual 5.1).</summary>
+/// <summary>The TLS settings of a bind line (configuration manual 5.1).</summary>
 public sealed record BindTls
 {
     /// <summary>ssl: clients speak TLS. Without it nothing else here has an effect.</summary>
@@ -13,50 +13,59 @@ public sealed record BindTls
     /// <summary>crt and crt-list, in their order.</summary>
     public IReadOnlyList<NamedCertificates> Certificates { get; init; } = [];
 
-    /// <summary>strict-sni, no-strict-sni; null = as ssl-default-bind-options says.</summary>
+    /// <summary>
+    /// <c>strict-sni</c> or <c>no-strict-sni</c>. If it is null, <c>ssl-default-bind-options</c> decides.
+    /// </summary>
     public bool? IsStrict { get; init; }
 
-    /// <summary>no-tls-tickets, tls-tickets; null = likewise.</summary>
+    /// <summary>
+    /// <c>no-tls-tickets</c> or <c>tls-tickets</c>. If it is null, <c>ssl-default-bind-options</c> decides.
+    /// </summary>
     public bool? NoTickets { get; init; }
 
     /// <summary>ssl-min-ver and the like.</summary>
     public TlsVersions Versions { get; init; }
 
-    /// <summary>tls-ticket-keys; null = the process's own.</summary>
+    /// <summary><c>tls-ticket-keys</c>, or null to use the process's own keys.</summary>
     public TicketKeys? Tickets { get; init; }
 
-    /// <summary>generate-certificates: names that no certificate is for get one.</summary>
+    /// <summary><c>generate-certificates</c>: a certificate is generated for each name that has none.</summary>
     public bool MakesCertificates { get; init; }
 
-    /// <summary>ca-sign-file: the authority that signs them, and its key.</summary>
+    /// <summary><c>ca-sign-file</c>: the CA certificate and key that sign generated certificates.</summary>
     public string? SigningFile { get; init; }
 
     /// <summary>ca-sign-pass.</summary>
     public string? SigningPassword { get; init; }
 
-    /// <summary>All else.</summary>
+    /// <summary>All other TLS settings.</summary>
     public TlsServerSettings Settings { get; init; } = new();
 
-    /// <summary>Where connections come in; null until all of the configuration is read.</summary>
+    /// <summary>
+    /// The TLS context that accepts connections. It is null until the whole configuration has been read.
+    /// </summary>
     public ListenerTlsContext? Entrance { get; init; }
 }
 
-/// <summary>Certificates that a <c>crt</c>, or a line of a list, names.</summary>
+/// <summary>The certificates that one <c>crt</c> keyword, or one line of a crt-list, names.</summary>
 /// <param name="Paths">
-/// Their files; several where it is a bundle. None stands for a list or directory itself, which may be empty.
+/// Their files; a bundle has several. An entry without files stands for the list or directory itself, which may be
+/// empty.
 /// </param>
-/// <param name="First">So many of them are the default certificate, if these are the first.</param>
+/// <param name="First">
+/// How many of these files form the default certificate, if this is the bind line's first entry.
+/// </param>
 public sealed record NamedCertificates(IReadOnlyList<string> Paths, int First)
 {
-    /// <summary>Options in brackets, which stand above the bind line's.</summary>
+    /// <summary>The options in brackets, which override those of the bind line.</summary>
     public IReadOnlyList<(string Option, string Value)> Options { get; init; } = [];
 
-    /// <summary>Filters: names, or <c>!</c> and what they are not for.</summary>
+    /// <summary>The SNI filters: names to match, or names to exclude with a leading <c>!</c>.</summary>
     public IReadOnlyList<string> Filters { get; init; } = [];
 
-    /// <summary>The list's path and line; null = a crt of the bind line.</summary>
+    /// <summary>The crt-list's path and line, or null for a <c>crt</c> on the bind line.</summary>
     public SourcePlace? Place { get; init; }
 
-    /// <summary>The list is a directory. Its files have the line 0.</summary>
+    /// <summary>Whether the list is a directory. Its files then have the line number 0.</summary>
     public bool IsDirectory { get; init; }
 }

@@ -1,9 +1,9 @@
 namespace Buoy.Balancer.Configuration;
 
-/// <summary>What the persistence cookie's line does with it.</summary>
+/// <summary>What the <c>cookie</c> keyword does with the persistence cookie.</summary>
 public enum CookieMode
 {
-    /// <summary>Only looked at.</summary>
+    /// <summary>The cookie is only read, never changed.</summary>
     Passive,
     Rewrite,
     Insert,
@@ -19,17 +19,18 @@ public sealed record CookieConfig(string Name)
     public bool PostOnly { get; init; }
     public bool Preserve { get; init; }
 
-    /// <summary>Servers without a cookie get one made of their address.</summary>
+    /// <summary>Whether servers without a cookie value get one that is derived from their address.</summary>
     public bool Dynamic { get; init; }
 
-    /// <summary>Seconds, 0 = none.</summary>
+    /// <summary><c>maxidle</c> in seconds, or 0 for no limit.</summary>
     public int MaxIdle { get; init; }
 
-    /// <summary>Seconds, 0 = none.</summary>
+    /// <summary><c>maxlife</c> in seconds, or 0 for no limit.</summary>
     public int MaxLife { get; init; }
 
     /// <summary>
-    /// What follows an inserted cookie's value, in the original's order: path, domains, HttpOnly, Secure, attributes.
+    /// The text that follows an inserted cookie's value, in HAProxy's order: path, domains, HttpOnly, Secure,
+    /// attributes.
     /// </summary>
     public string Attributes { get; init; } = "; path=/";
 }

@@ -14,7 +14,10 @@ public static class FrontendChains
          select (Outer: outer, Inner: config.Proxies[bind.Proxy]))
         .DistinctBy(static chain => (chain.Outer.Index, chain.Inner.Index));
 
-    /// <summary>The sections that a frontend names for its clients. Names made at run time are unknown.</summary>
+    /// <summary>
+    /// Returns the backends to which a frontend can send its clients. Names that are computed at run time are not
+    /// included.
+    /// </summary>
     internal static HashSet<int> BackendsOf(ProxyConfig frontend)
     {
         HashSet<int> backends = [frontend.DefaultBackend ?? frontend.Index];

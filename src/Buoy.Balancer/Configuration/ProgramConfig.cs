@@ -1,9 +1,9 @@
 namespace Buoy.Balancer.Configuration;
 
-/// <summary>A program section: a helper that the master process keeps.</summary>
+/// <summary>A program section: a helper process that the master process runs.</summary>
 /// <param name="Command">The program and its arguments.</param>
-/// <param name="User">Number of the user it runs as, null = the master's.</param>
-/// <param name="Group">Number of its group, null = the master's.</param>
-/// <param name="StartOnReload">A reload ends it and starts it anew; else it stays.</param>
+/// <param name="User">The user ID that it runs as, or null for the master's.</param>
+/// <param name="Group">Its group ID, or null for the master's.</param>
+/// <param name="StartOnReload">Whether a reload restarts it. Otherwise it keeps running.</param>
 public sealed record ProgramConfig(
     string Name, IReadOnlyList<string> Command, int? User, int? Group, bool StartOnReload);

@@ -1,9 +1,12 @@
 namespace Buoy.Balancer.Configuration;
 
-/// <summary>Keywords that keep a connection in TCP mode in the balancer, so that it ends with its node.</summary>
+/// <summary>
+/// Finds the keywords that prevent splicing in TCP mode. Such a connection stays in the balancer, and is lost if its
+/// node fails.
+/// </summary>
 public static class ProtectionBlockers
 {
-    /// <summary>Those of one section.</summary>
+    /// <summary>Returns the blocking keywords that a section uses.</summary>
     public static IReadOnlyList<string> Of(ProxyConfig proxy)
     {
         var servers = proxy.Servers;
@@ -27,7 +30,9 @@ public static class ProtectionBlockers
         return [.. all.Where(static o => o.IsUsed).Select(static o => o.Keyword)];
     }
 
-    /// <summary>After how long keepalives give a silent server up; null: the section does not say.</summary>
+    /// <summary>
+    /// Returns the time after which TCP keepalives give up on a silent server, or null if the section does not set it.
+    /// </summary>
     public static long? KeepAliveMs(ProxyConfig proxy)
     {
         if (proxy is { TcpKeepAliveServer: true, ServerKeepAlive: { Idle: > 0, Count: > 0, Interval: > 0 } k })

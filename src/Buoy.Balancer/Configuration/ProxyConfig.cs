@@ -5,7 +5,7 @@ using Buoy.Balancer.Logging;
 
 namespace Buoy.Balancer.Configuration;
 
-/// <summary>What a section is.</summary>
+/// <summary>The kind of a proxy section.</summary>
 public enum ProxyKind { Frontend, Backend, Listen }
 
 /// <summary>mode tcp, mode http.</summary>
@@ -23,7 +23,7 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     /// </summary>
     public required int Id { get; init; }
 
-    /// <summary><see cref="Id"/> was given by <c>id</c>.</summary>
+    /// <summary>Whether <see cref="Id"/> was set with <c>id</c>.</summary>
     public bool ForcedId { get; init; }
     public required string Name { get; init; }
     public required ProxyKind Kind { get; init; }
@@ -40,10 +40,13 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
 
     public ServerList Servers { get; init; } = [];
 
-    /// <summary>source; null = the kernel chooses where connections come from.</summary>
+    /// <summary><c>source</c>, or null to let the kernel choose the source address.</summary>
     public SourceConfig? Source { get; init; }
 
-    /// <summary>Index of the default backend (itself for listen with servers); null = none.</summary>
+    /// <summary>
+    /// The index of the default backend, or null if there is none. For a listen section with servers it is its own
+    /// index.
+    /// </summary>
     public int? DefaultBackend { get; init; }
     public TimeoutsConfig Timeouts { get; init; } = new();
     public int MaxConn { get; init; }
@@ -51,8 +54,8 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     public int Retries { get; init; } = 3;
 
     /// <summary>
-    /// option redispatch: 0 = never, N = at every Nth retry, -N = at the Nth before the last (manual 4.2). Where
-    /// servers take turns every retry goes to another one, as in the original.
+    /// <c>option redispatch</c>: 0 means never, N at every Nth retry, and -N at the Nth retry before the last (manual
+    /// 4.2). With an algorithm that does not hash, every retry goes to another server, as in HAProxy.
     /// </summary>
     public int Redispatch { get; init; }
     public BalanceConfig Balance { get; init; } = new("roundrobin", null);
@@ -63,16 +66,23 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     internal IReadOnlyList<Rules.StickRule> StickRules { get; init; } = [];
     public RetryOn RetryOn { get; init; } = RetryOn.ConnectFailure;
 
-    /// <summary>Load at which servers with a minconn reach their maxconn; null = a tenth of what may come.</summary>
+    /// <summary>
+    /// <c>fullconn</c>: the load at which servers with a minconn reach their maxconn. If it is null, it is a tenth of
+    /// the connections that frontends may send to this backend.
+    /// </summary>
     public int? FullConn { get; init; }
 
-    /// <summary>option http-buffer-request: a request goes on once its body is here, or the buffer is full.</summary>
+    /// <summary>
+    /// <c>option http-buffer-request</c>: a request is forwarded only once its body has arrived, or the buffer is full.
+    /// </summary>
     public bool BufferRequest { get; init; }
 
-    /// <summary>option http-pretend-keepalive: servers are not told that their connection ends.</summary>
+    /// <summary><c>option http-pretend-keepalive</c>: servers are not sent <c>Connection: close</c>.</summary>
     public bool PretendKeepAlive { get; init; }
 
-    /// <summary>option idle-close-on-response: a soft stop lets idle clients have one more answer.</summary>
+    /// <summary>
+    /// <c>option idle-close-on-response</c>: in a soft stop, idle clients get one more response before they are closed.
+    /// </summary>
     public bool IdleCloseOnResponse { get; init; }
 
     /// <summary>option prefer-last-server.</summary>
@@ -85,20 +95,20 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     /// <summary>hash-preserve-affinity maxconn: a key whose server is full goes to another one.</summary>
     public bool LeavesFullServer { get; init; }
 
-    /// <summary>hash-balance-factor in per cent of the average load, 0 = none.</summary>
+    /// <summary><c>hash-balance-factor</c> in per cent of the average load, or 0 if it is off.</summary>
     public int BalanceFactor { get; init; }
 
     /// <summary>Log targets, <c>log global</c> already replaced by the global ones.</summary>
     public IReadOnlyList<LogTargetConfig> Logs { get; init; } = [];
     public LogFormatKind LogFormat { get; init; } = LogFormatKind.None;
 
-    /// <summary>The formats of its own; null where there are none.</summary>
+    /// <summary>The section's own log formats, or null if it has none.</summary>
     internal ProxyFormats? Formats { get; init; }
 
-    /// <summary>log-tag of the section; null = the global one.</summary>
+    /// <summary>The section's <c>log-tag</c>, or null to use the global one.</summary>
     public string? LogTag { get; init; }
 
-    /// <summary>unique-id-header, null = none.</summary>
+    /// <summary><c>unique-id-header</c>, or null if it is not set.</summary>
     public string? UniqueIdHeader { get; init; }
 
     /// <summary>option log-separate-errors</summary>
@@ -107,26 +117,27 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     public bool DontLogNormal { get; init; }
     public bool LogAsap { get; init; }
 
-    /// <summary>log-steps; null = one line, as usual.</summary>
+    /// <summary><c>log-steps</c>, or null for the usual single log line.</summary>
     internal LogStep[]? LogSteps { get; init; }
 
-    /// <summary>option forwarded: run on requests when all rules have passed them.</summary>
+    /// <summary><c>option forwarded</c>: the action that runs on a request after it has passed all rules.</summary>
     internal Rules.RuleAction? Forwarded { get; init; }
     public bool LogHealthChecks { get; init; }
     public CheckKind Check { get; init; } = CheckKind.Tcp;
     public HttpCheckConfig? HttpCheck { get; init; }
 
-    /// <summary>The rules of its checks and what their options say.</summary>
+    /// <summary>The rules and options of its health checks.</summary>
     public CheckRulesConfig CheckRules { get; init; } = new();
 
     /// <summary>
-    /// Was <c>option tcp-check</c> given? The check is the same without it, its messages name the step with it.
+    /// Whether <c>option tcp-check</c> is set. The check works the same without it, but only with it do its messages
+    /// name the step.
     /// </summary>
     public bool TcpCheckOption { get; init; }
     public bool TcpKeepAliveClient { get; init; }
     public bool TcpKeepAliveServer { get; init; }
 
-    /// <summary>clitcpka-* and srvtcpka-*; null = as the system has it.</summary>
+    /// <summary><c>clitcpka-*</c> and <c>srvtcpka-*</c>, or null for the system's settings.</summary>
     public KeepAliveConfig? ClientKeepAlive { get; init; }
     public KeepAliveConfig? ServerKeepAlive { get; init; }
 
@@ -143,19 +154,27 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     public HttpReuse HttpReuse { get; init; } = HttpReuse.Safe;
     public ForwardForConfig? ForwardFor { get; init; }
 
-    /// <summary>option originalto: as <see cref="ForwardFor"/>, of the address that the client connected to.</summary>
+    /// <summary>
+    /// <c>option originalto</c>: like <see cref="ForwardFor"/>, but for the address that the client connected to.
+    /// </summary>
     public ForwardForConfig? OriginalTo { get; init; }
 
-    /// <summary>http-send-name-header: the field that tells the server its name; null = none.</summary>
+    /// <summary>
+    /// <c>http-send-name-header</c>: the request header that carries the server's name, or null if there is none.
+    /// </summary>
     public string? SendNameHeader { get; init; }
 
-    /// <summary>option http-ignore-probes: a connection over which no request came is not spoken of.</summary>
+    /// <summary>
+    /// <c>option http-ignore-probes</c>: a connection that sent no request gets no error response and is not logged.
+    /// </summary>
     public bool IgnoreProbes { get; init; }
 
-    /// <summary>rate-limit sessions: new sessions per second that a frontend takes, 0 = any number.</summary>
+    /// <summary>
+    /// <c>rate-limit sessions</c>: how many new sessions a frontend accepts per second. 0 means no limit.
+    /// </summary>
     public int SessionRate { get; init; }
 
-    /// <summary>option nolinger: connections end by a reset, so that nothing of them stays behind.</summary>
+    /// <summary><c>option nolinger</c>: connections are closed with a reset, so that no socket lingers.</summary>
     public bool NoLinger { get; init; }
 
     /// <summary>option h1-case-adjust-bogus-client and -server.</summary>
@@ -163,8 +182,8 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     public bool AdjustsServerCase { get; init; }
 
     /// <summary>
-    /// option http-restrict-req-hdr-names: what becomes of fields whose name has other signs than letters, digits,
-    /// hyphens.
+    /// <c>option http-restrict-req-hdr-names</c>: how to treat headers whose names contain characters other than
+    /// letters, digits and hyphens.
     /// </summary>
     public HeaderNamePolicy HeaderNames { get; init; }
 
@@ -172,13 +191,14 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     public bool AcceptsInvalidRequests { get; init; }
 
     /// <summary>
-    /// option disable-h2-upgrade: who begins with HTTP/2 on a bind that does not ask for it is refused.
+    /// <c>option disable-h2-upgrade</c>: a client that starts with HTTP/2 on a bind that is not configured for it is
+    /// refused.
     /// </summary>
     public bool RefusesHttp2 { get; init; }
 
     /// <summary>
-    /// Requests with an absolute target are those of a proxy's clients: they authenticate as such (option
-    /// http-use-proxy-header).
+    /// <c>option http-use-proxy-header</c>: requests with an absolute target are treated as proxy requests, and use
+    /// proxy authentication.
     /// </summary>
     public bool UsesProxyHeader { get; init; }
     public bool AcceptsInvalidResponses { get; init; }
@@ -186,40 +206,48 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     /// <summary>option checkcache.</summary>
     public bool CheckCache { get; init; }
 
-    /// <summary>Its name in a stats file.</summary>
+    /// <summary><c>guid</c>: its identifier in a stats file.</summary>
     public string? Guid { get; init; }
 
-    /// <summary><c>mode log</c>: its servers take log lines. In all else it is a TCP backend.</summary>
+    /// <summary><c>mode log</c>: its servers receive log lines. Otherwise it behaves like a TCP backend.</summary>
     public bool IsForLogs { get; init; }
 
     public bool DropsRequestTrailers { get; init; }
 
     public bool DropsResponseTrailers { get; init; }
 
-    /// <summary>dynamic-cookie-key; null = none.</summary>
+    /// <summary><c>dynamic-cookie-key</c>, or null if it is not set.</summary>
     public string? DynamicCookieKey { get; init; }
 
-    /// <summary>persist rdp-cookie: the cookie's name; null = none.</summary>
+    /// <summary><c>persist rdp-cookie</c>: the cookie's name, or null if it is not set.</summary>
     public string? PersistRdpCookie { get; init; }
 
     /// <summary>
-    /// dispatch, option transparent: index of the unseen server for what no other can take; -1 = none.
+    /// For <c>dispatch</c> and <c>option transparent</c>, the index of the hidden server that gets the traffic which no
+    /// other server takes. It is -1 if there is none.
     /// </summary>
     public int DispatchServer { get; init; } = -1;
 
-    /// <summary>It has that and no <c>balance</c>: only rules and persistence lead to its other servers.</summary>
+    /// <summary>
+    /// Whether it has a <see cref="DispatchServer"/> and no <c>balance</c>. Its other servers are then reached only
+    /// through rules and persistence.
+    /// </summary>
     public bool OnlyDispatches { get; init; }
 
-    /// <summary>The section itself, and not its defaults, has statistics, a service or a page for 503.</summary>
+    /// <summary>
+    /// Whether the section itself, and not its defaults, has statistics, a service or a page for 503.
+    /// </summary>
     public bool HasOwnPage { get; init; }
 
-    /// <summary>email-alert; null = none.</summary>
+    /// <summary><c>email-alert</c>, or null if it is not set.</summary>
     internal Mailers.EmailAlertConfig? EmailAlert { get; init; }
 
-    /// <summary>compression; null = none.</summary>
+    /// <summary><c>compression</c>, or null if it is not set.</summary>
     internal Filters.CompressionConfig? Compression { get; init; }
 
-    /// <summary>Rules of the section; null = none, and nothing is paid for them.</summary>
+    /// <summary>
+    /// The section's rules. It is null if there are none, so that requests skip rule processing entirely.
+    /// </summary>
     internal Rules.ProxyRules? Rules { get; init; }
 
     public bool HasRules => Rules is not null;
@@ -233,7 +261,7 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     ProxyFormats? ILoggedSection.Formats => Formats;
 }
 
-/// <summary>Time-outs in ms; null = none.</summary>
+/// <summary>The timeouts in milliseconds. Null means that one is not set.</summary>
 public sealed record TimeoutsConfig
 {
     public int? Client { get; init; }
@@ -252,36 +280,40 @@ public sealed record TimeoutsConfig
 
 /// <summary>balance ALGORITHM ARGUMENT.</summary>
 /// <param name="Argument">
-/// Draws of random, parameter of url_param, header of hdr (lower-case), cookie of rdp-cookie.
+/// The number of draws for random, the parameter for url_param, the lower-case header name for hdr, or the cookie for
+/// rdp-cookie.
 /// </param>
 public sealed record BalanceConfig(string Algorithm, string? Argument)
 {
-    /// <summary>May servers come and go at run time? Not where a map of them all is made beforehand.</summary>
+    /// <summary>
+    /// Whether servers can be added and removed at run time. That is impossible for algorithms with a precomputed map
+    /// of all servers.
+    /// </summary>
     public bool IsDynamic(HashTypeConfig hash) => Algorithm is "roundrobin" or "leastconn" or "first" or "random"
         or "sticky" || (Algorithm != "static-rr" && hash.Consistent);
 
-    /// <summary>Do servers take turns, or does a key of the request say which one it is?</summary>
+    /// <summary>Whether the algorithm chooses a server without hashing a key from the request.</summary>
     public bool TakesTurns => Algorithm is "roundrobin" or "static-rr" or "leastconn" or "first" or "random";
 
-    /// <summary>uri: the query too.</summary>
+    /// <summary><c>uri whole</c>: the query string is hashed too.</summary>
     public bool Whole { get; init; }
 
-    /// <summary>uri: without the authority of an absolute one.</summary>
+    /// <summary><c>uri path-only</c>: the authority of an absolute URI is not hashed.</summary>
     public bool PathOnly { get; init; }
 
-    /// <summary>uri: at most that many characters, 0 = all.</summary>
+    /// <summary><c>uri len</c>: the maximum number of characters that are hashed, or 0 for all.</summary>
     public int Length { get; init; }
 
-    /// <summary>uri: at most that many directories, 0 = all.</summary>
+    /// <summary><c>uri depth</c>: the maximum number of directories that are hashed, or 0 for all.</summary>
     public int Depth { get; init; }
 
-    /// <summary>url_param: look into the body of a POST.</summary>
+    /// <summary><c>url_param check_post</c>: the body of a POST is searched too.</summary>
     public bool CheckPost { get; init; }
 
-    /// <summary>hdr: only the main label of the domain.</summary>
+    /// <summary><c>hdr use_domain_only</c>: only the main label of the domain is hashed.</summary>
     public bool DomainOnly { get; init; }
 
-    /// <summary><c>log-hash</c>: its converters make the key of a line.</summary>
+    /// <summary><c>log-hash</c>: the converters that compute a log line's hash key.</summary>
     internal SampleExpression? LogKey { get; init; }
 }
 

@@ -2,7 +2,9 @@ namespace Buoy.Balancer.Configuration;
 
 internal enum ProxySide { Frontend, Backend, Either }
 
-/// <summary>A frontend and a backend may have the same name, so each look-up says which side it means.</summary>
+/// <summary>
+/// Finds proxies. A frontend and a backend may have the same name, so each lookup specifies the side.
+/// </summary>
 internal static class ProxyLookup
 {
     public static ProxyConfig? FindProxy(this BalancerConfig config, ProxySide side, string? name) =>

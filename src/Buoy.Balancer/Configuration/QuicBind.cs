@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Buoy.Balancer.Configuration;
 
-/// <summary>What only <c>bind quic4@…</c> and <c>quic6@…</c> have.</summary>
+/// <summary>The settings that only <c>bind quic4@…</c> and <c>quic6@…</c> have.</summary>
 /// <param name="EndPoint">
 /// The UDP address. The bind's own <see cref="Links.ListenerConfig.EndPoint"/> means TCP, so it is null.
 /// </param>
@@ -14,11 +14,11 @@ public sealed record QuicBind(IPEndPoint EndPoint)
     /// <summary>quic-cc-algo.</summary>
     public QuicCongestion Congestion { get; init; } = QuicCongestion.Cubic;
 
-    /// <summary>The argument of quic-cc-algo; null = the global setting.</summary>
+    /// <summary>The argument of <c>quic-cc-algo</c>, or null to use the global setting.</summary>
     public long? SendWindow { get; init; }
 }
 
-/// <summary>With ngtcp2's numbers.</summary>
+/// <summary>The congestion control algorithms. The values are those of ngtcp2.</summary>
 public enum QuicCongestion
 {
     NewReno,

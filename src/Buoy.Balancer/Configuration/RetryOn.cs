@@ -25,6 +25,6 @@ public enum RetryOn
     AllRetryable = ConnectFailure | EmptyResponse | JunkResponse | ResponseTimeout | EarlyDataRejected | Status500
         | Status502 | Status503 | Status504,
 
-    /// <summary>What needs the request to be kept until the response has begun.</summary>
+    /// <summary>The conditions for which the request must be kept until the response has begun.</summary>
     NeedsRequest = ~ConnectFailure,
 }

@@ -3,14 +3,16 @@ using System.Net;
 
 namespace Buoy.Balancer.Configuration;
 
-/// <summary>What a file of <c>show servers state</c> (management manual 9.3, version 1) says of one server.</summary>
+/// <summary>
+/// One server's entry in a file written by <c>show servers state</c> (management manual 9.3, version 1).
+/// </summary>
 public sealed record SavedServer
 {
     public required string Backend { get; init; }
     public required string Name { get; init; }
     public IPAddress? Address { get; init; }
 
-    /// <summary>The SRV name that gave it its target.</summary>
+    /// <summary>The SRV record name from which the server got its target.</summary>
     public string? Service { get; init; }
 
     /// <summary>When its file was written.</summary>

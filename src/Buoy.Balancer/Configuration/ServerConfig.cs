@@ -18,22 +18,23 @@ public sealed record ServerConfig
     public required int Id { get; init; }
     public required string Name { get; init; }
 
-    /// <summary><see cref="Id"/> was given by <c>id</c>.</summary>
+    /// <summary>Whether <see cref="Id"/> was set with <c>id</c>.</summary>
     public bool ForcedId { get; init; }
 
-    /// <summary><c>proto</c>: h1, h2, or none, which is TCP; null = as the section's mode has it.</summary>
+    /// <summary><c>proto</c>: "h1", "h2", or "none" for TCP. If it is null, the section's mode decides.</summary>
     public string? Protocol { get; init; }
 
-    /// <summary><c>ws</c>: how WebSockets go to it: h1, h2, or auto.</summary>
+    /// <summary><c>ws</c>: the protocol for WebSockets to this server, which is "h1", "h2" or "auto".</summary>
     public string WebSockets { get; init; } = "auto";
 
     /// <summary>
-    /// WebSockets go in HTTP/1.1, whatever else is spoken: where the line says so, and where a handshake may choose.
+    /// Whether WebSockets use HTTP/1.1, whatever other requests use. That is so with <c>ws h1</c>, and with <c>ws
+    /// auto</c> if ALPN offers HTTP/1.1.
     /// </summary>
     internal bool WebSocketsInHttp1 => WebSockets == "h1"
         || (WebSockets == "auto" && Protocol is null && Tls.IsOn && Tls.TrafficProtocols.Contains("http/1.1"));
 
-    /// <summary>The line as it counts for the connection of a WebSocket: a handshake offers one version.</summary>
+    /// <summary>The settings for a WebSocket's connection, whose TLS handshake offers only one HTTP version.</summary>
     internal ServerConfig ForWebSockets
     {
         get
@@ -48,7 +49,7 @@ public sealed record ServerConfig
         }
     }
 
-    /// <summary>Does a connection speak HTTP/2 although no handshake has agreed on it?</summary>
+    /// <summary>Whether a connection uses HTTP/2 without negotiating it by ALPN.</summary>
     internal bool UsesHttp2(bool webSocket)
     {
         if (webSocket && WebSockets != "auto")
@@ -59,39 +60,43 @@ public sealed record ServerConfig
         return Protocol == "h2";
     }
 
-    /// <summary><c>check-proto</c>, as <see cref="Protocol"/>.</summary>
+    /// <summary><c>check-proto</c>, with the same values as <see cref="Protocol"/>.</summary>
     public string? CheckProtocol { get; init; }
 
     /// <summary>healthcheck: the name of the section that replaces its backend's check.</summary>
     public string? HealthCheckName { get; init; }
 
-    /// <summary>That section, once all files are read.</summary>
+    /// <summary>The section named by <see cref="HealthCheckName"/>. It is set once all files have been read.</summary>
     public ICheckedSection? HealthCheck { get; init; }
 
     /// <summary>Host part as written: an address or a name.</summary>
     public required string Host { get; init; }
     public required int Port { get; init; }
 
-    /// <summary><see cref="Port"/> is added to the port that the client connected to.</summary>
+    /// <summary>
+    /// Whether <see cref="Port"/> is an offset that is added to the port that the client connected to.
+    /// </summary>
     public bool MapPort { get; init; }
 
-    /// <summary>socks4: the proxy on the way to it; null = none.</summary>
+    /// <summary>
+    /// <c>socks4</c>: the SOCKS4 proxy through which the server is reached, or null if there is none.
+    /// </summary>
     public IPEndPoint? Socks4 { get; init; }
 
-    /// <summary>check-via-socks4: checks go that way, too.</summary>
+    /// <summary><c>check-via-socks4</c>: health checks also use the SOCKS4 proxy.</summary>
     public bool CheckViaSocks4 { get; init; }
 
-    /// <summary>source; null = that of the backend.</summary>
+    /// <summary><c>source</c>, or null to use the backend's.</summary>
     public SourceConfig? Source { get; init; }
 
     /// <summary>True where <see cref="Host"/> is a name that must be resolved.</summary>
     public bool IsName { get; init; }
 
-    /// <summary>The address, where it is one.</summary>
+    /// <summary>The IP address, if <see cref="Host"/> is one.</summary>
     public IPAddress? Address { get; init; }
 
     /// <summary>
-    /// Path of a Unix socket, or an abstract name behind a NUL; null = an internet address or a name.
+    /// The path of a Unix socket, or an abstract name with a leading NUL. It is null for an IP address or a host name.
     /// </summary>
     public string? UnixPath { get; init; }
     /// <summary>N of <c>sockpair@N</c>. <see cref="UnixPath"/> is then only for display.</summary>
@@ -101,32 +106,43 @@ public sealed record ServerConfig
     public bool Backup { get; init; }
     public bool Disabled { get; init; }
 
-    /// <summary>Rules, expressions or other servers' tracking name it: it cannot be deleted at run time.</summary>
+    /// <summary>
+    /// Whether rules, expressions or another server's <c>track</c> refer to it, so that it cannot be deleted at run
+    /// time.
+    /// </summary>
     public bool Pinned { get; init; }
 
-    /// <summary>It was added at run time.</summary>
+    /// <summary>Whether it was added at run time.</summary>
     public bool Dynamic { get; init; }
 
-    /// <summary>A dynamic server that is not to begin in maintenance (<c>enabled</c>).</summary>
+    /// <summary><c>enabled</c>: a dynamic server does not start in maintenance.</summary>
     public bool Enabled { get; init; }
     public int? MaxConn { get; init; }
 
-    /// <summary>Lowest value of the limit that follows the backend's load up to <see cref="MaxConn"/>.</summary>
+    /// <summary>
+    /// <c>minconn</c>: the lowest value of the connection limit, which rises with the backend's load up to
+    /// <see cref="MaxConn"/>.
+    /// </summary>
     public int? MinConn { get; init; }
 
-    /// <summary>Streams that may wait for this server; more go to others. 0 = any number.</summary>
+    /// <summary>
+    /// <c>maxqueue</c>: how many streams may wait for this server before further ones are sent to others. 0 means no
+    /// limit.
+    /// </summary>
     public int MaxQueue { get; init; }
 
-    /// <summary>Idle connections kept, -1 = any number.</summary>
+    /// <summary><c>pool-max-conn</c>: how many idle connections are kept. -1 means no limit.</summary>
     public int PoolMaxConn { get; init; } = -1;
 
-    /// <summary>How long an idle connection is kept, ms.</summary>
+    /// <summary><c>pool-purge-delay</c>: how long an idle connection is kept, in milliseconds.</summary>
     public int PoolPurgeDelay { get; init; } = 5000;
 
-    /// <summary>How often a connection may be used again, -1 = any number.</summary>
+    /// <summary><c>max-reuse</c>: how often a connection may be reused. -1 means no limit.</summary>
     public int MaxReuse { get; init; } = -1;
 
-    /// <summary>Idle connections below which a thread takes none that another keeps (pool-low-conn).</summary>
+    /// <summary>
+    /// <c>pool-low-conn</c>: with fewer idle connections than this, a thread does not take over another thread's.
+    /// </summary>
     public int PoolLowConn { get; init; }
     public bool Check { get; init; }
     public int Inter { get; init; } = 2000;
@@ -135,16 +151,16 @@ public sealed record ServerConfig
     public int Rise { get; init; } = 2;
     public int Fall { get; init; } = 3;
 
-    /// <summary>init-state. Null: the line has none.</summary>
+    /// <summary><c>init-state</c>, or null if it is not set.</summary>
     public InitialState? InitialState { get; init; }
     public IPAddress? CheckAddress { get; init; }
     public int? CheckPort { get; init; }
 
-    /// <summary>The port behind <c>addr</c>, which counts where there is no <c>port</c>.</summary>
+    /// <summary>The port given in <c>addr</c>. It is used if <c>port</c> is not set.</summary>
     public int? CheckAddressPort { get; init; }
     public int? SlowStart { get; init; }
 
-    /// <summary>Name of the resolvers section; null = resolved once, at start.</summary>
+    /// <summary>The name of the resolvers section. If it is null, the host is resolved once, at the start.</summary>
     public string? Resolvers { get; init; }
 
     /// <summary>
@@ -152,65 +168,73 @@ public sealed record ServerConfig
     /// </summary>
     public IReadOnlyList<string> InitAddr { get; init; } = ["last", "libc"];
 
-    /// <summary>ipv4 or ipv6; null = ipv6 preferred, as HAProxy.</summary>
+    /// <summary><c>resolve-prefer</c>: "ipv4" or "ipv6". If it is null, IPv6 is preferred, as in HAProxy.</summary>
     public string? ResolvePrefer { get; init; }
     public string? Cookie { get; init; }
 
-    /// <summary>redir: GET and HEAD are answered with this and their own path; null = they go there.</summary>
+    /// <summary>
+    /// <c>redir</c>: GET and HEAD requests are redirected to this prefix plus their own path. If it is null, they are
+    /// forwarded to the server.
+    /// </summary>
     public string? Redirect { get; init; }
 
     /// <summary>non-stick: stick tables do not remember it.</summary>
     public bool NonStick { get; init; }
 
-    /// <summary>Its name in a stats file.</summary>
+    /// <summary><c>guid</c>: its identifier in a stats file.</summary>
     public string? Guid { get; init; }
 
-    /// <summary>What places it on the ring of consistent hashing: id, addr or addr-port.</summary>
+    /// <summary>
+    /// <c>hash-key</c>: what determines its position on the consistent hashing ring, which is id, addr or addr-port.
+    /// </summary>
     public string HashKey { get; init; } = "id";
 
-    /// <summary>Only requests with the same value share a connection.</summary>
+    /// <summary><c>pool-conn-name</c>: only requests for which this has the same value share a connection.</summary>
     internal SampleExpression? PoolName { get; init; }
 
     /// <summary><c>set-proxy-v2-tlv-fmt</c>.</summary>
     internal (byte Type, IFormatString Format)[] ProxyValues { get; init; } = [];
 
     /// <summary>
-    /// In <c>mode log</c>: it takes datagrams; or else its framing, and the bytes that may wait for it.
+    /// In <c>mode log</c>, whether the server receives datagrams. Otherwise <see cref="CountsOctets"/> sets the
+    /// framing, and <see cref="LogBuffer"/> how many bytes may be queued for it.
     /// </summary>
     public bool TakesDatagrams { get; init; }
 
-    /// <summary>The keys that a peer is sent; 0 = all.</summary>
+    /// <summary><c>shard</c>: the share of the stick table keys that a peer is sent, or 0 for all.</summary>
     public int Shard { get; init; }
 
     public bool CountsOctets { get; init; }
 
     public int? LogBuffer { get; init; }
 
-    /// <summary>tcp-ut, ms; null = the system's.</summary>
+    /// <summary><c>tcp-ut</c> in milliseconds, or null for the system's setting.</summary>
     public int? TcpUserTimeout { get; init; }
 
-    /// <summary>namespace; null = the process's own.</summary>
+    /// <summary><c>namespace</c>, or null for the process's own network namespace.</summary>
     public Linux.NetworkNamespace? Namespace { get; init; }
 
-    /// <summary>It stands for dispatch or option transparent: no list names it.</summary>
+    /// <summary>
+    /// Whether it is a hidden server, as for <c>dispatch</c> or <c>option transparent</c>. No list of servers shows it.
+    /// </summary>
     public bool Unseen { get; init; }
 
-    /// <summary>What translates its protocol; null for HTTP and TCP.</summary>
+    /// <summary>The extension that translates to the server's protocol, or null for HTTP and TCP.</summary>
     internal IExtension? Gateway { get; init; }
 
-    /// <summary>It is a service of this process: its gateway needs no socket.</summary>
+    /// <summary>Whether it is a service inside this process, whose gateway needs no socket.</summary>
     internal bool IsLocal => Unseen && Gateway is not null;
 
-    /// <summary>PROXY protocol sent to the server: 0, 1, 2.</summary>
+    /// <summary>The version of the PROXY protocol that is sent to the server: 1, 2, or 0 for none.</summary>
     public int SendProxy { get; init; }
 
     /// <summary>check-send-proxy.</summary>
     public bool CheckSendProxy { get; init; }
 
-    /// <summary>TLS of its checks.</summary>
+    /// <summary>The TLS settings of its checks and its traffic.</summary>
     public CheckTls Tls { get; init; } = new();
 
-    /// <summary>agent-check; null = none.</summary>
+    /// <summary><c>agent-check</c>, or null if it is off.</summary>
     public AgentConfig? Agent { get; init; }
 
     /// <summary>agent-addr, agent-port, agent-inter and agent-send, which count only with agent-check.</summary>
@@ -228,11 +252,11 @@ public sealed record ServerConfig
     public bool ResolveIgnoreWeight { get; init; }
     public ObserveMode Observe { get; init; }
 
-    /// <summary>error-limit; null = 10.</summary>
+    /// <summary><c>error-limit</c>, or null for the default of 10.</summary>
     public int? ErrorLimit { get; init; }
     public ErrorAction OnError { get; init; }
 
-    /// <summary>track, as written: <c>[backend/]server</c>; null = none.</summary>
+    /// <summary><c>track</c> as written, in the form <c>[backend/]server</c>, or null if it is not set.</summary>
     public string? Track { get; init; }
     public string? OnMarkedDown { get; init; }
     public string? OnMarkedUp { get; init; }

@@ -4,9 +4,9 @@ using System.Runtime.CompilerServices;
 namespace Buoy.Balancer.Configuration;
 
 /// <summary>
-/// Servers in order, of one backend or of all. The runtime API adds and deletes some (management manual 9.3 <c>add
-/// server</c>): every change puts a new array in the place of the old one, so that a shard that goes through it sees
-/// one state of it, without a lock. Only the control thread changes it.
+/// An ordered list of the servers of one backend, or of all. The runtime API adds and deletes servers (management
+/// manual 9.3 <c>add server</c>). Every change replaces the whole array, so a shard that iterates over it sees a
+/// consistent state without a lock. Only the control thread changes it.
 /// </summary>
 [CollectionBuilder(typeof(ServerList), nameof(Create))]
 public sealed class ServerList(IEnumerable<ServerConfig> servers) : IReadOnlyList<ServerConfig>
@@ -17,19 +17,19 @@ public sealed class ServerList(IEnumerable<ServerConfig> servers) : IReadOnlyLis
     /// <inheritdoc/>
     public int Count => _items.Length;
 
-    /// <summary>Grows with every change.</summary>
+    /// <summary>A counter that is incremented by every change.</summary>
     public int Version => Volatile.Read(ref _version);
 
     /// <inheritdoc/>
     public ServerConfig this[int index] => _items[index];
 
-    /// <summary>The servers of this moment, for a loop that must not allocate.</summary>
+    /// <summary>A snapshot of the servers, for a loop that must not allocate.</summary>
     internal ReadOnlySpan<ServerConfig> Span => _items;
 
     /// <summary>For collection expressions.</summary>
     public static ServerList Create(ReadOnlySpan<ServerConfig> servers) => new(servers.ToArray());
 
-    /// <summary>A list that nobody shares.</summary>
+    /// <summary>Creates a list with its own copy of the servers.</summary>
     public static implicit operator ServerList(List<ServerConfig> servers) => new(servers);
 
     /// <inheritdoc cref="op_Implicit(List{ServerConfig})"/>
@@ -41,13 +41,13 @@ public sealed class ServerList(IEnumerable<ServerConfig> servers) : IReadOnlyLis
     /// <inheritdoc/>
     IEnumerator IEnumerable.GetEnumerator() => _items.GetEnumerator();
 
-    /// <summary>Appends a server.</summary>
     internal void Add(ServerConfig server) => Become([.. _items, server]);
 
-    /// <summary>Takes a server out.</summary>
     internal void Remove(ServerConfig server) => Become([.. _items.Where(s => s != server)]);
 
-    /// <summary>Puts a server at a position, at the end or over one that was deleted.</summary>
+    /// <summary>
+    /// Appends a server if the index is the list's length, and otherwise replaces the deleted server at that index.
+    /// </summary>
     internal void Put(int index, ServerConfig server) =>
         Become(index == _items.Length ? [.. _items, server] : [.. _items[..index], server, .. _items[(index + 1)..]]);
 

@@ -2,7 +2,9 @@ using Buoy.Balancer.Health;
 
 namespace Buoy.Balancer.Configuration;
 
-/// <summary>Servers that are known to judge a connection by the address that it comes from.</summary>
+/// <summary>
+/// Recognises servers that are known to treat a connection differently depending on its source address.
+/// </summary>
 public static class SourceSensitivity
 {
     private const int KubernetesPort = 6443;
@@ -14,7 +16,8 @@ public static class SourceSensitivity
     ];
 
     /// <summary>
-    /// Why <c>protection=auto</c> leaves a backend out, as in "it sends the PROXY protocol"; null: it does not.
+    /// Returns why <c>protection=auto</c> leaves a backend out, such as "it sends the PROXY protocol", or null if it is
+    /// covered.
     /// </summary>
     /// <param name="backend">Its index among the proxies.</param>
     public static string? Of(BalancerConfig config, int backend)
@@ -33,8 +36,9 @@ public static class SourceSensitivity
     }
 
     /// <summary>
-    /// Whether <c>protection=kubernetes</c> covers a backend. API servers know their clients by certificates and
-    /// tokens. The sections that <c>buoy init</c> and the pod write can have any port, and are known by their names.
+    /// Whether <c>protection=kubernetes</c> covers a backend. API servers identify their clients by certificates and
+    /// tokens. The sections that <c>buoy init</c> and the pod generate can have any port, so they are recognised by
+    /// their names.
     /// </summary>
     public static bool IsKubernetes(BalancerConfig config, ProxyConfig backend)
     {
@@ -43,12 +47,16 @@ public static class SourceSensitivity
         return (isGenerated || Ports(config, backend).Contains(KubernetesPort)) && Of(config, backend.Index) is null;
     }
 
-    /// <summary>Servers often listen on another port than clients use, and either may be the well-known one.</summary>
+    /// <summary>
+    /// Returns the ports of both the servers and the frontends. They often differ, and either may be the well-known
+    /// one.
+    /// </summary>
     private static IEnumerable<int> Ports(BalancerConfig config, ProxyConfig backend)
     {
         int[] usual = [.. Bound(f => (f.DefaultBackend ?? f.Index) == backend.Index)];
 
-        // A frontend that chooses among backends says little about each, unless the servers take over its port.
+        // The port of a frontend that chooses among backends reveals little about each, unless the servers reuse that
+        // port.
         int[] chosen = [.. Bound(f => f.Rules?.Backends.Any(r => r.Backend == backend.Index) == true)];
         return backend.Servers.SelectMany(s => s.MapPort ? usual.Concat(chosen).Select(p => p + s.Port) : [s.Port])
             .Concat(usual);

@@ -11,11 +11,11 @@ public sealed record StatsConfig
 
     public const string UsualRealm = "HAProxy Statistics";
 
-    /// <summary>user, password.</summary>
+    /// <summary><c>stats auth</c>: the accepted users and passwords.</summary>
     public IReadOnlyList<(string User, string Password)> Auth { get; init; } = [];
     public bool HideVersion { get; init; }
 
-    /// <summary>Seconds; null = no refresh.</summary>
+    /// <summary><c>stats refresh</c> in seconds, or null for no refresh.</summary>
     public int? Refresh { get; init; }
     public bool ShowNode { get; init; }
     public bool ShowLegends { get; init; }
@@ -23,7 +23,8 @@ public sealed record StatsConfig
     public IReadOnlyList<string> Scopes { get; init; } = [];
 
     /// <summary>
-    /// Who may act on servers: <c>stats admin { if | unless } CONDITION</c>, each enough; none = nobody.
+    /// The conditions of <c>stats admin { if | unless } CONDITION</c>. A client may act on servers if any of them
+    /// applies. If there are none, no client may.
     /// </summary>
     public IReadOnlyList<(bool Unless, string Condition)> Admin { get; init; } = [];
 }

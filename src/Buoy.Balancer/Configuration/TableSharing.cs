@@ -3,7 +3,10 @@ namespace Buoy.Balancer.Configuration;
 /// <summary>The uses of stick tables that work differently once several nodes are active.</summary>
 public static class TableSharing
 {
-    /// <summary>The cluster leaves a table to its peers section, and these sections reach no other node.</summary>
+    /// <summary>
+    /// Returns the tables whose peers section reaches no other node. They are not shared, because the cluster leaves
+    /// such a table to its peers section.
+    /// </summary>
     public static IEnumerable<(string Place, string Table, string Peers)> Unshared(BalancerConfig config) =>
         from peers in config.Peers
         where peers.Disabled || peers.Peers.All(peer => peer.Name == peers.Local)

@@ -2,56 +2,62 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Configuration;
 
-/// <summary>Settings of performance tuning (configuration manual 3.2) whose effect is seen outside.</summary>
+/// <summary>
+/// The performance tuning settings (configuration manual 3.2) that have an externally visible effect.
+/// </summary>
 public sealed record TuningConfig
 {
-    /// <summary>tune.http.maxhdr: lines of a head at most, its first one included.</summary>
+    /// <summary><c>tune.http.maxhdr</c>: the maximum number of header lines, including the start line.</summary>
     public int HeadLines { get; init; } = 101;
 
-    /// <summary>tune.maxrewrite: room in a buffer that heads must leave free, bytes.</summary>
+    /// <summary><c>tune.maxrewrite</c>: the bytes in a buffer that headers must leave free.</summary>
     public int Rewrite { get; init; } = 1024;
 
-    /// <summary>tune.http.logurilen: room for a request line in the log, bytes.</summary>
+    /// <summary><c>tune.http.logurilen</c>: the maximum length of a request line in the log, in bytes.</summary>
     public int UriLength { get; init; } = 1024;
 
-    /// <summary>tune.http.cookielen: captured cookies are cut there, bytes.</summary>
+    /// <summary><c>tune.http.cookielen</c>: the length at which captured cookies are truncated, in bytes.</summary>
     public int CookieLength { get; init; } = 63;
 
     /// <summary>h1-accept-payload-with-any-method.</summary>
     public bool AnyPayload { get; init; }
 
-    /// <summary>tune.rcvbuf and tune.sndbuf, bytes; 0 = the kernel's choice.</summary>
+    /// <summary><c>tune.rcvbuf</c> and <c>tune.sndbuf</c> in bytes. With 0 the kernel chooses.</summary>
     public int ClientReceive { get; init; }
     public int ClientSend { get; init; }
     public int ServerReceive { get; init; }
     public int ServerSend { get; init; }
 
-    /// <summary>tune.h2.max-concurrent-streams and tune.h2.initial-window-size; 0 = as usual.</summary>
+    /// <summary>
+    /// <c>tune.h2.max-concurrent-streams</c> and <c>tune.h2.initial-window-size</c>, or 0 for the default.
+    /// </summary>
     public int Http2Streams { get; init; }
     public int Http2Window { get; init; }
 
-    /// <summary>h2-workaround-bogus-websocket-clients: clients are not told that HTTP/2 can carry WebSockets.</summary>
+    /// <summary>
+    /// <c>h2-workaround-bogus-websocket-clients</c>: support for WebSockets over HTTP/2 is not advertised to clients.
+    /// </summary>
     public bool HidesWebSockets { get; init; }
 
-    /// <summary>fd-hard-limit; 0 = the system's.</summary>
+    /// <summary><c>fd-hard-limit</c>, or 0 for the system's limit.</summary>
     public int Files { get; init; }
 
     /// <summary>set-dumpable.</summary>
     public bool Dumpable { get; init; }
 
-    /// <summary>maxsslconn: clients with TLS at once; 0 = any number.</summary>
+    /// <summary><c>maxsslconn</c>: the maximum number of concurrent TLS clients. 0 means no limit.</summary>
     public int TlsConnections { get; init; }
 
-    /// <summary>maxsslrate: clients with TLS per second; 0 = any number.</summary>
+    /// <summary><c>maxsslrate</c>: the maximum number of new TLS clients per second. 0 means no limit.</summary>
     public int TlsRate { get; init; }
 
-    /// <summary>tune.ssl.capture-buffer-size: bytes of a client's hello that are kept; 0 = none.</summary>
+    /// <summary><c>tune.ssl.capture-buffer-size</c>: how many bytes of a ClientHello are kept.</summary>
     public int CapturedHello { get; init; }
 
-    /// <summary>tune.pattern.cache-size: results that each thread keeps; 0 = none.</summary>
+    /// <summary><c>tune.pattern.cache-size</c>: how many results each thread caches.</summary>
     internal int PatternCache { get; init; } = 10_000;
 
-    /// <summary>Takes them out of the lines that were kept by keyword.</summary>
+    /// <summary>Reads the settings from <see cref="GlobalConfig.Kept"/>.</summary>
     public static TuningConfig Of(IReadOnlyDictionary<string, string> kept)
     {
         var usual = new TuningConfig();
@@ -88,8 +94,10 @@ public sealed record TuningConfig
     }
 }
 
-/// <summary>clitcpka-* and srvtcpka-*: when TCP asks whether the peer lives. 0 = as the system has it.</summary>
-/// <param name="Count">Unanswered questions until the connection is given up.</param>
-/// <param name="Idle">Seconds of silence before the first.</param>
-/// <param name="Interval">Seconds between them.</param>
+/// <summary>
+/// The TCP keepalive settings <c>clitcpka-*</c> and <c>srvtcpka-*</c>. A value of 0 keeps the system's setting.
+/// </summary>
+/// <param name="Count">The number of unanswered keepalive probes after which the connection is dropped.</param>
+/// <param name="Idle">The seconds of silence before the first probe.</param>
+/// <param name="Interval">The seconds between probes.</param>
 public sealed record KeepAliveConfig(int Count, int Idle, int Interval);

@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.Configuration;
 
 /// <summary>
-/// What a <c>udp-lb</c> section has beyond a <c>listen</c> without binds. So checks, statistics and the runtime API
-/// treat it as any proxy, and nothing that is made for TCP sees its addresses.
+/// The settings that a <c>udp-lb</c> section adds to a <c>listen</c> section without binds. With this model, checks,
+/// statistics and the runtime API treat it like any proxy, and no TCP code sees its addresses.
 /// </summary>
 public sealed record UdpConfig
 {
@@ -10,15 +10,17 @@ public sealed record UdpConfig
 
     public IReadOnlyList<BindConfig> Binds { get; init; } = [];
 
-    /// <summary><c>proxy-requests</c>: a client's datagrams in one flow; 0 = any number.</summary>
+    /// <summary><c>proxy-requests</c>: how many of a client's datagrams belong to one flow. 0 means no limit.</summary>
     public int Requests { get; init; }
 
-    /// <summary><c>proxy-responses</c>: the datagrams that each request causes; null = any number.</summary>
+    /// <summary>
+    /// <c>proxy-responses</c>: how many response datagrams each request causes, or null for any number.
+    /// </summary>
     public int? Responses { get; init; }
 
     /// <summary><c>option udp-check</c>.</summary>
     public bool HasUdpChecks { get; init; }
 
-    /// <summary>Sockets that one shard keeps for later flows.</summary>
+    /// <summary>Returns how many sockets one shard keeps for later flows.</summary>
     internal static int SpareSockets(int flows, int shards) => Math.Clamp(flows / shards, 1, 256);
 }

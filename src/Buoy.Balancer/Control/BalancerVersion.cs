@@ -2,13 +2,13 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Control;
 
-/// <summary>What this program says it is.</summary>
+/// <summary>The version and usage texts of the balancer.</summary>
 internal static class BalancerVersion
 {
-    /// <summary>The version of HAProxy whose language and interfaces this speaks.</summary>
+    /// <summary>The version of HAProxy whose configuration language and interfaces the balancer implements.</summary>
     public const string Compatible = CompatibleRelease.Version + "-compatible";
 
-    /// <summary>Buoy's own.</summary>
+    /// <summary>Buoy's own version.</summary>
     public static string Own => typeof(BalancerVersion).Assembly.GetName().Version?.ToString(3) ?? "0";
 
     public static string Text => $"HAProxy version {Compatible}\nBuoy version {Own}";

@@ -1,9 +1,9 @@
 namespace Buoy.Balancer.Control;
 
-/// <summary>What the process tells its control plane.</summary>
+/// <summary>The settings that the process passes to its control plane.</summary>
 public sealed record ControlOptions
 {
-    /// <summary>Product name of <c>show info</c>: tools that read it know that one.</summary>
+    /// <summary>The product name in <c>show info</c>. Tools that read it expect HAProxy's.</summary>
     public string Name { get; init; } = "HAProxy";
 
     /// <summary>Version of <c>show version</c> and <c>show info</c>.</summary>
@@ -18,9 +18,9 @@ public sealed record ControlOptions
     /// <summary>Process id of log lines and <c>show info</c>.</summary>
     public int Pid { get; init; } = Environment.ProcessId;
 
-    /// <summary>The cluster's state for the statistics page; null: none is shown.</summary>
+    /// <summary>The cluster's state for the statistics page, or null if none is shown.</summary>
     public Stats.ClusterPanel? Cluster { get; init; }
 
-    /// <summary>With several active nodes, stick tables count the traffic of all.</summary>
+    /// <summary>Whether stick table counters sum the traffic of all active nodes.</summary>
     public bool SumsCounters { get; init; }
 }

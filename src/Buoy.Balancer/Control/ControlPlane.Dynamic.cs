@@ -15,12 +15,12 @@ namespace Buoy.Balancer.Control;
 /// </content>
 public sealed partial class ControlPlane
 {
-    /// <summary>Wait before a deleted server's slot is looked at again, ms.</summary>
+    /// <summary>The delay before a deleted server's slot is checked again, in milliseconds.</summary>
     private const long ReleaseRetry = 1000;
 
     private readonly Queue<int> _freeSlots = [];
 
-    /// <summary>The slot a new server would get; -1 = all are in use.</summary>
+    /// <summary>The slot that a new server would get, or -1 if all are in use.</summary>
     internal int NextSlot
     {
         get
@@ -39,7 +39,7 @@ public sealed partial class ControlPlane
         }
     }
 
-    /// <summary>Takes in a server whose index is <see cref="NextSlot"/>.</summary>
+    /// <summary>Adds a server whose index is <see cref="NextSlot"/>.</summary>
     internal void AddServer(ServerConfig config)
     {
         long now = EventLoop.Now;
@@ -95,7 +95,7 @@ public sealed partial class ControlPlane
         _checker.Add(s);
     }
 
-    /// <summary>Takes a server out that is in maintenance and that nothing names.</summary>
+    /// <summary>Deletes a server. It must be in maintenance, and nothing may refer to it.</summary>
     internal void DeleteServer(ServerRuntime s)
     {
         _checker.Remove(s);
@@ -110,8 +110,8 @@ public sealed partial class ControlPlane
     }
 
     /// <summary>
-    /// Streams that a server has or that wait for it, all shards. Idle connections do not count: shards close those of
-    /// a server in maintenance as soon as they hear of it.
+    /// Returns how many streams use a server or are queued for it, over all shards. Idle connections do not count,
+    /// because shards close them as soon as they learn that the server is in maintenance.
     /// </summary>
     internal long Attached(int server)
     {

@@ -7,21 +7,24 @@ namespace Buoy.Balancer.Control;
 /// <content>Names that rules ask for (http-request do-resolve).</content>
 public sealed partial class ControlPlane
 {
-    /// <summary>Who waits for the end of a resolution.</summary>
+    /// <summary>The callbacks that wait for each resolution to finish.</summary>
     private readonly Dictionary<Resolution, List<Action<IPAddress?>>> _askers = [];
 
-    /// <summary>Answers that are still good, and until when (ms).</summary>
+    /// <summary>The cached DNS results, each with its expiry time in milliseconds.</summary>
     private readonly Dictionary<(string Section, string Name, bool Ipv4), (IPAddress? Address, long Until)> _names = [];
 
-    /// <summary>More names than that are neither remembered nor asked for at once: clients choose them.</summary>
+    /// <summary>
+    /// The maximum number of cached names, and of concurrent resolutions. A limit is needed because clients choose the
+    /// names.
+    /// </summary>
     private const int MaxNames = 10_000;
 
-    /// <summary>Told once, when no backend waits for its first addresses any more.</summary>
+    /// <summary>Called once, when no backend is waiting for its first addresses any more.</summary>
     private Action? _named;
 
     /// <summary>
-    /// Calls back, on the control thread, when every backend whose servers have only names has an address or an answer;
-    /// at the latest after <paramref name="limitMs"/>. To be called after <see cref="Start"/>.
+    /// Calls back on the control thread when every backend whose servers have only host names has an address or a DNS
+    /// response, at the latest after <paramref name="limitMs"/>. Call it after <see cref="Start"/>.
     /// </summary>
     public void WhenNamed(int limitMs, Action done) => _loop.Post(() =>
     {
@@ -47,7 +50,10 @@ public sealed partial class ControlPlane
         done?.Invoke();
     }
 
-    /// <summary>From any thread: the answer comes on the control thread, null where there is no address.</summary>
+    /// <summary>
+    /// Resolves a name, and may be called from any thread. The callback runs on the control thread, with null if there
+    /// is no address.
+    /// </summary>
     private void AskName(string section, string name, bool ipv4, Action<IPAddress?> reply) => _loop.Post(() =>
     {
         var key = (section, name.ToLowerInvariant(), ipv4);
@@ -75,7 +81,7 @@ public sealed partial class ControlPlane
         _resolvers.Hurry(resolution);
     });
 
-    /// <summary>A round of a resolution ended: rules that wait for it go on.</summary>
+    /// <summary>Called when a round of a resolution has finished. Resumes the rules that wait for it.</summary>
     private void CompleteLookups(Resolution resolution)
     {
         if (!_askers.Remove(resolution, out var askers))

@@ -33,7 +33,8 @@ public sealed partial class ControlPlane : IDisposable
     private readonly ServerOperations _operations;
 
     /// <summary>
-    /// Those that are there, in order; by <see cref="ServerConfig.Index"/> also those that were deleted.
+    /// The existing servers, in order. The next list is indexed by <see cref="ServerConfig.Index"/>, and also has the
+    /// deleted ones.
     /// </summary>
     private readonly List<ServerRuntime> _servers = [];
     private readonly List<ServerRuntime> _byIndex = [];
@@ -48,8 +49,10 @@ public sealed partial class ControlPlane : IDisposable
 
     /// <summary>Builds the runtime state; opens nothing.</summary>
     /// <param name="state">Configuration, counters and slots.</param>
-    /// <param name="initialAddresses">What init-addr made of each server, by its index; null = none.</param>
-    /// <param name="options">About the process.</param>
+    /// <param name="initialAddresses">
+    /// Each server's address according to init-addr, by its index. It is null for a server without one.
+    /// </param>
+    /// <param name="options">The process's settings.</param>
     public ControlPlane(BalancerState state, IReadOnlyList<IPAddress?> initialAddresses, ControlOptions options)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(initialAddresses.Count, state.Config.Servers.Count);
@@ -139,31 +142,30 @@ public sealed partial class ControlPlane : IDisposable
         Info = new ProcessInfo(state, options, g.NodeName ?? HostName.Full);
         _cli = new Cli.CliServer(_loop, this);
         Local = new StatsService(this, _loop);
-        // A fault in one check, answer or command must not end the connections of everybody.
+        // An exception in one check, DNS response or command must not terminate the process with all its connections.
         _loop.Fault = e => State.ReportInternalError($"Internal error: {e}");
         _thread = new Thread(_loop.Run) { Name = "buoy-control", IsBackground = true };
     }
 
-    /// <summary>Fetches certificates.</summary>
+    /// <summary>Orders certificates through ACME.</summary>
     internal Balancer.Acme.AcmeService Acme { get; }
 
-    /// <summary>Fetches what issuers say of them.</summary>
+    /// <summary>Fetches the certificates' OCSP responses.</summary>
     internal Outbound.OcspUpdater Statuses { get; }
 
     private readonly Outbound.OutboundClient _client;
     private readonly Peers.PeerService _peers;
     private readonly Mailers.MailService _mails;
 
-    /// <summary>Peers sections at work.</summary>
+    /// <summary>Runs the peers sections.</summary>
     internal Peers.PeerService Peers => _peers;
 
     /// <summary>Configuration, counters and slots.</summary>
     public BalancerState State { get; }
 
-    /// <summary>About the process.</summary>
     public ControlOptions Options { get; }
 
-    /// <summary>Where shards log.</summary>
+    /// <summary>The sink to which shards log.</summary>
     public ILogSink Logs => _logs;
 
     public bool HasLogSenders => _logs.HasSenders;
@@ -171,7 +173,7 @@ public sealed partial class ControlPlane : IDisposable
     /// <summary>The rings of the configuration by name.</summary>
     internal IReadOnlyDictionary<string, LogRing> Rings => _logs.Rings;
 
-    /// <summary>Answers the statistics page.</summary>
+    /// <summary>Serves the statistics page.</summary>
     public ILocalService Local { get; }
 
     internal StatCollector Statistics { get; }
@@ -199,7 +201,7 @@ public sealed partial class ControlPlane : IDisposable
 
     internal IReadOnlyList<ServerRuntime> Servers => _servers;
 
-    /// <summary>The server of that <see cref="ServerConfig.Index"/>, also one that was deleted.</summary>
+    /// <summary>Returns the server with this <see cref="ServerConfig.Index"/>, even if it was deleted.</summary>
     internal ServerRuntime ServerAt(int index) => _byIndex[index];
 
     internal ResolverService Resolvers => _resolvers;
@@ -209,14 +211,14 @@ public sealed partial class ControlPlane : IDisposable
     internal IDataPlane? DataPlane => _dataPlane;
 
     /// <summary>
-    /// A shard that takes longer for its turn, ms, is not waited for. Clients wait little longer: the top view 300 ms,
-    /// socat 500, a process that takes the sockets over 1000.
+    /// How long <see cref="AfterTurn"/> waits for the shards at most, in milliseconds. Clients of the runtime API do
+    /// not wait much longer: the top view 300 ms, socat 500 ms, and a process that takes over the sockets 1000 ms.
     /// </summary>
     private const int TurnLimit = 250;
 
     /// <summary>
-    /// Calls back on this loop when every shard has ended the turn that it is in: a shard counts what it did after it
-    /// did it, so a client may have its answer before the counters know.
+    /// Calls back on this loop when every shard has finished its current loop iteration. A shard updates its counters
+    /// after doing the work, so a client may have its response before the counters show it.
     /// </summary>
     internal void AfterTurn(Action work)
     {
@@ -241,10 +243,10 @@ public sealed partial class ControlPlane : IDisposable
 
     internal int MaxConn { get; set; }
 
-    /// <summary>Per second, 0 = none.</summary>
+    /// <summary>The limit per second, or 0 for no limit.</summary>
     internal int ConnectionRateLimit { get; set; }
 
-    /// <summary>What <c>set profiling tasks</c> chose.</summary>
+    /// <summary>The value set with <c>set profiling tasks</c>.</summary>
     internal string Profiling { get; set; } = "auto-off";
 
     /// <inheritdoc cref="ConnectionRateLimit"/>
@@ -254,7 +256,7 @@ public sealed partial class ControlPlane : IDisposable
     internal int TlsRateLimit { get; set; }
 
     /// <summary>Opens what needs privileges or paths outside the chroot: log targets and stats sockets.</summary>
-    /// <returns>What failed, in HAProxy's words; empty = all well.</returns>
+    /// <returns>The error messages, worded as in HAProxy. The list is empty on success.</returns>
     public IReadOnlyList<string> Prepare()
     {
         if (Statuses.IsOn || State.Config.Acme.Count > 0)
@@ -271,8 +273,8 @@ public sealed partial class ControlPlane : IDisposable
     }
 
     /// <summary>
-    /// In a worker: takes connections of the runtime API from the master over <paramref name="channel"/>;
-    /// <paramref name="gone"/> is called on the control thread when the master has ended.
+    /// In a worker, accepts runtime API connections from the master over <paramref name="channel"/>.
+    /// <paramref name="gone"/> is called on the control thread when the master has exited.
     /// </summary>
     public void AttachMaster(int channel, Action gone) => _loop.Post(() => _cli.AttachMaster(channel, gone));
 
@@ -311,7 +313,10 @@ public sealed partial class ControlPlane : IDisposable
         Flush();
     });
 
-    /// <summary>Soft stop: reports every proxy stopped and closes the stats sockets. From any thread.</summary>
+    /// <summary>
+    /// Begins a soft stop: reports every proxy as stopped and closes the stats sockets. It may be called from any
+    /// thread.
+    /// </summary>
     public void Stopping() => _loop.Post(() =>
     {
         if (_stopping)
@@ -330,7 +335,7 @@ public sealed partial class ControlPlane : IDisposable
         }
     });
 
-    /// <summary>Ends the thread, closes everything, sends the log lines that wait.</summary>
+    /// <summary>Stops the thread, closes everything and sends the queued log lines.</summary>
     public void Dispose()
     {
         if (_started)
@@ -353,13 +358,13 @@ public sealed partial class ControlPlane : IDisposable
 
     internal List<IControlExtension> Extensions => field ??= [.. State.Config.Extensions.OfType<IControlExtension>()];
 
-    /// <summary>The calling thread may touch the servers' state.</summary>
+    /// <summary>Whether the calling thread may access the servers' state.</summary>
     internal bool IsOwner => !_started || Thread.CurrentThread == _thread;
 
-    /// <summary>Runs on the control thread, from any.</summary>
+    /// <summary>Runs an action on the control thread. It may be called from any thread.</summary>
     internal void Post(Action work) => _loop.Post(work);
 
-    /// <summary>Tells the shards if something changed since the last time.</summary>
+    /// <summary>Notifies the shards if a server has changed since the last call.</summary>
     internal void Flush()
     {
         if (_changed)
@@ -379,7 +384,7 @@ public sealed partial class ControlPlane : IDisposable
         _dataPlane?.SetAcceptRate(smaller == int.MaxValue ? 0 : smaller);
     }
 
-    /// <summary>Marks a proxy stopped for good, and says so.</summary>
+    /// <summary>Marks a proxy as permanently stopped, and logs that.</summary>
     internal void StopProxy(ProxyRuntime p)
     {
         if (p.Stopped)
@@ -396,12 +401,12 @@ public sealed partial class ControlPlane : IDisposable
         _logs.Message(p.Config.Index, Warning, text);
         if (!_stopping)
         {
-            // At a soft stop the main thread says so, before it ends the process.
+            // In a soft stop the main thread prints this message instead, before the process exits.
             State.Console?.Invoke(Severity.Warning, text);
         }
     }
 
-    /// <summary>A message about a proxy: to its log targets and to the console.</summary>
+    /// <summary>Writes a message about a proxy to its log targets and to the console.</summary>
     internal void Report(int proxy, int level, string text)
     {
         _logs.Message(proxy, level, text);
@@ -411,14 +416,16 @@ public sealed partial class ControlPlane : IDisposable
             level == 0 ? text.Replace($" {name} has ", $" '{name}' has ", StringComparison.Ordinal) : text);
     }
 
-    /// <summary>As <see cref="Report"/>, about a server: mailed where the proxy wants it.</summary>
+    /// <summary>
+    /// Like <see cref="Report"/>, for a message about a server. It is also mailed if the proxy has <c>email-alert</c>.
+    /// </summary>
     private void ReportServer(int proxy, int level, string text)
     {
         Report(proxy, level, text);
         _mails.Notify(proxy, level, text);
     }
 
-    /// <summary>What <c>show info</c> asks beside the counters.</summary>
+    /// <summary>Returns the values that <c>show info</c> needs in addition to the counters.</summary>
     internal ProcessInfo.ExternalState Situation() => new(
         _dataPlane?.ActiveConnections ?? 0,
         State.Config.Binds.Count(b => !_proxies[b.Proxy].Stopped && !_proxies[b.Proxy].Paused) + _cli.Listeners,
@@ -429,7 +436,7 @@ public sealed partial class ControlPlane : IDisposable
         Peers = _peers.Connected, ReceivedLogs = _logs.Received,
     };
 
-    /// <summary>Ties a server to the one it tracks, which the configuration is known to have.</summary>
+    /// <summary>Links a server to the one it tracks, which is known to exist.</summary>
     private void Track(ServerRuntime s, string track)
     {
         int slash = track.IndexOf('/');
@@ -458,7 +465,7 @@ public sealed partial class ControlPlane : IDisposable
 
     private void Tick()
     {
-        // First, so that an exception below does not end the ticks.
+        // The next tick is scheduled first, so that an exception below does not stop the ticks.
         _loop.Schedule(1000, Tick);
         Statuses.Poll();
         long now = EventLoop.Now;
@@ -473,13 +480,15 @@ public sealed partial class ControlPlane : IDisposable
         Flush();
     }
 
-    /// <summary>A round of a resolution ended: what does it mean for the servers of that name?</summary>
+    /// <summary>
+    /// Called when a round of a resolution has finished. Applies the result to the servers with that name.
+    /// </summary>
     private void OnResolved(Resolution r)
     {
         CompleteLookups(r);
         Resolved.Apply(r, EventLoop.Now);
 
-        // Both look at all servers, so the answers of one turn share them.
+        // Both calls below visit all servers, so they run only once for all DNS responses of one loop iteration.
         _afterReplies ??= _loop.Schedule(0, () =>
         {
             _afterReplies = null;

@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.Control;
 
 /// <summary>
-/// Events per second out of a growing total, sampled each second: the current second's events plus the share of the
-/// previous second's that still lies within the last 1000 ms. Scripts read it on any thread.
+/// Computes events per second from a growing total that is sampled each second. The rate is the current second's events
+/// plus the share of the previous second's that lies within the last 1000 ms. Scripts may read it on any thread.
 /// </summary>
 public sealed class FrequencyCounter
 {
@@ -15,7 +15,7 @@ public sealed class FrequencyCounter
     /// <summary>The largest rate seen.</summary>
     public long Max { get; private set; }
 
-    /// <summary>Once a second: the total until now (ms).</summary>
+    /// <summary>Samples the total. Call it once a second, with the time in milliseconds.</summary>
     public void Tick(long total, long now)
     {
         using var locked = _gate.EnterScope();
@@ -31,7 +31,7 @@ public sealed class FrequencyCounter
         _tick = now;
     }
 
-    /// <summary>The rate now.</summary>
+    /// <summary>Returns the current rate.</summary>
     public long Read(long total, long now)
     {
         using var locked = _gate.EnterScope();
@@ -46,6 +46,6 @@ public sealed class FrequencyCounter
         return rate;
     }
 
-    /// <summary>"clear counters".</summary>
+    /// <summary>Resets the maximum, for <c>clear counters</c>.</summary>
     public void ClearMax() => Max = 0;
 }

@@ -3,8 +3,9 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Control;
 
 /// <summary>
-/// Keeps the TLS handshakes of health checks from filling the control loop. Each takes milliseconds, so a turn does
-/// only a few. While some are left over no new check begins: its time-out would run while it waits for this thread.
+/// Keeps the TLS handshakes of health checks from saturating the control loop. Each takes milliseconds, so one loop
+/// iteration does only a few. While some are pending no new check starts, because its timeout would run while it waits
+/// for this thread.
 /// </summary>
 internal sealed class HandshakePacer(EventLoop loop)
 {
@@ -12,19 +13,22 @@ internal sealed class HandshakePacer(EventLoop loop)
 
     private readonly Queue<Action> _due = new(), _urgent = new();
 
-    /// <summary>When this turn's first handshake began, in microseconds.</summary>
+    /// <summary>When the first handshake of this loop iteration began, in microseconds.</summary>
     private long? _busySince;
     private bool _isBehind, _isScheduled;
 
     /// <summary>Begins a check when the loop has time for it, and in the order of these calls.</summary>
-    /// <param name="isUrgent">It goes ahead of the others.</param>
+    /// <param name="isUrgent">Whether it starts before the checks that are not urgent.</param>
     public void Admit(Action begin, bool isUrgent = false)
     {
         (isUrgent ? _urgent : _due).Enqueue(begin);
         AwaitEndOfTurn();
     }
 
-    /// <summary>False: the socket stays ready, so the next turn reports it again.</summary>
+    /// <summary>
+    /// Returns whether a handshake may continue in this loop iteration. If not, its socket stays ready and is reported
+    /// again in the next one.
+    /// </summary>
     public bool MayGoOn()
     {
         AwaitEndOfTurn();

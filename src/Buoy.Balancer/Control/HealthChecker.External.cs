@@ -6,15 +6,15 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Control;
 
 /// <summary>
-/// option external-check (configuration manual 4.2): a program whose exit status is the outcome. It runs beside the
-/// loop, which is told of its end by a descriptor, and is killed with all that it started when its time is up.
+/// Implements <c>option external-check</c> (configuration manual 4.2): a program whose exit status is the check's
+/// result. The event loop learns of its exit through a pidfd. At the timeout it is killed with its whole process group.
 /// </summary>
 public sealed partial class HealthChecker
 {
     /// <summary>Exit status of a program that could not be started.</summary>
     private const int NotStarted = 255;
 
-    /// <summary>Connections of a server now, for HAPROXY_SERVER_CURCONN.</summary>
+    /// <summary>Returns a server's current number of connections, for HAPROXY_SERVER_CURCONN.</summary>
     public Func<ServerRuntime, long> Connections { get; init; } = static _ => 0;
 
     private void BeginExternal(ServerCheck c)
@@ -72,7 +72,7 @@ public sealed partial class HealthChecker
         });
     }
 
-    /// <summary>It ended, or (null) its time is up.</summary>
+    /// <summary>Called when the program has exited, or with null when it has timed out.</summary>
     private void EndExternal(ServerCheck c, ProcessExitStatus? end)
     {
         var report = end is not { } e ? new CheckReport(CheckStatus.ProcessTimeout, 0, "")
@@ -97,7 +97,8 @@ public sealed partial class HealthChecker
         _loop.Remove(process.Fd);
         c.Process = null;
 
-        // Killed, it ends at once; who reaps it must not wait for it all the same.
+        // A killed process normally exits at once, but the loop must not block on it. If it has not, it is reaped
+        // later.
         if (process.TryReap() is not null)
         {
             process.Dispose();
@@ -121,7 +122,9 @@ public sealed partial class HealthChecker
         c.Process = null;
     }
 
-    /// <summary>The program's file: as written where it has a slash, else the first of that name in the path.</summary>
+    /// <summary>
+    /// Returns the program's file: the command itself if it contains a slash, otherwise the first match in the path.
+    /// </summary>
     private static string Find(string command, string path)
     {
         if (command.Contains('/', StringComparison.Ordinal))

@@ -14,12 +14,14 @@ public sealed partial class HealthChecker
 
     private static byte[] Encrypt(TlsClientSession tls, byte[] data)
     {
-        // A session that is broken says so when it is read.
+        // An error is ignored here, because the next read of the session reports it.
         _ = tls.Write(data);
         return tls.Take();
     }
 
-    /// <summary>Nothing can be sent any more. Why may stand in an alert that came before.</summary>
+    /// <summary>
+    /// Handles a failed send. The reason may be in a TLS alert that arrived earlier, so that is read first.
+    /// </summary>
     private static CheckEffect Broken(ServerCheck c, TlsClientSession tls, int errno)
     {
         if (c.Shaking)
@@ -32,7 +34,7 @@ public sealed partial class HealthChecker
         return c.Run!.OnClosed(tls.Read(last) == -2 ? FatalError : ControlSocket.ErrorText(errno));
     }
 
-    /// <summary>Goes on with the handshake: at its begin, and whenever records came.</summary>
+    /// <summary>Advances the handshake. Called at its start, and whenever records have arrived.</summary>
     private void Shake(ServerCheck c, TlsClientSession tls)
     {
         var run = c.Run!;
@@ -53,13 +55,16 @@ public sealed partial class HealthChecker
             Opened(c, run);
             if (ReferenceEquals(c.Tls, tls))
             {
-                // The server's first words may have come with its last record of the handshake.
+                // The server's first data may have arrived together with its last handshake record.
                 Deliver(c, run, tls, 0);
             }
         }
     }
 
-    /// <summary>Records came, or the connection's end (<paramref name="errno"/> above 0: by an error).</summary>
+    /// <summary>
+    /// Handles received records, or the close of the connection. An <paramref name="errno"/> above 0 means that it
+    /// closed with an error.
+    /// </summary>
     private void Received(ServerCheck c, CheckRun run, TlsClientSession tls, ReadOnlySpan<byte> records, int errno)
     {
         tls.Put(records);
@@ -77,7 +82,7 @@ public sealed partial class HealthChecker
         }
     }
 
-    /// <summary>Tells the run what the records say.</summary>
+    /// <summary>Decrypts the received records and passes the data to the check.</summary>
     private void Deliver(ServerCheck c, CheckRun run, TlsClientSession tls, int errno)
     {
         // What was received at once, and a record that was not whole before.

@@ -13,10 +13,10 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Control;
 
 /// <summary>
-/// Runs the health checks and agents of all servers on the control loop (configuration manual 5.2 <c>check</c>,
-/// <c>agent-check</c>): at most one of each at a time per server, the first ones spread over the shortest interval
-/// (<c>fastinter</c> where it is given). What is sent and what is a good answer is decided by a <see cref="CheckRun"/>;
-/// here is the connection.
+/// Runs the health checks and agent checks of all servers on the control loop (configuration manual 5.2 <c>check</c>,
+/// <c>agent-check</c>). Each server has at most one of each at a time. The first checks are spread over the shortest
+/// interval (<c>fastinter</c> if it is set). A <see cref="CheckRun"/> decides what is sent and which response is good;
+/// this class handles the connection.
 /// </summary>
 public sealed partial class HealthChecker : IDisposable
 {
@@ -34,12 +34,14 @@ public sealed partial class HealthChecker : IDisposable
     private readonly Dictionary<ServerRuntime, ServerCheck> _agents = [];
     private readonly Dictionary<(int Proxy, string? Section), CheckScript> _scripts = [];
 
-    /// <summary>Reports each check's end: server, how it ended, duration in ms.</summary>
+    /// <summary>The callbacks receive the server, the result and the duration in milliseconds.</summary>
     /// <param name="loop">The control loop.</param>
-    /// <param name="state">For global settings and scripts, and what expressions of checks ask for.</param>
-    /// <param name="whenChecked">A health check ended.</param>
-    /// <param name="answered">An agent was asked.</param>
-    /// <param name="stateHeader">What <c>http-check send-state</c> sends about a server.</param>
+    /// <param name="state">
+    /// Provides the global settings, the check scripts and the data that the checks' expressions read.
+    /// </param>
+    /// <param name="whenChecked">Called when a health check has finished.</param>
+    /// <param name="answered">Called when an agent check has finished.</param>
+    /// <param name="stateHeader">Returns the header value that <c>http-check send-state</c> sends for a server.</param>
     public HealthChecker(
         EventLoop loop, BalancerState state, Action<ServerRuntime, CheckReport, long> whenChecked,
         Action<ServerRuntime, CheckReport, long> answered, Func<ServerRuntime, string> stateHeader)
@@ -53,10 +55,12 @@ public sealed partial class HealthChecker : IDisposable
         _stateHeader = stateHeader;
     }
 
-    /// <summary>Where expressions of checks are evaluated: one after the other, on the control thread.</summary>
+    /// <summary>
+    /// The scope in which the checks' expressions are evaluated, one at a time on the control thread.
+    /// </summary>
     private readonly SampleScope _scope;
 
-    /// <summary>For checks that speak HTTP/2; null = there was none yet.</summary>
+    /// <summary>The scratch space for HTTP/2 checks. It is created by the first one.</summary>
     private Http2Scratch? _tools;
 
     /// <summary>Begins all checks.</summary>
@@ -69,7 +73,8 @@ public sealed partial class HealthChecker : IDisposable
             return;
         }
 
-        // A server that is not yet known to be well is asked in shorter intervals: so it is with the first checks.
+        // A server that is not yet known to be healthy is checked at shorter intervals, and that also applies to the
+        // first checks.
         long shortest = all.Min(c => c.IsAgent ? Interval(c) : Next(c.Server));
         if (_config.Global.MaxSpreadChecks is { } max)
         {
@@ -82,7 +87,7 @@ public sealed partial class HealthChecker : IDisposable
         }
     }
 
-    /// <summary>A server that was added at run time; its first check comes at once.</summary>
+    /// <summary>Adds a server at run time. Its first check runs at once.</summary>
     public void Add(ServerRuntime server)
     {
         if (server.Config.Check)
@@ -96,7 +101,7 @@ public sealed partial class HealthChecker : IDisposable
         }
     }
 
-    /// <summary>A server that is taken away: nothing is reported of it any more.</summary>
+    /// <summary>Removes a server. No more results are reported for it.</summary>
     public void Remove(ServerRuntime server)
     {
         foreach (var table in (Dictionary<ServerRuntime, ServerCheck>[])[_checks, _agents])
@@ -108,7 +113,9 @@ public sealed partial class HealthChecker : IDisposable
         }
     }
 
-    /// <summary>The interval changed (errors of the traffic): the next check comes no later than this, ms.</summary>
+    /// <summary>
+    /// Makes the next check run within this many milliseconds, for example after errors in live traffic.
+    /// </summary>
     public void CheckWithin(ServerRuntime server, long milliseconds)
     {
         if (_checks.TryGetValue(server, out var c) && !c.Under && c.DeadlineAt > EventLoop.Now + milliseconds)
@@ -159,7 +166,8 @@ public sealed partial class HealthChecker : IDisposable
 
     private void Plan(ServerCheck c, long delay)
     {
-        // Waking up costs more than a check, so those of many servers begin together.
+        // Waking up costs more than a check, so long delays are rounded to a grid on which many servers' checks start
+        // together.
         const int GridMs = 50;
         if (delay >= 20 * GridMs)
         {
@@ -179,7 +187,7 @@ public sealed partial class HealthChecker : IDisposable
             return;
         }
 
-        // The check may be stopped, or planned again, while it waits.
+        // The check may be stopped or rescheduled while it waits.
         var planned = c.Next;
         _pacer.Admit(() =>
         {
@@ -264,7 +272,7 @@ public sealed partial class HealthChecker : IDisposable
         c.Deadline = _loop.Schedule(delay, () => OnExpired(c));
     }
 
-    /// <summary>Never sooner than it is due already.</summary>
+    /// <summary>Moves the deadline to this delay from now, unless that would make it earlier.</summary>
     private void Extend(ServerCheck c, long delay)
     {
         if (EventLoop.Now + delay > c.DeadlineAt)
@@ -383,7 +391,8 @@ public sealed partial class HealthChecker : IDisposable
     }
 
     /// <summary>
-    /// Where checks come from: as the traffic, but that there is no client whose address they could have.
+    /// Returns the source binding for checks. It is the same as for traffic, but without <c>usesrc</c>, because there
+    /// is no client.
     /// </summary>
     private static SourceBinding? Source(ServerRuntime s) => (s.Config.Source ?? s.Backend.Config.Source)?.Own;
 
@@ -445,7 +454,7 @@ public sealed partial class HealthChecker : IDisposable
         Read(c, run);
     }
 
-    /// <summary>The connection can be talked on.</summary>
+    /// <summary>Called when the connection is ready for the check's data, after any handshakes.</summary>
     private void Opened(ServerCheck c, CheckRun run)
     {
         if (c.Server.Backend.Config.Timeouts.Check is { } read)
@@ -465,7 +474,8 @@ public sealed partial class HealthChecker : IDisposable
     }
 
     /// <summary>
-    /// A rule says so, or what both ends agreed on; else the line, where the check goes the way of the traffic.
+    /// Returns the protocol of an HTTP check: the connect rule's, else the one negotiated by ALPN, else the server
+    /// line's if the check connects the same way as the traffic.
     /// </summary>
     private static string? ProtocolOf(ServerCheck c)
     {
@@ -481,7 +491,10 @@ public sealed partial class HealthChecker : IDisposable
         return null;
     }
 
-    /// <summary>A server that would take HTTP/1.0 without a host may choose HTTP/2, and refuse that.</summary>
+    /// <summary>
+    /// Adds a missing Host header for HTTP/2. A server that accepts HTTP/1.0 without one may negotiate HTTP/2, and then
+    /// refuse the request.
+    /// </summary>
     private static byte[] WithHost(ServerCheck c, byte[] request)
     {
         string text = ByteText.Of(request);
@@ -494,7 +507,9 @@ public sealed partial class HealthChecker : IDisposable
             $"host: {c.Rule?.ServerName ?? c.Server.Config.Tls.ServerName ?? "localhost"}\r\n"));
     }
 
-    /// <summary>Clear bytes came from the server: the run hears what they say.</summary>
+    /// <summary>
+    /// Passes plaintext from the server to the check, translating it first if the protocol is not HTTP/1.
+    /// </summary>
     private void OnPlaintext(ServerCheck c, CheckRun run, ReadOnlySpan<byte> clear)
     {
         if (c.Exchange is not { } exchange)
@@ -524,11 +539,14 @@ public sealed partial class HealthChecker : IDisposable
         }
     }
 
-    /// <summary>Bytes for the server wait to be sent.</summary>
+    /// <summary>Queues bytes for the server, encrypting them if the check uses TLS.</summary>
     private static void QueueSend(ServerCheck c, byte[] clear) =>
         Queue(c, c.Tls is null ? clear : Encrypt(c.Tls, clear));
 
-    /// <summary>Asks a SOCKS4 proxy for the server and reads its answer. True once it has connected.</summary>
+    /// <summary>
+    /// Sends the request to a SOCKS4 proxy and reads its reply. Returns true once the proxy has connected to the
+    /// server.
+    /// </summary>
     private bool PassProxy(ServerCheck c, IPEndPoint target)
     {
         Span<byte> bytes = stackalloc byte[Engine.Socks4.RequestLength];
@@ -545,7 +563,7 @@ public sealed partial class HealthChecker : IDisposable
             return false;
         }
 
-        // Eight bytes come in one segment.
+        // The reply has only eight bytes, so it is expected in one segment.
         int n = ControlSocket.Receive(c.Fd, bytes[..Engine.Socks4.ReplyLength]);
         if (n == -ControlSocket.EAgain)
         {
@@ -563,20 +581,21 @@ public sealed partial class HealthChecker : IDisposable
         return true;
     }
 
-    /// <summary>Puts bytes behind those that are not sent yet.</summary>
+    /// <summary>Appends bytes to those that are not sent yet.</summary>
     private static void Queue(ServerCheck c, byte[] data)
     {
         c.Out = c.Sent < c.Out.Length ? [.. c.Out.AsSpan(c.Sent), .. data] : data;
         c.Sent = 0;
     }
 
-    /// <summary>Sends what it can; an effect where the run is to go on.</summary>
+    /// <summary>Sends as much as possible. Returns the check's next effect, or null if it has to wait.</summary>
     private CheckEffect? Flush(ServerCheck c)
     {
         int n = ControlSocket.Send(c.Fd, c.Out.AsSpan(c.Sent));
         if (n < 0 && n != -ControlSocket.EAgain && c is { Exchange: not null, NotifySent: false })
         {
-            // Only an acknowledgement is lost. The server may have responded before it closed: reading will tell.
+            // Only a protocol acknowledgement is lost. The server may have responded before it closed, which the next
+            // read will show.
             n = c.Out.Length - c.Sent;
         }
         else if (n < 0 && n != -ControlSocket.EAgain)
@@ -643,7 +662,7 @@ public sealed partial class HealthChecker : IDisposable
         }
     }
 
-    /// <summary>The check could not be made, for a reason of this node. The server keeps its state.</summary>
+    /// <summary>Reschedules a check that could not run for a local reason. The server keeps its state.</summary>
     private void Postpone(ServerCheck c)
     {
         c.Fd = -1;
@@ -652,7 +671,7 @@ public sealed partial class HealthChecker : IDisposable
         Plan(c, Spread(Interval(c)));
     }
 
-    /// <summary>An interval, made longer or shorter by chance (<c>spread-checks</c>).</summary>
+    /// <summary>Returns the interval, randomly lengthened or shortened according to <c>spread-checks</c>.</summary>
     private long Spread(long interval)
     {
         int percent = _config.Global.SpreadChecks;

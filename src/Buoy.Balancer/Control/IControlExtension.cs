@@ -6,12 +6,16 @@ namespace Buoy.Balancer.Control;
 /// <summary>An extension that works with the control plane.</summary>
 internal interface IControlExtension : IExtension
 {
-    /// <summary>Before <c>chroot</c>, and before any other thread runs. Gives an error, or null.</summary>
+    /// <summary>
+    /// Called before <c>chroot</c>, and before any other thread runs. Returns an error message, or null on success.
+    /// </summary>
     string? Prepare(ControlPlane plane);
 
-    /// <summary>On the control thread: servers were added or removed, or changed their state.</summary>
+    /// <summary>Called on the control thread when servers were added or removed, or have changed their state.</summary>
     void OnServersChanged();
 
-    /// <summary>Runs a command of the runtime API that is not built in; null if it is not the extension's.</summary>
+    /// <summary>
+    /// Runs a runtime API command that is not built in. Returns null if the command is not this extension's.
+    /// </summary>
     CliReply? Run(CliContext context, string[] words);
 }

@@ -5,16 +5,16 @@ using Buoy.Balancer.Resolvers;
 namespace Buoy.Balancer.Control;
 
 /// <summary>
-/// Gives servers the addresses of their names (configuration manual 5.3.1). Each SRV record takes the server of the
-/// backend that has been free longest. An address that came with the record is the server's; without one it resolves
-/// the record's host as any other name. Control thread only.
+/// Assigns resolved addresses to servers (configuration manual 5.3.1). Each SRV record is assigned to the backend's
+/// server that has been free longest. If an address came with the record, the server uses it; otherwise the record's
+/// host is resolved like any other name. Use it only on the control thread.
 /// </summary>
 internal sealed class ResolvedServers(
     BalancerConfig config, ResolverService resolvers, ServerOperations operations, Action<int, int, string> report)
 {
     private readonly Dictionary<Resolution, List<ServerRuntime>> _users = [];
 
-    /// <summary>By SRV name and backend.</summary>
+    /// <summary>The servers without an SRV record, by SRV name and backend.</summary>
     private readonly Dictionary<Resolution, Dictionary<ProxyRuntime, List<ServerRuntime>>> _free = [];
 
     public void Begin(List<ServerRuntime> servers, long now)
@@ -32,7 +32,7 @@ internal sealed class ResolvedServers(
         }
     }
 
-    /// <summary>A server takes its address from this name. False if it has no resolvers.</summary>
+    /// <summary>Makes a server take its address from this name. Returns false if it has no resolvers.</summary>
     public bool Join(ServerRuntime s, string name)
     {
         if (s.Config.Resolvers is not { } section
@@ -54,7 +54,7 @@ internal sealed class ResolvedServers(
         return true;
     }
 
-    /// <summary>A server is deleted.</summary>
+    /// <summary>Called when a server is deleted.</summary>
     public void Remove(ServerRuntime s)
     {
         Leave(s);
@@ -65,7 +65,7 @@ internal sealed class ResolvedServers(
         }
     }
 
-    /// <summary>A round has ended.</summary>
+    /// <summary>Applies the result of a finished round of a resolution.</summary>
     public void Apply(Resolution r, long now)
     {
         if (r.IsService)
@@ -99,7 +99,10 @@ internal sealed class ResolvedServers(
         }
     }
 
-    /// <summary>A server keeps the target that the state file names, whose state it has restored.</summary>
+    /// <summary>
+    /// Attaches a server to its SRV name's resolution. It keeps the target that the state file names, since it has
+    /// restored that target's state.
+    /// </summary>
     private void JoinService(ServerRuntime s, long now)
     {
         if (s.Config.Resolvers is not { } section || resolvers.Join(section, s.Service!, false) is not { } r)
@@ -130,7 +133,7 @@ internal sealed class ResolvedServers(
         _free[r][s.Backend].Add(s);
     }
 
-    /// <summary>A round of a SRV name ended.</summary>
+    /// <summary>Assigns an SRV name's records to servers, after a round of its resolution.</summary>
     private void Assign(Resolution r, long now)
     {
         var services = r.Services.ToDictionary(s => s.Number, s => s.Service);
@@ -192,7 +195,10 @@ internal sealed class ResolvedServers(
         }
     }
 
-    /// <summary>The record's weight, 0…65535, as a server's, 0…256; unless <c>resolve-opts ignore-weight</c>.</summary>
+    /// <summary>
+    /// Scales the record's weight (0…65535) to a server weight (0…256) and applies it, unless <c>resolve-opts
+    /// ignore-weight</c> is set.
+    /// </summary>
     private void Weigh(ServerRuntime s, DnsService service, long now)
     {
         int weight = (service.Weight + 255) / 256;

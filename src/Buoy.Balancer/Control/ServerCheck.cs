@@ -19,40 +19,44 @@ internal sealed class ServerCheck(ServerRuntime server, bool agent)
     public int Fd { get; set; } = -1;
     public PidFd? Process { get; set; }
 
-    /// <summary>When it began, µs.</summary>
+    /// <summary>When the check began, in microseconds.</summary>
     public long Began { get; set; }
     public CheckRun? Run { get; set; }
     public bool Connected { get; set; }
     public bool Linger { get; set; }
 
-    /// <summary>Nothing is sent or expected on this connection.</summary>
+    /// <summary>Whether nothing is sent or expected on this connection.</summary>
     public bool OnlyConnects { get; set; }
     public bool SendProxy { get; set; }
 
-    /// <summary>null = the connection is not encrypted.</summary>
+    /// <summary>The TLS session, or null if the connection is not encrypted.</summary>
     public TlsClientSession? Tls { get; set; }
 
-    /// <summary>What HTTP becomes on the connection; null = it stays HTTP/1.</summary>
+    /// <summary>
+    /// Translates the check's HTTP/1 into the connection's protocol. It is null if the connection uses HTTP/1.
+    /// </summary>
     public ITranslatedExchange? Exchange { get; set; }
 
-    /// <summary>The rule that it connected by; null = the server line.</summary>
+    /// <summary>The connect rule that opened the connection, or null if the server line's settings were used.</summary>
     public CheckConnect? Rule { get; set; }
 
-    /// <summary>The TLS handshake is under way.</summary>
+    /// <summary>Whether the TLS handshake is in progress.</summary>
     public bool Shaking { get; set; }
 
-    /// <summary>What a SOCKS4 proxy is asked for; null = there is none on the way, or it has connected.</summary>
+    /// <summary>
+    /// The address that the SOCKS4 proxy is to connect to. It is null if there is no proxy, or once it has connected.
+    /// </summary>
     public IPEndPoint? Target { get; set; }
 
-    /// <summary>The proxy was asked.</summary>
+    /// <summary>Whether the request has been sent to the SOCKS4 proxy.</summary>
     public bool Asked { get; set; }
 
-    /// <summary>The other side sends no more.</summary>
+    /// <summary>Whether the server has closed its side of the connection.</summary>
     public bool Ended { get; set; }
     public byte[] Out { get; set; } = [];
     public int Sent { get; set; }
 
-    /// <summary>The run waits to hear that <see cref="Out"/> is sent.</summary>
+    /// <summary>Whether <see cref="Run"/> is to be notified when <see cref="Out"/> has been sent.</summary>
     public bool NotifySent { get; set; }
     public bool Under => Run is not null || Process is not null;
 }

@@ -3,10 +3,12 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Control;
 
-/// <summary>What an agent says, applied; and what checks tell a server of itself.</summary>
+/// <summary>
+/// Applies agents' responses and observed traffic errors, and builds the state header that checks send to a server.
+/// </summary>
 public sealed partial class ServerOperations
 {
-    /// <summary>An agent was asked.</summary>
+    /// <summary>Called when an agent check has finished.</summary>
     public void OnAgent(ServerRuntime s, CheckReport report, long duration, long now)
     {
         if (s.Agent is not { Enabled: true } agent)
@@ -65,7 +67,9 @@ public sealed partial class ServerOperations
         Apply(s, effect, reason, now, stopping);
     }
 
-    /// <summary>Errors of the traffic reached a server's limit (configuration manual 5.2 <c>observe</c>).</summary>
+    /// <summary>
+    /// Called when errors in live traffic have reached a server's limit (configuration manual 5.2 <c>observe</c>).
+    /// </summary>
     public void OnErrors(ServerRuntime s, string last, long now)
     {
         if (s.Health.InMaintenance || !s.CheckEnabled || s.Health.State == OperationalState.Stopped)

@@ -4,11 +4,11 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Control;
 
 /// <summary>
-/// A server starts as its predecessor left it (configuration manual 4.2 <c>load-server-state-from-file</c>).
+/// Restores the servers' state from the previous process (configuration manual 4.2 <c>load-server-state-from-file</c>).
 /// </summary>
 public sealed partial class ServerOperations
 {
-    /// <summary>All servers start again, as if there had been no state file.</summary>
+    /// <summary>Reinitialises all servers as if there had been no state file.</summary>
     internal void DiscardRestored(long now) => Begin(now, static s =>
     {
         var line = s.Config;
@@ -71,7 +71,8 @@ public sealed partial class ServerOperations
             s.Port = saved.Port;
         }
 
-        // Configured (2) and not enabled (4). A check that is new in the file has neither.
+        // A check was disabled if it has the flag "configured" (2) but not "enabled" (4). A check that is new in the
+        // configuration has neither.
         static bool WasDisabled(int flags) => (flags & 6) == 2;
         if (s.Config.Check)
         {
@@ -96,8 +97,8 @@ public sealed partial class ServerOperations
             }
         }
 
-        // What the configuration did to the server ends with the line that did it: "disabled" was taken out, or
-        // "check".
+        // A saved state that "disabled" or "check" caused is dropped if that keyword has been removed from the
+        // configuration.
         const int CheckConfigured = 2;
         bool wasDisabled = ((AdminFlags)saved.Admin & AdminFlags.ConfiguredMaintenance) != 0;
         bool enabled = wasDisabled && !s.Config.Disabled;

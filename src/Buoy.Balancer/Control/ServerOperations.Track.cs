@@ -3,14 +3,14 @@ using Buoy.Balancer.Health;
 namespace Buoy.Balancer.Control;
 
 /// <summary>
-/// Servers that take another's state (configuration manual 5.2 <c>track</c>): what happens to one happens to those that
-/// track it, one step of the chain after the other.
+/// Servers that take another's state (configuration manual 5.2 <c>track</c>). Each change is propagated along the chain
+/// of trackers, one server after the other.
 /// </summary>
 public sealed partial class ServerOperations
 {
     private static string Up(ServerRuntime s) => s.Health.State == OperationalState.Stopped ? "DOWN" : "UP";
 
-    /// <summary>At the start: the state of the one that is tracked.</summary>
+    /// <summary>Gives a server the state of the one it tracks, at the start.</summary>
     private static void BeginTracking(ServerRuntime s, long now)
     {
         for (var t = s.Tracked; t is not null; t = t.Tracked)
@@ -32,7 +32,7 @@ public sealed partial class ServerOperations
         }
     }
 
-    /// <summary>A server went up, down or stopping: its trackers follow.</summary>
+    /// <summary>Propagates a server's change to up, down or stopping to its trackers.</summary>
     private void Lead(ServerRuntime s, HealthEffect effect, long now)
     {
         if (effect is not (HealthEffect.WentDown or HealthEffect.WentUp or HealthEffect.WentStopping))
@@ -47,7 +47,7 @@ public sealed partial class ServerOperations
         }
     }
 
-    /// <summary>Out of its own maintenance, a server is where the one that it tracks is.</summary>
+    /// <summary>Gives a server that leaves its own maintenance the state of the one it tracks.</summary>
     private static void FollowAgain(ServerRuntime s, long now)
     {
         if (s.Tracked is { } t)

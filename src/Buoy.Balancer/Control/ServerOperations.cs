@@ -15,7 +15,7 @@ public sealed partial class ServerOperations(
 {
     private const int Emergency = 0, Alert = 1, Notice = 5;
 
-    /// <summary>A server whose name had no address has got one.</summary>
+    /// <summary>Raised when a server whose name had no address has got one.</summary>
     internal event Action<ServerRuntime>? Resolved;
 
     /// <summary>Sets the state that holds before the first check, and fills all slots.</summary>
@@ -50,7 +50,7 @@ public sealed partial class ServerOperations(
         changed();
     }
 
-    /// <summary>A check ended.</summary>
+    /// <summary>Called when a health check has finished.</summary>
     public void OnCheck(ServerRuntime s, CheckStatus status, int code, string info, long duration, long now)
     {
         if (s.Health.InMaintenance || !s.CheckEnabled)
@@ -93,8 +93,8 @@ public sealed partial class ServerOperations(
     }
 
     /// <summary>
-    /// Servers of backends that have none left count as up until their next check, unless the active node found them
-    /// down too.
+    /// Marks the servers of backends without any usable server as up until their next check, unless the active node
+    /// found them down too.
     /// </summary>
     public void TrustAgain(long now)
     {
@@ -107,7 +107,7 @@ public sealed partial class ServerOperations(
         }
     }
 
-    /// <summary>Slowstart moves on.</summary>
+    /// <summary>Advances a server's slowstart.</summary>
     public void OnTick(ServerRuntime s, long now)
     {
         if (s.Health.State == OperationalState.Starting)
@@ -117,7 +117,7 @@ public sealed partial class ServerOperations(
         }
     }
 
-    /// <summary>Maintenance by an operator.</summary>
+    /// <summary>Puts a server into forced maintenance.</summary>
     public void Maintain(ServerRuntime s, long now)
     {
         bool stopping = IsStopping(s);
@@ -126,7 +126,7 @@ public sealed partial class ServerOperations(
         StopDrainOfTrackers(s, now, log: false);
     }
 
-    /// <summary>Drain by an operator; ends maintenance.</summary>
+    /// <summary>Puts a server into forced drain, and ends its forced maintenance.</summary>
     public void Drain(ServerRuntime s, long now)
     {
         bool drained = s.Health.Draining, maintained = s.Health.InMaintenance;
@@ -149,7 +149,7 @@ public sealed partial class ServerOperations(
         DrainTrackers(s, now);
     }
 
-    /// <summary>Back to work, by an operator.</summary>
+    /// <summary>Ends a server's forced maintenance and forced drain.</summary>
     public void Ready(ServerRuntime s, long now)
     {
         bool drained = s.Health.Draining;
@@ -168,7 +168,7 @@ public sealed partial class ServerOperations(
         StopDrainOfTrackers(s, now, log: !left);
     }
 
-    /// <summary>Its name has no address any more.</summary>
+    /// <summary>Called when a server's name no longer resolves to an address.</summary>
     public void LoseAddress(ServerRuntime s, string why, long now)
     {
         if ((s.Health.Admin & AdminFlags.ResolutionMaintenance) != 0)
@@ -180,7 +180,7 @@ public sealed partial class ServerOperations(
         EnterMaintenance(s, AdminFlags.ResolutionMaintenance, $" ({why})", IsStopping(s), now);
     }
 
-    /// <summary>Its name has an address again.</summary>
+    /// <summary>Called when a server's name has resolved to an address.</summary>
     public void GainAddress(ServerRuntime s, IPAddress address, string from, long now)
     {
         if (!address.Equals(s.Address))
@@ -204,7 +204,9 @@ public sealed partial class ServerOperations(
         }
     }
 
-    /// <summary>Weight, address, port or limit were changed on the runtime API.</summary>
+    /// <summary>
+    /// Copies a server's state, weight, address, port and connection limit into the slot that the shards read.
+    /// </summary>
     public void Publish(ServerRuntime s, long now, bool quiet = false)
     {
         ref var slot = ref state.Servers[s.Config.Index];
@@ -231,7 +233,9 @@ public sealed partial class ServerOperations(
         }
     }
 
-    /// <summary>After a change of weight: does the backend still have a server?</summary>
+    /// <summary>
+    /// Updates the backend's state after a change to this server, and logs when it has lost its last usable server.
+    /// </summary>
     public void Backend(ServerRuntime s, long now)
     {
         var b = s.Backend;
@@ -284,7 +288,9 @@ public sealed partial class ServerOperations(
         MaintainTrackers(s, now);
     }
 
-    /// <summary>on-marked-down shutdown-sessions, after it was said why.</summary>
+    /// <summary>
+    /// Applies <c>on-marked-down shutdown-sessions</c>. It is called after the reason has been logged.
+    /// </summary>
     private void ShutdownSessionsOf(ServerRuntime s)
     {
         if (s.Config.OnMarkedDown == "shutdown-sessions")
@@ -357,7 +363,9 @@ public sealed partial class ServerOperations(
         Lead(s, effect, now);
     }
 
-    /// <summary>It took no new sessions anyway: that it goes down is no alert then.</summary>
+    /// <summary>
+    /// Whether the server already takes no new sessions. It is then only a notice, not an alert, when it goes down.
+    /// </summary>
     private static bool IsStopping(ServerRuntime s) => s.Health.Draining || s.Health.State == OperationalState.Stopping;
 
     private static string Reason(ServerRuntime s)
@@ -381,9 +389,7 @@ public sealed partial class ServerOperations(
         return text + FormattableString.Invariant($", check duration: {s.CheckDuration}ms");
     }
 
-    /// <summary>
-    /// What a check heard, as a line of a log can carry it: what is not printable becomes &lt;XX&gt;.
-    /// </summary>
+    /// <summary>Escapes a check's response for a log line: each unprintable character becomes &lt;XX&gt;.</summary>
     private static string Printable(string info)
     {
         if (!info.Any(IsSpecial))

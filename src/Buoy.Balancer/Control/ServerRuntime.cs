@@ -5,16 +5,15 @@ using Buoy.Balancer.Resolvers;
 
 namespace Buoy.Balancer.Control;
 
-/// <summary>One server at work: what the control thread knows of it beside its configuration.</summary>
+/// <summary>The runtime state of one server, which the control thread keeps in addition to its configuration.</summary>
 public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPAddress? address)
 {
     /// <summary>Its line in the configuration.</summary>
     public ServerConfig Config => config;
 
-    /// <summary>Its backend.</summary>
     public ProxyRuntime Backend => backend;
 
-    /// <summary>The section that says how it is checked.</summary>
+    /// <summary>The section that defines its health check.</summary>
     public ICheckedSection CheckSection => config.HealthCheck ?? backend.Config;
 
     /// <summary>Health, operational and administrative state.</summary>
@@ -24,65 +23,66 @@ public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPA
         First = config.InitialState ?? InitialState.Up,
     };
 
-    /// <summary>Its agent; null = none.</summary>
+    /// <summary>Its agent check, or null if it has none.</summary>
     public AgentState? Agent { get; } = config.Agent is { } agent ? new AgentState(agent) : null;
 
-    /// <summary>The server whose state it takes (<c>track</c>); null = its own.</summary>
+    /// <summary>The server whose state it takes (<c>track</c>), or null if it tracks none.</summary>
     public ServerRuntime? Tracked { get; set; }
 
     /// <summary>The servers that track this one.</summary>
     public List<ServerRuntime> Trackers { get; } = [];
 
-    /// <summary>The end of the chain of tracking: itself where it tracks none.</summary>
+    /// <summary>The last server in the chain of tracking, which is this one if it tracks none.</summary>
     public ServerRuntime Root => Tracked?.Root ?? this;
 
-    /// <summary>Where it is; null = unknown.</summary>
+    /// <summary>Its IP address, or null if that is unknown.</summary>
     public IPAddress? Address { get; set; } = address;
 
-    /// <summary>Its port.</summary>
     public int Port { get; set; } = config.Port;
 
-    /// <summary>Its name to resolve, null for an address.</summary>
+    /// <summary>The host name to resolve, or null if it was given an address.</summary>
     public string? Fqdn { get; set; } =
         config.IsName && !config.Host.StartsWith('_') ? config.Host : null;
 
-    /// <summary>The SRV name that gives it its host and port; null = none.</summary>
+    /// <summary>The SRV name that provides its host and port, or null if there is none.</summary>
     public string? Service { get; } = config.IsName && config.Host.StartsWith('_') ? config.Host : null;
 
     /// <summary>The resolution of <see cref="Service"/>.</summary>
     public Resolution? ServiceResolution { get; set; }
 
-    /// <summary>The number of the SRV record that it stands for; null = it is free.</summary>
+    /// <summary>The number of the SRV record that is assigned to it, or null if it is free.</summary>
     public int? ServiceNumber { get; set; }
 
-    /// <summary>The resolution that it takes part in.</summary>
+    /// <summary>The resolution of its host name.</summary>
     public Resolution? Resolution { get; set; }
 
     /// <summary>Weight as set by the user, 0…256.</summary>
     public int UserWeight { get; set; } = config.Weight;
 
-    /// <summary>Limit of connections, 0 = none.</summary>
+    /// <summary>The connection limit, or 0 for no limit.</summary>
     public int MaxConn { get; set; } = config.MaxConn ?? 0;
 
-    /// <summary>Address that checks go to, when not the server's.</summary>
+    /// <summary>The address for checks, or null to use the server's.</summary>
     public IPAddress? CheckAddress { get; set; } = config.CheckAddress;
 
-    /// <summary>Port that checks go to, 0 = the server's.</summary>
+    /// <summary>The port for checks, or 0 to use the server's.</summary>
     public int CheckPort { get; set; } = config.CheckPort ?? 0;
 
-    /// <summary>It was added at run time and has not been taken out of the maintenance in which it began.</summary>
+    /// <summary>Whether it was added at run time and is still in its initial maintenance.</summary>
     public bool Fresh { get; set; } = config is { Dynamic: true, Disabled: false, Enabled: false };
 
-    /// <summary>Checks are not switched off by <c>disable health</c>.</summary>
+    /// <summary>Whether it has checks and they are not turned off by <c>disable health</c>.</summary>
     public bool CheckEnabled { get; set; } = config.Check;
 
     /// <summary>What the cluster's active node last reported of its health.</summary>
     public OperationalState SharedState { get; set; } = OperationalState.Running;
 
-    /// <summary>A check is under way.</summary>
+    /// <summary>Whether a check is in progress.</summary>
     public bool CheckRunning { get; set; }
 
-    /// <summary>This process has checked it. A result alone may come from a state file.</summary>
+    /// <summary>
+    /// Whether this process has checked it. Having a result does not prove that, since it may come from a state file.
+    /// </summary>
     public bool WasChecked { get; set; }
 
     /// <summary>The last check's outcome.</summary>
@@ -91,16 +91,16 @@ public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPA
     /// <summary>The last check's result; Unknown before the first.</summary>
     public CheckResult CheckResult { get; set; }
 
-    /// <summary>HTTP status of the last check, 0 = none.</summary>
+    /// <summary>The HTTP status of the last check, or 0 if there was none.</summary>
     public int CheckCode { get; set; }
 
-    /// <summary>What the last check had to say.</summary>
+    /// <summary>The last check's detail message.</summary>
     public string CheckInfo { get; set; } = "";
 
     /// <summary>How long the last check took, ms.</summary>
     public long CheckDuration { get; set; }
 
-    /// <summary>Times that the traffic's errors reached the limit (hanafail).</summary>
+    /// <summary>How often errors in live traffic have reached the limit (the statistic hanafail).</summary>
     public long Observed { get; set; }
 
     /// <summary>Largest number of sessions seen.</summary>
@@ -109,10 +109,12 @@ public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPA
     /// <summary>Sessions per second.</summary>
     public FrequencyCounter Rate { get; } = new();
 
-    /// <summary>backend/server.</summary>
+    /// <summary>The name in the form backend/server.</summary>
     public string FullName => backend.Config.Name + "/" + config.Name;
 
-    /// <summary>Takes traffic as an active or backup server (HAProxy's srv_currently_usable with a weight).</summary>
+    /// <summary>
+    /// Whether it takes traffic as an active or backup server (HAProxy's srv_currently_usable with a weight).
+    /// </summary>
     public bool Counts =>
         Health.Usable && Health.State != OperationalState.Stopping && !Health.Draining && UserWeight > 0;
 
@@ -128,7 +130,7 @@ public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPA
     }
 }
 
-/// <summary>One proxy at work.</summary>
+/// <summary>The runtime state of one proxy.</summary>
 public sealed class ProxyRuntime(ProxyConfig config)
 {
     /// <summary>Its section.</summary>
@@ -137,28 +139,28 @@ public sealed class ProxyRuntime(ProxyConfig config)
     /// <summary>Its servers. Scripts read the list on any thread, so after the start it is only replaced.</summary>
     public List<ServerRuntime> Servers { get; set; } = [];
 
-    /// <summary>Some server of it has a slowstart: its weights are published in sixteenths.</summary>
+    /// <summary>Whether any of its servers has a slowstart. Its weights are then published in sixteenths.</summary>
     public bool HasSlowStart { get; } = config.Servers.Any(s => s.SlowStart > 0);
 
-    /// <summary>Frontend: limit of connections. The runtime API sets 0 to make all new clients wait.</summary>
+    /// <summary>A frontend's connection limit. The runtime API sets 0 to make all new clients wait.</summary>
     public int MaxConn { get; set; } = config.MaxConn;
 
-    /// <summary>Frontend: paused on the runtime API.</summary>
+    /// <summary>Whether the frontend was paused through the runtime API.</summary>
     public bool Paused { get; set; }
 
-    /// <summary>Stopped for good.</summary>
+    /// <summary>Whether it is permanently stopped.</summary>
     public bool Stopped { get; set; } = config.Disabled;
 
     /// <summary>Time in ms when the backend last went up or down.</summary>
     public long LastChange { get; set; }
 
-    /// <summary>Times that the backend lost its last server.</summary>
+    /// <summary>How often the backend has lost its last server.</summary>
     public long Downs { get; set; }
 
-    /// <summary>Sum in ms of the times without a server before the last change.</summary>
+    /// <summary>The total time without a usable server before the last change, in milliseconds.</summary>
     public long DownBefore { get; set; }
 
-    /// <summary>The backend had a usable server at the last look.</summary>
+    /// <summary>Whether the backend had a usable server at the last update.</summary>
     public bool HadServer { get; set; } = true;
 
     /// <summary>Largest numbers of sessions seen.</summary>
@@ -167,7 +169,7 @@ public sealed class ProxyRuntime(ProxyConfig config)
     /// <inheritdoc cref="FrontendSessionsMax"/>
     public long BackendSessionsMax { get; set; }
 
-    /// <summary>Per second.</summary>
+    /// <summary>A rate per second.</summary>
     public FrequencyCounter FrontendRate { get; } = new();
 
     /// <inheritdoc cref="FrontendRate"/>
@@ -185,6 +187,6 @@ public sealed class ProxyRuntime(ProxyConfig config)
     /// <summary>Usable backup servers.</summary>
     public int Backups => Servers.Count(s => s.Counts && s.Config.Backup);
 
-    /// <summary>Sum in ms of the times without a server.</summary>
+    /// <summary>Returns the total time without a usable server, in milliseconds.</summary>
     public long DownTime(long now) => DownBefore + (Servers.Count > 0 && !HadServer ? now - LastChange : 0);
 }

@@ -7,15 +7,18 @@ using Buoy.Shell.Top;
 
 namespace Buoy.Web;
 
-/// <summary>The console's addresses, and who may use them.</summary>
-/// <param name="password">Null: none is asked for.</param>
+/// <summary>The web console's URLs and their access control.</summary>
+/// <param name="password">The password that clients must send, or null if none is required.</param>
 /// <param name="actions">Whether the page may change the cluster.</param>
 internal sealed class ConsoleSite(string? password, bool actions)
 {
-    /// <summary>All browsers share one look at the cluster for so long, ms.</summary>
+    /// <summary>How long all browsers share one rendering of the cluster's state, in milliseconds.</summary>
     private const int FreshMs = 900;
 
-    /// <summary>Only a reload or a new certificate changes the site, and thousands of names take a while.</summary>
+    /// <summary>
+    /// How long the <see cref="SiteFacts"/> are cached, in milliseconds. Only a reload or a new certificate changes
+    /// them, and listing thousands of names is slow.
+    /// </summary>
     private const int SiteFreshMs = 5000;
 
     private const string Headers = "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n"
@@ -106,8 +109,8 @@ internal sealed class ConsoleSite(string? password, bool actions)
         }
     }
 
-    /// <param name="names">A backend and a server for each line.</param>
-    /// <returns>None if one is unknown.</returns>
+    /// <param name="names">Pairs of a backend's name and a server's name.</param>
+    /// <returns>The servers, or an empty list if any of them is unknown.</returns>
     private static List<ServerRow> FindServers(CibDocument cib, string[] names)
     {
         var all = BalancerState.Ask(cib);

@@ -5,9 +5,11 @@ namespace Buoy.Web;
 
 /// <summary>Each frontend with its ports, backends and servers. At each level the worst comes first.</summary>
 /// <param name="rows">The statistics of this node's balancer.</param>
-/// <param name="isActive">A passive node's balancer has the same servers in the same states, but no clients.</param>
-/// <param name="actions">Servers get buttons.</param>
-/// <param name="held">The servers that <c>buoy server</c> keeps out, as BACKEND/SERVER.</param>
+/// <param name="isActive">
+/// Whether this node is active. A passive node's balancer has the same servers in the same states, but no clients.
+/// </param>
+/// <param name="actions">Whether each server gets buttons that change its state.</param>
+/// <param name="held">The servers that <c>buoy server</c> has taken out of service, as BACKEND/SERVER.</param>
 internal sealed class FrontendSection(
     IReadOnlyList<ServerRow> rows, SiteFacts site, bool isActive, bool actions, IReadOnlySet<string> held)
 {
@@ -21,8 +23,12 @@ internal sealed class FrontendSection(
 
     private readonly ILookup<string, ServerRow> _servers = rows.Where(static r => r.IsServer).ToLookup(r => r.Proxy);
 
-    /// <summary>Backends that have lost servers. The status stays OK while another server serves.</summary>
-    /// <param name="reported">The backends that the status names already, without saying what is taken out.</param>
+    /// <summary>
+    /// Returns warnings for backends that have lost servers. The status itself stays OK while another server is up.
+    /// </summary>
+    /// <param name="reported">
+    /// The backends that the status already reports, though it does not say which servers were taken out of service.
+    /// </param>
     public IEnumerable<ServiceProblem> Problems(IReadOnlySet<string> reported)
     {
         var losses = from backend in _servers
@@ -59,7 +65,7 @@ internal sealed class FrontendSection(
 
     private static string NameOf(ServerRow server) => $"{server.Proxy}/{server.Name}";
 
-    /// <param name="losses">Of backends that have lost the same servers.</param>
+    /// <param name="losses">Backends that have lost the same servers.</param>
     private static ServiceProblem Problem(List<DegradedBackend> losses)
     {
         var first = losses[0];
@@ -192,7 +198,9 @@ internal sealed class FrontendSection(
 
     private static Html Buttons(ServerGroup server) => Join(States.Select(state => Button(server, state)));
 
-    /// <summary>It sets each line that has another state. A line that tracks one of the others follows by itself.
+    /// <summary>
+    /// Returns a button that sets the state of each server line that is not in that state yet. For drain and maint, a
+    /// line that tracks another line of the group is left out, because it follows automatically.
     /// </summary>
     private static Html Button(ServerGroup server, (string Word, string Label, string Effect) state)
     {
@@ -217,13 +225,15 @@ internal sealed class FrontendSection(
         _ => "ready",
     };
 
-    /// <summary>A backend that lacks servers.</summary>
-    /// <param name="Missed">Its lines that <c>buoy server</c> keeps out, if it has no other.</param>
+    /// <summary>A backend in which some servers are not up.</summary>
+    /// <param name="Missed">
+    /// Its server lines that <c>buoy server</c> has taken out of service. Empty unless no server of the backend is up.
+    /// </param>
     private sealed record DegradedBackend(string Backend, List<ServerGroup> Servers, bool HasNone, List<string> Missed)
     {
         public List<ServerGroup> Down { get; } = Servers.FindAll(static server => server.IsDown);
 
-        /// <summary>Equal for backends that share one warning.</summary>
+        /// <summary>A grouping key: backends with the same key share one warning.</summary>
         public string Cause
         {
             get

@@ -2,7 +2,9 @@ using System.Net;
 
 namespace Buoy.Web;
 
-/// <summary>Markup. Whatever is put into it is escaped unless it is markup itself, so no place can forget to.</summary>
+/// <summary>
+/// HTML markup. Every interpolated value is escaped unless it is markup itself, so no caller can forget to escape.
+/// </summary>
 internal readonly record struct Html(string? Text)
 {
     public static Html Of(FormattableString markup) => new(string.Format(null, markup.Format,
@@ -15,7 +17,7 @@ internal readonly record struct Html(string? Text)
             _ => WebUtility.HtmlEncode(a?.ToString()),
         })]));
 
-    /// <summary>A file of the folder Assets.</summary>
+    /// <summary>Returns the text of an embedded file from the Assets directory.</summary>
     public static string Asset(string name)
     {
         using var reader = new StreamReader(typeof(Html).Assembly.GetManifestResourceStream("web/" + name)!);

@@ -4,10 +4,10 @@ using Buoy.Metrics;
 namespace Buoy.Web;
 
 /// <summary>Answers <c>GET /metrics</c>.</summary>
-/// <param name="text">The present values.</param>
+/// <param name="text">Returns the current metrics as text.</param>
 internal sealed class MetricsSite(Func<string> text)
 {
-    /// <summary>Who asks again within this time, ms, gets the same: the daemon is not asked more often.</summary>
+    /// <summary>How long a response is cached, in milliseconds. This limits how often the daemon is queried.</summary>
     private const int FreshMs = 1000;
 
     private string _last = "";

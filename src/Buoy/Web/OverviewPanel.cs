@@ -10,10 +10,10 @@ namespace Buoy.Web;
 /// <param name="quotes">Whether agents' own messages are shown.</param>
 internal sealed class OverviewPanel(bool quotes)
 {
-    /// <summary>A daemon that answers no sooner counts as down.</summary>
+    /// <summary>A daemon that does not respond within this time counts as down.</summary>
     private static readonly TimeSpan DaemonTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Asks this node's daemon. Throws <see cref="CibException"/>.</summary>
+    /// <summary>Queries this node's daemon. Throws <see cref="CibException"/> on failure.</summary>
     public static ClusterFacts AskFacts()
     {
         using var daemon = new ControlConnection(null, DaemonTimeout);
@@ -25,7 +25,7 @@ internal sealed class OverviewPanel(bool quotes)
     public static ClusterOverview Ask() => OverviewOf(AskFacts())
         ?? throw new CibException(1, "The scheduler fails, so nothing fails over: see buoy status");
 
-    /// <summary>Null: the scheduler fails.</summary>
+    /// <summary>Returns null if the scheduler fails.</summary>
     public static ClusterOverview? OverviewOf(ClusterFacts facts)
     {
         ClusterOverview? view = null;
@@ -33,7 +33,7 @@ internal sealed class OverviewPanel(bool quotes)
         return view;
     }
 
-    /// <summary>In place of the cards, where the daemon could not be asked.</summary>
+    /// <summary>Returns what is shown in place of the cards if the daemon could not be queried.</summary>
     public Html Unknown(CibException e) => Html.Of($"""
         <div class="overview">{Problem(new(Health.Critical, "The cluster's state is unknown",
             ControlClient.Absence() ?? e.Message))}</div>
@@ -50,7 +50,10 @@ internal sealed class OverviewPanel(bool quotes)
         {problems.Except(o.Takeover).Where(static p => !IsOnAddressCard(p)).Select(Problem)}</div>
         """);
 
-    /// <summary>The counters know nothing of a port without clients, and a probe does.</summary>
+    /// <summary>
+    /// Combines the traffic counters with the probes. The counters reveal nothing about a port without clients, but a
+    /// probe does.
+    /// </summary>
     internal static Finding ClientCard(Finding counted, IEnumerable<Finding> ofProbes, bool probesPass)
     {
         var outage = ofProbes.FirstOrDefault(static problem => problem.Health == Health.Critical);
@@ -87,7 +90,9 @@ internal sealed class OverviewPanel(bool quotes)
             """);
     }
 
-    /// <summary>With several active nodes the table has what is good, and the card only the problems.</summary>
+    /// <summary>
+    /// With several active nodes, the node table shows the good findings, so the card shows only the problems.
+    /// </summary>
     private Html CardBesideTable(ClusterOverview o, string name, string title, IEnumerable<Finding> findings)
     {
         if (findings.Where(f => o.Active.Count == 0 || f.Health > Health.Good).ToList() is not [_, ..] shown)

@@ -7,12 +7,12 @@ using Buoy.Service.Verdicts;
 namespace Buoy.Web;
 
 /// <summary>
-/// The daemon's side of <see cref="ClusterPanel"/>. A process of its own writes the panel, so a page view costs the
-/// daemon no run of the scheduler, and nothing at all while nobody looks.
+/// The daemon's side of <see cref="ClusterPanel"/>. A separate process writes the panel, so the daemon does not run the
+/// scheduler for a page view, and does no work at all while nobody views the page.
 /// </summary>
 internal sealed class OverviewPublisher(EventLoop loop, Action<string> warn)
 {
-    /// <summary>The word under which the program writes the panel once.</summary>
+    /// <summary>The subcommand that writes the panel once.</summary>
     public const string Subcommand = "write-overview";
 
     private FileChanges? _watch;
@@ -38,7 +38,7 @@ internal sealed class OverviewPublisher(EventLoop loop, Action<string> warn)
         return 0;
     }
 
-    /// <summary>Makes the files and watches them; again when the run folder was made anew.</summary>
+    /// <summary>Creates the files and watches them. Called again after the run directory has been recreated.</summary>
     public void Open() => Try(() =>
     {
         ClusterPanel.MakeFiles(ControlPaths.RunDirectory);

@@ -23,7 +23,7 @@ internal static class PageParts
     public static Html Join(IEnumerable<Html> parts) => Html.Of($"{parts}");
 
     /// <summary>Shows the first parts, and the others after a click. The browser's search finds them too.</summary>
-    /// <param name="plural">What the parts are.</param>
+    /// <param name="plural">The plural noun for the parts, such as "servers".</param>
     /// <param name="wrap">Puts some parts into their container.</param>
     public static Html Fold(IEnumerable<Html> parts, int shown, string plural, Func<IEnumerable<Html>, Html> wrap)
     {

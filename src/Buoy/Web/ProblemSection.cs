@@ -15,7 +15,7 @@ internal static partial class ProblemSection
         <div id="problems">{PageParts.Fold(problems.Select(Problem), ShownProblems, "problems", PageParts.Join)}</div>
         """);
 
-    /// <summary>Gives each command in some sentences its own button, so that a shell gets no prose.</summary>
+    /// <summary>Gives each command in the text its own copy button, so that no prose is pasted into a shell.</summary>
     public static Html WithCommands(string text) => PageParts.Join(Command().Split(text).Select(
         static (part, i) => i % 2 == 0 ? Html.Of($"{part}") : Copyable(Html.Of($"<code>{part}</code>"))));
 
@@ -51,7 +51,9 @@ internal static partial class ProblemSection
     /// <summary>The script copies the text of the element before the button.</summary>
     private static Html Copyable(Html element) => Html.Of($"{element}<button class=\"copy\">Copy</button>");
 
-    /// <summary>A command begins a clause. It ends with the clause, or before the verb of which it is the subject.
+    /// <summary>
+    /// Matches a command in a sentence. A command starts at the beginning of a clause. It ends with the clause, or
+    /// before the verb of which it is the subject.
     /// </summary>
     [GeneratedRegex(@"(?<=^|[:;.] |\bthen |\bwith )((?:buoy|crm|systemctl|corosync-\w+) (?:\\'|'[^']*'|[^'])+?)"
         + @"(?=\.?$|[.,;] | (?:has|shows|lists|ends|removes|tries) )")]

@@ -6,7 +6,10 @@ namespace Buoy.Web;
 /// <summary>The server lines that lead to one address and port. To the operator they are one server.</summary>
 internal sealed class ServerGroup
 {
-    /// <summary>Without a line whose check sends no new clients, where another line of its backend does.</summary>
+    /// <summary>
+    /// The lines that decide the server's state: all lines, except one in state NOLB (no new clients) if another line
+    /// of its backend is up.
+    /// </summary>
     private readonly List<ServerRow> _deciding;
 
     private ServerGroup(string key, List<ServerRow> lines)
@@ -48,7 +51,9 @@ internal sealed class ServerGroup
         }
     }
 
-    /// <summary>It names the backends if the others have the server in another state.</summary>
+    /// <summary>
+    /// The worst line's state. If other lines are in a different state, it also names the backends to which it applies.
+    /// </summary>
     public string State
     {
         get
@@ -68,13 +73,16 @@ internal sealed class ServerGroup
     public static List<ServerGroup> Of(IEnumerable<ServerRow> lines) =>
         [.. lines.GroupBy(KeyOf).Select(static same => new ServerGroup(same.Key, [.. same]))];
 
-    /// <summary>Equal for lists of the same servers, in any order.</summary>
+    /// <summary>Returns a key that is equal for lists of the same servers, in any order.</summary>
     public static string KeyOf(IEnumerable<ServerGroup> servers) =>
         string.Join(' ', servers.Select(static server => server.Key).Order(StringComparer.Ordinal));
 
     private static bool IsStopping(ServerRow line) => line.State.StartsWith("NOLB", StringComparison.Ordinal);
 
-    /// <summary>Free slots and unresolved names share a placeholder, and a line without a port takes its client's.
+    /// <summary>
+    /// Returns the line's address, or BACKEND/SERVER if the address does not identify a server: free slots and
+    /// unresolved names share a placeholder address, and a line without a port uses the port that the client connected
+    /// to.
     /// </summary>
     private static string KeyOf(ServerRow line)
     {

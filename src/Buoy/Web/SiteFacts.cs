@@ -4,9 +4,11 @@ using Buoy.Shell.Top;
 namespace Buoy.Web;
 
 /// <summary>What this node's balancer serves, as its runtime API lists it.</summary>
-/// <param name="Binds">By frontend. It is empty for a balancer of 0.7.0, like the backends.</param>
-/// <param name="Backends">By frontend.</param>
-/// <param name="Names">By the certificate's file.</param>
+/// <param name="Binds">
+/// The bind addresses of each frontend. Like the backends, it is empty for a balancer of version 0.7.0.
+/// </param>
+/// <param name="Backends">The backends of each frontend.</param>
+/// <param name="Names">The SNI names of each certificate file.</param>
 internal sealed record SiteFacts(
     ILookup<string, string> Binds, ILookup<string, string> Backends, ILookup<string, string> Names)
 {
@@ -26,7 +28,10 @@ internal sealed record SiteFacts(
             named.ToLookup(static f => f[FileColumn], static f => f[NameColumn]));
     }
 
-    /// <summary>The help that follows an unknown command has no tabs.</summary>
+    /// <summary>
+    /// Splits a table into rows of fields. This also drops the help text that is returned for an unknown command, since
+    /// it has no tabs.
+    /// </summary>
     private static List<string[]> Lines(string text, int columns) =>
         [.. text.Split('\n').Skip(1).Select(static line => line.Split('\t')).Where(f => f.Length >= columns)];
 }

@@ -3,7 +3,9 @@ using Buoy.Shell.Top;
 
 namespace Buoy.Web;
 
-/// <summary>The live figures of this node's balancer. Its curves grow only while somebody looks.</summary>
+/// <summary>
+/// The live traffic figures of this node's balancer. Samples are taken only while someone views the page.
+/// </summary>
 internal sealed class TrafficSection
 {
     private const int WindowMs = 120_000;
@@ -15,7 +17,7 @@ internal sealed class TrafficSection
     private sealed record Reading(long At, long Open, long New, TrafficRates Rates);
 
     /// <param name="rows">The statistics of this node's balancer; empty unless it is active.</param>
-    /// <param name="now">Milliseconds.</param>
+    /// <param name="now">The current time, in milliseconds.</param>
     public void Sample(IReadOnlyList<ServerRow> rows, long now)
     {
         _readings.RemoveAll(r => r.At < now - WindowMs);

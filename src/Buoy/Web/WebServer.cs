@@ -5,23 +5,23 @@ using System.Text;
 namespace Buoy.Web;
 
 /// <param name="Path">The target without its query.</param>
-/// <param name="Headers">By their names, in any case.</param>
+/// <param name="Headers">The header values by name. Names are case-insensitive.</param>
 internal sealed record WebRequest(string Method, string Path, IReadOnlyDictionary<string, string> Headers);
 
-/// <param name="Status">Code and reason.</param>
-/// <param name="Headers">Further field lines, each with its line end.</param>
+/// <param name="Status">The status code and reason phrase, such as "200 OK".</param>
+/// <param name="Headers">Additional header lines, each ending in CRLF.</param>
 internal sealed record WebReply(string Status, string Body, string Type = "text/plain", string Headers = "");
 
 /// <summary>
-/// HTTP for the console and the metrics: one request without a body for each connection. Clients are read side by side,
-/// since browsers open connections that they never use; they are answered one at a time. At most 64 are connected: for
-/// one more, the one that has been silent for longest is closed.
+/// The HTTP server for the console and the metrics. Each connection carries one request without a body. Requests are
+/// read concurrently, since browsers open connections that they never use, but are handled one at a time. At most 64
+/// clients are connected: if another arrives, the oldest one without a complete request is closed.
 /// </summary>
 internal sealed class WebServer : IDisposable
 {
     private const int MaxHeaderBytes = 32768, MaxClients = 64;
 
-    /// <summary>A client has so long for its request, and again for the answer.</summary>
+    /// <summary>The time a client has to send its request, and again to receive the response.</summary>
     private static readonly TimeSpan ClientTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Socket _listener;
@@ -31,7 +31,7 @@ internal sealed class WebServer : IDisposable
     private readonly List<Socket> _pending = [];
     private long _loggedAt = long.MinValue / 2;
 
-    /// <summary>Listens. Throws <see cref="SocketException"/> where it cannot.</summary>
+    /// <summary>Starts listening. Throws <see cref="SocketException"/> if that fails.</summary>
     public WebServer(IPEndPoint at)
     {
         if (at.Address.Equals(IPAddress.IPv6Any) && !Socket.OSSupportsIPv6)

@@ -9,13 +9,15 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Witness;
 
-/// <summary>Makes a Lease one cluster's, after a read and a write through each API server.</summary>
+/// <summary>
+/// Reserves a Kubernetes Lease for one cluster, and tests a read and a write through each API server.
+/// </summary>
 internal static class LeaseEnrolment
 {
     private const int TimeoutMs = 10_000;
 
-    /// <exception cref="FormatException">What was given is wrong.</exception>
-    /// <exception cref="IOException">A server does not do its part.</exception>
+    /// <exception cref="FormatException">The options or the secret are invalid.</exception>
+    /// <exception cref="IOException">An API server is unreachable or a request to it fails.</exception>
     public static LeaseAccess Reserve(LeaseOptions wish)
     {
         var access = ReadSecret(wish);
@@ -36,7 +38,8 @@ internal static class LeaseEnrolment
                     + "expected API servers of one cluster");
             }
 
-            // A conflict proves the permission too: a node that is alone writes all the time.
+            // A conflict also proves write permission. Conflicts occur because a node without its peer updates the
+            // Lease continually.
             _ = api.Ask(server, LeaseJson.Reserve(lease, wish.Cluster).ToJsonString(), TimeoutMs).GetAwaiter()
                 .GetResult();
         }

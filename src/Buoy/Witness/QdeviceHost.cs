@@ -11,13 +11,14 @@ using Buoy.Membership.Quorum;
 namespace Buoy.Witness;
 
 /// <summary>
-/// The daemon's part in a quorum device of model net: connects to a corosync-qnetd, and gives its votes to the ring.
+/// The daemon's client for a quorum device of model net. It connects to a corosync-qnetd and adds the device's votes to
+/// the ring.
 /// </summary>
 internal sealed class QdeviceHost : IQuorumProvider
 {
     /// <summary>
-    /// What corosync-qdevice-net-certutil makes for the other nodes: this one's key and certificate with the
-    /// authority's.
+    /// The file that corosync-qdevice-net-certutil creates for the other nodes. It holds this node's key and
+    /// certificate, and the CA certificate.
     /// </summary>
     private const string Certificates = "/etc/corosync/qdevice/net/nssdb/qdevice-net-node.p12";
 
@@ -160,7 +161,7 @@ internal sealed class QdeviceHost : IQuorumProvider
         _connection.Begin();
     }
 
-    /// <summary>With the certificate that corosync-qdevice uses.</summary>
+    /// <summary>Performs the TLS handshake with the client certificate that corosync-qdevice uses.</summary>
     private async Task<(SslStream Stream, string Name)> Secure(Stream stream)
     {
         var (own, authority) = _certificates ??= Load();
@@ -175,7 +176,9 @@ internal sealed class QdeviceHost : IQuorumProvider
         return (secured, QnetdCertificates.NameOf(secured.RemoteCertificate));
     }
 
-    /// <summary>It takes half a second of processor time to open the file, so that is done once.</summary>
+    /// <summary>
+    /// Loads the certificates. Opening the file takes half a second of CPU time, so the caller caches the result.
+    /// </summary>
     private static (X509Certificate2 Own, X509Certificate2 Authority) Load()
     {
         if (!File.Exists(Certificates))
@@ -196,7 +199,7 @@ internal sealed class QdeviceHost : IQuorumProvider
         return (own, authority);
     }
 
-    /// <summary>The same is not said twice.</summary>
+    /// <summary>Logs a message unless it equals the previous one.</summary>
     private void LogOnce(bool warning, string text)
     {
         if (text != _lastLogged)

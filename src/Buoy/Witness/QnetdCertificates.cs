@@ -5,8 +5,9 @@ using System.Security.Cryptography.X509Certificates;
 namespace Buoy.Witness;
 
 /// <summary>
-/// Certificates of a witness for real corosync-qdevice: an authority of its own, the server's certificate, and one for
-/// each cluster, whose name (CN) is the cluster's. As corosync-qnetd-certutil makes them: RSA 2048, SHA-256, 100 years.
+/// The certificates with which a witness serves real corosync-qdevice clients: its own CA, the server certificate, and
+/// one certificate for each cluster, whose common name (CN) is the cluster's name. They match those of
+/// corosync-qnetd-certutil: RSA 2048, SHA-256, valid for 100 years.
 /// </summary>
 internal sealed class QnetdCertificates
 {
@@ -20,7 +21,9 @@ internal sealed class QnetdCertificates
         _server = server;
     }
 
-    /// <summary>Those of a folder; null: it has none, and connections stay plain.</summary>
+    /// <summary>
+    /// Loads the certificates from a directory. Returns null if it has none; connections then stay unencrypted.
+    /// </summary>
     public static QnetdCertificates? Load(string directory)
     {
         if (!File.Exists(Path.Combine(directory, ServerFile)))
@@ -33,7 +36,9 @@ internal sealed class QnetdCertificates
             X509Certificate2.CreateFromPemFile(Path.Combine(directory, ServerFile)));
     }
 
-    /// <summary>Makes authority and server certificate, unless they are there. Returns the authority's file.</summary>
+    /// <summary>
+    /// Creates the CA and the server certificate, unless they exist. Returns the path of the CA certificate.
+    /// </summary>
     public static string Make(string directory)
     {
         string authorityFile = Path.Combine(directory, AuthorityFile);
@@ -58,7 +63,8 @@ internal sealed class QnetdCertificates
     }
 
     /// <summary>
-    /// Signs a cluster's request, as corosync-qdevice-net-certutil -r writes it; the certificate's file.
+    /// Signs a cluster's certificate request, as written by corosync-qdevice-net-certutil -r. Returns the path of the
+    /// new certificate.
     /// </summary>
     public static string SignFor(string directory, string cluster, string requestFile)
     {
@@ -79,7 +85,9 @@ internal sealed class QnetdCertificates
         return file;
     }
 
-    /// <summary>The handshake with a client; its name.</summary>
+    /// <summary>
+    /// Performs the TLS handshake with a client. Returns the stream and the name in the client's certificate.
+    /// </summary>
     public async Task<(SslStream Stream, string Name)> Accept(Stream stream)
     {
         var secured = new SslStream(stream);
@@ -91,7 +99,7 @@ internal sealed class QnetdCertificates
         return (secured, NameOf(secured.RemoteCertificate));
     }
 
-    /// <summary>The other side's certificate was made by this authority.</summary>
+    /// <summary>Returns true if the peer's certificate was issued by this CA.</summary>
     public static bool IsOurs(X509Certificate? certificate, X509Certificate2 authority)
     {
         if (certificate is null)

@@ -9,10 +9,13 @@ using Buoy.Membership.Qnetd;
 namespace Buoy.Witness;
 
 /// <summary>
-/// A connection between corosync-qdevice and corosync-qnetd, from either side: plain at first, then perhaps with TLS.
-/// It reads beside the loop and hands each message to it; the next is read when that one has been handled.
+/// Either side of a connection between corosync-qdevice and corosync-qnetd. It starts in plain text and may switch to
+/// TLS. It reads outside the event loop and posts each message to the loop; the next message is read once that one has
+/// been handled.
 /// </summary>
-/// <param name="secure">Does the handshake: the stream to go on with, and the name in the other's certificate.</param>
+/// <param name="secure">
+/// Performs the TLS handshake. Returns the stream to continue with, and the name in the peer's certificate.
+/// </param>
 internal sealed class QnetdConnection(
     EventLoop loop, Socket socket, Func<Stream, Task<(SslStream Stream, string Name)>> secure) : IDisposable
 {
@@ -21,13 +24,15 @@ internal sealed class QnetdConnection(
     private bool _secures;
     private bool _disposed;
 
-    /// <summary>A message came; on the loop.</summary>
+    /// <summary>Called on the event loop for each received message.</summary>
     public required Action<QnetdMessage> Received { get; init; }
 
-    /// <summary>TLS stands, with whom; on the loop.</summary>
+    /// <summary>Called on the event loop after the TLS handshake, with the name in the peer's certificate.</summary>
     public required Action<string> Secured { get; init; }
 
-    /// <summary>It has ended, and why; on the loop, unless it was ended here.</summary>
+    /// <summary>
+    /// Called on the event loop with the reason when the connection has closed, unless this side disposed it.
+    /// </summary>
     public required Action<string> Closed { get; init; }
 
     /// <summary>Begins to read.</summary>
@@ -36,7 +41,7 @@ internal sealed class QnetdConnection(
     /// <summary>Sends a message, after those before it.</summary>
     public void Send(QnetdMessage message) => _writing = Write(_writing, message.Encode());
 
-    /// <summary>From a message's handler: the handshake comes next.</summary>
+    /// <summary>Requests a TLS handshake before the next message is read. Call it from a message handler.</summary>
     public void Secure() => _secures = true;
 
     /// <inheritdoc/>
@@ -80,7 +85,7 @@ internal sealed class QnetdConnection(
         });
     }
 
-    /// <summary>Not a byte more than the message: a handshake may follow at once.</summary>
+    /// <summary>Reads exactly one message and no byte more, because a TLS handshake may follow at once.</summary>
     private async Task<QnetdMessage?> Read()
     {
         byte[] head = new byte[QnetdMessage.HeadBytes];
@@ -105,7 +110,7 @@ internal sealed class QnetdConnection(
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
         {
-            // The reader learns of it as well, and tells.
+            // The read loop fails too, and reports the error.
         }
     }
 

@@ -17,7 +17,7 @@ internal sealed class QnetdListener : IDisposable
     private EventLoop.LoopTimer? _timer;
     private int _next;
 
-    /// <summary>Listens; throws <see cref="SocketException"/> where another program has the port.</summary>
+    /// <summary>Starts listening. Throws <see cref="SocketException"/> if the port is in use.</summary>
     public QnetdListener(EventLoop loop, ushort port, QnetdCertificates? certificates, bool requiresTls)
     {
         _loop = loop;
@@ -29,8 +29,10 @@ internal sealed class QnetdListener : IDisposable
         _ = Accept();
     }
 
-    /// <summary>What corosync-qnetd-tool prints.</summary>
-    /// <param name="query">list or status, verbose or brief, a cluster's name or nothing.</param>
+    /// <summary>Returns the text that corosync-qnetd-tool prints.</summary>
+    /// <param name="query">
+    /// Up to three words: "list" or "status", then "verbose" or "brief", then an optional cluster name.
+    /// </param>
     public string RespondToTool(string query)
     {
         string[] words = query.Split(' ', 3);

@@ -4,12 +4,14 @@ using Buoy.Membership.Qnetd;
 
 namespace Buoy.Witness;
 
-/// <summary>What corosync-qnetd-tool and corosync-qdevice-tool print, letter for letter where there is the same to
-/// tell.</summary>
+/// <summary>
+/// The output of corosync-qnetd-tool and corosync-qdevice-tool. It is identical to theirs wherever Buoy has the same
+/// information.
+/// </summary>
 internal static class QnetdText
 {
-    /// <summary>corosync-qnetd-tool -l</summary>
-    /// <param name="name">Only this cluster; empty: all.</param>
+    /// <summary>Returns the output of <c>corosync-qnetd-tool -l</c>.</summary>
+    /// <param name="name">The cluster to list, or an empty string for all clusters.</param>
     public static string List(IEnumerable<QnetdClient> clients, string name, bool verbose)
     {
         var text = new StringBuilder();
@@ -29,7 +31,7 @@ internal static class QnetdText
         return text.ToString();
     }
 
-    /// <summary>corosync-qnetd-tool -s</summary>
+    /// <summary>Returns the output of <c>corosync-qnetd-tool -s</c>.</summary>
     public static string Status(IReadOnlyCollection<QnetdClient> clients, string address, string tls, bool verbose)
     {
         var text = new StringBuilder();
@@ -45,7 +47,7 @@ internal static class QnetdText
         return text.ToString();
     }
 
-    /// <summary>corosync-qdevice-tool -s</summary>
+    /// <summary>Returns the output of <c>corosync-qdevice-tool -s</c>.</summary>
     public static string Device(QdeviceCore core, QdeviceSettings settings, string cluster, uint node, bool verbose)
     {
         var (ring, members, configured) = core.Cluster;

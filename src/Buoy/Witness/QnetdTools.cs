@@ -6,7 +6,9 @@ using Buoy.Linux;
 
 namespace Buoy.Witness;
 
-/// <summary>The socket of a witness that its tool asks: a line in, a text out.</summary>
+/// <summary>
+/// The Unix socket on which a witness serves corosync-qnetd-tool. Each request is one line, and the response is text.
+/// </summary>
 internal sealed class QnetdToolSocket : IDisposable
 {
     private const int MaxBytes = 1024;
@@ -22,7 +24,7 @@ internal sealed class QnetdToolSocket : IDisposable
         _ = Serve(loop, reply);
     }
 
-    /// <summary>Where it is.</summary>
+    /// <summary>Returns the socket's path in a witness's state directory.</summary>
     public static string PathIn(string directory) => Path.Combine(directory, "tool");
 
     /// <inheritdoc/>
@@ -47,20 +49,20 @@ internal sealed class QnetdToolSocket : IDisposable
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
-                // The tool went away, no descriptor is free, or the witness ends.
+                // The tool disconnected, no descriptor is free, or the witness is exiting.
                 await Task.Delay(EventLoop.AcceptPauseMs);
             }
         }
     }
 }
 
-/// <summary>corosync-qnetd-tool and corosync-qdevice-tool, as words of this program.</summary>
+/// <summary>corosync-qnetd-tool and corosync-qdevice-tool, as subcommands of this program.</summary>
 internal static class QnetdTools
 {
     private const string ServerUsage = "usage: corosync-qnetd-tool [-hlsv] [-c cluster_name] [-p socket]";
     private const string DeviceUsage = "usage: corosync-qdevice-tool [-hsv]";
 
-    /// <summary>Of <c>buoy witness</c> on this machine.</summary>
+    /// <summary>Runs corosync-qnetd-tool, which queries the <c>buoy witness</c> on this machine.</summary>
     public static int Server(string[] args)
     {
         string flags = "", cluster = "", socket = QnetdToolSocket.PathIn(WitnessCommand.DefaultDirectory);
@@ -105,7 +107,7 @@ internal static class QnetdTools
         }
     }
 
-    /// <summary>Of the cluster daemon on this node.</summary>
+    /// <summary>Runs corosync-qdevice-tool, which queries the cluster daemon on this node.</summary>
     public static int Device(string[] args)
     {
         if (args.Length == 0 || !args.All(static a => a.Length > 1 && a[0] == '-' && a.Skip(1).All("sv".Contains))

@@ -6,16 +6,19 @@ using Buoy.Setup;
 namespace Buoy.Witness;
 
 /// <summary>
-/// <c>buoy witness</c>: on a third machine, says which of two nodes goes on when they lose each other. One process
-/// serves any number of clusters.
+/// <c>buoy witness</c> runs on a third machine and decides which of two nodes keeps serving when they lose contact. One
+/// process serves any number of clusters.
 /// </summary>
 internal static class WitnessCommand
 {
-    /// <summary>Where it keeps its clusters.</summary>
+    /// <summary>The default directory for the clusters' state.</summary>
     public static readonly string DefaultDirectory = Path.Combine(
         Environment.GetEnvironmentVariable("BUOY_STATE") is { Length: > 0 } state ? state : "/var/lib/buoy", "witness");
 
-    /// <summary>0 after an orderly end, or when the witness that runs here takes the code.</summary>
+    /// <summary>
+    /// Creates the command. Its exit code is 0 after an orderly shutdown, or when a witness that already runs here will
+    /// accept the new code.
+    /// </summary>
     public static Command Create()
     {
         var port = new Option<ushort>("--port")

@@ -17,19 +17,23 @@ namespace Buoy.Witness;
 /// </summary>
 internal sealed class WitnessEnrolment(string directory)
 {
-    /// <summary>How long a code is good.</summary>
+    /// <summary>How long a code is valid.</summary>
     public const int GoodForMinutes = 10;
 
     private const int HeaderBytes = 8, SaltBytes = 32, Tries = 5, WaitMs = 1000, MaxName = 255;
     private const byte Version = 1, Request = 3, Response = 4;
     private const string FileName = "code", FromNode = "witness add", FromWitness = "witness added";
 
-    /// <summary>The last request that was right, with its answer: that may get lost.</summary>
+    /// <summary>
+    /// The last valid request and its response, which is sent again if the node repeats the request after a loss.
+    /// </summary>
     private (byte[] Request, byte[] Response)? _last;
 
     private static ReadOnlySpan<byte> Magic => "BUOYW"u8;
 
-    /// <summary>The witness of this folder takes this code from now on, in place of any before.</summary>
+    /// <summary>
+    /// Stores the code that the witness with this state directory will accept. It replaces any earlier code.
+    /// </summary>
     public static void Expect(string directory, JoinCode code)
     {
         AtomicFile.Write(Path.Combine(directory, FileName), $"{code}\n", AtomicFile.OwnerOnly);
@@ -38,7 +42,10 @@ internal sealed class WitnessEnrolment(string directory)
     /// <summary>Whether a datagram is a node's request.</summary>
     public static bool IsRequest(ReadOnlySpan<byte> datagram) => IsOne(datagram, Request);
 
-    /// <summary>The witness's side: the cluster and the answer; null: the request is not right.</summary>
+    /// <summary>
+    /// Handles a request on the witness. Returns the cluster (null for a repeated request) and the response, or null if
+    /// the request is invalid.
+    /// </summary>
     public (StoredCluster? Cluster, byte[] Response)? Take(byte[] request)
     {
         if (_last is { } last && last.Request.AsSpan().SequenceEqual(request))
@@ -68,7 +75,9 @@ internal sealed class WitnessEnrolment(string directory)
             text[..WitnessCodec.KeyBytes], WitnessRecord.Nobody), reply);
     }
 
-    /// <summary>The node's side; null: the witness has the key.</summary>
+    /// <summary>
+    /// Sends the cluster's key from a node to the witness. Returns an error message, or null on success.
+    /// </summary>
     public static string? Ask(string witness, string typed, string name, byte[] key)
     {
         if (!WitnessAddress.TryParse(witness, out string host, out ushort port))

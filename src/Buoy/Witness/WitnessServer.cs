@@ -7,8 +7,8 @@ using Buoy.Membership.Witness;
 namespace Buoy.Witness;
 
 /// <summary>
-/// Carries questions to the clusters' cores (<see cref="WitnessCluster"/>) and answers back. One thread answers;
-/// another one writes to the disk, so that a slow one holds up nobody else.
+/// Passes each request to its cluster's state machine (<see cref="WitnessCluster"/>) and sends the response. One thread
+/// handles requests and another writes to the disk, so that a slow disk does not delay other requests.
 /// </summary>
 internal sealed class WitnessServer : IDisposable
 {
@@ -34,7 +34,7 @@ internal sealed class WitnessServer : IDisposable
         public WitnessCluster Core { get; } = core;
     }
 
-    /// <summary>Opens the port. Throws <see cref="LinuxException"/> where another program has it.</summary>
+    /// <summary>Opens the port. Throws <see cref="LinuxException"/> if it is in use.</summary>
     /// <param name="plain">Also serves corosync-qdevice without certificates.</param>
     public WitnessServer(ushort port, WitnessStore store, bool plain)
     {
@@ -64,7 +64,7 @@ internal sealed class WitnessServer : IDisposable
             }))];
     }
 
-    /// <summary>Answers until a signal ends it.</summary>
+    /// <summary>Serves requests until SIGTERM or SIGINT.</summary>
     public void Run() => _loop.Run();
 
     /// <inheritdoc/>

@@ -4,14 +4,16 @@ using Buoy.Membership.Witness;
 
 namespace Buoy.Witness;
 
-/// <summary>A cluster as the witness's disk has it.</summary>
+/// <summary>A cluster's state as the witness stores it on disk.</summary>
 internal sealed record StoredCluster(string Name, byte[] Key, WitnessRecord Record)
 {
-    /// <summary>What its datagrams begin with.</summary>
+    /// <summary>The identifier at the start of the cluster's datagrams.</summary>
     public UInt128 Id { get; } = WitnessCodec.IdOf(Key);
 }
 
-/// <summary>The witness's folder: a file for each cluster, with lines of a word and a value.</summary>
+/// <summary>
+/// The witness's state directory. It has one file for each cluster, with lines of a keyword and a value.
+/// </summary>
 internal sealed class WitnessStore : IDisposable
 {
     /// <summary>errno(3) of a file that another process has locked.</summary>
@@ -34,7 +36,8 @@ internal sealed class WitnessStore : IDisposable
     }
 
     /// <summary>
-    /// Opens it; null: another witness uses it. Throws <see cref="IOException"/> for a file that cannot be read.
+    /// Opens and locks the directory. Returns null if another witness uses it. Throws <see cref="IOException"/> if a
+    /// file cannot be read.
     /// </summary>
     public static WitnessStore? Open(string directory)
     {
@@ -55,13 +58,14 @@ internal sealed class WitnessStore : IDisposable
         }
     }
 
-    /// <summary>The folder.</summary>
     public string DirectoryPath => _directory;
 
-    /// <summary>All clusters.</summary>
     public IReadOnlyCollection<StoredCluster> Clusters => _clusters.Values;
 
-    /// <summary>Takes clusters from lines NAME KEY. Throws <see cref="IOException"/> that names a wrong one.</summary>
+    /// <summary>
+    /// Adds clusters from lines of the form NAME KEY. Throws an <see cref="IOException"/> that names the first invalid
+    /// line.
+    /// </summary>
     public void Learn(string file, IReadOnlyList<string> lines)
     {
         for (int i = 0; i < lines.Count; i++)
@@ -88,8 +92,8 @@ internal sealed class WitnessStore : IDisposable
     }
 
     /// <summary>
-    /// When it returns the cluster is on the disk; where it throws what was there before still is. To be called by one
-    /// thread at a time.
+    /// Writes a cluster to disk durably. If it throws, the previous contents remain. Only one thread may call it at a
+    /// time.
     /// </summary>
     public void Write(StoredCluster cluster)
     {

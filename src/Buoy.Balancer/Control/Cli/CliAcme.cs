@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Buoy.Balancer.Control.Cli;
 
-/// <summary>Certificates that an authority gives (management manual of 3.2, "acme").</summary>
+/// <summary>The runtime API's commands for ACME certificates (management manual of 3.2, "acme").</summary>
 internal static class CliAcme
 {
     public static CliReply Status(CliContext c, string[] _)
@@ -19,7 +19,7 @@ internal static class CliAcme
         return new CliReply(s.ToString());
     }
 
-    /// <summary>A time, and how far away it is.</summary>
+    /// <summary>Formats a time and the time that remains until then.</summary>
     private static string When(DateTimeOffset time)
     {
         var left = time > DateTimeOffset.UtcNow ? time - DateTimeOffset.UtcNow : TimeSpan.Zero;

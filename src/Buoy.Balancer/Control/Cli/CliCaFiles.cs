@@ -7,11 +7,11 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Control.Cli;
 
 /// <summary>
-/// Files of authorities and revocations at run time (management manual 9.3): as certificates they are prepared, then
-/// committed. What listeners ask of clients follows at once.
+/// The runtime API's commands for CA files and CRL files (management manual 9.3). Like certificates, they are staged
+/// and then committed. A commit changes the listeners' verification of clients at once.
 /// </summary>
-/// <param name="Word">ca-file, crl-file</param>
-/// <param name="Kind">CA, CRL</param>
+/// <param name="Word">The keyword in the commands: "ca-file" or "crl-file".</param>
+/// <param name="Kind">The name in messages: "CA" or "CRL".</param>
 internal sealed record CliCaFiles(string Word, string Kind)
 {
     public CliReply Show(CliContext c, string[] w)
@@ -188,7 +188,7 @@ internal sealed record CliCaFiles(string Word, string Kind)
     /// <summary>All files that are known.</summary>
     private HashSet<string> Paths(CliContext c) => [.. Named(c), .. Added(CliCertificates.Store(c))];
 
-    /// <summary>Those that lines of the configuration, or of a list, name.</summary>
+    /// <summary>Returns the files that the configuration or a crt-list refers to.</summary>
     private HashSet<string> Named(CliContext c)
     {
         var config = c.Plane.State.Config;
@@ -238,7 +238,7 @@ internal sealed record CliCaFiles(string Word, string Kind)
         }
     }
 
-    /// <summary>The certificates, or the lists, in texts in PEM.</summary>
+    /// <summary>Returns the DER form of each certificate, or each CRL, in these PEM texts.</summary>
     private IEnumerable<byte[]> Parts(IReadOnlyList<byte[]> texts)
     {
         foreach (byte[] text in texts)

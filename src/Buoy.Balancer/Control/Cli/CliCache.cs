@@ -12,7 +12,7 @@ internal static class CliCache
         long now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         foreach (var cache in c.Plane.State.Config.Caches)
         {
-            // The addresses are of no use to anyone; they tell entries apart, as the original's.
+            // HAProxy prints memory addresses here. These are made up, and serve only to distinguish the entries.
             int number = System.Runtime.CompilerServices.RuntimeHelpers.GetHashCode(cache);
             s.Append(CultureInfo.InvariantCulture,
                 $"0x{number:x12}: {cache.Config.Name} (shctx:0x{number + 1:x12}, available "

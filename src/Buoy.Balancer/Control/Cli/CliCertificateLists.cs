@@ -40,7 +40,10 @@ internal static class CliCertificateLists
         return new CliReply(s.ToString());
     }
 
-    /// <summary>A line for a list, in every listener that has it: a certificate alone, or a line as payload.</summary>
+    /// <summary>
+    /// Adds an entry to a crt-list in every listener that uses it. The entry is a certificate's name, or a whole line
+    /// given as the payload.
+    /// </summary>
     public static CliReply Add(CliContext c, string[] w)
     {
         string? line = c.Session.Payload?.Trim() ?? w.ElementAtOrDefault(4);
@@ -107,7 +110,9 @@ internal static class CliCertificateLists
             + "Success!");
     }
 
-    /// <summary>Takes a certificate out of a list; where it is there several times its line must be named.</summary>
+    /// <summary>
+    /// Removes a certificate from a crt-list. If it occurs several times, its line number must be given.
+    /// </summary>
     public static CliReply Delete(CliContext c, string[] w)
     {
         if (w.Length < 5)
@@ -149,7 +154,9 @@ internal static class CliCertificateLists
         return CliReply.Note($"Entry '{parts[0]}' deleted in crtlist '{list}'!");
     }
 
-    /// <summary>A name that no certificate has is relative to crt-base, as in the list's file.</summary>
+    /// <summary>
+    /// Resolves a certificate's name. One that is not known as given is relative to crt-base, as in a crt-list file.
+    /// </summary>
     private static string Resolve(BalancerConfig config, string name)
     {
         if (config.Certificates.Certificates.ContainsKey(name))
@@ -166,7 +173,7 @@ internal static class CliCertificateLists
 
     private static bool Has(BindConfig bind, string list) => Lists(bind).Contains(list);
 
-    /// <summary>Its lists and directories, also those that are empty now.</summary>
+    /// <summary>Returns a bind's crt-lists and directories, including empty ones.</summary>
     private static IEnumerable<string> Lists(BindConfig bind) =>
         bind.Tls!.Certificates.Select(static n => n.Place?.File).OfType<string>();
 }

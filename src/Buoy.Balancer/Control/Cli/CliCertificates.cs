@@ -6,12 +6,15 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Control.Cli;
 
 /// <summary>
-/// Certificates at run time (management manual 9.3): a new one is prepared by <c>set ssl cert</c> and counts for new
-/// connections after <c>commit ssl cert</c>.
+/// The runtime API's commands for certificates (management manual 9.3). A new one is staged by <c>set ssl cert</c>, and
+/// is used for new connections after <c>commit ssl cert</c>.
 /// </summary>
 internal static class CliCertificates
 {
-    /// <summary>Null: OpenSSL is there. A process that has entered its chroot without it cannot load it.</summary>
+    /// <summary>
+    /// The error reply if OpenSSL is not available, otherwise null. A process that has entered its chroot without
+    /// OpenSSL cannot load it later.
+    /// </summary>
     public static CliReply? WithoutOpenSsl
     {
         get
@@ -242,7 +245,7 @@ internal static class CliCertificates
         return s.Append("OCSP Response Key: ").Append(status).Append('\n').ToString();
     }
 
-    /// <summary>What is printed of every certificate.</summary>
+    /// <summary>Appends the fields that are printed for every certificate.</summary>
     internal static void Facts(StringBuilder s, CertificateInfo f, string key) => s
         .Append("Serial: ").Append(Convert.ToHexString(f.Serial)).Append("\nnotBefore: ").Append(Time(f.NotBefore))
         .Append("\nnotAfter: ").Append(Time(f.NotAfter)).Append("\nSubject Alternative Name: ")

@@ -3,28 +3,29 @@ using Buoy.Balancer.Control.Replication;
 
 namespace Buoy.Balancer.Control.Cli;
 
-/// <summary>An answer: its text, and a severity where it is a message rather than a dump.</summary>
+/// <summary>A response of the runtime API. It has a severity if it is a message rather than a dump.</summary>
 public readonly record struct CliReply(string Text, int? Severity = null)
 {
     /// <summary>
-    /// What follows <see cref="Text"/>, where it may be too long to be copied once more; null = nothing.
+    /// Optional text that follows <see cref="Text"/>. It stays in its builder, because it may be too long to copy
+    /// again.
     /// </summary>
     internal StringBuilder? Long { get; init; }
 
-    /// <summary>A response that is made as its reader takes it, a piece in each turn of the loop.</summary>
+    /// <summary>A response that is generated as the client reads it, one piece in each loop iteration.</summary>
     internal IEnumerator<StringBuilder>? Slices { get; init; }
 
-    /// <summary>Nothing to say.</summary>
+    /// <summary>The empty response of a successful command.</summary>
     public static CliReply Done { get; } = new("");
 
-    /// <summary>An error, ended by the newline that messages have.</summary>
+    /// <summary>Returns an error message, with the trailing newline that messages have.</summary>
     public static CliReply Error(string text) => new(text + "\n", 3);
 
-    /// <summary>Information.</summary>
+    /// <summary>Returns an informational message.</summary>
     public static CliReply Note(string text) => new(text + "\n", 6);
 }
 
-/// <summary>What a command works with.</summary>
+/// <summary>The control plane and the session in which a command runs.</summary>
 public sealed record CliContext(ControlPlane Plane, CliSession Session);
 
 /// <summary>How far a command's effect reaches in a cluster.</summary>
@@ -33,7 +34,7 @@ internal enum CliScope
     /// <summary>It changes nothing.</summary>
     Reads,
 
-    /// <summary>It changes what only this process has: a session, a transaction, a connection.</summary>
+    /// <summary>It changes state that only this process has: a session, a transaction or a connection.</summary>
     Local,
 
     Replicated,
@@ -42,10 +43,12 @@ internal enum CliScope
 /// <summary>The table of the runtime API's commands, its help and its search.</summary>
 public static class CliCommands
 {
-    /// <summary>Suggestions at most after an unknown command.</summary>
+    /// <summary>The maximum number of suggestions after an unknown command.</summary>
     private const int MaxSuggestions = 5;
 
-    /// <param name="Describe">What the other nodes get; null unless the command is replicated.</param>
+    /// <param name="Describe">
+    /// Describes the change that is sent to the other nodes. It is null unless the command is replicated.
+    /// </param>
     internal sealed record Command(
         string Words, string Usage, string Help, CliLevel Level, Func<CliContext, string[], CliReply> Run,
         CliScope Reach, Describer? Describe)
@@ -55,7 +58,10 @@ public static class CliCommands
 
     private static readonly CliCaFiles Authorities = new("ca-file", "CA"), Revocations = new("crl-file", "CRL");
 
-    /// <summary>Those that came after 2.6. The whole list stays that release's; <c>help WORD</c> finds them.</summary>
+    /// <summary>
+    /// The commands that HAProxy 2.6 does not have. The full help lists only that release's commands, but <c>help
+    /// WORD</c> finds these too.
+    /// </summary>
     private static readonly Command[] Newer =
     [
         Local("acme renew", "acme renew <certfile>", "ask the authority for a certificate now", CliLevel.Admin,
@@ -293,7 +299,9 @@ public static class CliCommands
         Local("quit", "quit", "end this session", CliLevel.User, (_, _) => CliReply.Done),
     ]);
 
-    /// <summary>Those that only work once a mode is on are not offered, as in the original.</summary>
+    /// <summary>
+    /// The commands in the full help. As in HAProxy, those that work only after a mode is turned on are hidden.
+    /// </summary>
     private static Command[] Shown =>
         [.. All.Where(c => c.Words is not ("experimental-mode" or "expert-mode" or "set var")).Except(Newer)];
 
@@ -302,7 +310,7 @@ public static class CliCommands
     /// <summary>Runs one command.</summary>
     public static CliReply Run(CliContext context, string[] words) => Run(context, words, context.Plane.Cli.Replica);
 
-    /// <summary>Runs a command that the other nodes know of already.</summary>
+    /// <summary>Runs a command without replicating it, because the other nodes already have it.</summary>
     internal static CliReply RunHere(CliContext context, string[] words) => Run(context, words, null);
 
     private static CliReply? OfExtension(CliContext context, string[] words) =>
@@ -344,7 +352,7 @@ public static class CliCommands
         }
         catch (Exception e)
         {
-            // A fault of one command must not end the connections of everybody.
+            // An exception in one command must not terminate the process with all its connections.
             context.Plane.State.ReportInternalError($"Internal error in the command '{found.Words}': {e}");
             return CliReply.Error($"Internal error: {e.Message}");
         }
@@ -377,7 +385,7 @@ public static class CliCommands
     }
 
     /// <summary>
-    /// In the order of the alphabet, as the original lists them; those that are always there come last.
+    /// Sorts the commands alphabetically, as HAProxy lists them. The commands help, prompt and quit come last.
     /// </summary>
     private static Command[] Sorted(Command[] commands) =>
         [.. commands.OrderBy(c => Always.Contains(c.Words)).ThenBy(c => c.Words, StringComparer.Ordinal)];
@@ -401,7 +409,7 @@ public static class CliCommands
             return $"Unknown command: '{string.Join(' ', words[..lengthIn34])}' of HAProxy 3.4 is not supported yet.";
         }
 
-        // What shares no letter with any command is near to none.
+        // Input that shares no letter with any command gets no suggestions.
         string text = string.Concat(words);
         var near = All.Any(c => c.Words.AsSpan().IndexOfAny(text) >= 0) ? Matching(words) : [];
         if (near.Count == 0)
@@ -423,7 +431,9 @@ public static class CliCommands
         return s.ToString();
     }
 
-    /// <summary>Commands that begin with these words, or else the nearest by letters changed.</summary>
+    /// <summary>
+    /// Returns the commands that begin with these words, or else those with the smallest edit distance.
+    /// </summary>
     private static IReadOnlyList<Command> Matching(string[] words)
     {
         string text = string.Join(' ', words);
@@ -438,7 +448,7 @@ public static class CliCommands
             .Select(x => x.Command)];
     }
 
-    /// <summary>Letters to change between a command and the words that stand at its place.</summary>
+    /// <summary>Returns the edit distance between a command and the same number of leading input words.</summary>
     private static int Distance(string[] path, string[] words)
     {
         string a = string.Join(' ', path), b = string.Join(' ', words.Take(path.Length));

@@ -7,17 +7,18 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Control.Cli;
 
-/// <summary>
-/// Servers that come and go at run time (management manual 9.3): <c>add server</c>, <c>del server</c>.
-/// </summary>
+/// <summary>The runtime API's commands <c>add server</c> and <c>del server</c> (management manual 9.3).</summary>
 internal static class CliDynamic
 {
     private const int FirstStandInId = 1_000_000;
 
     private const int Error = 3, Note = 6;
 
-    /// <summary>add server BACKEND/SERVER ADDRESS [ARGUMENTS]: in maintenance at first, its checks off.</summary>
-    /// <param name="id">The one that it got on another node; 0: none.</param>
+    /// <summary>
+    /// Runs <c>add server BACKEND/SERVER ADDRESS [ARGUMENTS]</c>. The server starts in maintenance, with its checks
+    /// off.
+    /// </summary>
+    /// <param name="id">The id that the server got on another node, or 0 if there is none.</param>
     public static CliReply Add(CliContext c, string[] words, int id = 0)
     {
         string full = At(words, 2);
@@ -46,7 +47,8 @@ internal static class CliDynamic
                 return CliReply.Error("Already exists a server with the same name in backend.");
             }
 
-            // Another node's id may be taken here. The stand-in must not take the id of a server that is still to come.
+            // The id from another node may be in use here. A substitute id is then taken from a high range, so that it
+            // cannot collide with a server that is added later.
             if (id <= 0)
             {
                 id = server.Id > 0 ? server.Id : FreeId(backend);
@@ -82,7 +84,10 @@ internal static class CliDynamic
         }
     }
 
-    /// <summary>del server BACKEND/SERVER: only one in maintenance that nothing names and nobody uses.</summary>
+    /// <summary>
+    /// Runs <c>del server BACKEND/SERVER</c>. The server must be in maintenance, have no connections, and not be
+    /// referred to.
+    /// </summary>
     public static CliReply Delete(CliContext c, string[] words)
     {
         if (!CliSet.FindServer(c, At(words, 2), out var s, out var error))
@@ -105,7 +110,7 @@ internal static class CliDynamic
         return new CliReply("Server deleted.", Note);
     }
 
-    /// <summary>Why a server cannot be deleted even without connections; null = it can.</summary>
+    /// <summary>Returns why a server cannot be deleted even without connections, or null if it can.</summary>
     public static string? Unremovable(ServerRuntime s)
     {
         if (s.Config.Pinned)
@@ -121,7 +126,7 @@ internal static class CliDynamic
         return "Only servers in maintenance mode can be deleted.";
     }
 
-    /// <summary>The arguments, read as a server line of that backend.</summary>
+    /// <summary>Parses the arguments as a server line of that backend.</summary>
     private static ServerConfig Read(BalancerState state, ProxyConfig backend, string name, string[] words)
     {
         var config = state.Config;

@@ -5,10 +5,12 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Control.Cli;
 
-/// <summary>show errors (management manual 9.3): the last messages that were no HTTP.</summary>
+/// <summary>
+/// <c>show errors</c> (management manual 9.3): the last requests and responses that were not valid HTTP.
+/// </summary>
 internal static class CliErrors
 {
-    /// <summary>Signs of a line of the dump.</summary>
+    /// <summary>The number of characters in a line of the dump.</summary>
     private const int Width = 70;
 
     /// <summary>show errors [PROXY] [request|response]; -1 means all proxies.</summary>
