@@ -34,9 +34,10 @@ internal static class AgentEnvironment
         foreach (DictionaryEntry e in Environment.GetEnvironmentVariables())
         {
             string name = (string)e.Key;
-            if (!name.StartsWith("OCF_", StringComparison.Ordinal) && !name.StartsWith("HA_", StringComparison.Ordinal)
-                && (!name.StartsWith("BUOY_", StringComparison.Ordinal) || name == ForTools)
-                    && !OfTheDaemon.Contains(name))
+            bool isForAgents = name.StartsWith("OCF_", StringComparison.Ordinal)
+                || name.StartsWith("HA_", StringComparison.Ordinal);
+            bool isForBuoy = name.StartsWith("BUOY_", StringComparison.Ordinal) && name != ForTools;
+            if (!isForAgents && !isForBuoy && !OfTheDaemon.Contains(name))
             {
                 result[name] = (string?)e.Value ?? "";
             }

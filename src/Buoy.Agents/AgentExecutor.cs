@@ -58,7 +58,8 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
                 Failures.Note(resource, conflict);
             }
         };
-        _haproxy.Readiness.Reported = _ipAddress.ReadinessChanged = OnReadiness;
+        _ipAddress.ReadinessChanged = OnReadiness;
+        _haproxy.Readiness.Reported = _ipAddress.ReadinessChanged;
         _haproxy.ReloadAsked = (resource, isByOperator) => Reload(resource, isByOperator, static _ => { });
         _ipAddress.Begin();
         _check = new CheckAgent(loop, _options);

@@ -99,7 +99,10 @@ public sealed class BalancerContext
     internal void Know(string resource, BalancerSetup? setup)
     {
         _setups.Remove(resource);
-        _ = setup is not null && _setups.TryAdd(resource, setup);
+        if (setup is not null)
+        {
+            _ = _setups.TryAdd(resource, setup);
+        }
     }
 }
 

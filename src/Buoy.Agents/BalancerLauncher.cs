@@ -59,8 +59,15 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         }
         catch (Exception e) when (e is LinuxException or IOException or UnauthorizedAccessException)
         {
-            end(e is LinuxException { Errno: 2 } ? ProgramRunner.NotInstalled(p.BinPath ?? options.BalancerCommand[0])
-                : new Outcome(Ocf.Error, e.Message));
+            if (e is LinuxException { Errno: 2 })
+            {
+                end(ProgramRunner.NotInstalled(p.BinPath ?? options.BalancerCommand[0]));
+            }
+            else
+            {
+                end(new Outcome(Ocf.Error, e.Message));
+            }
+
             return null;
         }
 
@@ -96,7 +103,10 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         void Kill(Outcome why)
         {
             killed = why;
-            _ = !isOver && process.Signal(ProcessControl.SigKill);
+            if (!isOver)
+            {
+                _ = process.Signal(ProcessControl.SigKill);
+            }
         }
 
         void Look(long until) => loop.Schedule(ListenPollMs, () =>
@@ -197,7 +207,8 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         }
 
         // The next process fetches the listening sockets from this socket of the runtime API.
-        string socket = environment["BUOY_BALANCER_SOCKET"] = PathOf(resource, ".sock");
+        string socket = PathOf(resource, ".sock");
+        environment["BUOY_BALANCER_SOCKET"] = socket;
         environment[ReferencedFiles.ListVariable] = PathOf(resource, LoadingEnd);
         environment["BUOY_STANDBY"] = settings.IsStandby ? "1" : "0";
         environment["BUOY_FLOATING_IPS"] = string.Join(',',

@@ -24,7 +24,11 @@ internal sealed class BalancerLinks : IDisposable
     /// <param name="socket">The current process's socket of the runtime API.</param>
     public BalancerLinks(EventLoop loop, BalancerContext shared, string resource, string socket)
     {
-        (_loop, _hub, _roster, _resource, _socket) = (loop, shared.Hub, shared.RosterOf(resource), resource, socket);
+        _loop = loop;
+        _hub = shared.Hub;
+        _roster = shared.RosterOf(resource);
+        _resource = resource;
+        _socket = socket;
         _shared = shared;
         _hub.Received += OnReceived;
         _hub.Changed += OnHubChanged;
@@ -95,9 +99,10 @@ internal sealed class BalancerLinks : IDisposable
     /// </summary>
     public void AdoptEarlierRelease()
     {
-        if (ControlSocket.ConnectUnix(_socket) is >= 0 and var fd)
+        int fd = ControlSocket.ConnectUnix(_socket);
+        if (fd >= 0)
         {
-            // Frames follow only when the process has answered: until then it reads lines.
+            // Frames are sent only after the process has responded, because until then it reads lines.
             _ = ControlSocket.Send(fd, "_replicate\n"u8);
             Use(fd);
         }
@@ -106,14 +111,17 @@ internal sealed class BalancerLinks : IDisposable
     /// <summary>Called when the next process has become the current one, or has failed to start.</summary>
     public void EndLaunch(bool isCurrent)
     {
-        (isCurrent ? _current : _next)?.Frames.Dispose();
-        if (isCurrent)
+        if (!isCurrent)
         {
-            _current = _next;
+            _next?.Frames.Dispose();
+            _next = null;
+            return;
         }
 
+        _current?.Frames.Dispose();
+        _current = _next;
         _next = null;
-        if (isCurrent && _current is { } link)
+        if (_current is { } link)
         {
             _shared.Processes[_resource] = link.Process;
             _roster.Report(DigestScope.NoBalancer);
@@ -172,9 +180,13 @@ internal sealed class BalancerLinks : IDisposable
             Changed();
         };
         SendProbes(link);
-        var entries = _hub[_resource].Entries;
-        foreach (var entry in link.Reload is { } reload ? entries.Where(e => e.Stamp > reload.Stamp).Prepend(reload)
-            : entries)
+        IEnumerable<Frame> entries = _hub[_resource].Entries;
+        if (link.Reload is { } reload)
+        {
+            entries = entries.Where(e => e.Stamp > reload.Stamp).Prepend(reload);
+        }
+
+        foreach (var entry in entries)
         {
             link.Frames.Send(entry);
         }
@@ -198,7 +210,13 @@ internal sealed class BalancerLinks : IDisposable
 
     private void SendRoles(Link? link)
     {
-        if (link is { IsAwaited: false } && _roster.RolesOf(link == _current) is var roles && roles != link.Roles)
+        if (link is not { IsAwaited: false })
+        {
+            return;
+        }
+
+        var roles = _roster.RolesOf(link == _current);
+        if (roles != link.Roles)
         {
             link.Roles = roles;
             link.Frames.Send(BalancerRoster.FrameOf(roles));

@@ -110,9 +110,17 @@ internal sealed class BalancerProcess : IDisposable
             {
                 // Connect before the process runs, so that it finds the runtime state's socket on its first read.
                 environment["BUOY_ATTACH_FD"] = Give(SupervisorSockets.Listen(options.StateDirectory));
-                channel = Connect(options, 0) is >= 0 and var fd ? fd
-                    : throw new IOException($"cannot connect to the balancer's socket in {options.StateDirectory}");
-                _ = ours.Replica is { } state && Send(channel, SupervisorPacket.State, state);
+                channel = Connect(options, 0);
+                if (channel < 0)
+                {
+                    throw new IOException($"cannot connect to the balancer's socket in {options.StateDirectory}");
+                }
+
+                if (ours.Replica is { } state)
+                {
+                    _ = Send(channel, SupervisorPacket.State, state);
+                }
+
                 if (options.Splice?.Connect() is { } splices)
                 {
                     environment["BUOY_SPLICE_FD"] = Give(splices);

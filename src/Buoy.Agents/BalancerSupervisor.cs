@@ -9,8 +9,8 @@ namespace Buoy.Agents;
 
 /// <summary>
 /// Owns the processes and listening sockets of one balancer resource on this node. There is one current process. The
-/// cluster's start and stop only say whether the resource is started; the floating IPs say whether a process is needed
-/// besides: as a standby, or for old connections.
+/// cluster's start and stop only determine whether the resource is started. The floating IPs determine whether a
+/// process is needed apart from that: as a standby, or for draining connections.
 /// <code>
 /// (none) --started, or next in line--> current --a newer one has its sockets--> older --no connection left--> (none)
 ///                                         \--stopped, and no floating IP needs it--> (none)
@@ -151,11 +151,13 @@ internal sealed class BalancerSupervisor(
     {
         get
         {
-            if (options.Addresses is { } node
-                && node.Hosts.Where(h => (node.BalancerOf(h.Resource) ?? resource) == resource).ToList() is [_,
-                    ..] hosts)
+            if (options.Addresses is { } node)
             {
-                return hosts.Exists(static h => h.AnswersArp);
+                var hosts = node.Hosts.Where(h => (node.BalancerOf(h.Resource) ?? resource) == resource).ToList();
+                if (hosts.Count > 0)
+                {
+                    return hosts.Exists(static h => h.AnswersArp);
+                }
             }
 
             return Started is not null;
@@ -176,13 +178,16 @@ internal sealed class BalancerSupervisor(
     {
         bool isFirst = _known is null;
         _known = (request, p);
-        _links ??= options.Balancers is not { } shared ? null
-            : new(loop, shared, BalancerContext.NameOf(resource), launcher.PathOf(resource, ".sock"))
+        if (_links is null && options.Balancers is { } shared)
+        {
+            _links = new(loop, shared, BalancerContext.NameOf(resource), launcher.PathOf(resource, ".sock"))
             {
-                Reloaded = OnReloadedElsewhere, Outdated = Follow,
+                Reloaded = OnReloadedElsewhere,
+                Outdated = Follow,
                 Changed = () => loop.Post(() => options.Addresses?.Turn()),
                 Checks = options.Addresses is { } node ? new BalancerChecks(node) : null,
             };
+        }
 
         // A recurring monitor and a stop may carry outdated parameters.
         if (request is { IntervalMs: 0, Task: "start" or "monitor" or "reload-agent" })
@@ -258,10 +263,24 @@ internal sealed class BalancerSupervisor(
     private BalancerProcess? Find(AgentRequest request, HaproxyParameters p)
     {
         var named = launcher.Adopt(resource, p, [p.PidFile]);
-        var outside = named.Count > 0 || request is not { Task: "monitor", IntervalMs: 0 } ? []
-            : launcher.Adopt(resource, p with { Extra = [] }, ExternalBalancer.PidFiles(resource, p.ConfFile));
-        var found = named is [var only] ? only : outside.Find(static o => ExternalBalancer.Is(o.Pid)
-            && ListenerWatch.WithWorkers(o.Pid).Any(BalancerLauncher.Listens));
+        bool isProbe = request is { Task: "monitor", IntervalMs: 0 };
+        List<BalancerProcess> outside = [];
+        if (named.Count == 0 && isProbe)
+        {
+            outside = launcher.Adopt(resource, p with { Extra = [] }, ExternalBalancer.PidFiles(resource, p.ConfFile));
+        }
+
+        BalancerProcess? found;
+        if (named is [var only])
+        {
+            found = only;
+        }
+        else
+        {
+            found = outside.Find(static o => ExternalBalancer.Is(o.Pid)
+                && ListenerWatch.WithWorkers(o.Pid).Any(BalancerLauncher.Listens));
+        }
+
         named.Concat(outside).Where(o => o != found).ToList().ForEach(static o => o.Dispose());
         return found;
     }
@@ -478,11 +497,16 @@ internal sealed class BalancerSupervisor(
             Retire(unneeded);
             _older.ForEach(o => loop.Schedule(SoftMs, () => o.Signal(ProcessControl.SigTerm)));
         }
-        else if (requirement == BalancerDemand.Standby ? isUnfit : _current is not null || _isNeeded)
+        else
         {
-            // A standby at rest needs no timer: its need ends with an event.
-            // Between two decisions of the cluster nobody needs it for a moment, so the end waits.
-            _timer = loop.Schedule(isUnfit && _retryAt > now ? _retryAt - now : options.DrainPollMs / 10, Follow);
+            // A healthy standby needs no timer, because an event reports when it is no longer needed. Between two
+            // decisions of the cluster the process is unneeded for a moment, so it is stopped only after a delay.
+            bool needsTimer = requirement == BalancerDemand.Standby ? isUnfit : _current is not null || _isNeeded;
+            if (needsTimer)
+            {
+                long delayMs = isUnfit && _retryAt > now ? _retryAt - now : options.DrainPollMs / 10;
+                _timer = loop.Schedule(delayMs, Follow);
+            }
         }
     }
 
@@ -497,7 +521,11 @@ internal sealed class BalancerSupervisor(
         bool ends = Started is null && !_isLeft;
         foreach (var process in Processes.Concat(_launching is null ? [] : [_launching]))
         {
-            _ = (ends || process == _launching) && process.Signal(ProcessControl.SigTerm);
+            if (ends || process == _launching)
+            {
+                _ = process.Signal(ProcessControl.SigTerm);
+            }
+
             process.Dispose();
         }
 
@@ -565,8 +593,9 @@ internal sealed class BalancerSupervisor(
             FailsSince = DateTimeOffset.UtcNow;
         }
 
-        // Also after a success: one that dies again and again must not be started without a pause.
-        (_problem, _retryAt) = (problem, EventLoop.Now + _retryMs);
+        // The pause also applies after a success, so that a process that keeps dying is not restarted in a tight loop.
+        _problem = problem;
+        _retryAt = EventLoop.Now + _retryMs;
         _retryMs = well ? FirstRetryMs : Math.Min(2 * _retryMs, LastRetryMs);
         if (well)
         {
@@ -580,16 +609,19 @@ internal sealed class BalancerSupervisor(
     /// </summary>
     private int StartLimitMs(AgentRequest request)
     {
-        if (EventLoop.Now - _failedAt < HoldMs && _launchMs is { } before
-            && _current is null && request.Task == "start" && options.Addresses is { } node
-            && node.Hosts.Where(h => node.BalancerOf(h.Resource) == resource).SelectMany(static h => h.Peers)
-                .Any(static p => p is { IsInView: true, Details.Outlook: { Ms: > 0, Obstacle: null } }))
+        bool hasJustFailed = EventLoop.Now - _failedAt < HoldMs;
+        bool isStartWithoutProcess = _current is null && request.Task == "start";
+        if (hasJustFailed && isStartWithoutProcess && _launchMs is { } before && HasReadyPeer())
         {
             return (int)Math.Min(request.TimeoutMs, HoldMs + (5 * before));
         }
 
         return request.TimeoutMs;
     }
+
+    private bool HasReadyPeer() => options.Addresses is { } node
+        && node.Hosts.Where(h => node.BalancerOf(h.Resource) == resource).SelectMany(static h => h.Peers)
+            .Any(static p => p is { IsInView: true, Details.Outlook: { Ms: > 0, Obstacle: null } });
 
     private void AfterLaunch(OperationStep step, Action<Outcome> end, Action action)
     {
@@ -618,8 +650,9 @@ internal sealed class BalancerSupervisor(
         bool inherits = _current is { HangsForMs: null } && !RunsOutside;
         bool wasOutdated = _isOutdated;
         _isOutdated = false;
-        var settings = new LaunchSettings(
-            isStandby, inherits, inherits ? [] : _listeners, p.BinPath is null ? _links?.Open(isReload) : null);
+        IReadOnlyList<int> listeners = inherits ? [] : _listeners;
+        int? replica = p.BinPath is null ? _links?.Open(isReload) : null;
+        var settings = new LaunchSettings(isStandby, inherits, listeners, replica);
         _launching = launcher.Launch(request, p, settings, step, outcome =>
         {
             var process = _launching;
@@ -689,7 +722,13 @@ internal sealed class BalancerSupervisor(
         CloseListeners(0);
         _listeners = process.TakeListeners();
         process.BecameReady += () => OnAttached(process);
-        process.ReloadRequested += () => (process == Started ? ReloadRequested : null)?.Invoke();
+        process.ReloadRequested += () =>
+        {
+            if (process == Started)
+            {
+                ReloadRequested?.Invoke();
+            }
+        };
         process.HangChanged += hangs => OnHang(process, hangs);
         process.StoppedListening += () => CloseListeners(process == _current ? 0 : null);
         process.Ended += words => OnEnded(process, words);
@@ -793,9 +832,7 @@ internal sealed class BalancerSupervisor(
             foreach (string word in (string[])[p.BinPath ?? "", .. p.FileArguments()])
             {
                 hash.AppendData(System.Text.Encoding.UTF8.GetBytes(word + "\0"));
-                string[] files = Directory.Exists(word) ? [.. Directory.GetFiles(word).Order(StringComparer.Ordinal)]
-                    : File.Exists(word) ? [word] : [];
-                foreach (string file in files)
+                foreach (string file in FilesAt(word))
                 {
                     hash.AppendData(File.ReadAllBytes(file));
                 }
@@ -807,5 +844,15 @@ internal sealed class BalancerSupervisor(
         {
             return "";
         }
+    }
+
+    private static string[] FilesAt(string path)
+    {
+        if (Directory.Exists(path))
+        {
+            return [.. Directory.GetFiles(path).Order(StringComparer.Ordinal)];
+        }
+
+        return File.Exists(path) ? [path] : [];
     }
 }

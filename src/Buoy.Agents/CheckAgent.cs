@@ -54,7 +54,15 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
             _ => new Outcome(Ocf.Unimplemented, $"Check has no action {request.Task}"),
         };
         state.DampenMs = dampenMs;
-        state.IsStarted = request.Task == "start" ? reply is null : state.IsStarted && request.Task != "stop";
+        if (request.Task == "start")
+        {
+            state.IsStarted = reply is null;
+        }
+        else if (request.Task == "stop")
+        {
+            state.IsStarted = false;
+        }
+
         if (reply is { } given)
         {
             end(given);
@@ -157,8 +165,13 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
 
         options.Log(new AgentLogLine(request.ResourceId, request.Task, !isGood,
             isGood ? "the check succeeds" : $"the check has failed: {reason}"));
-        string[] update = state.DampenMs == 0 ? ["--update"]
-            : ["--delay", $"{(state.Published is null ? 0 : state.DampenMs)}ms", "--update-both"];
+        string[] update = ["--update"];
+        if (state.DampenMs != 0)
+        {
+            long delayMs = state.Published is null ? 0 : state.DampenMs;
+            update = ["--delay", $"{delayMs}ms", "--update-both"];
+        }
+
         _ = ProgramRunner.Run(
             loop, options, request, Path.Combine(options.ToolDirectory ?? "/usr/sbin", "attrd_updater"),
             ["--name", request.ResourceId, .. update, isGood ? "1" : "0"], AgentEnvironment.Inherited(),

@@ -38,9 +38,20 @@ public sealed class DetachedDrain
     internal IReadOnlyList<int> Balancers => [.. _balancers.Split(',', StringSplitOptions.RemoveEmptyEntries)
         .Select(static n => int.Parse(n, CultureInfo.InvariantCulture))];
 
-    /// <summary>When the connections are closed at the latest.</summary>
-    public long LeftMs => Math.Max(0, DrainDeadlines.Read(_pidFile) is { } settings ? settings.Until - EventLoop.Now
-        : _limitMs - (long)(DateTime.UtcNow - File.GetLastWriteTimeUtc(_pidFile)).TotalMilliseconds);
+    /// <summary>The milliseconds until the connections are closed at the latest.</summary>
+    public long LeftMs
+    {
+        get
+        {
+            if (DrainDeadlines.Read(_pidFile) is { } settings)
+            {
+                return Math.Max(0, settings.Until - EventLoop.Now);
+            }
+
+            long elapsedMs = (long)(DateTime.UtcNow - File.GetLastWriteTimeUtc(_pidFile)).TotalMilliseconds;
+            return Math.Max(0, _limitMs - elapsedMs);
+        }
+    }
 
     /// <summary>The time from which idle connections are closed, on the event loop's clock.</summary>
     internal long IdleFrom => DrainDeadlines.Read(_pidFile)?.IdleFrom ?? long.MaxValue;
@@ -48,7 +59,12 @@ public sealed class DetachedDrain
     /// <summary>Returns the drains in the daemon's run directory whose keepers are still running.</summary>
     public static IEnumerable<DetachedDrain> All(string directory)
     {
-        foreach (string file in Directory.Exists(directory) ? Directory.GetFiles(directory, "drain-*.pid") : [])
+        if (!Directory.Exists(directory))
+        {
+            yield break;
+        }
+
+        foreach (string file in Directory.GetFiles(directory, "drain-*.pid"))
         {
             if (int.TryParse(TextOf(file), out int pid)
                 && ProcessArguments.Of(pid) is [.., var resource, var ip, _, var limit, _, var balancers]

@@ -48,9 +48,12 @@ public static class DrainKeeper
         }
     }
 
-    /// <summary>Whether old connections of a resource are served here without a daemon.</summary>
-    internal static bool Serves(string directory, string resource) => Keeper(directory, resource) is { } keeper
-        && Free(keeper);
+    /// <summary>Whether a keeper drains a resource's connections on this node.</summary>
+    internal static bool Serves(string directory, string resource)
+    {
+        using var keeper = Keeper(directory, resource);
+        return keeper is not null;
+    }
 
     /// <summary>Returns the addresses whose connections a keeper drains on this node.</summary>
     internal static IReadOnlyCollection<IPAddress> Addresses(string directory) =>
@@ -60,7 +63,11 @@ public static class DrainKeeper
     internal static void Relieve(string directory, string resource)
     {
         using var keeper = Keeper(directory, resource);
-        _ = keeper?.Signal(ProcessControl.SigKill) == true && keeper.WaitForEnd(KillMs);
+        if (keeper?.Signal(ProcessControl.SigKill) == true)
+        {
+            _ = keeper.WaitForEnd(KillMs);
+        }
+
         File.Delete(PathOf(directory, resource));
         DrainDeadlines.Delete(PathOf(directory, resource));
     }
@@ -142,9 +149,12 @@ public static class DrainKeeper
 
         void Wait(int ms)
         {
-            for (long end = EventLoop.Now + ms; end - EventLoop.Now is > 0 and var rest && !relieved;)
+            long end = EventLoop.Now + ms;
+            long rest = end - EventLoop.Now;
+            while (rest > 0 && !relieved)
             {
                 loop.RunOnce((int)rest);
+                rest = end - EventLoop.Now;
             }
         }
     }
@@ -170,12 +180,6 @@ public static class DrainKeeper
 
     internal static string PathOf(string directory, string resource) =>
         Path.Combine(directory, "drain-" + resource.Replace('/', '-') + ".pid");
-
-    private static bool Free(PidFd keeper)
-    {
-        keeper.Dispose();
-        return true;
-    }
 
     private static PidFd? Keeper(string directory, string resource)
     {

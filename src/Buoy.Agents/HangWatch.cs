@@ -47,7 +47,9 @@ internal sealed class HangWatch(int limitMs)
     public bool OnHeartbeat(long now)
     {
         bool hung = Hangs;
-        _lastHeartbeat = _from = now;
+        _lastHeartbeat = now;
+        _from = now;
+
         // This acts as if the process had been polled at the usual interval, so the first poll does not count as late.
         _lastPoll = now + (limitMs / 4);
         _half = null;
@@ -89,7 +91,8 @@ internal sealed class HangWatch(int limitMs)
             return false;
         }
 
-        var p = Seen = progress();
+        var p = progress();
+        Seen = p;
         if (SilentMs(now) < MaxMs && p.WasHeldUp(then, now - at))
         {
             _from = now - (limitMs / 2);
@@ -97,7 +100,8 @@ internal sealed class HangWatch(int limitMs)
             return false;
         }
 
-        return Hangs = true;
+        Hangs = true;
+        return true;
     }
 
     /// <summary>The delay between a heartbeat and the first <see cref="Poll"/>, in milliseconds.</summary>

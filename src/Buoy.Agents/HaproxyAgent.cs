@@ -117,9 +117,19 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         var supervisor = SupervisorOf(request.ResourceId);
         supervisor.Know(request, p);
         Readiness.Know(request with { RefusesDamagedPem = false }, p);
-        _options.Balancers?.Know(request.ResourceId, p.BinPath is not null ? null : new BalancerSetup(
-            request.ResourceId, _options.BalancerCommand, p.FileArguments(),
-            _launcher.PathOf(request.ResourceId, BalancerLauncher.LoadedEnd)));
+        if (_options.Balancers is { } balancers)
+        {
+            BalancerSetup? setup = null;
+            if (p.BinPath is null)
+            {
+                setup = new BalancerSetup(
+                    request.ResourceId, _options.BalancerCommand, p.FileArguments(),
+                    _launcher.PathOf(request.ResourceId, BalancerLauncher.LoadedEnd));
+            }
+
+            balancers.Know(request.ResourceId, setup);
+        }
+
         if (p.BinPath is null && request is { Task: "monitor" or "reload", IntervalMs: 0 })
         {
             BalancerUnit.Activate(_loop, _options, request);
@@ -201,13 +211,15 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             return there;
         }
 
-        return _supervisors[resource] =
+        var supervisor =
             new BalancerSupervisor(_loop, _options, resource, _launcher, outcome => _report(resource, outcome))
             {
                 ReloadRequested = () => ReloadAsked(resource, true),
                 IsInDoubt = () => Readiness.IsInDoubt(resource),
                 StandbyStarted = () => Readiness.StandbyStarted(resource),
             };
+        _supervisors[resource] = supervisor;
+        return supervisor;
     }
 
     private IRunningOperation? Up(
@@ -322,13 +334,25 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         {
             return StatusPage.Ask(_loop, url, request.TimeoutMs, outcome =>
             {
-                _ = outcome.Rc == Ocf.Ok ? _unwell.Remove(supervisor) : _unwell.Add(supervisor);
+                if (outcome.Rc == Ocf.Ok)
+                {
+                    _unwell.Remove(supervisor);
+                }
+                else
+                {
+                    _unwell.Add(supervisor);
+                }
+
                 end(outcome);
             });
         }
 
-        end(supervisor.Started is not { } process ? new Outcome(Ocf.NotRunning)
-            : process.HangsForMs is null ? new Outcome(Ocf.Ok) : BalancerSupervisor.Hanging(process));
+        end(supervisor.Started switch
+        {
+            null => new Outcome(Ocf.NotRunning),
+            { HangsForMs: null } => new Outcome(Ocf.Ok),
+            { } process => BalancerSupervisor.Hanging(process),
+        });
         return null;
     }
 

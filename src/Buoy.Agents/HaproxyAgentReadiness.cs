@@ -3,14 +3,14 @@ using Buoy.Linux;
 namespace Buoy.Agents;
 
 /// <summary>
-/// Knows of each haproxy resource whether this node could start its balancer, before a failover needs it: the check is
-/// run when the resource becomes known, when a file that its configuration names changes, and again and again while it
-/// fails.
+/// Tracks for each haproxy resource whether this node could start its balancer, before a failover needs it. The
+/// configuration check runs when the resource becomes known, when a file that its configuration names changes, and
+/// repeatedly while it fails.
 /// <code>
-/// (unknown) --first operation--> good &lt;--check--> bad, told to the cluster
-/// a start failed --the check fails, and later passes; or a file changed--> told: this node may try again
-///                --the check passes--> told as a guess
-///                --a standby starts--> told: this node may try again
+/// (unknown) --first operation--> good &lt;--check--> bad, reported to the cluster
+/// a start failed --the check fails, and later passes; or a file changed--> reported: this node may try again
+///                --the check passes--> reported as a guess
+///                --a standby starts--> reported: this node may try again
 /// </code>
 /// </summary>
 /// <param name="loop">The event loop on which everything runs.</param>
@@ -96,7 +96,9 @@ internal sealed class HaproxyAgentReadiness(
     {
         if (!_subjects.TryGetValue(request.ResourceId, out var s))
         {
-            s = _subjects[request.ResourceId] = new Subject(request, parameters);
+            s = new Subject(request, parameters);
+            _subjects[request.ResourceId] = s;
+
             // Watch the files before a start reads them, because a change after a failed start may have removed its
             // cause.
             Watch(s);
@@ -203,20 +205,33 @@ internal sealed class HaproxyAgentReadiness(
         foreach (string start in p.FileArguments().Where(static a => a.StartsWith('/')))
         {
             found.Add(start);
-            foreach (string file in Directory.Exists(start) ? Directory.GetFiles(start) : File.Exists(start)
-                ? [start] : [])
+            foreach (string file in FilesAt(start))
             {
                 found.Add(file);
-                found.UnionWith(File.ReadLines(file).SelectMany(static l => l.Split([' ', '\t', '"', '\'', ','])).Where(
-                    static w => w.Length > 1 && w[0] == '/' && !w.StartsWith("/run/", StringComparison.Ordinal)
-                        && !w.StartsWith("/var/run/", StringComparison.Ordinal)
-                            && !w.StartsWith("/dev/", StringComparison.Ordinal))
+                found.UnionWith(File.ReadLines(file)
+                    .SelectMany(static l => l.Split([' ', '\t', '"', '\'', ',']))
+                    .Where(IsWatchedPath)
                     .Take(MaxFiles));
             }
         }
 
         return found;
     }
+
+    private static string[] FilesAt(string path)
+    {
+        if (Directory.Exists(path))
+        {
+            return Directory.GetFiles(path);
+        }
+
+        return File.Exists(path) ? [path] : [];
+    }
+
+    private static bool IsWatchedPath(string word) => word is ['/', _, ..]
+        && !word.StartsWith("/run/", StringComparison.Ordinal)
+        && !word.StartsWith("/var/run/", StringComparison.Ordinal)
+        && !word.StartsWith("/dev/", StringComparison.Ordinal);
 
     private void Plan(Subject s, int ms)
     {

@@ -98,14 +98,28 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
 
     void IAddressAgent.OnOwnership(IPAddress address, bool isOwn)
     {
-        if (!_disposed)
+        if (_disposed)
         {
-            (isOwn ? options.Splice?.Taken : options.Splice?.Given)?.Invoke(address);
+            return;
+        }
+
+        if (isOwn)
+        {
+            options.Splice?.Taken(address);
+        }
+        else
+        {
+            options.Splice?.Given(address);
         }
     }
 
-    void IAddressAgent.OnActive(IPAddress address, bool isActive) =>
-        (_disposed ? null : options.Splice)?.Active(address, isActive);
+    void IAddressAgent.OnActive(IPAddress address, bool isActive)
+    {
+        if (!_disposed)
+        {
+            options.Splice?.Active(address, isActive);
+        }
+    }
 
     void IAddressAgent.Log(string resource, string topic, bool isProblem, string text) =>
         options.Log(new AgentLogLine(resource, topic, isProblem, text));
@@ -126,9 +140,16 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     /// <param name="p">The parameters, or null if the resource is no longer guarded.</param>
     private void Know(string id, IpAddressParameters? p)
     {
-        _ = _known.Remove(id, out var old) && !old.Address.Equals(p?.Address)
-            && !_known.Values.Any(k => k.Address.Equals(old.Address)) && Stack.Floating.Remove(old.Address);
-        _ = p is not null && _known.TryAdd(id, p) && Stack.Floating.Add(p.Address);
+        if (_known.Remove(id, out var old) && !old.Address.Equals(p?.Address)
+            && !_known.Values.Any(k => k.Address.Equals(old.Address)))
+        {
+            _ = Stack.Floating.Remove(old.Address);
+        }
+
+        if (p is not null && _known.TryAdd(id, p))
+        {
+            _ = Stack.Floating.Add(p.Address);
+        }
     }
 
     private Ruleset? RulesFor(IPAddress address)
@@ -197,10 +218,14 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             return null;
         }
 
-        return StartGuarded(request, p, link, there.PrefixLength, outcome =>
-            end(outcome.Status == OperationStatus.Done && outcome.Rc != Ocf.Ok
-                ? outcome with { Rc = Ocf.NotRunning } : outcome),
-            _rules?.HasLeft(request.ResourceId, p.Address) != true);
+        bool answersArp = _rules?.HasLeft(request.ResourceId, p.Address) != true;
+        return StartGuarded(request, p, link, there.PrefixLength, OnStarted, answersArp);
+
+        void OnStarted(Outcome outcome)
+        {
+            bool hasFailed = outcome.Status == OperationStatus.Done && outcome.Rc != Ocf.Ok;
+            end(hasFailed ? outcome with { Rc = Ocf.NotRunning } : outcome);
+        }
     }
 
     /// <summary>Applies the reloadable parameters that the daemon does not read from the CIB itself.</summary>
@@ -295,7 +320,13 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             DrainKeeper.Relieve(options.StateDirectory, id);
         }
 
-        _shared ??= new(loop, Stack, _sockets ??= new SocketTable(), _node.IsMember);
+        if (_shared is null)
+        {
+            var stack = Stack;
+            _sockets ??= new SocketTable();
+            _shared = new(loop, stack, _sockets, _node.IsMember);
+        }
+
         options.Splice?.Sockets = _shared.Reader;
         var kernel = new AddressKernelOptions(
             id, link, address, RulesFor(p.Address), Stack, _sockets!, _shared, _node, this)
@@ -378,7 +409,11 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         }
 
         bool hasLeft = _rules.HasLeft(id, p.Address);
-        _ = hasLeft && Stack.EndLocal(p.Address);
+        if (hasLeft)
+        {
+            _ = Stack.EndLocal(p.Address);
+        }
+
         _rules.RemoveLeft(id, p.Address);
         if (hasLeft)
         {

@@ -4,22 +4,22 @@ using Buoy.Catalog;
 using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.Floating;
+using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
 
 namespace Buoy.Agents;
 
 /// <summary>
-/// The built-in ocf:heartbeat:IPaddr2: one address, by netlink, announced by packets of our own. Its meaning is the
-/// original's; where it differs:
-/// - monitor says 1, not 7, when the address is on another interface than <c>nic</c>, and stop takes it away
-///   from there too: an address of the cluster left somewhere answers for it;
+/// The built-in agent ocf:heartbeat:IPaddr2. It adds one address by netlink and sends the announcements itself. It
+/// behaves like the IPaddr2 script, with these differences:
+/// - monitor returns 1, not 7, when the address is on another interface than <c>nic</c>, and stop removes it
+///   from there too: a cluster address that is left anywhere still answers ARP;
 /// - <c>check_link_status</c> (of newer versions) is on unless turned off: an address on a dead link serves nobody;
 /// - in a cluster an address is guarded unless <c>guard</c> is off (IpAddressAgent.Floating.cs);
 /// - announcements always go on in the background (<c>arp_bg</c> changes nothing), closer together at first.
 /// </summary>
-internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOptions options, Action<string,
-    Outcome> report)
-    : IAgent, IDisposable
+internal sealed partial class IpAddressAgent(
+    EventLoop loop, AgentExecutorOptions options, Action<string, Outcome> report) : IAgent, IDisposable
 {
     private const string RouteFlush = "/proc/sys/net/ipv4/route/flush";
     private readonly Dictionary<string, Held> _held = [];
@@ -57,7 +57,11 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         {
             if (_stack is null)
             {
-                (_stack, _monitor) = (new NetworkStack(), new NetworkMonitor(loop));
+                // Both are created before either is stored, so that a failure leaves the next call to try again.
+                var stack = new NetworkStack();
+                var monitor = new NetworkMonitor(loop);
+                _stack = stack;
+                _monitor = monitor;
                 _links = new LinkHealth(loop, options, _stack, () => Changed(static _ => true));
                 _monitor.LinkChanged += _links.OnLinkChanged;
                 _monitor.LinkChanged += (link, _) => Notices.Links.Add(link);
@@ -74,8 +78,13 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     {
         get
         {
-            _ = _notices is null ? loop.Schedule(0, OnNotices) : null;
-            return _notices ??= new();
+            if (_notices is null)
+            {
+                _ = loop.Schedule(0, OnNotices);
+                _notices = new();
+            }
+
+            return _notices;
         }
     }
 
@@ -252,7 +261,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         catch (LinuxException e)
         {
             bool denied = e.Errno is 1 or 13;
-            end(new Outcome(denied ? Ocf.NoPermission : Ocf.Error, $"{p.Address}/{prefix} on {link.Name}: {e.Message}",
+            int rc = denied ? Ocf.NoPermission : Ocf.Error;
+            end(new Outcome(rc, $"{p.Address}/{prefix} on {link.Name}: {e.Message}",
                 Transient: denied ? null : Places.Until(p)));
             return null;
         }
@@ -402,7 +412,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         {
             // The stop may need the ring, which the address's subnet route would cut.
             kernel.SetAddress(false);
-            return Places.Replaced(link = kernel.Link, p);
+            link = kernel.Link;
+            return Places.Replaced(link, p);
         }
 
         bool waits = PutBack(id, p);
@@ -411,9 +422,11 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         int? wanted = link?.Index;
         if (found.Count == 0)
         {
-            // One that another node serves for the moment is asked for, and its host reports if that fails.
-            return new Outcome(waits || HostOf(id) is { Machine.IsStarted: true }
-                and ({ Machine.Role: not AddressRole.Active } or { SharesInterface: true }) ? Ocf.Ok : Ocf.NotRunning);
+            // If another node serves the address for the moment, this node has requested it, and the address host
+            // reports if that fails.
+            bool isExpected = waits || HostOf(id) is { Machine.IsStarted: true }
+                and ({ Machine.Role: not AddressRole.Active } or { SharesInterface: true });
+            return new Outcome(isExpected ? Ocf.Ok : Ocf.NotRunning);
         }
 
         var address = p.Nic is null ? found[0] : found.FirstOrDefault(a => a.Interface == wanted);
@@ -462,8 +475,14 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             return;
         }
 
-        _ = new AddressInquiry(loop, link, p.Address, (owner, asked) => report(asked
-            && (owner is not { } mac || (_node?.Members.TryGetValue(mac, out var m) == true && m.InView))))
+        void OnInquired(MacAddress? owner, bool asked)
+        {
+            bool isFreeOrOurs = asked
+                && (owner is not { } mac || (_node?.Members.TryGetValue(mac, out var m) == true && m.InView));
+            report(isFreeOrOurs);
+        }
+
+        _ = new AddressInquiry(loop, link, p.Address, OnInquired)
         {
             CannotServe = _node?.Hosts.Any(h => p.Address.Equals(h.Kernel?.Address) && h.CannotServe) == true,
         };
@@ -473,7 +492,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     {
         if (!_held.TryGetValue(resourceId, out var held))
         {
-            held = _held[resourceId] = new Held(p);
+            held = new Held(p);
+            _held[resourceId] = held;
         }
 
         held.Parameters = p;
@@ -489,9 +509,14 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             options.Splice?.Taken(held.Parameters.Address);
         }
 
-        held.Announcer = Announcer.Applies(link)
-            ? Announcement(resourceId, held.Parameters, link, count, host is null ? null : () => host.AnswersArp, null)
-            : null;
+        if (!Announcer.Applies(link))
+        {
+            held.Announcer = null;
+            return;
+        }
+
+        Func<bool>? mayAnnounce = host is null ? null : () => host.AnswersArp;
+        held.Announcer = Announcement(resourceId, held.Parameters, link, count, mayAnnounce, null);
     }
 
     private Announcer? Announcement(
@@ -502,7 +527,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             ushort protocol = Announcer.ProtocolFor(p.Address);
             if (!_senders.TryGetValue(protocol, out var sender))
             {
-                sender = _senders[protocol] = PacketSocket.OpenSender(protocol);
+                sender = PacketSocket.OpenSender(protocol);
+                _senders[protocol] = sender;
             }
 
             var announcer = new Announcer(
@@ -521,7 +547,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
     private void OnNotices()
     {
-        (var changes, _notices) = (_notices!, null);
+        var changes = _notices!;
+        _notices = null;
         try
         {
             if (_disposed)
@@ -585,8 +612,12 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
                     held.Announcer?.Dispose();
                 }
 
-                report(id, outcome.Rc == Ocf.NotRunning && outcome.Reason.Length == 0
-                    ? outcome with { Reason = $"{held.Parameters.Address} was removed" } : outcome);
+                if (outcome.Rc == Ocf.NotRunning && outcome.Reason.Length == 0)
+                {
+                    outcome = outcome with { Reason = $"{held.Parameters.Address} was removed" };
+                }
+
+                report(id, outcome);
             }
             catch (LinuxException e)
             {

@@ -124,6 +124,9 @@ internal sealed record IpAddressParameters
         }
 
         string? options = r.Text("send_arp_opts");
+        AddressFlags dadFlag = nodad ? AddressFlags.NoDad : 0;
+        AddressFlags routeFlag = noPrefixRoute ? AddressFlags.NoPrefixRoute : 0;
+        bool isIPv6 = address?.AddressFamily == AddressFamily.InterNetworkV6;
         return new IpAddressParameters
         {
             Address = address ?? IPAddress.None,
@@ -135,12 +138,11 @@ internal sealed record IpAddressParameters
             Label = label,
             PrefixLength = ReadPrefix(r, address),
             Broadcast = ReadBroadcast(r, address),
-            Flags = (nodad ? AddressFlags.NoDad : 0) | (noPrefixRoute ? AddressFlags.NoPrefixRoute : 0),
+            Flags = dadFlag | routeFlag,
             PortMaps = ReadPortMaps(r),
 
-            // IPv6 takes the newest preferred address as the source of all that the node sends.
-            PreferredLifetime = address?.AddressFamily == AddressFamily.InterNetworkV6
-                && r.Given("preferred_lft") is null ? 0 : ReadLifetime(r),
+            // IPv6 would use the newest preferred address as the source of everything that the node sends.
+            PreferredLifetime = isIPv6 && r.Given("preferred_lft") is null ? 0 : ReadLifetime(r),
             Protocol = (byte)r.Number("proto", 0, 255),
             ArpCount = r.Number("arp_count", 0, 10_000),
             ArpIntervalMs = r.Number("arp_interval", 1, 600_000),
@@ -252,10 +254,11 @@ internal sealed record IpAddressParameters
                 r.Missing("nic", "the interface of a link-local address");
             }
         }
-        else if (nic.IndexOf(':') is >= 0 and var colon)
+        else if (nic.Split(':', 2) is [var name, var suffix])
         {
-            // Deprecated: the label in the interface's name wins over iflabel.
-            (nic, label) = (nic[..colon], nic[(colon + 1)..]);
+            // This form is deprecated. The label in the interface's name takes precedence over iflabel.
+            nic = name;
+            label = suffix;
         }
 
         return (nic, label);

@@ -105,7 +105,9 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         };
         var outcome = request.Task switch
         {
-            "monitor" => new Outcome(role == Active ? Ocf.Promoted : role == Stopped ? Ocf.NotRunning : Ocf.Ok),
+            "monitor" when role == Active => new Outcome(Ocf.Promoted),
+            "monitor" when role == Stopped => new Outcome(Ocf.NotRunning),
+            "monitor" => new Outcome(Ocf.Ok),
             "start" or "stop" or "promote" or "demote" or "notify" or "validate-all" or "reload-agent" =>
                 new Outcome(Ocf.Ok),
             "meta-data" => new Outcome(Ocf.Ok, Output: BuiltInAgents.Notify.MetaData()),
@@ -251,9 +253,18 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
 
     private void AfterPassive(string resource, int change, Action action) => loop.Schedule(PassivePollMs, () =>
     {
-        if (_changes[resource] == change)
+        if (_changes[resource] != change)
         {
-            (IsPassiveBusy(resource) ? () => AfterPassive(resource, change, action) : action)();
+            return;
+        }
+
+        if (IsPassiveBusy(resource))
+        {
+            AfterPassive(resource, change, action);
+        }
+        else
+        {
+            action();
         }
     });
 
@@ -287,9 +298,18 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
         bool runs = CheckAgent.Runs(Keepalived);
         loop.Post(() => loop.Schedule(KeepalivedPollMs, () =>
         {
-            if (_roles[resource] == Active)
+            if (_roles[resource] != Active)
             {
-                (runs ? () => AfterKeepalived(resource, action) : action)();
+                return;
+            }
+
+            if (runs)
+            {
+                AfterKeepalived(resource, action);
+            }
+            else
+            {
+                action();
             }
         }));
     });

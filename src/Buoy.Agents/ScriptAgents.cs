@@ -93,8 +93,9 @@ internal sealed class LsbAgent(EventLoop loop, AgentExecutorOptions options, Sys
 
         string path = Path.Combine(options.LsbRoot, request.Agent.Type);
         var endWatch = status ? null : systemd.WatchJobOf(request.Agent.Type);
+        string action = status ? "status" : request.Task;
         return ProgramRunner.Run(
-            loop, options, request, path, [status ? "status" : request.Task], AgentEnvironment.Inherited(),
+            loop, options, request, path, [action], AgentEnvironment.Inherited(),
             r => new Outcome(status ? Status(r.End.Code) : r.End.Code, r.ExitReason), outcome =>
             {
                 endWatch?.Invoke();

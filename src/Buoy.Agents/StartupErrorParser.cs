@@ -12,10 +12,14 @@ internal static class StartupErrorParser
         var alerts = lines.Where(static l => l.StartsWith("[ALERT]", StringComparison.Ordinal)).Select(Plain)
             .Where(static l => !l.StartsWith("config : Fatal errors found", StringComparison.Ordinal)
                 && !l.StartsWith("config : Error(s) found", StringComparison.Ordinal)).ToList();
-        return string.Join("; ", alerts.Count > 0
-            ? alerts
-            : lines.Where(static l => l.Length > 0 && !l.StartsWith("[NOTICE]", StringComparison.Ordinal)
-                && !l.StartsWith("[WARNING]", StringComparison.Ordinal)));
+        if (alerts.Count > 0)
+        {
+            return string.Join("; ", alerts);
+        }
+
+        return string.Join("; ", lines.Where(static l => l.Length > 0
+            && !l.StartsWith("[NOTICE]", StringComparison.Ordinal)
+            && !l.StartsWith("[WARNING]", StringComparison.Ordinal)));
     }
 
     /// <summary>

@@ -37,8 +37,12 @@ internal sealed record AnnounceSettings(
         }
 
         string? command = Only(AnnounceKind.Command, "announce_command", "the program that calls the provider");
-        ushort? port = Only(AnnounceKind.Probe, "probe_port", "the port that the provider probes") is null ? null
-            : (ushort)r.Number("probe_port", 1, ushort.MaxValue);
+        ushort? port = null;
+        if (Only(AnnounceKind.Probe, "probe_port", "the port that the provider probes") is not null)
+        {
+            port = (ushort)r.Number("probe_port", 1, ushort.MaxValue);
+        }
+
         return new(kind, command, port, forward is null ? null : forward == "tunnel",
             isCloned && kind == AnnounceKind.Route);
 

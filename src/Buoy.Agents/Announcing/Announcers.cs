@@ -65,7 +65,8 @@ internal sealed class Announcers(
     /// <param name="problem">Why the address has no interface on this node, or null if it has one.</param>
     public void NotePlace(string id, string? problem)
     {
-        if (problem is null ? _unplaced.Remove(id) : _unplaced.TryAdd(id, problem))
+        bool hasChanged = problem is null ? _unplaced.Remove(id) : _unplaced.TryAdd(id, problem);
+        if (hasChanged)
         {
             loop.Post(CheckAnnouncers);
         }
@@ -73,7 +74,8 @@ internal sealed class Announcers(
 
     public void Forget(string id)
     {
-        _ = _settings.Remove(id) | _unplaced.Remove(id);
+        _ = _settings.Remove(id);
+        _ = _unplaced.Remove(id);
         loop.Post(CheckAnnouncers);
     }
 
@@ -122,7 +124,8 @@ internal sealed class Announcers(
 
         if (node.Hosts.Any(static h => h.Kernel?.Announcer is RouteAnnouncer))
         {
-            (_sessions ??= new BgpSessions(loop, options, Routes, () => loop.Post(CheckAnnouncers))).Begin();
+            _sessions ??= new BgpSessions(loop, options, Routes, () => loop.Post(CheckAnnouncers));
+            _sessions.Begin();
         }
         else
         {
@@ -140,7 +143,11 @@ internal sealed class Announcers(
             if (obstacle != _obstacles.GetValueOrDefault(id))
             {
                 _ = _obstacles.Remove(id);
-                _ = obstacle is not null && _obstacles.TryAdd(id, obstacle);
+                if (obstacle is not null)
+                {
+                    _obstacles[id] = obstacle;
+                }
+
                 report(id, obstacle);
             }
         }

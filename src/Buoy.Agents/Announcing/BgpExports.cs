@@ -38,7 +38,8 @@ internal sealed class BgpExports
         var open = routes.Where(static r => r.Value.Length > 0).Select(static r => r.Key).ToList();
         _searches.Keys.Except(open).ToList().ForEach(a => _searches.Remove(a));
         open.ForEach(a => _searches.TryAdd(a, new Search()));
-        var address = open.Find(a => _searches[a].Misses > 0 && !IsMissing(a)) ?? open
+        var address = open.Find(a => _searches[a].Misses > 0 && !IsMissing(a));
+        address ??= open
             .Where(a => _searches[a].AskedAt is null || IsMissing(a) || now - _askedAt >= GraceMs)
             .MinBy(a => _searches[a].AskedAt ?? long.MinValue);
         if (address is null)
@@ -47,7 +48,9 @@ internal sealed class BgpExports
         }
 
         var search = _searches[address];
-        (search.AskedAt, search.Sessions, _askedAt) = (now, routes[address].Length, now);
+        search.AskedAt = now;
+        search.Sessions = routes[address].Length;
+        _askedAt = now;
         return (address, routes[address][search.Session % search.Sessions]);
     }
 
@@ -59,9 +62,19 @@ internal sealed class BgpExports
             search.Since = now;
         }
 
-        (search.Misses, search.Session) = isExported ? (0, search.Session) : (search.Misses + 1, search.Session + 1);
-        _ = isExported ? _missing.Remove(address)
-            : search.Misses > search.Sessions && now - search.Since >= GraceMs && _missing.Add(address);
+        if (isExported)
+        {
+            search.Misses = 0;
+            _ = _missing.Remove(address);
+            return;
+        }
+
+        search.Misses++;
+        search.Session++;
+        if (search.Misses > search.Sessions && now - search.Since >= GraceMs)
+        {
+            _ = _missing.Add(address);
+        }
     }
 
     private sealed class Search

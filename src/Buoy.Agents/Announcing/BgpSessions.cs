@@ -85,10 +85,13 @@ internal sealed partial class BgpSessions(
         [.. Sections().Split(output).SelectMany(static section => Session().Matches(section).Select(m =>
             (m.Groups["state"].Value.Contains("Established", StringComparison.Ordinal), section)))];
 
-    /// <summary>BIRD 1 names no family.</summary>
-    private static bool Carries(string section, int version) => Family().Matches(section) is var families
-        && (families.Count == 0
-            || families.Any(f => f.Groups["version"].Value == $"{version}" && !Closed().IsMatch(f.Value)));
+    /// <summary>Whether a session carries this IP version. BIRD 1 prints no family, which counts as a match.</summary>
+    private static bool Carries(string section, int version)
+    {
+        var families = Family().Matches(section);
+        return families.Count == 0
+            || families.Any(f => f.Groups["version"].Value == $"{version}" && !Closed().IsMatch(f.Value));
+    }
 
     private static int VersionOf(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork ? 4 : 6;
 
@@ -134,8 +137,11 @@ internal sealed partial class BgpSessions(
             string? v4 = silent ?? Judge(speaker.Name, output, 4);
             string? v6 = silent ?? Judge(speaker.Name, output, 6);
             var first = problem ?? new(v4, v6);
-            AskForRoute(speaker, output,
-                () => Ask(index + 1, new(v4 is null ? null : first.V4, v6 is null ? null : first.V6)));
+
+            // A problem remains only if every routing daemon has one for that IP version.
+            string? remainingV4 = v4 is null ? null : first.V4;
+            string? remainingV6 = v6 is null ? null : first.V6;
+            AskForRoute(speaker, output, () => Ask(index + 1, new(remainingV4, remainingV6)));
         });
     }
 
@@ -177,8 +183,17 @@ internal sealed partial class BgpSessions(
         }
 
         string prefix = $"{address}/{8 * address.GetAddressBytes().Length}";
-        Run(speaker, isBird ? ["-r", $"show route {prefix} export '{session}'"]
-            : [.. speaker.Arguments[..^1], $"show bgp ipv{VersionOf(address)} unicast {prefix} json"], (text, isWell) =>
+        string[] arguments;
+        if (isBird)
+        {
+            arguments = ["-r", $"show route {prefix} export '{session}'"];
+        }
+        else
+        {
+            arguments = [.. speaker.Arguments[..^1], $"show bgp ipv{VersionOf(address)} unicast {prefix} json"];
+        }
+
+        Run(speaker, arguments, (text, isWell) =>
         {
             if (isWell || text.Contains("Network not", StringComparison.Ordinal))
             {

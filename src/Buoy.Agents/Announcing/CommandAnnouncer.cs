@@ -91,10 +91,18 @@ internal sealed class CommandAnnouncer : IAnnouncer
             _run = ProcessRun.Start(_loop, "/bin/sh", ["-c", $"{_command} \"$@\"", "sh", word, $"{_address}"],
                 AgentEnvironment.Lines(environment), timeout, static (_, _) => { }, r =>
                 {
-                    if (!r.Aborted)
+                    if (r.Aborted)
                     {
-                        End(word, r.TimedOut ? null : r.End.Code, r.TimedOut ? $"no end within {timeout / 1000} s"
-                            : r.Errors.LastOrDefault() ?? $"exit status {r.End.Code}");
+                        return;
+                    }
+
+                    if (r.TimedOut)
+                    {
+                        End(word, null, $"no end within {timeout / 1000} s");
+                    }
+                    else
+                    {
+                        End(word, r.End.Code, r.Errors.LastOrDefault() ?? $"exit status {r.End.Code}");
                     }
                 });
         }

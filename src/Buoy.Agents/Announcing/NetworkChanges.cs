@@ -24,10 +24,31 @@ internal sealed class NetworkChanges
         // Adding or removing another floating IP changes nothing. A routed one can use any interface that has an
         // address.
         bool isLoose = p.Nic is null && (link is null || p.Announce.IsBeyondSegment);
-        return AreLost
-            || Addresses.Exists(a => a.Address.Equals(p.Address) || (!stack.Floating.Contains(a.Address)
-                && (a.Covers(p.Address) || (isLoose && a is { Scope: 0, PrefixLength: not (32 or 128) }))))
-            || Links.Exists(l => l.Index == link || l.Name == p.Nic
-                || stack.View.Addresses(l.Index).Exists(a => a.Covers(p.Address) || (isLoose && a.Scope == 0)));
+        return AreLost || Addresses.Exists(IsRelevantAddress) || Links.Exists(IsRelevantLink);
+
+        bool IsRelevantAddress(AddressInfo a)
+        {
+            if (a.Address.Equals(p.Address))
+            {
+                return true;
+            }
+
+            if (stack.Floating.Contains(a.Address))
+            {
+                return false;
+            }
+
+            return a.Covers(p.Address) || (isLoose && a is { Scope: 0, PrefixLength: not (32 or 128) });
+        }
+
+        bool IsRelevantLink(LinkInfo l)
+        {
+            if (l.Index == link || l.Name == p.Nic)
+            {
+                return true;
+            }
+
+            return stack.View.Addresses(l.Index).Exists(a => a.Covers(p.Address) || (isLoose && a.Scope == 0));
+        }
     }
 }

@@ -26,7 +26,8 @@ public sealed record BalancerTuning(int? HangTimeoutMs = null, bool SharesState 
     {
         bool shares = r.Flag(ShareState) || r.Failure is not null;
         string? text = r.Given(HangTimeout);
-        int? timeout = Interval.Parse(text ?? "", 1000) is >= MinMs and <= MaxMs and var ms ? (int)ms : null;
+        long? ms = Interval.Parse(text ?? "", 1000);
+        int? timeout = ms is >= MinMs and <= MaxMs ? (int)ms : null;
         if (text is not null && timeout is null)
         {
             r.Wrong(HangTimeout, text, "a time from 1s to 1h");

@@ -96,7 +96,12 @@ internal sealed class ListenerWatch(
         var ports = ours.Where(all.ContainsKey).Select(i => all[i]).ToLookup(static at => at.EndPoint.Port);
         var rivals = all.Where(s => !ours.Contains(s.Key)
             && ports[s.Value.EndPoint.Port].Any(at => Covers(at, s.Value) || Covers(s.Value, at))).ToDictionary();
-        List<string> found = rivals.Count == 0 ? [] :
+        if (rivals.Count == 0)
+        {
+            return null;
+        }
+
+        List<string> found =
         [
             .. from pid in Numbers(Directory.GetDirectories("/proc").Select(Path.GetFileName))
                    .Except([Environment.ProcessId, .. pids.SelectMany(WithWorkers)])
@@ -108,11 +113,21 @@ internal sealed class ListenerWatch(
         return found.Count == 0 ? null : string.Join("; ", found.Take(MaxNamed));
     }
 
-    private static bool Covers(ListeningAt wide, ListeningAt other) => wide.EndPoint.Equals(other.EndPoint)
-        || (other.EndPoint.AddressFamily == AddressFamily.InterNetwork
-            ? wide.EndPoint.Address.Equals(IPAddress.Any)
-                || (wide.EndPoint.Address.Equals(IPAddress.IPv6Any) && !wide.OnlyIPv6)
-            : wide.EndPoint.Address.Equals(IPAddress.IPv6Any));
+    private static bool Covers(ListeningAt wide, ListeningAt other)
+    {
+        if (wide.EndPoint.Equals(other.EndPoint))
+        {
+            return true;
+        }
+
+        if (other.EndPoint.AddressFamily != AddressFamily.InterNetwork)
+        {
+            return wide.EndPoint.Address.Equals(IPAddress.IPv6Any);
+        }
+
+        bool isDualStack = wide.EndPoint.Address.Equals(IPAddress.IPv6Any) && !wide.OnlyIPv6;
+        return wide.EndPoint.Address.Equals(IPAddress.Any) || isDualStack;
+    }
 
     public static IEnumerable<int> WithWorkers(int pid) => Entries($"/proc/{pid}/task")
         .SelectMany(static task => Numbers(DetachedDrain.TextOf($"{task}/children").Split(' '))).Prepend(pid);

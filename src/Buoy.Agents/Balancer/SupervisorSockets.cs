@@ -30,9 +30,9 @@ internal static class SupervisorSockets
             throw new IOException($"cannot listen on {path}: {ControlSocket.ErrorText(-listener)}");
         }
 
-        // Nobody keeps a connection from before the mode was set.
+        // Close any connection that was made before the mode was set.
         _ = ControlSocket.ChangeMode(path, OwnerOnly);
-        while (ControlSocket.Accept(listener) is >= 0 and var early)
+        for (int early = ControlSocket.Accept(listener); early >= 0; early = ControlSocket.Accept(listener))
         {
             ControlSocket.Close(early);
         }

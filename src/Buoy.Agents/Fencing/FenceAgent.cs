@@ -54,18 +54,25 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
         public (IReadOnlySet<string> Names, long Until)? Listed { get; set; }
     }
 
-    /// <summary>The program of an agent; null: not installed.</summary>
-    public static string? Find(string type, AgentExecutorOptions options) =>
-        (type.Contains('/') ? null
-            : options.FenceDirectories.Select(f => Path.Combine(f, type)).FirstOrDefault(File.Exists))
-            ?? GluePlugin.Find(type, options);
+    /// <summary>Returns the path of an agent's program, or null if it is not installed.</summary>
+    public static string? Find(string type, AgentExecutorOptions options)
+    {
+        if (!type.Contains('/')
+            && options.FenceDirectories.Select(f => Path.Combine(f, type)).FirstOrDefault(File.Exists) is { } path)
+        {
+            return path;
+        }
+
+        return GluePlugin.Find(type, options);
+    }
 
     public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
     {
         string id = request.Attributes.GetValueOrDefault(FenceTask.Device, request.ResourceId);
         if (!_devices.TryGetValue(id, out var device))
         {
-            device = _devices[id] = new Device();
+            device = new Device();
+            _devices[id] = device;
         }
 
         switch (request.Task)
@@ -146,7 +153,8 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
                 {
                     if (r is { TimedOut: false, End: { Signalled: false, Code: 0 } })
                     {
-                        owner._metaData[path] = _metaData = FenceMetaData.Read(r.Output);
+                        _metaData = FenceMetaData.Read(r.Output);
+                        owner._metaData[path] = _metaData;
                     }
 
                     Delay();
@@ -173,10 +181,12 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
             long wait = 0;
             if (request.Task is "off" or "reboot" && Target is { } target)
             {
-                // A wish of -1 turns off the device's own delay too.
+                // A requested delay of -1 also turns off the device's own delay.
                 string asked = request.Attributes.GetValueOrDefault(FenceTask.Delay, "0");
-                wait = asked.StartsWith('-') ? 0
-                    : _options.DelayMs(target, Random.Shared.NextDouble()) + (Interval.Parse(asked, 1) ?? 0);
+                if (!asked.StartsWith('-'))
+                {
+                    wait = _options.DelayMs(target, Random.Shared.NextDouble()) + (Interval.Parse(asked, 1) ?? 0);
+                }
             }
 
             if (wait > 0)
@@ -298,8 +308,8 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
             }
         }
 
-        private void Respond(bool can) => Finish(new Outcome(
-            can ? Ocf.Ok : Ocf.NotRunning, can ? "" : $"does not know {Target}"));
+        private void Respond(bool can) =>
+            Finish(can ? new Outcome(Ocf.Ok) : new Outcome(Ocf.NotRunning, $"does not know {Target}"));
 
         private int Timeout(string action) => _options.TimeoutMs(action, request.TimeoutMs);
 
@@ -356,10 +366,15 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
 
             try
             {
+                IReadOnlyList<string> arguments = [];
+                if (_isPlugin)
+                {
+                    string? plug = target is null ? null : _options.PlugOf(target);
+                    arguments = GluePlugin.Arguments(request.Agent.Type, action, plug);
+                }
+
                 _process = ProcessRun.Start(
-                    owner.Loop, path, _isPlugin ? GluePlugin.Arguments(request.Agent.Type, action,
-                        target is null ? null : _options.PlugOf(target)) : [], AgentEnvironment.Lines(environment),
-                            timeoutMs,
+                    owner.Loop, path, arguments, AgentEnvironment.Lines(environment), timeoutMs,
                     (line, error) =>
                     {
                         if (error)
@@ -386,10 +401,18 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
             { Aborted: true } => new Outcome(Ocf.Error, "", OperationStatus.Cancelled),
             { End.Signalled: true } => new Outcome(Ocf.Error, $"Fence agent was ended by signal {r.End.Code}"),
             { End.Code: 0 } => new Outcome(Ocf.Ok, "", OperationStatus.Done, r.Output),
-            _ => new Outcome(
-                r.End.Code == 2 ? 2 : Ocf.Error, r.ExitReason.Length > 0 ? r.ExitReason : r.Errors.LastOrDefault(
-                    static l => l.Trim().Length > 0) ?? $"Fence agent gave status {r.End.Code}"),
+            _ => new Outcome(r.End.Code == 2 ? 2 : Ocf.Error, ReasonOf(r)),
         };
+
+        private static string ReasonOf(ProcessResult r)
+        {
+            if (r.ExitReason.Length > 0)
+            {
+                return r.ExitReason;
+            }
+
+            return r.Errors.LastOrDefault(static l => l.Trim().Length > 0) ?? $"Fence agent gave status {r.End.Code}";
+        }
 
         private void Finish(Outcome outcome)
         {

@@ -107,7 +107,7 @@ public sealed class FenceOptions
     /// <summary>Returns an action's timeout in milliseconds, including all retries.</summary>
     public int TimeoutMs(string action, int otherwise)
     {
-        if (Text($"pcmk_{action}_timeout") is { } t && Interval.Parse(t, 1000) is > 0 and var ms)
+        if (Text($"pcmk_{action}_timeout") is { } t && Interval.Parse(t, 1000) is long ms && ms > 0)
         {
             return (int)Math.Min(ms, int.MaxValue / 2);
         }

@@ -63,14 +63,26 @@ internal sealed class AddressPlacement(NetworkStack stack, LinkHealth links, Fun
         }
 
         var route = stack.ConnectedRoute(p.Address, link?.Index);
-        if (p.Announce.IsBeyondSegment && (route is null || p.Announce.Kind == AnnounceKind.Route)
-            && (link ??= stack.Uplinks(p.Address.AddressFamily) is [var uplink, ..] ? uplink : null!) is not null)
+        if (p.Announce.IsBeyondSegment && (route is null || p.Announce.Kind == AnnounceKind.Route))
         {
-            prefix = p.PrefixLength ?? (byte)(p.IsIPv4 ? 32 : 128);
-            return null;
+            if (link is null && stack.Uplinks(p.Address.AddressFamily) is [var uplink, ..])
+            {
+                link = uplink;
+            }
+
+            if (link is not null)
+            {
+                prefix = p.PrefixLength ?? (byte)(p.IsIPv4 ? 32 : 128);
+                return null;
+            }
         }
 
-        if (route is null || (link ??= stack.Link(route.Interface)!) is null)
+        if (route is not null)
+        {
+            link ??= stack.Link(route.Interface)!;
+        }
+
+        if (route is null || link is null)
         {
             string missing = p.Nic is null ? "nic" : "cidr_netmask";
             return new Outcome(
@@ -82,9 +94,13 @@ internal sealed class AddressPlacement(NetworkStack stack, LinkHealth links, Fun
         return null;
     }
 
-    public Outcome Replaced(LinkInfo link, IpAddressParameters p) => new(Ocf.Error, link.IsPort
-        ? $"interface {link.Name} is a port of a bridge or bond, and has no address of its own"
-        : $"the node's address has moved from {link.Name} to another interface", Transient: Until(p));
+    public Outcome Replaced(LinkInfo link, IpAddressParameters p)
+    {
+        string reason = link.IsPort
+            ? $"interface {link.Name} is a port of a bridge or bond, and has no address of its own"
+            : $"the node's address has moved from {link.Name} to another interface";
+        return new(Ocf.Error, reason, Transient: Until(p));
+    }
 
     /// <summary>Returns a failure that clears when this node has an interface with a carrier for the address.</summary>
     public TransientFailure Until(IpAddressParameters p) => TransientFailure.Until(() =>

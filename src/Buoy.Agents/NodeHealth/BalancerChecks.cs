@@ -36,7 +36,11 @@ internal sealed class BalancerChecks(AddressNode node)
             var requirement = new HealthRequirement(resource, HealthRequirement.Servers, backend);
             if (health == BackendHealth.Passed)
             {
-                _ = now >= _standbyFrom && _reachedAsStandby.Add(backend);
+                if (now >= _standbyFrom)
+                {
+                    _ = _reachedAsStandby.Add(backend);
+                }
+
                 fitness.Pass(requirement);
             }
             else if (health == BackendHealth.Unchecked)

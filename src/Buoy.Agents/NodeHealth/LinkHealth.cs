@@ -68,12 +68,23 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
         bool isAlone = options.Addresses?.Nodes.Count == 1;
         if (!_carrierLost.TryGetValue(link.Index, out var lost))
         {
-            _carrierLost[link.Index] = lost = (EventLoop.Now, isAlone);
+            lost = (EventLoop.Now, isAlone);
+            _carrierLost[link.Index] = lost;
             _ = loop.Schedule(options.FlapMs, lookAgain);
         }
 
-        return EventLoop.Now - lost.Since < options.FlapMs
-            || (link.IsUp && ((lost.WasAlone && isAlone) || HasOtherUplink(p))) || AwaitsLink(resource, link);
+        if (EventLoop.Now - lost.Since < options.FlapMs)
+        {
+            return true;
+        }
+
+        bool isOnlyNode = lost.WasAlone && isAlone;
+        if (link.IsUp && (isOnlyNode || HasOtherUplink(p)))
+        {
+            return true;
+        }
+
+        return AwaitsLink(resource, link);
     }
 
     /// <summary>
@@ -131,11 +142,27 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
         return true;
     }
 
-    /// <summary>Each other node has no carrier either, or is out of contact and takes over by itself if it can.
+    /// <summary>
+    /// Returns true if every other node has no carrier either, or is out of contact and takes over by itself if it can.
     /// </summary>
-    private static bool IsSwitchDown(AddressNode node, AddressHost host) => host.Peers.Count > 0
-        && node.Plans.GetValueOrDefault(host.Resource) is { NoEarly: null } or { Balancer: not null }
-        && host.Peers.All(
-            peer => !peer.IsInView || (node.SendsHeartbeats ? peer.IsSuspect(EventLoop.Now) : node.Suspicious)
-            || node.Health.HasFailed(peer.Node, new(host.Resource, HealthRequirement.Carrier), SpreadMs));
+    private static bool IsSwitchDown(AddressNode node, AddressHost host)
+    {
+        if (host.Peers.Count == 0
+            || node.Plans.GetValueOrDefault(host.Resource) is not ({ NoEarly: null } or { Balancer: not null }))
+        {
+            return false;
+        }
+
+        return host.Peers.All(peer =>
+        {
+            if (!peer.IsInView)
+            {
+                return true;
+            }
+
+            bool isSuspect = node.SendsHeartbeats ? peer.IsSuspect(EventLoop.Now) : node.Suspicious;
+            return isSuspect
+                || node.Health.HasFailed(peer.Node, new(host.Resource, HealthRequirement.Carrier), SpreadMs);
+        });
+    }
 }

@@ -33,7 +33,7 @@ internal sealed class Operation(AgentRequest request, Action<AgentResult> done)
     /// <summary>The last reported result, or null if there is none yet.</summary>
     public (int Rc, OperationStatus Status)? Last { get; private set; }
 
-    // ── The host's ───────────────────────────────────────────────────────────────────────────────────────────────
+    // ── Set by the executor ──────────────────────────────────────────────────────────────────────────────────────
 
     /// <summary>When it began, microseconds of the monotonic clock.</summary>
     public long StartedAt { get; set; }

@@ -106,7 +106,8 @@ internal sealed class OperationQueues
                 }
 
                 next.QueueMs = Math.Max(0, now - next.QueuedAt);
-                return queue.Current = next;
+                queue.Current = next;
+                return next;
             }
 
             _ready.Dequeue();
@@ -206,7 +207,8 @@ internal sealed class OperationQueues
     {
         if (!_queues.TryGetValue(resource, out var queue))
         {
-            _queues[resource] = queue = new ResourceQueue(resource);
+            queue = new ResourceQueue(resource);
+            _queues[resource] = queue;
         }
 
         return queue;

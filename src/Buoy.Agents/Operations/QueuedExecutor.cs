@@ -4,11 +4,11 @@ using Buoy.Network.Floating;
 namespace Buoy.Agents.Operations;
 
 /// <summary>
-/// An executor without its agents, and so without I/O: the simulator runs it too. What an operation goes through:
-/// 1. <see cref="Execute"/> queues it (2. after <c>CRM_meta_start_delay</c>, if given);
-/// 3. its resource's queue starts it when the one before has ended;
-/// 4. the agent ends it, at the latest when its timeout has run out;
-/// 5. its result is handed out; a recurring one is queued again an interval later.
+/// An executor without its agents, and so without I/O: the simulator runs it too. An operation has these steps:
+/// 1. <see cref="Execute"/> queues it, after <c>CRM_meta_start_delay</c> if that is given;
+/// 2. its resource's queue starts it when the previous one has finished;
+/// 3. the agent finishes it, at the latest when its timeout expires;
+/// 4. its result is reported, and a recurring one is queued again an interval later.
 /// </summary>
 public abstract class QueuedExecutor : IDisposable, IAddressOperations
 {
@@ -60,8 +60,13 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
             Cancel(request.ResourceId, request.Task, request.IntervalMs);
         }
 
-        _operations.Add(operation, request.Attributes.TryGetValue("CRM_meta_start_delay", out string? text)
-            ? Interval.Parse(text, 1) ?? 0 : 0, _loop.Now);
+        long delayMs = 0;
+        if (request.Attributes.TryGetValue("CRM_meta_start_delay", out string? text))
+        {
+            delayMs = Interval.Parse(text, 1) ?? 0;
+        }
+
+        _operations.Add(operation, delayMs, _loop.Now);
         Wake();
     }
 
@@ -295,7 +300,8 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
 
         if (AgentCatalog.BuiltInMetaData(agent) is { } builtIn)
         {
-            _definitions[agent] = known = AgentDefinition.Read(builtIn);
+            known = AgentDefinition.Read(builtIn);
+            _definitions[agent] = known;
             use?.Invoke(known);
             return;
         }

@@ -33,7 +33,8 @@ public sealed class QuicLinks(EventLoop loop, string directory) : IQuicConnectio
     /// </summary>
     public void Listen()
     {
-        _ = (_watch ??= new FileChanges(loop, Connect)).Add(directory);
+        _watch ??= new FileChanges(loop, Connect);
+        _ = _watch.Add(directory);
         Find();
     }
 
@@ -94,7 +95,8 @@ public sealed class QuicLinks(EventLoop loop, string directory) : IQuicConnectio
         }
         else if (fd >= 0)
         {
-            var link = _links[path] = new Link(loop, fd, Changed);
+            var link = new Link(loop, fd, Changed);
+            _links[path] = link;
             link.Frames.Ended = () =>
             {
                 _links.Remove(path);

@@ -72,7 +72,12 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
         const string instance = "pacemaker";
         string end = _unitTypes.FirstOrDefault(t => type.EndsWith(t, StringComparison.Ordinal)) ?? "";
         string name = type[..^end.Length];
-        return name + (name.EndsWith('@') ? instance : "") + (end.Length > 0 ? end : ".service");
+        if (name.EndsWith('@'))
+        {
+            name += instance;
+        }
+
+        return name + (end.Length > 0 ? end : ".service");
     }
 
     private static Outcome Changed(string task, string unit, ProcessResult r) => r.End.Code switch
@@ -243,7 +248,12 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
                 _mustReload = false;
             }
 
-            string method = task != "start" ? "StopUnit" : BalancerUnit.IsHandle(unit) ? "RestartUnit" : "StartUnit";
+            string method = "StopUnit";
+            if (task == "start")
+            {
+                method = BalancerUnit.IsHandle(unit) ? "RestartUnit" : "StartUnit";
+            }
+
             string result = await bus.Do(method, unit, stop).ConfigureAwait(false);
             if (result == "done")
             {

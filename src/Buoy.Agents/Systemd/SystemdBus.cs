@@ -176,7 +176,8 @@ internal sealed partial class SystemdBus(string address) : IDisposable
 
                 // Without this systemd sends no signals.
                 await c.CallMethodAsync(Call(c, Root, Manager, "Subscribe")).WaitAsync(stop).ConfigureAwait(false);
-                return _connection = c;
+                _connection = c;
+                return c;
             }
             catch
             {

@@ -73,7 +73,11 @@ internal sealed class AcmeClient(HttpClient http, Uri directory, Func<TimeSpan, 
     /// <summary>The URL of the account. While it is null, requests carry the account's public key instead.</summary>
     public string? Account { get; set; }
 
-    public async Task<JsonElement> Directory() => (_directory ??= await Get(directory, "the directory")).Json;
+    public async Task<JsonElement> Directory()
+    {
+        _directory ??= await Get(directory, "the directory");
+        return _directory.Json;
+    }
 
     /// <summary>Returns the URL that the ACME directory lists under this name.</summary>
     public async Task<Uri> Resource(string name)

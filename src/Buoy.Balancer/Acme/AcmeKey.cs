@@ -83,8 +83,7 @@ internal sealed class AcmeKey : IDisposable
     public string Sign(string url, string nonce, string? account, string payload)
     {
         string who = account is null ? $"\"jwk\":{Public}" : $"\"kid\":{AcmeJson.Text(account)}";
-        return Jws(_algorithm, $"\"nonce\":{AcmeJson.Text(nonce)},{who}", url, payload, signed => _key is ECDsa curve
-            ? curve.SignData(signed, _hash) : ((RSA)_key).SignData(signed, _hash, RSASignaturePadding.Pkcs1));
+        return Jws(_algorithm, $"\"nonce\":{AcmeJson.Text(nonce)},{who}", url, payload, SignData);
     }
 
     /// <summary>This key, signed with the credentials of an external account (RFC 8555, 7.3.4).</summary>
@@ -93,6 +92,16 @@ internal sealed class AcmeKey : IDisposable
         signed => CryptographicOperations.HmacData(new("SHA" + external.Algorithm[2..]), external.MacKey, signed));
 
     public void Dispose() => _key.Dispose();
+
+    private byte[] SignData(byte[] data)
+    {
+        if (_key is ECDsa curve)
+        {
+            return curve.SignData(data, _hash);
+        }
+
+        return ((RSA)_key).SignData(data, _hash, RSASignaturePadding.Pkcs1);
+    }
 
     private static string Jws(string algorithm, string members, string url, string payload, Func<byte[], byte[]> sign)
     {

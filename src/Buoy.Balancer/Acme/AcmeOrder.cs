@@ -68,10 +68,15 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
         const string What = "an account";
         var url = await client.Resource("newAccount");
         string contact = section.Contact is { } mail ? $",\"contact\":[{AcmeJson.Text($"mailto:{mail}")}]" : "";
-        string binding = section.External is { } external
-            ? $",\"externalAccountBinding\":{account.Bind(external, url.OriginalString)}" : "";
-        var response = (binding.Length > 0 ? await TryPost(url, "{\"onlyReturnExisting\":true}", What) : null)
-            ?? await Post(url, $"{{\"termsOfServiceAgreed\":true{contact}{binding}}}", What);
+        string binding = "";
+        AcmeResponse? response = null;
+        if (section.External is { } external)
+        {
+            binding = $",\"externalAccountBinding\":{account.Bind(external, url.OriginalString)}";
+            response = await TryPost(url, "{\"onlyReturnExisting\":true}", What);
+        }
+
+        response ??= await Post(url, $"{{\"termsOfServiceAgreed\":true{contact}{binding}}}", What);
         return response.Link(response.Location?.OriginalString, What).OriginalString;
     }
 
@@ -98,9 +103,13 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
         string members = $"\"identifiers\":[{names}]{Profile(directory)}";
 
         // A CA refuses "replaces" for another account's certificate, and for one that an order has replaced already.
-        var order = (Replaces is not null && directory.Member("renewalInfo").Length > 0
-            ? await TryPost(url, $"{{{members},\"replaces\":{AcmeJson.Text(Replaces)}}}", What) : null)
-            ?? await Post(url, $"{{{members}}}", What);
+        AcmeResponse? order = null;
+        if (Replaces is not null && directory.Member("renewalInfo").Length > 0)
+        {
+            order = await TryPost(url, $"{{{members},\"replaces\":{AcmeJson.Text(Replaces)}}}", What);
+        }
+
+        order ??= await Post(url, $"{{{members}}}", What);
         var placed = new PlacedOrder(order.Link(order.Location?.OriginalString, What), key);
         await Placed(placed);
         return (placed, order);
@@ -112,8 +121,12 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
     /// </summary>
     private string Profile(JsonElement directory)
     {
-        string[] offered = directory.Child("meta").Child("profiles") is { ValueKind: JsonValueKind.Object } profiles
-            ? [.. profiles.EnumerateObject().Select(static p => p.Name)] : [];
+        string[] offered = [];
+        if (directory.Child("meta").Child("profiles") is { ValueKind: JsonValueKind.Object } profiles)
+        {
+            offered = [.. profiles.EnumerateObject().Select(static p => p.Name)];
+        }
+
         if (section.Profile is not { } profile)
         {
             return "";

@@ -23,7 +23,9 @@ internal sealed class AcmeParser(ParseContext context, string name)
 
     public AcmeConfig Build()
     {
-        if (_keyId is null != _macKey is null)
+        bool hasKeyId = _keyId is not null;
+        bool hasMacKey = _macKey is not null;
+        if (hasKeyId != hasMacKey)
         {
             context.Add(Severity.Alert,
                 $"config : [{Place}] : acme section '{name}' needs both 'eab-key-id' and 'eab-mac-key', or neither.");
@@ -79,11 +81,8 @@ internal sealed class AcmeParser(ParseContext context, string name)
             case "keytype":
                 context.Alert($"'keytype' expects 'RSA' or 'ECDSA' but got '{a}'.");
                 break;
-            case "bits" when context.Number(a) is >= 1024 and <= 16384 and var bits:
-                _section = _section with { Bits = bits };
-                break;
             case "bits":
-                context.Alert($"'bits' expects a number from 1024 to 16384 but got '{a}'.");
+                ParseBits(a);
                 break;
             case "curves" when Curves.Contains(a):
                 _section = _section with { Curve = a };
@@ -124,6 +123,19 @@ internal sealed class AcmeParser(ParseContext context, string name)
             default:
                 context.Alert($"unknown keyword '{k}' in 'acme' section");
                 break;
+        }
+    }
+
+    private void ParseBits(string text)
+    {
+        int bits = context.Number(text);
+        if (bits is >= 1024 and <= 16384)
+        {
+            _section = _section with { Bits = bits };
+        }
+        else
+        {
+            context.Alert($"'bits' expects a number from 1024 to 16384 but got '{text}'.");
         }
     }
 

@@ -42,7 +42,8 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
     {
         if (_config.Acme.Count > 0)
         {
-            var store = _store = new AcmeStore(loop, _config, Log);
+            var store = new AcmeStore(loop, _config, Log);
+            _store = store;
             store.Prepare();
             _all = [.. _config.Acme.DistinctBy(static c => c.Name)
                 .Select(c => new ManagedCertificate(c, store, _config.Certificates))];
@@ -59,8 +60,19 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
 
     public void Follow(BalancerRoles roles)
     {
-        _ordersFrom = (roles & (BalancerRoles.Coordinator | BalancerRoles.NoSecrets)) != 0 ? 0
-            : roles.HasFlag(BalancerRoles.OtherIsActive) ? long.MaxValue : EventLoop.Now + NoCoordinatorMs;
+        if ((roles & (BalancerRoles.Coordinator | BalancerRoles.NoSecrets)) != 0)
+        {
+            _ordersFrom = 0;
+        }
+        else if (roles.HasFlag(BalancerRoles.OtherIsActive))
+        {
+            _ordersFrom = long.MaxValue;
+        }
+        else
+        {
+            _ordersFrom = EventLoop.Now + NoCoordinatorMs;
+        }
+
         Poll();
     }
 

@@ -39,7 +39,9 @@ internal sealed class AcmeStore : IDisposable
 
     public AcmeStore(EventLoop loop, BalancerConfig config, Action<Severity, string> log)
     {
-        (_config, _log, _share) = (config, log, new AcmeSharedState(loop, Use));
+        _config = config;
+        _log = log;
+        _share = new AcmeSharedState(loop, Use);
         _certificates = config.Acme.ToLookup(c => NameOf("certificate", c));
     }
 
@@ -71,9 +73,13 @@ internal sealed class AcmeStore : IDisposable
 
         foreach (var section in _config.Acme.Select(SectionOf).Distinct())
         {
-            // In a cluster a missing key waits for the first order, so that all nodes get the same one.
-            // An order reports what is wrong with the key.
-            _ = _share.IsKept && !File.Exists(section.AccountKey) ? null : Attempt(() => Account(section));
+            // In a cluster a missing key is created only by the first order, so that all nodes get the same one.
+            // An error is ignored here, because an order reports it.
+            if (!_share.IsKept || File.Exists(section.AccountKey))
+            {
+                _ = Attempt(() => Account(section));
+            }
+
             string path = section.AccountKey + ".state";
             if (!_share.IsKept && !_stateFiles.ContainsKey(section.AccountKey)
                 && Attempt(() => _stateFiles[section.AccountKey] = new AcmeStateFile(path)) is { } why)
@@ -143,7 +149,8 @@ internal sealed class AcmeStore : IDisposable
 
         long made = filed ? new DateTimeOffset(File.GetLastWriteTimeUtc(section.AccountKey)).ToUnixTimeSeconds() : Now;
         _share.Publish(new SharedSecret(name, made, long.MaxValue, pem));
-        return _accounts[section] = pem;
+        _accounts[section] = pem;
+        return pem;
     }
 
     /// <summary>
@@ -344,8 +351,12 @@ internal sealed class AcmeStore : IDisposable
                 _filed[NameOf("certificate", wanted)] = TextOf(certificate);
             }
         });
-        string lost = problem is null || kept ? ""
-            : $" It could not be written to its file, and the next process will not have it: {problem}";
+        string lost = "";
+        if (problem is not null && !kept)
+        {
+            lost = $" It could not be written to its file, and the next process will not have it: {problem}";
+        }
+
         _log(lost.Length > 0 ? Severity.Warning : Severity.Notice, string.Create(CultureInfo.InvariantCulture,
             $"acme: {wanted.Name}: {news}, good until {certificate.Facts.NotAfter:yyyy-MM-dd}.{lost}"));
         return null;

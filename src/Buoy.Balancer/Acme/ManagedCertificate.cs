@@ -36,8 +36,18 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
     public TlsCertificate? Served => certificates.Certificates.GetValueOrDefault(line.Name);
 
     /// <summary>The ARI identifier of the served certificate; null for a placeholder.</summary>
-    public string? Id => (_id = _id.Of == Facts ? _id
-        : (Facts, AcmeStore.IsIssued(Facts, line) ? RenewalInfo.IdOf(Facts) : null)).Id;
+    public string? Id
+    {
+        get
+        {
+            if (_id.Of != Facts)
+            {
+                _id = (Facts, AcmeStore.IsIssued(Facts, line) ? RenewalInfo.IdOf(Facts) : null);
+            }
+
+            return _id.Id;
+        }
+    }
 
     /// <summary>The unfinished order for the successor of the served certificate.</summary>
     public PlacedOrder? Order
@@ -100,9 +110,16 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
 
     private CertificateInfo Facts => Served!.Facts;
 
-    /// <summary>An order is resumed only if it would be placed in the same way again.</summary>
-    private string Purpose => $"{(AcmeStore.IsIssued(Facts, line) ? Convert.ToHexString(Facts.Sha1) : "first")} "
-        + $"{Section.Profile} {Section.ReusesKey} {(Section.UsesRsa ? $"RSA-{Section.Bits}" : Section.Curve)}";
+    /// <summary>Identifies what an order is for. An order is resumed only if this is unchanged.</summary>
+    private string Purpose
+    {
+        get
+        {
+            string predecessor = AcmeStore.IsIssued(Facts, line) ? Convert.ToHexString(Facts.Sha1) : "first";
+            string keyType = Section.UsesRsa ? $"RSA-{Section.Bits}" : Section.Curve;
+            return $"{predecessor} {Section.Profile} {Section.ReusesKey} {keyType}";
+        }
+    }
 
     public static DateTimeOffset UsualDue(CertificateInfo facts) =>
         facts.NotAfter - ((facts.NotAfter - facts.NotBefore) / 3);
@@ -187,7 +204,9 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
             store.SetNote("order", line, Week + Week);
         }
 
-        (State, _pausedUntil, _failure) = ("Failed", now + pause, (Served?.Facts, why));
+        State = "Failed";
+        _pausedUntil = now + pause;
+        _failure = (Served?.Facts, why);
         return pause;
     }
 

@@ -93,7 +93,11 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
     internal IReadOnlyList<IExtension> Extensions
     {
         get;
-        init => (field, _cutsBodies) = (value, value.OfType<IBodySender>().Any());
+        init
+        {
+            field = value;
+            _cutsBodies = value.OfType<IBodySender>().Any();
+        }
     } = [];
 
     /// <summary>QUIC binds that are left out, each with the reason.</summary>

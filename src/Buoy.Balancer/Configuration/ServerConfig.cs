@@ -44,8 +44,8 @@ public sealed record ServerConfig
                 return this;
             }
 
-            return this with { Tls =
-                Tls with { TrafficWire = CheckTls.Wire([WebSockets == "h2" ? "h2" : "http/1.1"]) } };
+            string protocol = WebSockets == "h2" ? "h2" : "http/1.1";
+            return this with { Tls = Tls with { TrafficWire = CheckTls.Wire([protocol]) } };
         }
     }
 

@@ -70,26 +70,31 @@ public sealed record TuningConfig
             Rewrite = Number("tune.maxrewrite", usual.Rewrite),
             CookieLength = Number("tune.http.cookielen", usual.CookieLength),
             AnyPayload = kept.ContainsKey("h1-accept-payload-with-any-method"),
-            ClientReceive = Number("tune.rcvbuf.client", 0), ClientSend = Number("tune.sndbuf.client", 0),
-            ServerReceive = Number("tune.rcvbuf.server", 0), ServerSend = Number("tune.sndbuf.server", 0),
+            ClientReceive = Number("tune.rcvbuf.client", 0),
+            ClientSend = Number("tune.sndbuf.client", 0),
+            ServerReceive = Number("tune.rcvbuf.server", 0),
+            ServerSend = Number("tune.sndbuf.server", 0),
             HidesWebSockets = kept.ContainsKey("h2-workaround-bogus-websocket-clients"),
             Http2Streams = Number(
                 "tune.h2.fe.max-concurrent-streams", Number("tune.h2.max-concurrent-streams", 0)),
             Http2Window = Number(
                 "tune.h2.fe.initial-window-size", Number("tune.h2.initial-window-size", 0)),
-            TlsConnections = Number("maxsslconn", 0), TlsRate = Number("maxsslrate", 0),
+            TlsConnections = Number("maxsslconn", 0),
+            TlsRate = Number("maxsslrate", 0),
             CapturedHello = Number("tune.ssl.capture-buffer-size", Number("tune.ssl.capture-cipherlist-size", 0)),
-            Files = Number("fd-hard-limit", 0), Dumpable = kept.GetValueOrDefault("set-dumpable", "off") != "off",
+            Files = Number("fd-hard-limit", 0),
+            Dumpable = kept.GetValueOrDefault("set-dumpable", "off") != "off",
         };
 
         int Number(string keyword, int otherwise)
         {
-            if (kept.TryGetValue(keyword, out string? text) && Units.Atoi(text) is > 0 and var n)
+            if (!kept.TryGetValue(keyword, out string? text))
             {
-                return n;
+                return otherwise;
             }
 
-            return otherwise;
+            int value = Units.Atoi(text);
+            return value > 0 ? value : otherwise;
         }
     }
 }

@@ -16,17 +16,25 @@ internal static class BalancerVersion
     public static string BuildOptions =>
         "Build options :\n  TARGET  = linux-glibc\n\n"
         + "Feature list : +ACCEPT4 +BACKTRACE +CPU_AFFINITY +CRYPT_H +EPOLL +GETADDRINFO +LIBCRYPT +LINUX_SPLICE "
-        + $"+LINUX_TPROXY -LUA -NS +OPENSSL +PCRE2 +PRCTL +PROMEX {(Linux.Ngtcp2.Problem is null ? '+' : '-')}QUIC "
+        + $"+LINUX_TPROXY -LUA -NS +OPENSSL +PCRE2 +PRCTL +PROMEX {QuicSign}QUIC "
         + "+RT +SLZ +SYSTEMD +TFO +THREAD +TPROXY\n\n"
         + $"Built with multi-threading support (default={Environment.ProcessorCount}).\n"
-        + $"Running on OpenSSL version : {(Tls.TlsLibrary.Version is { } tls ? $"OpenSSL {tls}" : "none is installed")}"
+        + $"Running on OpenSSL version : {TlsVersion}"
         + "\n\n"
         + "Available polling systems :\n   io_uring : pref=400,  test result "
-        + $"{(Linux.IoUring.IsAllowed() ? "OK" : "FAILED")}\n"
+        + $"{IoUringTestResult}\n"
         + "      epoll : pref=300,  test result OK\n"
-        + $"Total: 2, will use {(Engine.Pollers.Usual == Engine.PollerKind.IoUring ? "io_uring" : "epoll")}.\n\n"
+        + $"Total: 2, will use {PollerName}.\n\n"
         + "Available services : prometheus-exporter\n\n"
         + "Available filters :\n\t[CACHE] cache\n\t[COMP] compression\n\t[TRACE] trace";
+
+    private static char QuicSign => Linux.Ngtcp2.Problem is null ? '+' : '-';
+
+    private static string TlsVersion => Tls.TlsLibrary.Version is { } tls ? $"OpenSSL {tls}" : "none is installed";
+
+    private static string IoUringTestResult => Linux.IoUring.IsAllowed() ? "OK" : "FAILED";
+
+    private static string PollerName => Engine.Pollers.Usual == Engine.PollerKind.IoUring ? "io_uring" : "epoll";
 
     public const string Usage =
         """

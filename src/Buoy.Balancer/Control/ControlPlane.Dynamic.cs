@@ -7,11 +7,11 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Control;
 
 /// <content>
-/// Servers that come and go at run time (management manual 9.3 <c>add server</c>, <c>del server</c>). A server has a
-/// slot in the tables that shards read; there are <see cref="ServerTable.Spare"/> more of them than the configuration
-/// needs. The slot of a deleted server is given to another one only when every shard has looked at the lists without it
-/// and nothing is open to it any more, and after all that were never used: what still names it (a log line on its way)
-/// then names the right one.
+/// Adds and deletes servers at run time (management manual 9.3 <c>add server</c>, <c>del server</c>). Each server has
+/// a slot in the tables that shards read; there are <see cref="ServerTable.Spare"/> more slots than the configuration
+/// needs. A deleted server's slot is reused only when every shard has seen the lists without it, no connection to it
+/// is open, and all fresh slots are taken. So anything that still refers to the slot, such as a queued log line,
+/// refers to the right server.
 /// </content>
 public sealed partial class ControlPlane
 {
@@ -47,7 +47,8 @@ public sealed partial class ControlPlane
         var s = new ServerRuntime(config, backend, config.Address) { CheckEnabled = false };
         if (s.Agent is { } agent)
         {
-            agent.Enabled = s.Health.HasAgent = false;
+            s.Health.HasAgent = false;
+            agent.Enabled = false;
         }
 
         if (config.Index == _byIndex.Count)
@@ -64,8 +65,7 @@ public sealed partial class ControlPlane
             }
         }
 
-        s.Health.Begin(now, config.Enabled ? AdminFlags.None : config.Disabled
-            ? AdminFlags.ConfiguredMaintenance | AdminFlags.ForcedMaintenance : AdminFlags.ForcedMaintenance);
+        s.Health.Begin(now, InitialFlagsOf(config));
         if (config.Observe != ObserveMode.None)
         {
             State.Observer ??= new TrafficObserver(State.Servers.Count) { Reached = OnErrors };
@@ -93,6 +93,21 @@ public sealed partial class ControlPlane
         _operations.Publish(s, now);
         _operations.Backend(s, now);
         _checker.Add(s);
+    }
+
+    private static AdminFlags InitialFlagsOf(ServerConfig config)
+    {
+        if (config.Enabled)
+        {
+            return AdminFlags.None;
+        }
+
+        if (config.Disabled)
+        {
+            return AdminFlags.ConfiguredMaintenance | AdminFlags.ForcedMaintenance;
+        }
+
+        return AdminFlags.ForcedMaintenance;
     }
 
     /// <summary>Deletes a server. It must be in maintenance, and nothing may refer to it.</summary>

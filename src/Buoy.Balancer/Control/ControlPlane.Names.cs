@@ -4,7 +4,7 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Control;
 
-/// <content>Names that rules ask for (http-request do-resolve).</content>
+/// <content>Resolves host names for rules (<c>http-request do-resolve</c>).</content>
 public sealed partial class ControlPlane
 {
     /// <summary>The callbacks that wait for each resolution to finish.</summary>
@@ -35,13 +35,15 @@ public sealed partial class ControlPlane
 
     private void CheckNames()
     {
-        if (_named is not null && !_proxies.Exists(static p => p.Servers.Count > 0
-            && p.Servers.Exists(static s => (s.Resolution ?? s.ServiceResolution) is { Status: ResolutionStatus.None })
-            && p.Servers.TrueForAll(static s => s.Address is null && s.Config.UnixPath is null)))
+        if (_named is not null && !_proxies.Exists(static p => AwaitsFirstAddress(p.Servers)))
         {
             EndNaming();
         }
     }
+
+    private static bool AwaitsFirstAddress(List<ServerRuntime> servers) =>
+        servers.Exists(static s => (s.Resolution ?? s.ServiceResolution) is { Status: ResolutionStatus.None })
+        && servers.TrueForAll(static s => s.Address is null && s.Config.UnixPath is null);
 
     private void EndNaming()
     {

@@ -12,13 +12,13 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Control;
 
 /// <summary>
-/// The control plane: one thread with one loop owns everything about servers (checks, names, the runtime API,
-/// statistics) and tells the shards through <see cref="ServerTable"/> and <see cref="IDataPlane.ServersChanged"/>.
+/// The control plane. One thread with one event loop owns everything about servers (checks, DNS, the runtime API,
+/// statistics) and informs the shards through <see cref="ServerTable"/> and <see cref="IDataPlane.ServersChanged"/>.
 /// <code>
 ///   new ControlPlane(…) → Prepare()            log sockets connected, stats sockets bound (privileges still held)
-///                       → Start(dataPlane)     slots filled, thread runs: checks, resolutions, sockets answer
+///                       → Start(dataPlane)     slots filled, thread runs: checks, resolutions, stats sockets
 ///                       → Stopping()           soft stop: the proxies are reported stopped, stats sockets close
-///                       → Dispose()            thread ends, logs are flushed
+///                       → Dispose()            thread exits, logs are flushed
 /// </code>
 /// </summary>
 public sealed partial class ControlPlane : IDisposable
@@ -61,7 +61,12 @@ public sealed partial class ControlPlane : IDisposable
         MaxConn = options.MaxConn;
         TlsRateLimit = state.Config.Global.Tuning.TlsRate;
         var g = state.Config.Global;
-        string? host = g.LogSendHostname is { } h ? (h.Length > 0 ? h : HostName.Full) : null;
+        string? host = g.LogSendHostname;
+        if (host is "")
+        {
+            host = HostName.Full;
+        }
+
         _logs = new LogSink(state.Config, new LogIdentity(g.LogTag ?? "haproxy", host, options.Pid),
             name => new LogBackend(state, name));
         state.Events = _logs.Event;
@@ -195,9 +200,21 @@ public sealed partial class ControlPlane : IDisposable
     }
 
     /// <summary>Commands may also name a proxy by its ID, with or without "#".</summary>
-    internal ProxyRuntime? FindProxyOrId(ProxySide side, string name) => FindProxy(side, name)
-        ?? (int.TryParse(name.TrimStart('#'), NumberStyles.None, CultureInfo.InvariantCulture, out int id)
-            && State.Config.FindProxy(side, id) is { } found ? _proxies[found.Index] : null);
+    internal ProxyRuntime? FindProxyOrId(ProxySide side, string name)
+    {
+        if (FindProxy(side, name) is { } named)
+        {
+            return named;
+        }
+
+        if (int.TryParse(name.TrimStart('#'), NumberStyles.None, CultureInfo.InvariantCulture, out int id)
+            && State.Config.FindProxy(side, id) is { } found)
+        {
+            return _proxies[found.Index];
+        }
+
+        return null;
+    }
 
     internal IReadOnlyList<ServerRuntime> Servers => _servers;
 
@@ -267,7 +284,11 @@ public sealed partial class ControlPlane : IDisposable
 
         _startWarnings = State.Config.Global.StatsFile is { } path ? StatsFile.Load(State, path) : [];
         _quic = new(_loop, State.Quic);
-        _startWarnings.AddRange(_quic.Open(State.Config.ClusterSocket) is { } problem ? [problem] : []);
+        if (_quic.Open(State.Config.ClusterSocket) is { } problem)
+        {
+            _startWarnings.Add(problem);
+        }
+
         return [.. _logs.Open(), .. _cli.Bind(), .. _peers.Open(),
             .. Extensions.Select(e => e.Prepare(this)).OfType<string>()];
     }
@@ -375,12 +396,14 @@ public sealed partial class ControlPlane : IDisposable
         }
     }
 
-    /// <summary>The process accepts as many connections per second as the lower of both limits lets.</summary>
+    /// <summary>
+    /// Limits accepted connections per second to the lower of the connection and session rate limits.
+    /// </summary>
     internal void LimitRates()
     {
-        int smaller = Math.Min(
-            ConnectionRateLimit > 0 ? ConnectionRateLimit : int.MaxValue,
-            SessionRateLimit > 0 ? SessionRateLimit : int.MaxValue);
+        int connections = ConnectionRateLimit > 0 ? ConnectionRateLimit : int.MaxValue;
+        int sessions = SessionRateLimit > 0 ? SessionRateLimit : int.MaxValue;
+        int smaller = Math.Min(connections, sessions);
         _dataPlane?.SetAcceptRate(smaller == int.MaxValue ? 0 : smaller);
     }
 
@@ -411,9 +434,15 @@ public sealed partial class ControlPlane : IDisposable
     {
         _logs.Message(proxy, level, text);
         string name = State.Config.Proxies[proxy].Name;
-        State.Console?.Invoke(
-            level == 0 ? Severity.Alert : Severity.Warning,
-            level == 0 ? text.Replace($" {name} has ", $" '{name}' has ", StringComparison.Ordinal) : text);
+        if (level == 0)
+        {
+            State.Console?.Invoke(
+                Severity.Alert, text.Replace($" {name} has ", $" '{name}' has ", StringComparison.Ordinal));
+        }
+        else
+        {
+            State.Console?.Invoke(Severity.Warning, text);
+        }
     }
 
     /// <summary>

@@ -75,9 +75,13 @@ public sealed partial class HealthChecker
     /// <summary>Called when the program has exited, or with null when it has timed out.</summary>
     private void EndExternal(ServerCheck c, ProcessExitStatus? end)
     {
-        var report = end is not { } e ? new CheckReport(CheckStatus.ProcessTimeout, 0, "")
-            : e.Signalled ? new CheckReport(CheckStatus.ProcessError, -1, "")
-            : new CheckReport(e.Code == 0 ? CheckStatus.ProcessOk : CheckStatus.ProcessError, e.Code, "");
+        var report = end switch
+        {
+            null => new CheckReport(CheckStatus.ProcessTimeout, 0, ""),
+            { Signalled: true } => new CheckReport(CheckStatus.ProcessError, -1, ""),
+            { Code: 0 } => new CheckReport(CheckStatus.ProcessOk, 0, ""),
+            { } failed => new CheckReport(CheckStatus.ProcessError, failed.Code, ""),
+        };
         if (end is not null)
         {
             Forget(c);

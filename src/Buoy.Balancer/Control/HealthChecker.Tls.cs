@@ -5,8 +5,8 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Control;
 
 /// <content>
-/// Checks over TLS (<c>check-ssl</c>, <c>http-check connect ssl</c>): a handshake between the connection and the
-/// check's first step, and records instead of clear bytes from there on.
+/// Checks over TLS (<c>check-ssl</c>, <c>http-check connect ssl</c>). A handshake runs between connecting and the
+/// check's first step, and all later data is sent in TLS records.
 /// </content>
 public sealed partial class HealthChecker
 {
@@ -85,21 +85,31 @@ public sealed partial class HealthChecker
     /// <summary>Decrypts the received records and passes the data to the check.</summary>
     private void Deliver(ServerCheck c, CheckRun run, TlsClientSession tls, int errno)
     {
-        // What was received at once, and a record that was not whole before.
+        // The buffer holds one read, plus a record that was incomplete before.
         var clear = new byte[2 * ReadSize];
         int length = 0, n;
-        while ((n = tls.Read(clear.AsSpan(length))) > 0 && (length += n) < clear.Length)
+        do
         {
+            n = tls.Read(clear.AsSpan(length));
+            if (n > 0)
+            {
+                length += n;
+            }
         }
+        while (n > 0 && length < clear.Length);
 
         c.Ended |= n is 0 or -2;
         if (length > 0)
         {
             OnPlaintext(c, run, clear.AsSpan(0, length));
         }
+        else if (n == -2)
+        {
+            Act(c, run.OnClosed(FatalError));
+        }
         else if (c.Ended)
         {
-            Act(c, run.OnClosed(n == -2 ? FatalError : errno > 0 ? ControlSocket.ErrorText(errno) : null));
+            Act(c, run.OnClosed(errno > 0 ? ControlSocket.ErrorText(errno) : null));
         }
     }
 }

@@ -46,7 +46,8 @@ public sealed partial class HealthChecker : IDisposable
         EventLoop loop, BalancerState state, Action<ServerRuntime, CheckReport, long> whenChecked,
         Action<ServerRuntime, CheckReport, long> answered, Func<ServerRuntime, string> stateHeader)
     {
-        (_loop, _pacer) = (loop, new HandshakePacer(loop));
+        _loop = loop;
+        _pacer = new HandshakePacer(loop);
         _config = state.Config;
         _ports = state.PortShortage;
         _scope = new SampleScope { Config = state.Config, State = state, ProcessVariables = state.Variables };
@@ -209,12 +210,13 @@ public sealed partial class HealthChecker : IDisposable
         var key = (proxy.Index, c.Server.Config.HealthCheckName);
         if (!_scripts.TryGetValue(key, out var script))
         {
-            _scripts[key] = script =
+            script =
                 CheckScript.Of(c.Server.CheckSection, _config.Global.BufferSize, _config.Global.Tuning.HeadLines) with
                 {
                     HeaderCase = proxy.AdjustsServerCase ? _config.Global.HeaderCase : null,
                     IsRelaxed = proxy.AcceptsInvalidResponses,
                 };
+            _scripts[key] = script;
         }
 
         return script;
@@ -231,7 +233,8 @@ public sealed partial class HealthChecker : IDisposable
         }
 
         c.Began = EventLoop.NowMicros;
-        c.Ended = c.Connected = false;
+        c.Connected = false;
+        c.Ended = false;
         SetRunning(c, true);
         var t = s.Backend.Config.Timeouts;
         long inter = Interval(c);
@@ -245,13 +248,16 @@ public sealed partial class HealthChecker : IDisposable
         var script = Script(c);
         c.Run = new CheckRun(script, s.Health.State == OperationalState.Stopped, () => _stateHeader(s))
         {
-            Samples = script.Evaluates ? new CheckSamples(_scope, s.Backend.Config.Index, s.Config.Index)
-            {
-                Now = () => EventLoop.Now, Socket = () => c.Connected ? c.Fd : -1,
-            } : null,
+            Samples = script.Evaluates ? SamplesOf(c) : null,
         };
         Act(c, c.Run.Begin());
     }
+
+    private CheckSamples SamplesOf(ServerCheck c) => new(_scope, c.Server.Backend.Config.Index, c.Server.Config.Index)
+    {
+        Now = () => EventLoop.Now,
+        Socket = () => c.Connected ? c.Fd : -1,
+    };
 
     private static void SetRunning(ServerCheck c, bool running)
     {
@@ -336,16 +342,17 @@ public sealed partial class HealthChecker : IDisposable
         CloseSocket(c);
         bool server = rule is null or { Default: true };
         var address = rule?.Address ?? (c.IsAgent ? s.Agent!.Address : s.CheckAddress) ?? s.Address;
-        int port = rule?.Port ?? rule?.AddressPort
-            ?? (c.IsAgent ? s.Agent!.Port : s.CheckPort > 0 ? s.CheckPort : s.Config.CheckAddressPort ?? s.Port);
+        int port = rule?.Port ?? rule?.AddressPort ?? DefaultPortOf(c);
         bool elsewhere = s.Config.CheckAddress is not null || s.Config.CheckPort > 0;
         c.Linger = rule?.Linger ?? false;
         c.OnlyConnects = c.Run!.OnlyConnects;
-        c.SendProxy = !c.IsAgent && (rule is { SendProxy: true }
-            || (server && (s.Config.CheckSendProxy || (s.Config.SendProxy > 0 && !elsewhere))));
+        bool serverLineSendsProxy = s.Config.CheckSendProxy || (s.Config.SendProxy > 0 && !elsewhere);
+        c.SendProxy = !c.IsAgent && (rule is { SendProxy: true } || (server && serverLineSendsProxy));
         c.Out = [];
         c.Sent = 0;
-        c.NotifySent = c.Connected = c.Ended = false;
+        c.Ended = false;
+        c.Connected = false;
+        c.NotifySent = false;
         c.Rule = rule;
         c.Tls = c.IsAgent ? null : s.Config.Tls.Open(rule, c.Run);
         c.Exchange = null;
@@ -364,12 +371,27 @@ public sealed partial class HealthChecker : IDisposable
         bool refused = false;
         bool isUdp = !c.IsAgent && s.Backend.Config.Udp is { HasUdpChecks: true };
 
-        // Servers count a connection that is reset after accept(2) as broken, so this one must not get that far.
-        bool unseen = !c.IsAgent && !c.Linger && !c.SendProxy && c.Tls is null && proxy is null && c.OnlyConnects;
-        c.Fd = to is null && s.Config.SocketPair is { } channel ? PassedConnections.Connect(channel)
-            : to is null ? ControlSocket.ConnectUnix(ByteText.ToSystem(s.Config.UnixPath!))
-            : isUdp ? ControlSocket.ConnectUdp(to, Source(s), reportsIcmp: true)
-            : ControlSocket.ConnectTcp(proxy ?? to, s.Config.Namespace, Source(s), out refused, holdAck: unseen);
+        // Servers count a connection that is reset after accept(2) as broken. So a check that only connects holds back
+        // the last ACK of the TCP handshake, and the server never accepts it.
+        bool sendsNothing = c.OnlyConnects && !c.SendProxy && c.Tls is null && proxy is null;
+        bool holdAck = !c.IsAgent && !c.Linger && sendsNothing;
+        if (to is null && s.Config.SocketPair is { } channel)
+        {
+            c.Fd = PassedConnections.Connect(channel);
+        }
+        else if (to is null)
+        {
+            c.Fd = ControlSocket.ConnectUnix(ByteText.ToSystem(s.Config.UnixPath!));
+        }
+        else if (isUdp)
+        {
+            c.Fd = ControlSocket.ConnectUdp(to, Source(s), reportsIcmp: true);
+        }
+        else
+        {
+            c.Fd = ControlSocket.ConnectTcp(proxy ?? to, s.Config.Namespace, Source(s), out refused, holdAck: holdAck);
+        }
+
         bool mayLackPort = c.Fd == -DataSyscalls.EADDRNOTAVAIL && !refused && to is not null && !isUdp;
         if (mayLackPort && _ports.Confirm(s.Config, proxy ?? to!))
         {
@@ -390,14 +412,34 @@ public sealed partial class HealthChecker : IDisposable
         return null;
     }
 
+    private static int DefaultPortOf(ServerCheck c)
+    {
+        var s = c.Server;
+        if (c.IsAgent)
+        {
+            return s.Agent!.Port;
+        }
+
+        if (s.CheckPort > 0)
+        {
+            return s.CheckPort;
+        }
+
+        return s.Config.CheckAddressPort ?? s.Port;
+    }
+
     /// <summary>
     /// Returns the source binding for checks. It is the same as for traffic, but without <c>usesrc</c>, because there
     /// is no client.
     /// </summary>
     private static SourceBinding? Source(ServerRuntime s) => (s.Config.Source ?? s.Backend.Config.Source)?.Own;
 
-    private void Watch(ServerCheck c) => _loop.Modify(c.Fd, (c.Sent < c.Out.Length ? PollEvents.Writable : 0)
-        | (c.Ended ? 0 : PollEvents.Readable));
+    private void Watch(ServerCheck c)
+    {
+        PollEvents writable = c.Sent < c.Out.Length ? PollEvents.Writable : 0;
+        PollEvents readable = c.Ended ? 0 : PollEvents.Readable;
+        _loop.Modify(c.Fd, writable | readable);
+    }
 
     private void OnReady(ServerCheck c)
     {
@@ -480,9 +522,13 @@ public sealed partial class HealthChecker : IDisposable
     private static string? ProtocolOf(ServerCheck c)
     {
         var server = c.Server.Config;
-        string? line = c.Rule is null or { Default: true }
-            ? server.CheckProtocol ?? (server.CheckPort is null || server.Protocol == "h2" ? server.Protocol : null)
-            : null;
+        string? line = null;
+        if (c.Rule is null or { Default: true })
+        {
+            bool usesTrafficProtocol = server.CheckPort is null || server.Protocol == "h2";
+            line = server.CheckProtocol ?? (usesTrafficProtocol ? server.Protocol : null);
+        }
+
         if (!c.IsAgent && c.Server.CheckSection.Check == CheckKind.Http)
         {
             return c.Rule?.Protocol ?? (c.Tls is { Protocol: { Length: > 0 } agreed } ? agreed : line);
@@ -654,11 +700,19 @@ public sealed partial class HealthChecker : IDisposable
         long duration = (EventLoop.NowMicros - c.Began) / 1000;
         var s = c.Server;
         s.WasChecked |= !c.IsAgent;
-        (c.IsAgent ? _agentChecked : _checked)(s, report, duration);
-        if ((c.IsAgent ? _agents : _checks).ContainsKey(s))
+        if (c.IsAgent)
         {
-            Plan(c, Spread(c.IsAgent ? Interval(c)
-                : Next(s)));
+            _agentChecked(s, report, duration);
+        }
+        else
+        {
+            _checked(s, report, duration);
+        }
+
+        var table = c.IsAgent ? _agents : _checks;
+        if (table.ContainsKey(s))
+        {
+            Plan(c, Spread(c.IsAgent ? Interval(c) : Next(s)));
         }
     }
 

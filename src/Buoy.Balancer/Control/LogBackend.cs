@@ -20,8 +20,10 @@ internal sealed class LogBackend : ILogBackend
 
     public LogBackend(BalancerState state, string name)
     {
-        (_state, _proxy) = (state, state.Config.FindProxy(ProxySide.Backend, name)!);
-        (_servers, _weights) = ([.. _proxy.Servers], new int[_proxy.Servers.Count]);
+        _state = state;
+        _proxy = state.Config.FindProxy(ProxySide.Backend, name)!;
+        _servers = [.. _proxy.Servers];
+        _weights = new int[_proxy.Servers.Count];
     }
 
     public IEnumerable<LogServer> Servers => _servers.Select(Describe);
@@ -29,8 +31,13 @@ internal sealed class LogBackend : ILogBackend
     private LogServer Describe(ServerConfig server)
     {
         string name = $"{_proxy.Name}/{server.Name}";
-        Func<IPEndPoint?>? locate = server.UnixPath is not null ? null : () =>
-            _state.Servers.AddressOf(server.Index) is { } ip ? new(ip, _state.Servers[server.Index].Port) : null;
+        Func<IPEndPoint?>? locate = null;
+        if (server.UnixPath is null)
+        {
+            locate = () =>
+                _state.Servers.AddressOf(server.Index) is { } ip ? new(ip, _state.Servers[server.Index].Port) : null;
+        }
+
         if (server.TakesDatagrams)
         {
             return new(locate is null ? $"unix@{server.UnixPath}" : name, null, locate);
@@ -49,7 +56,12 @@ internal sealed class LogBackend : ILogBackend
     {
         lock (_weights)
         {
-            int total = Weigh(backups: false) is > 0 and var active ? active : Weigh(backups: true);
+            int total = Weigh(backups: false);
+            if (total <= 0)
+            {
+                total = Weigh(backups: true);
+            }
+
             if (total == 0)
             {
                 return -1;
@@ -65,11 +77,13 @@ internal sealed class LogBackend : ILogBackend
                 return _current;
             }
 
-            long point = _proxy.Balance.Algorithm == "random" ? Random.Shared.NextInt64(total)
-            : (Hash(line) ?? _turn++) % total;
+            long point = _proxy.Balance.Algorithm == "random"
+                ? Random.Shared.NextInt64(total)
+                : (Hash(line) ?? _turn++) % total;
             int chosen = 0;
-            while ((point -= _weights[chosen]) >= 0)
+            while (point >= _weights[chosen])
             {
+                point -= _weights[chosen];
                 chosen++;
             }
 
@@ -85,7 +99,8 @@ internal sealed class LogBackend : ILogBackend
             ref var slot = ref _state.Servers[_servers[i].Index];
             bool takes = slot is { Eligible: not 0, Family: not 0 } && _servers[i].Backup == backups
                 && (!backups || _proxy.AllBackups || total == 0);
-            total += _weights[i] = takes ? slot.Weight : 0;
+            _weights[i] = takes ? slot.Weight : 0;
+            total += _weights[i];
         }
 
         return total;

@@ -116,15 +116,17 @@ internal sealed class ResolvedServers(
         if (config.SavedServers.TryGetValue((s.Backend.Config.Name, s.Config.Name), out var saved)
             && (saved.Fqdn is not null || saved.Address is not null))
         {
-            // The target of another SRV name is another service.
-            if (saved.Fqdn is not null && s.Service!.Equals(saved.Service, StringComparison.OrdinalIgnoreCase)
-                && r.Restore(saved.Fqdn, saved.Port, now) is var number
-                && !s.Backend.Servers.Exists(o => o.ServiceResolution == r && o.ServiceNumber == number))
+            // A saved target is kept only for the same SRV name, because another name is another service.
+            if (saved.Fqdn is not null && s.Service!.Equals(saved.Service, StringComparison.OrdinalIgnoreCase))
             {
-                s.ServiceNumber = number;
-                s.Fqdn = saved.Fqdn;
-                s.Health.SetAdmin(AdminFlags.NameSet, now);
-                return;
+                var number = r.Restore(saved.Fqdn, saved.Port, now);
+                if (!s.Backend.Servers.Exists(o => o.ServiceResolution == r && o.ServiceNumber == number))
+                {
+                    s.ServiceNumber = number;
+                    s.Fqdn = saved.Fqdn;
+                    s.Health.SetAdmin(AdminFlags.NameSet, now);
+                    return;
+                }
             }
 
             Release(s, now);
@@ -183,9 +185,14 @@ internal sealed class ResolvedServers(
             Leave(s);
             s.Fqdn = service.Host;
             bool ipv4 = s.Config.ResolvePrefer == "ipv4";
-            var address = s.Address is { } own && service.Addresses.Contains(own) ? own : service.Addresses
-                .OrderBy(a => (a.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork) == ipv4 ? 0
-                    : 1).First();
+            var address = s.Address;
+            if (address is null || !service.Addresses.Contains(address))
+            {
+                address = service.Addresses
+                    .OrderBy(a => (a.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork) == ipv4 ? 0 : 1)
+                    .First();
+            }
+
             operations.GainAddress(s, address, $"{of.Section.Name}/{resolvers.AnsweredBy(of)?.Name}", now);
         }
         else if (s.Resolution is null && Join(s, service.Host)
@@ -228,12 +235,21 @@ internal sealed class ResolvedServers(
     private void Choose(ServerRuntime s, Resolution r, long now)
     {
         var addresses = r.Addresses.OrderBy(a => s.Config.ResolveNets.Any(n => n.Contains(a)) ? 0 : 1).ToList();
-        var taken = s.Config.ResolveDuplicates ? [] : _users[r]
-            .Where(o => o != s && o.Backend == s.Backend && o.Port == s.Port && o.Address is not null
-                && (o.Config.Index < s.Config.Index || !o.Address.Equals(s.Address)))
-            .Select(o => o.Address!).ToHashSet();
-        var address = s.Address is { } current && addresses.Contains(current) && !taken.Contains(current)
-            ? current : addresses.Find(a => !taken.Contains(a));
+        HashSet<System.Net.IPAddress> taken = [];
+        if (!s.Config.ResolveDuplicates)
+        {
+            taken = _users[r]
+                .Where(o => o != s && o.Backend == s.Backend && o.Port == s.Port)
+                .Where(o => o.Address is not null && (o.Config.Index < s.Config.Index || !o.Address.Equals(s.Address)))
+                .Select(o => o.Address!).ToHashSet();
+        }
+
+        var address = s.Address;
+        if (address is null || !addresses.Contains(address) || taken.Contains(address))
+        {
+            address = addresses.Find(a => !taken.Contains(a));
+        }
+
         if (address is null)
         {
             operations.LoseAddress(s, "No IP for server ", now);

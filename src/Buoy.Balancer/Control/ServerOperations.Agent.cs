@@ -107,10 +107,7 @@ public sealed partial class ServerOperations
     public string StateHeader(ServerRuntime s, string node)
     {
         var h = s.Health;
-        string status = h.State == OperationalState.Stopped
-            ? h.Health > 0 ? FormattableString.Invariant($"DOWN {h.Health}/{h.Rise}") : "DOWN"
-            : (h.State == OperationalState.Stopping ? "NOLB" : "UP")
-                + (h.Health < h.Full ? FormattableString.Invariant($" {h.Health - h.Rise + 1}/{h.Fall}") : "");
+        string status = StatusOf(h);
         var c = state.Counters;
         long sessions = c.Sum(c.Server(s.Config.Index), Counter.SessionsCurrent);
         long all = c.Sum(c.Backend(s.Backend.Config.Index), Counter.SessionsCurrent);
@@ -123,11 +120,30 @@ public sealed partial class ServerOperations
             + FormattableString.Invariant($"weight={own}/{total}; scur={sessions}/{all}; qcur={queue}");
     }
 
+    private static string StatusOf(ServerHealth h)
+    {
+        if (h.State == OperationalState.Stopped)
+        {
+            return h.Health > 0 ? FormattableString.Invariant($"DOWN {h.Health}/{h.Rise}") : "DOWN";
+        }
+
+        string status = h.State == OperationalState.Stopping ? "NOLB" : "UP";
+        if (h.Health < h.Full)
+        {
+            status += FormattableString.Invariant($" {h.Health - h.Rise + 1}/{h.Fall}");
+        }
+
+        return status;
+    }
+
     private static string AgentReason(AgentState agent)
     {
         string text = ", reason: " + agent.Status.Description() + (agent.Status.HasCode() ? ", code: 0" : "");
-        text += agent.Info.Length > 0 && agent.Status != CheckStatus.L7Timeout
-            ? $", info: \"{Printable(agent.Info)}\"" : "";
+        if (agent.Info.Length > 0 && agent.Status != CheckStatus.L7Timeout)
+        {
+            text += $", info: \"{Printable(agent.Info)}\"";
+        }
+
         return text + FormattableString.Invariant($", check duration: {agent.Duration}ms");
     }
 }

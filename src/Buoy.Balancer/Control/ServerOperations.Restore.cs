@@ -25,8 +25,10 @@ public sealed partial class ServerOperations
         s.CheckPort = line.CheckPort ?? 0;
         if (s.Agent is { } agent)
         {
-            agent.Enabled = s.Health.HasAgent = true;
-            (agent.Address, agent.Port) = (agent.Config.Address, agent.Config.Port);
+            s.Health.HasAgent = true;
+            agent.Enabled = true;
+            agent.Address = agent.Config.Address;
+            agent.Port = agent.Config.Port;
         }
     });
 
@@ -89,7 +91,8 @@ public sealed partial class ServerOperations
 
         if (s.Agent is { } agent)
         {
-            agent.Enabled = s.Health.HasAgent = !WasDisabled(saved.AgentState);
+            agent.Enabled = !WasDisabled(saved.AgentState);
+            s.Health.HasAgent = agent.Enabled;
             agent.Address = saved.AgentAddress ?? agent.Address;
             if (saved.AgentPort > 0)
             {
@@ -107,11 +110,11 @@ public sealed partial class ServerOperations
         var admin = (AdminFlags)saved.Admin & (enabled ? AdminFlags.ForcedDrain
             : AdminFlags.ForcedMaintenance | AdminFlags.ForcedDrain);
 
-        // "disabled" of the configuration holds unless an operator had ended it.
+        // "disabled" in the configuration applies, unless an operator had ended that maintenance at run time.
         bool ended = s.Config.Disabled && wasDisabled
             && (admin & AdminFlags.ForcedMaintenance) == 0;
-        s.Health.Restore(revived ? OperationalState.Running : (OperationalState)saved.State, admin, ended,
-            s.Config.Check ? saved.CheckHealth : null,
-            now - (saved.Age * 1000));
+        var operational = revived ? OperationalState.Running : (OperationalState)saved.State;
+        int? checkHealth = s.Config.Check ? saved.CheckHealth : null;
+        s.Health.Restore(operational, admin, ended, checkHealth, now - (saved.Age * 1000));
     }
 }

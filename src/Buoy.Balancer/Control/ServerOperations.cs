@@ -211,11 +211,19 @@ public sealed partial class ServerOperations(
     {
         ref var slot = ref state.Servers[s.Config.Index];
         int weight = s.EffectiveWeight(now);
-        (slot.InMaintenance, slot.IsDraining) = (s.Health.InMaintenance, s.Health.Draining);
+        slot.InMaintenance = s.Health.InMaintenance;
+        slot.IsDraining = s.Health.Draining;
         slot.HasEndedBackups &= s.Counts;
         slot.HasEndedSessions &= s.Health.InMaintenance || s.Health.State == OperationalState.Stopped;
-        slot.Withheld = s.Health is { State: OperationalState.Starting, SlowStart: > 0 and var slow }
-            ? (int)Math.Clamp(1000 - (1000 * (now - s.Health.LastChange) / slow), 0, 1000) : 0;
+        if (s.Health is { State: OperationalState.Starting, SlowStart: > 0 })
+        {
+            slot.Withheld = (int)Math.Clamp(1000 - (1000 * (now - s.Health.LastChange) / s.Health.SlowStart), 0, 1000);
+        }
+        else
+        {
+            slot.Withheld = 0;
+        }
+
         slot.Weight = s.Backend.HasSlowStart ? weight : (weight + 15) / 16;
         slot.MapPort = s.Config.MapPort ? 1 : 0;
         slot.MaxConn = s.MaxConn;

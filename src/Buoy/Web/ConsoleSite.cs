@@ -56,13 +56,7 @@ internal sealed class ConsoleSite(string? password, bool actions)
             return new("403 Forbidden", "without a password the console accepts only requests for localhost\n");
         }
 
-        string given = request.Headers.GetValueOrDefault("Authorization", "");
-        byte[] pair = new byte[given.Length];
-        if (given.StartsWith("Basic ", StringComparison.OrdinalIgnoreCase)
-            && Convert.TryFromBase64String(given["Basic ".Length..], pair, out int length)
-            && Array.IndexOf(pair, (byte)':') is >= 0 and var colon
-            && CryptographicOperations.FixedTimeEquals(pair.AsSpan(colon + 1, length - colon - 1),
-                Encoding.UTF8.GetBytes(password)))
+        if (HasPassword(request, password))
         {
             return null;
         }
@@ -71,13 +65,37 @@ internal sealed class ConsoleSite(string? password, bool actions)
             Headers: "WWW-Authenticate: Basic realm=\"Buoy\", charset=\"UTF-8\"\r\n");
     }
 
+    private static bool HasPassword(WebRequest request, string expected)
+    {
+        string given = request.Headers.GetValueOrDefault("Authorization", "");
+        byte[] pair = new byte[given.Length];
+        if (!given.StartsWith("Basic ", StringComparison.OrdinalIgnoreCase)
+            || !Convert.TryFromBase64String(given["Basic ".Length..], pair, out int length))
+        {
+            return false;
+        }
+
+        int colon = Array.IndexOf(pair, (byte)':');
+        if (colon < 0)
+        {
+            return false;
+        }
+
+        return CryptographicOperations.FixedTimeEquals(
+            pair.AsSpan(colon + 1, length - colon - 1), Encoding.UTF8.GetBytes(expected));
+    }
+
     private WebReply Act(WebRequest request)
     {
-        // A browser adds the password to a foreign site's form too, but no header of that site's choice.
-        if (!actions || !request.Headers.ContainsKey("X-Requested-With"))
+        if (!actions)
         {
-            return new("403 Forbidden", actions ? "an action needs the header X-Requested-With\n"
-                : "the console is read-only; buoy console --allow-actions changes that\n");
+            return new("403 Forbidden", "the console is read-only; buoy console --allow-actions changes that\n");
+        }
+
+        // A browser also sends the password with a foreign site's form, but that site cannot add a header to it.
+        if (!request.Headers.ContainsKey("X-Requested-With"))
+        {
+            return new("403 Forbidden", "an action needs the header X-Requested-With\n");
         }
 
         string[] words = [.. request.Path.Split('/').Skip(1).Select(Uri.UnescapeDataString)];

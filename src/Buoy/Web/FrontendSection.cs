@@ -52,14 +52,22 @@ internal sealed class FrontendSection(
         var frontends = rows.Where(static r => r.IsFrontend).OrderByDescending(Attention)
             .Select(frontend => Frontend(frontend, listed)).ToList();
         var others = _servers.Select(static b => b.Key).Except(listed).ToList();
-        var rest = others.Count == 0 ? default : Html.Of($"""
-            <div class="frontend" id="other-backends"><h3>{(listed.Count > 0 ? "Other backends" : "Backends")}</h3>
-            {Backends(others, listed)}</div>
-            """);
+        Html rest = default;
+        if (others.Count > 0)
+        {
+            string heading = listed.Count > 0 ? "Other backends" : "Backends";
+            rest = Html.Of($"""
+                <div class="frontend" id="other-backends"><h3>{heading}</h3>
+                {Backends(others, listed)}</div>
+                """);
+        }
+
         bool restIsWorse = others.Exists(b => HealthOf(b) > Health.Good);
+        var above = restIsWorse ? rest : default;
+        var below = restIsWorse ? default : rest;
         return Html.Of($"""
-            <section id="frontends"><h2>Frontends</h2>{(restIsWorse ? rest : default)}
-            {Fold(frontends, ShownFrontends, "frontends", Join)}{(restIsWorse ? default : rest)}</section>
+            <section id="frontends"><h2>Frontends</h2>{above}
+            {Fold(frontends, ShownFrontends, "frontends", Join)}{below}</section>
             """);
     }
 
@@ -192,8 +200,9 @@ internal sealed class FrontendSection(
         string[] facts = [worst.Address, Load(server.Lines)];
         string check = worst.IsDown && worst.CheckText != "" ? worst.CheckText : worst.Check;
         bool isHeld = server.Lines.Select(NameOf).Any(held.Contains);
-        return Row(server.Name, string.Join(" · ", facts.Where(static fact => fact != "")), server.Health,
-            server.State, isHeld ? "until buoy server ready" : check, actions ? Buttons(server) : default);
+        string detail = isHeld ? "until buoy server ready" : check;
+        string description = string.Join(" · ", facts.Where(static fact => fact != ""));
+        return Row(server.Name, description, server.Health, server.State, detail, actions ? Buttons(server) : default);
     }
 
     private static Html Buttons(ServerGroup server) => Join(States.Select(state => Button(server, state)));

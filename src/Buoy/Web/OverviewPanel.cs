@@ -39,16 +39,23 @@ internal sealed class OverviewPanel(bool quotes)
             ControlClient.Absence() ?? e.Message))}</div>
         """);
 
-    public Html Cards(ClusterOverview o, IEnumerable<Finding> problems) => Html.Of($"""
-        <div class="overview">
-        {Card("clients", "Clients", [ClientCard(o.Clients.Card, o.Probes.Problems, o.Probes.Pass)])}
-        {CardBesideTable(o, "address", "Floating IP", o.Addresses)}
-        {CardBesideTable(o, "takeover", "Failover", o.Takeover)}
-        {(o.Files is { } files ? Card("files", "Configuration", [files]) : default)}
-        {Card("last", "Last event", [o.LastEvent])}{Card("draining", "Draining", [.. o.Drains])}
-        {(o.Active.Count > 0 ? NodeTable(o) : default)}
-        {problems.Except(o.Takeover).Where(static p => !IsOnAddressCard(p)).Select(Problem)}</div>
-        """);
+    public Html Cards(ClusterOverview o, IEnumerable<Finding> problems)
+    {
+        var clients = Card("clients", "Clients", [ClientCard(o.Clients.Card, o.Probes.Problems, o.Probes.Pass)]);
+        var addresses = CardBesideTable(o, "address", "Floating IP", o.Addresses);
+        var takeover = CardBesideTable(o, "takeover", "Failover", o.Takeover);
+        var configuration = o.Files is { } files ? Card("files", "Configuration", [files]) : default;
+        return Html.Of($"""
+            <div class="overview">
+            {clients}
+            {addresses}
+            {takeover}
+            {configuration}
+            {Card("last", "Last event", [o.LastEvent])}{Card("draining", "Draining", [.. o.Drains])}
+            {(o.Active.Count > 0 ? NodeTable(o) : default)}
+            {problems.Except(o.Takeover).Where(static p => !IsOnAddressCard(p)).Select(Problem)}</div>
+            """);
+    }
 
     /// <summary>
     /// Combines the traffic counters with the probes. The counters reveal nothing about a port without clients, but a

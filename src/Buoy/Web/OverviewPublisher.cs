@@ -58,8 +58,8 @@ internal sealed class OverviewPublisher(EventLoop loop, Action<string> warn)
         const int StandardError = 2;
         string[] environment = [.. Environment.GetEnvironmentVariables().Keys.Cast<string>()
             .Select(static name => $"{name}={Environment.GetEnvironmentVariable(name)}")];
-        var writer = _writer =
-            SpawnedProcess.Start(CurrentProgram.Path, [Subcommand], environment, StandardError, StandardError);
+        var writer = SpawnedProcess.Start(CurrentProgram.Path, [Subcommand], environment, StandardError, StandardError);
+        _writer = writer;
         loop.Add(writer.Fd, PollEvents.Readable, _ =>
         {
             if (writer.TryReap() is not null)

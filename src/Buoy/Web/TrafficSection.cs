@@ -33,11 +33,20 @@ internal sealed class TrafficSection
 
     public Html Section(ClusterOverview overview)
     {
-        var figures = !_responds ? PageParts.Note(Absence(overview)) : Html.Of($"""
-            <div class="figures">{Figure("Requests/s", static r => r.Rates.Requests)}
-            {Figure("Errors/s", static r => r.Rates.Errors)}{Figure("Open sessions", static r => r.Open)}
-            {Figure("New sessions/s", static r => r.New)}</div>
-            """);
+        Html figures;
+        if (_responds)
+        {
+            figures = Html.Of($"""
+                <div class="figures">{Figure("Requests/s", static r => r.Rates.Requests)}
+                {Figure("Errors/s", static r => r.Rates.Errors)}{Figure("Open sessions", static r => r.Open)}
+                {Figure("New sessions/s", static r => r.New)}</div>
+                """);
+        }
+        else
+        {
+            figures = PageParts.Note(Absence(overview));
+        }
+
         return Html.Of($"<section id=\"traffic\"><h2>Traffic</h2>{figures}</section>");
     }
 

@@ -101,7 +101,10 @@ internal sealed class WebServer : IDisposable
         lock (_pending)
         {
             _ = _pending.Remove(client);
-            _pending.AddRange(isSilent ? [client] : []);
+            if (isSilent)
+            {
+                _pending.Add(client);
+            }
         }
     }
 
@@ -159,7 +162,8 @@ internal sealed class WebServer : IDisposable
         for (int have = 0; have < buffer.Length;)
         {
             have += await stream.ReadAtLeastAsync(buffer.AsMemory(have), 1, true, limit.Token);
-            if (buffer.AsSpan(0, have).IndexOf("\r\n\r\n"u8) is >= 0 and var end)
+            int end = buffer.AsSpan(0, have).IndexOf("\r\n\r\n"u8);
+            if (end >= 0)
             {
                 return Parse(Encoding.Latin1.GetString(buffer, 0, end).Split("\r\n"));
             }

@@ -105,8 +105,13 @@ internal sealed class QdeviceHost : IQuorumProvider
     {
         _timer?.Cancel();
         long wait = _core.NextAt;
-        _timer = _disposed || wait == long.MaxValue ? null : _loop.Schedule(
-            Math.Max(0, wait - EventLoop.Now), () => Carry(_core.OnTime(EventLoop.Now)));
+        if (_disposed || wait == long.MaxValue)
+        {
+            _timer = null;
+            return;
+        }
+
+        _timer = _loop.Schedule(Math.Max(0, wait - EventLoop.Now), () => Carry(_core.OnTime(EventLoop.Now)));
     }
 
     private async Task Connect()

@@ -140,7 +140,13 @@ internal sealed class QnetdListener : IDisposable
     private void Rearm()
     {
         _timer?.Cancel();
-        _timer = _server.NextAt == long.MaxValue ? null : _loop.Schedule(
+        if (_server.NextAt == long.MaxValue)
+        {
+            _timer = null;
+            return;
+        }
+
+        _timer = _loop.Schedule(
             Math.Max(0, _server.NextAt - EventLoop.Now), () => Carry(_server.OnTime(EventLoop.Now)));
     }
 }

@@ -68,9 +68,14 @@ internal static class QnetdTools
         string flags = "", cluster = "", socket = QnetdToolSocket.PathIn(WitnessCommand.DefaultDirectory);
         for (int i = 0; i < args.Length; i++)
         {
-            if (args[i] is "-c" or "-p" && i + 1 < args.Length)
+            bool hasValue = i + 1 < args.Length;
+            if (args[i] == "-c" && hasValue)
             {
-                _ = args[i] == "-c" ? cluster = args[++i] : socket = args[++i];
+                cluster = args[++i];
+            }
+            else if (args[i] == "-p" && hasValue)
+            {
+                socket = args[++i];
             }
             else if (args[i].Length > 1 && args[i][0] == '-' && args[i].Skip(1).All("hlsv".Contains))
             {
@@ -83,7 +88,8 @@ internal static class QnetdTools
             }
         }
 
-        if (flags.Contains('h') || !(flags.Contains('l') ^ flags.Contains('s')))
+        bool hasOneCommand = flags.Contains('l') ^ flags.Contains('s');
+        if (flags.Contains('h') || !hasOneCommand)
         {
             Console.Error.WriteLine(ServerUsage);
             return flags == "h" && args is ["-h"] ? 0 : 2;
@@ -93,8 +99,9 @@ internal static class QnetdTools
         {
             using var client = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
             client.Connect(new UnixDomainSocketEndPoint(socket));
-            string what = flags.Contains('l') ? "list" : "status", how = flags.Contains('v') ? "verbose" : "brief";
-            client.Send(Encoding.UTF8.GetBytes($"{what} {how} {cluster}"));
+            string command = flags.Contains('l') ? "list" : "status";
+            string detail = flags.Contains('v') ? "verbose" : "brief";
+            client.Send(Encoding.UTF8.GetBytes($"{command} {detail} {cluster}"));
             using var reader = new StreamReader(new NetworkStream(client));
             Console.Write(reader.ReadToEnd());
             return 0;
@@ -118,8 +125,13 @@ internal static class QnetdTools
         }
 
         using var client = ControlClient.TryConnect();
-        var report = client is null ? null : JsonSerializer.Deserialize(
-            client.Call(ControlCommand.Membership).Output, ControlJson.Default.MembershipReport);
+        MembershipReport? report = null;
+        if (client is not null)
+        {
+            report = JsonSerializer.Deserialize(
+                client.Call(ControlCommand.Membership).Output, ControlJson.Default.MembershipReport);
+        }
+
         if (report?.Device is not { } device)
         {
             Console.Error.WriteLine("corosync-qdevice-tool: " + (report is null ? "no cluster daemon runs on this node"

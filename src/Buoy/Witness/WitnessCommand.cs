@@ -23,13 +23,14 @@ internal static class WitnessCommand
     {
         var port = new Option<ushort>("--port")
         {
-            Description = "UDP port to listen on", DefaultValueFactory = static _ => WitnessCodec.Port,
-                HelpName = "PORT",
+            Description = "UDP port to listen on",
+            DefaultValueFactory = static _ => WitnessCodec.Port,
+            HelpName = "PORT",
         };
         var directory = new Option<string>("--state")
         {
             Description = "directory for the witness's state, one file per cluster",
-                DefaultValueFactory = static _ => DefaultDirectory,
+            DefaultValueFactory = static _ => DefaultDirectory,
             HelpName = "DIR",
         };
         var keys = new Option<string?>("--key")
@@ -53,8 +54,9 @@ internal static class WitnessCommand
         };
         var cluster = new Option<string>("--cluster")
         {
-            Description = "with --sign: the cluster that made the request", HelpName = "NAME",
-                DefaultValueFactory = static _ => "",
+            Description = "with --sign: the cluster that made the request",
+            HelpName = "NAME",
+            DefaultValueFactory = static _ => "",
         };
         var root = new Command("witness",
             "Prevents split brain: decides which of two nodes serves in a network partition. Prints the command that "
@@ -63,9 +65,16 @@ internal static class WitnessCommand
         {
             port, directory, keys, noCode, plain, certificates, sign, cluster,
         };
-        root.SetAction(p => p.GetValue(certificates) || p.GetValue(sign) is not null
-            ? Certify(p.GetValue(directory)!, p.GetValue(sign), p.GetValue(cluster)!)
-            : Run(p.GetValue(port), p.GetValue(directory)!, p.GetValue(keys), !p.GetValue(noCode), p.GetValue(plain)));
+        root.SetAction(p =>
+        {
+            if (p.GetValue(certificates) || p.GetValue(sign) is not null)
+            {
+                return Certify(p.GetValue(directory)!, p.GetValue(sign), p.GetValue(cluster)!);
+            }
+
+            return Run(
+                p.GetValue(port), p.GetValue(directory)!, p.GetValue(keys), !p.GetValue(noCode), p.GetValue(plain));
+        });
         return root;
     }
 
@@ -112,8 +121,12 @@ internal static class WitnessCommand
                 var code = JoinCode.Create();
                 WitnessEnrolment.Expect(directory, code);
                 string host = NodeAddress.Choose(UdpInterfaces.List(), null)?.ToString() ?? HostName.Full;
-                string at = port == WitnessCodec.Port ? host
-                    : host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}";
+                string at = host;
+                if (port != WitnessCodec.Port)
+                {
+                    at = host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}";
+                }
+
                 Console.WriteLine($"On a node of the cluster, within {WitnessEnrolment.GoodForMinutes} minutes:\n\n"
                     + $"  crm cluster witness add {at} {code}\n");
             }

@@ -9,10 +9,11 @@ using Buoy.Setup;
 namespace Buoy.Witness;
 
 /// <summary>
-/// How a witness learns of a cluster: a node sends it the cluster's key and name, sealed with a one-time code.
+/// Adds a cluster to a witness. A node sends the cluster's key and name, encrypted and authenticated with a one-time
+/// code. The witness responds only to a valid request.
 /// <code>
-/// "BUOYW" version:1 kind:1 zero:1 | salt:32 | sealed: key:32 name       the node's
-/// "BUOYW" version:1 kind:1 zero:1 | salt:32 | sealed: nothing           the witness's, to one that was right
+/// "BUOYW" version:1 kind:1 zero:1 | salt:32 | encrypted: key:32 name       the node's request
+/// "BUOYW" version:1 kind:1 zero:1 | salt:32 | encrypted: nothing           the witness's response
 /// </code>
 /// </summary>
 internal sealed class WitnessEnrolment(string directory)

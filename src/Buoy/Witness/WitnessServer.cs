@@ -51,9 +51,12 @@ internal sealed class WitnessServer : IDisposable
         }
 
         var certificates = QnetdCertificates.Load(store.DirectoryPath);
-        _qnetd = certificates is null && !plain ? null
-            : new QnetdListener(_loop, port, certificates, requiresTls: !plain);
-        _tool = _qnetd is null ? null : new QnetdToolSocket(_loop, store.DirectoryPath, _qnetd.RespondToTool);
+        if (certificates is not null || plain)
+        {
+            _qnetd = new QnetdListener(_loop, port, certificates, requiresTls: !plain);
+            _tool = new QnetdToolSocket(_loop, store.DirectoryPath, _qnetd.RespondToTool);
+        }
+
         _writer = new Thread(Write) { IsBackground = true, Name = "disk" };
         _writer.Start();
         _signals = [.. ((PosixSignal[])[PosixSignal.SIGTERM, PosixSignal.SIGINT]).Select(s =>
@@ -140,7 +143,8 @@ internal sealed class WitnessServer : IDisposable
             socket.Respond(_response, from);
         }
 
-        if (cluster.Core.OwnerAt(EventLoop.Now) is > 0 and var owner && owner != before)
+        uint owner = cluster.Core.OwnerAt(EventLoop.Now);
+        if (owner > 0 && owner != before)
         {
             Console.WriteLine($"{cluster.Stored.Name}: node {owner} may serve alone");
         }

@@ -61,7 +61,8 @@ internal static class CliAgent
             return CliReply.Done;
         }
 
-        agent.Enabled = s.Health.HasAgent = enabled;
+        s.Health.HasAgent = enabled;
+        agent.Enabled = enabled;
         return CliReply.Done;
     }
 

@@ -21,7 +21,11 @@ internal sealed record CliCaFiles(string Word, string Kind)
         var s = new StringBuilder();
         if (w.Length < 4)
         {
-            _ = pending is { } one ? s.Append("# transaction\n*").Append(Line(one.Path, [one.Pem])) : s;
+            if (pending is { } one)
+            {
+                s.Append("# transaction\n*").Append(Line(one.Path, [one.Pem]));
+            }
+
             s.Append("# filename\n");
             foreach (string path in Paths(c).Order(StringComparer.Ordinal))
             {
@@ -84,8 +88,12 @@ internal sealed record CliCaFiles(string Word, string Kind)
             return CliReply.Error($"Invalid payload\nCan't update {w[3]}!");
         }
 
-        byte[] kept = w[0] != "add" ? []
-            : Pending(store)?.Pem ?? [.. store.Authorities(w[3]).SelectMany(static pem => pem.Append((byte)'\n'))];
+        byte[] kept = [];
+        if (w[0] == "add")
+        {
+            kept = Pending(store)?.Pem ?? [.. store.Authorities(w[3]).SelectMany(static pem => pem.Append((byte)'\n'))];
+        }
+
         string done = Pending(store) is null ? "created" : "updated";
         store.Changes.PendingAuthorities[Word] = (w[3], [.. kept, .. ByteText.Bytes(payload)]);
         return CliReply.Note($"transaction {done} for {Kind} {w[3]}!");
@@ -223,12 +231,13 @@ internal sealed record CliCaFiles(string Word, string Kind)
         }
         else if (CrlInfo.Read(der) is { } list)
         {
+            string nextUpdate = list.NextAt is { } next ? CliCertificates.Time(next) : "";
             s.Append(CultureInfo.InvariantCulture, $" \nCertificate Revocation List #{number}:\n")
                 .Append(CultureInfo.InvariantCulture, $"Version {list.Version}\n")
                 .Append("Signature Algorithm: ").Append(list.SignatureAlgorithm).Append("\nIssuer: ")
                 .Append(CertificateInfo.OnOneLine(list.Issuer)).Append("\nLast Update: ")
                 .Append(CliCertificates.Time(list.MadeAt)).Append("\nNext Update: ")
-                .Append(list.NextAt is { } next ? CliCertificates.Time(next) : "").Append('\n')
+                .Append(nextUpdate).Append('\n')
                 .Append(list.Revoked.Count > 0 ? "Revoked Certificates:\n" : "No Revoked Certificates.\n");
             foreach (var (serial, at) in list.Revoked)
             {
@@ -246,8 +255,10 @@ internal sealed record CliCaFiles(string Word, string Kind)
             string rest = ByteText.Of(text);
             while (PemEncoding.TryFind(rest, out var found))
             {
-                if (Word == "ca-file" ? rest[found.Label] is "CERTIFICATE" or "TRUSTED CERTIFICATE"
-                    : rest[found.Label] == "X509 CRL")
+                string label = rest[found.Label];
+                bool isWanted = Word == "ca-file"
+                    ? label is "CERTIFICATE" or "TRUSTED CERTIFICATE" : label == "X509 CRL";
+                if (isWanted)
                 {
                     yield return Convert.FromBase64String(rest[found.Base64Data]);
                 }

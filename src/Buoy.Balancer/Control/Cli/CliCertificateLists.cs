@@ -32,8 +32,16 @@ internal static class CliCertificateLists
         foreach (var e in bind.Tls!.Entrance!.Entries.Where(e => e.List == name))
         {
             s.AppendJoin(' ', e.Paths);
-            _ = numbered ? s.Append(CultureInfo.InvariantCulture, $":{e.Line}") : s;
-            _ = e.Options.Length > 0 ? s.Append(" [").Append(e.Options.TrimEnd()).Append(']') : s;
+            if (numbered)
+            {
+                s.Append(CultureInfo.InvariantCulture, $":{e.Line}");
+            }
+
+            if (e.Options.Length > 0)
+            {
+                s.Append(" [").Append(e.Options.TrimEnd()).Append(']');
+            }
+
             s.Append(string.Concat(e.Filters.Select(static f => " " + f))).Append('\n');
         }
 
@@ -53,9 +61,11 @@ internal static class CliCertificateLists
         }
 
         const string Head = "Can't edit the crt-list: ";
-        string list = CertificateLines.ListName(w[3]), path = line.Split([' ', '['], 2)[0];
+        string list = CertificateLines.ListName(w[3]);
+        string givenPath = line.Split([' ', '['], 2)[0];
         var config = c.Plane.State.Config;
-        (path, line) = (Resolve(config, path), Resolve(config, path) + line[path.Length..]);
+        string path = Resolve(config, givenPath);
+        line = path + line[givenPath.Length..];
         var binds = Binds(c).Where(b => Has(b, list)).ToList();
         if (binds.Count == 0)
         {
@@ -138,11 +148,15 @@ internal static class CliCertificateLists
 
         bool Meant(CertificateEntry e) => e.List == list && e.Paths.Contains(parts[0]) && (line == 0 || e.Line == line);
         int found = binds[0].Tls!.Entrance!.Entries.Count(Meant);
-        if (found != 1)
+        if (found == 0)
         {
-            return CliReply.Error(found == 0
-                ? $"{Head}certificate '{parts[0]}' can't be found in crt-list '{list}'!"
-                : $"{Head}the certificate '{parts[0]}' is several times there, please use its line number!");
+            return CliReply.Error($"{Head}certificate '{parts[0]}' can't be found in crt-list '{list}'!");
+        }
+
+        if (found > 1)
+        {
+            return CliReply.Error(
+                $"{Head}the certificate '{parts[0]}' is several times there, please use its line number!");
         }
 
         foreach (var entrance in binds.Select(static b => b.Tls!.Entrance!))

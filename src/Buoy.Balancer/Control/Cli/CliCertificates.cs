@@ -24,8 +24,8 @@ internal static class CliCertificates
                 return null;
             }
 
-            return CliReply.Error(
-                "This process has started without TLS, and cannot load OpenSSL. Reload it with a configuration that uses TLS.");
+            return CliReply.Error("This process has started without TLS, and cannot load OpenSSL. "
+                + "Reload it with a configuration that uses TLS.");
         }
     }
 
@@ -97,7 +97,10 @@ internal static class CliCertificates
         {
             path = path[..^found.Length];
             ending = found;
-            path += store.DropsExtension && !IsKnown(store, path) ? ".crt" : "";
+            if (store.DropsExtension && !IsKnown(store, path))
+            {
+                path += ".crt";
+            }
         }
 
         if (store.Changes.Pending is { } other && other.Path != path)
@@ -203,7 +206,11 @@ internal static class CliCertificates
             return CliReply.Error($"{head} in use, can't be deleted!\n");
         }
 
-        _ = Store(c).Changes.Empty.Remove(w[3]) || Store(c).Remove(w[3]);
+        if (!Store(c).Changes.Empty.Remove(w[3]))
+        {
+            _ = Store(c).Remove(w[3]);
+        }
+
         return CliReply.Note($"Certificate '{w[3]}' deleted!");
     }
 
@@ -233,7 +240,11 @@ internal static class CliCertificates
     {
         var s = new StringBuilder();
         s.Append("Filename: ").Append(name).Append("\nStatus: ").Append(used ? "Used" : "Unused").Append('\n');
-        _ = certificate.Texts.ChainFile is { } chain ? s.Append("Chain Filename: ").Append(chain).Append('\n') : s;
+        if (certificate.Texts.ChainFile is { } chain)
+        {
+            s.Append("Chain Filename: ").Append(chain).Append('\n');
+        }
+
         Facts(s, certificate.Facts, certificate.KeyName);
         foreach (var above in certificate.Chain)
         {

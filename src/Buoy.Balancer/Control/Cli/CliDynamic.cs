@@ -148,9 +148,12 @@ internal static class CliDynamic
 
         if (server.Protocol == "fcgi" || server.CheckProtocol == "fcgi")
         {
-            server = backend.Servers.FirstOrDefault(s => s.Protocol == server.Protocol) is { Gateway: not null } other
-                ? server with { Gateway = other.Gateway }
-                : throw new ConfigurationException("FastCGI needs 'proto fcgi', and a backend with such a server.");
+            if (backend.Servers.FirstOrDefault(s => s.Protocol == server.Protocol) is not { Gateway: not null } other)
+            {
+                throw new ConfigurationException("FastCGI needs 'proto fcgi', and a backend with such a server.");
+            }
+
+            server = server with { Gateway = other.Gateway };
         }
 
         context.Diagnostics.ForEach(d => state.Console?.Invoke(d.Severity, d.Text));

@@ -52,8 +52,12 @@ internal static class CliErrors
         }
 
         var config = c.Plane.State.Config;
-        string server = e.Server < 0 ? "<NONE> (#-1)"
-            : FormattableString.Invariant($"{config.Servers[e.Server].Name} (#{config.Servers[e.Server].Id})");
+        string server = "<NONE> (#-1)";
+        if (e.Server >= 0)
+        {
+            server = FormattableString.Invariant($"{config.Servers[e.Server].Name} (#{config.Servers[e.Server].Id})");
+        }
+
         s.Append(" \n[");
         Logging.SessionLine.Date(s, e.Time);
         s.Append(e.Request
